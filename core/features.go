@@ -27,7 +27,8 @@ type Features uint16
 //		the elements of a task have a line each, and those that failed are run again;
 //		commands say who asked for them; who joined by a token may be forgotten by itself;
 //		values are shared, and secrets; a command that comes twice is carried out once
-const FeaturesNow Features = 5
+//	6	hb 0.3: the constants of that level below
+const FeaturesNow Features = 6
 
 // What came with which level: what is of a higher one than the cluster's is neither
 // proposed nor applied otherwise than before.
