@@ -25,12 +25,17 @@ type client struct {
 	told     core.Instant // until when it was told that it has the lock; 0: never
 	queued   bool         // told that it waits
 	hurried  bool         // the leader was asked at once for its first lease
+	// returned is set if the client may hold a lease from an earlier connection, which
+	// until does not know of.
+	returned bool
 }
 
 // open takes in a client. One that comes back takes the place of the one that
 // had its session before.
 func (m *Machine) open(now core.Instant, ev Open) {
 	c := &client{id: ev.Client, session: ev.Session, name: ev.Name, wait: ev.Wait, leader: ev.Leader, lease: ev.Lease}
+	_, _, known := m.opt.Ledger().Lock(c.session)
+	c.returned = known || now < m.started.Add(core.Lease) // the ledger of a new run may lag
 	delete(m.strays, c.session)
 	if before := m.behind(c.session); before != nil {
 		m.lose(before, core.Faultf(core.CodeBusy, "another client uses this session of the lock"))
@@ -105,10 +110,20 @@ func (m *Machine) answered(now core.Instant, ev Answered) {
 		c.accepted = ev.Fence
 	case c.wait && (ev.Fault.Code == core.CodeNoQuorum || ev.Fault.Code == core.CodeTimeout):
 		m.acquire(now, c) // the same session twice is one: wait for whoever leads next
+	case c.returned:
+		m.abandon(now, c, ev.Fault)
 	default:
 		m.lose(c, ev.Fault)
 		m.put(End{Command: Release(c.session, m.opt.Self)})
 	}
+}
+
+// abandon tells a client that it has lost its lock, but leaves the release to the client, whose
+// command may still run. Failing that, the session ends as a stray, after every lease that this
+// or an earlier run of the node can have promised.
+func (m *Machine) abandon(now core.Instant, c *client, why *core.Fault) {
+	m.lose(c, why)
+	m.strays[c.session] = now
 }
 
 // leadersBegin lets those who waited for this node to lead go on.
@@ -121,12 +136,10 @@ func (m *Machine) leadersBegin(now core.Instant) {
 }
 
 // leadersLose ends those who may run only while it leads.
-func (m *Machine) leadersLose() {
+func (m *Machine) leadersLose(now core.Instant) {
 	for _, c := range slices.Clone(m.clients) {
 		if c.leader && c.asked != 0 {
-			m.lose(c, core.Faultf(core.CodeTaskLost, "this node is no longer the leader"))
-			// Its child may need until then to end; it lets go when it has.
-			m.strays[c.session] = c.until.Add(-strayAfter)
+			m.abandon(now, c, core.Faultf(core.CodeTaskLost, "this node is no longer the leader"))
 		}
 	}
 }

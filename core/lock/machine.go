@@ -148,6 +148,7 @@ type Machine struct {
 	strays  map[Session]core.Instant // sessions of this node without a client, since when
 	keeper  keeper
 	leading bool
+	started core.Instant // of the first Step
 	out     []Effect
 }
 
@@ -160,6 +161,9 @@ func New(opt Options) *Machine {
 // next Step.
 func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	m.out = m.out[:0]
+	if m.started == 0 {
+		m.started = now
+	}
 	switch ev := ev.(type) {
 	case Led:
 		m.leading = true
@@ -168,7 +172,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Deposed:
 		m.leading = false
 		m.keeper.end()
-		m.leadersLose()
+		m.leadersLose(now)
 	case Open:
 		m.open(now, ev)
 	case Close:

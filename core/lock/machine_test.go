@@ -349,3 +349,34 @@ func (l *lab) restart(i int) {
 		l.do(i, Open{Client: id, Session: c.session, Name: c.name, Wait: true, Leader: c.name == LeaderName, Lease: c.lease})
 	}
 }
+
+// A restarted node does not know until when its earlier run let a client work. Whatever ends
+// that client's request, the lock stays taken until then, or until the client releases it.
+func TestARestartedNodeKeepsThePromiseOfItsEarlierRun(t *testing.T) {
+	for name, end := range map[string]func(*lab, *outside){
+		"deposed": func(l *lab, _ *outside) { l.lead(1) },
+		"request failed": func(l *lab, c *outside) {
+			l.do(0, Answered{Session: c.session, Fault: core.Faultf(core.CodeBusy, "too many requests")})
+			l.lead(1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(3, t.Fatalf)
+			old, next := l.open(0, "", false), l.open(1, "", true)
+			l.nodes[0] = New(Options{Self: 1, Ledger: func() *ledger.State { return l.state }})
+			l.do(0, Led{})
+			l.cut[0] = true // no renewal yet
+			l.do(0, Open{Client: 1, Session: old.session, Leader: true})
+			l.cut[0] = false
+			end(l, old)
+			l.pass(old.until.Sub(l.now) - time.Millisecond)
+			if has(next, l) {
+				t.Fatalf("the next has the lock at %v, and the first may work until %v", l.now, old.until)
+			}
+			l.pass(core.LeaseGrace + core.LeaseEvery)
+			if !has(next, l) {
+				t.Fatalf("the next still waits: %+v", next)
+			}
+		})
+	}
+}

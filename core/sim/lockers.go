@@ -128,7 +128,8 @@ func (k *locker) hungUp(c *Call) {
 		default:
 			w.fail("clients get sensible answers", "%T: %d %s", c.Body, f.Code, f)
 		}
-		k.end()
+		// Its command may take until the end of the lease to stop.
+		w.after(max(0, k.until-w.now), k.done)
 		return
 	}
 	if w.now >= k.until && k.work {
