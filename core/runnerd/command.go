@@ -116,6 +116,9 @@ func (a *attempt) command(stdout, stderr int) (*process, *refusal) {
 	attr := &syscall.ProcAttr{Dir: cwd, Env: env, Files: []uintptr{input, uintptr(stdout), uintptr(stderr)}, Sys: &syscall.SysProcAttr{Setsid: true}}
 	if u := e.User; u != nil {
 		attr.Sys.Credential = &syscall.Credential{Uid: u.Uid, Gid: u.Gid, Groups: u.Groups}
+		if err := shareStreams(e, int(input), stdout, stderr); err != nil {
+			return nil, &refusal{core.CodeTaskLost, "cannot give the task's user its standard streams: " + err.Error()}
+		}
 	}
 	command, at := argv[0], path
 	if !filepath.IsAbs(at) {
@@ -139,6 +142,27 @@ func (a *attempt) command(stdout, stderr int) (*process, *refusal) {
 		return nil, execRefusal(command, at, err)
 	}
 	return p, nil
+}
+
+// shareStreams lets the user of an attempt open its standard streams by name. Opening
+// /dev/stdout or /dev/fd/1 checks the owner and mode of the pipe or file again.
+func shareStreams(e *wire.RunnerExec, stdin, stdout, stderr int) error {
+	pipes := []int{stdout, stderr}
+	switch {
+	case e.Input != "":
+		// Tasks of other users may read the same file. Only root can enter its directory.
+		if err := unix.Fchmod(stdin, 0o644); err != nil {
+			return err
+		}
+	case len(e.Stdin) > 0:
+		pipes = append(pipes, stdin)
+	}
+	for _, fd := range pipes {
+		if err := unix.Fchown(fd, int(e.User.Uid), int(e.User.Gid)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // enterable says what is wrong with a directory, if one can see that.
