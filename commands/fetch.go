@@ -341,6 +341,9 @@ func move(from, to string) error {
 		}
 		return nil
 	}
+	if err := checkLinksBehindLink(from, to); err != nil {
+		return err
+	}
 	if there.Mode().Perm()&0o300 != 0o300 && os.Chmod(to, there.Mode()|0o700) == nil {
 		defer os.Chmod(to, there.Mode())
 	}

@@ -28,6 +28,9 @@ type Item struct {
 	// Checkout leaves out what git does not keep, so that every checkout of the same gives
 	// the same bytes: times, and all of modes but whether a file can be run.
 	Checkout bool
+	// User, unless 0, is the ID of the user for whom root packs. A file that this user does not
+	// own is refused unless everybody may read it: it may have been linked or moved there.
+	User int
 }
 
 // Size is how many bytes Pack will write if nothing changes. No contents are read.
@@ -52,6 +55,7 @@ type packer struct {
 	linked map[inode]string // the first name of each file that has several
 
 	checkout bool // of the item that is packed
+	user     int  // likewise
 }
 
 type inode struct{ device, number uint64 }
@@ -69,7 +73,7 @@ func (p *packer) all(items []Item) error {
 		p.items[name] = true
 	}
 	for _, item := range items {
-		item.Name, p.checkout = path.Clean(item.Name), item.Checkout
+		item.Name, p.checkout, p.user = path.Clean(item.Name), item.Checkout, item.User
 		if err := p.item(item); err != nil {
 			return err
 		}
@@ -188,6 +192,9 @@ func (p *packer) directory(in *os.Root, at, shown string, h *tar.Header) error {
 
 func (p *packer) file(in *os.Root, at, shown string, h *tar.Header, info fs.FileInfo) error {
 	stat := info.Sys().(*syscall.Stat_t)
+	if p.user != 0 && int(stat.Uid) != p.user && info.Mode()&0o004 == 0 {
+		return core.Faultf(core.CodeDenied, "%s is a private file of another user than the task's", shown)
+	}
 	if stat.Nlink > 1 {
 		id := inode{uint64(stat.Dev), stat.Ino}
 		if first, again := p.linked[id]; again {

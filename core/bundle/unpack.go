@@ -153,15 +153,35 @@ func (u *unpacker) entry(h *tar.Header, contents io.Reader) error {
 		}
 		return u.settle(name, h.ModTime)
 	case tar.TypeLink:
-		if !filepath.IsLocal(h.Linkname) {
-			return outside(name, h.Linkname)
-		}
-		if err := u.into.Link(path.Clean(h.Linkname), name); err != nil {
-			return failed("make", name, err)
-		}
-		return nil
+		return u.hardLink(name, h.Linkname)
 	}
 	return core.Faultf(core.CodeBadInput, "%s is %s: only files, directories and links are unpacked", name, kind(info.Mode()))
+}
+
+// hardLink gives a second name to something that was unpacked before. The target of a
+// symbolic link is relative to its name, so it is checked again for the new name.
+func (u *unpacker) hardLink(name, first string) error {
+	if !filepath.IsLocal(first) {
+		return outside(name, first)
+	}
+	first = path.Clean(first)
+	info, err := u.into.Lstat(first)
+	if err != nil {
+		return failed("make", name, err)
+	}
+	if info.Mode().Type() == fs.ModeSymlink {
+		target, err := u.into.Readlink(first)
+		if err != nil {
+			return failed("read", first, err)
+		}
+		if leadsOut(name, target) {
+			return outside(name, target)
+		}
+	}
+	if err := u.into.Link(first, name); err != nil {
+		return failed("make", name, err)
+	}
+	return nil
 }
 
 // outside is the fault of a link that leads out.

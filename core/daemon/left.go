@@ -135,7 +135,12 @@ func (f *files) openLeft(fence core.Fence, path string) (io.ReadCloser, error) {
 		root.Close()
 		return nil, errAbsent
 	}
-	items := []bundle.Item{{Path: path, In: root, Name: filepath.Base(path)}}
+	dir, err := root.Stat(".")
+	if err != nil {
+		root.Close()
+		return nil, core.Faultf(core.CodeIO, "%v", err)
+	}
+	items := []bundle.Item{{Path: path, In: root, Name: filepath.Base(path), User: runnerd.WorkDirUser(dir)}}
 	if _, err := bundle.Size(items); err != nil { // what cannot be packed is named before anything is sent
 		root.Close()
 		return nil, err

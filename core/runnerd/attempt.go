@@ -67,6 +67,9 @@ func (a *attempt) run() {
 		result.Exit, result.Error = int32(bad.code), bad.why
 	}
 	result.EndedNanos = time.Now().UnixNano()
+	if err := a.sealWorkDir(); err != nil {
+		a.spool.write(2, []byte("hb: this task's directory stays open to its user: "+netutil.Reason(err).Error()+"\n"))
+	}
 	printed := !a.spool.empty()
 	if printed && (result.Exit != 0 || result.Signal != 0) {
 		if mark, err := createFile(a.spool.path + failedMark); err == nil { // it is only a preference

@@ -33,7 +33,7 @@ func PlaceCommand(p *wire.Place, below string) []string {
 // placing is where files belong, and as what.
 type placing struct {
 	below  *os.Root
-	dir    string // the name of below
+	dir    string // the name of below, the directory that the files go into
 	uid    int    // -1: whose the file there is, or this process's own user's
 	gid    int
 	mode   fs.FileMode // 0: as it was sent
@@ -87,31 +87,29 @@ func place(args []string, out io.Writer) error {
 	return nil
 }
 
-// open opens the directory below which a path is, and returns that path in there. Links to
-// the path's own directory are followed, and must end below; so is the path itself, if it is
-// a link to a directory.
-func (p *placing) open(below, to string) (string, error) {
-	var err error
-	if p.dir, err = filepath.EvalSymlinks(below); err != nil {
+// open opens the directory that the files go into, which must be below another, and returns
+// the name of the file in it: "." if the path is itself a directory, or a link to one.
+func (p *placing) open(below, to string) (name string, err error) {
+	top, err := filepath.EvalSymlinks(below)
+	if err != nil {
 		return "", err
 	}
-	dir := filepath.Dir(filepath.Clean(to))
-	parent, err := filepath.EvalSymlinks(dir)
-	if err != nil {
+	dir, name := filepath.Dir(filepath.Clean(to)), filepath.Base(filepath.Clean(to))
+	if info, err := os.Stat(to); err == nil && info.IsDir() {
+		dir, name = filepath.Clean(to), "."
+	}
+	p.dir, err = resolve("/", dir, maxLinks)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		return "", core.Faultf(core.CodeIO, "there is no directory %s", dir)
+	case err != nil:
+		return "", err
 	}
-	real := filepath.Join(parent, filepath.Base(to))
-	if info, err := os.Stat(real); err == nil && info.IsDir() {
-		if real, err = filepath.EvalSymlinks(real); err != nil {
-			return "", err
-		}
-	}
-	at, err := filepath.Rel(p.dir, real)
-	if err != nil || !filepath.IsLocal(at) {
+	if at, err := filepath.Rel(top, p.dir); err != nil || !filepath.IsLocal(at) {
 		return "", core.Faultf(core.CodeDenied, "%s is not below %s", to, below)
 	}
-	p.below, err = os.OpenRoot(p.dir)
-	return at, err
+	p.below, err = openResolved(p.dir)
+	return name, err
 }
 
 // shown is the whole path of a file.
@@ -141,7 +139,10 @@ func (p *placing) findOwner(word string) error {
 // file puts one into its place: written beside it, synced, and renamed, so that nobody ever
 // sees a part. Written is false where the same was there already.
 func (p *placing) file(from, to string) (written bool, err error) {
-	in, err := os.Open(from)
+	in, err := os.OpenFile(from, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if errors.Is(err, syscall.ELOOP) {
+		return false, core.Faultf(core.CodeBadInput, "%s was sent as a link, and only files are copied", from)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -188,7 +189,7 @@ func (p *placing) equal(in *os.File, size int64, to string, there int64) bool {
 	if size != there {
 		return false
 	}
-	other, err := p.below.Open(to)
+	other, err := p.below.OpenFile(to, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may have become a pipe
 	if err != nil {
 		return false
 	}
@@ -216,7 +217,7 @@ func (p *placing) clear(to string) {
 			continue
 		}
 		path := filepath.Join(dir, file.Name())
-		if left, err := p.below.Open(path); err == nil {
+		if left, err := p.below.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0); err == nil {
 			if unix.Flock(int(left.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
 				_ = p.below.Remove(path)
 			}

@@ -94,6 +94,35 @@ func (a *attempt) lasted(printed bool) {
 	}
 }
 
+// sealedMode marks the directory of an attempt that has ended. Root owns such a directory, and
+// its group ID, which the mode gives no rights, records the ID of the user that the attempt ran as.
+const sealedMode = fs.ModeDir | fs.ModeSticky | 0o700
+
+// sealWorkDir closes the directory of an attempt that has ended to the attempt's user, as whom
+// the tasks of other submitters may run, too.
+func (a *attempt) sealWorkDir() error {
+	if a.exec.User == nil || a.exec.Cwd == "" || a.exec.KeepChildren {
+		return nil
+	}
+	dir := WorkDir(a.dataDir, a.fence)
+	switch err := os.Chown(dir, 0, int(a.exec.User.Uid)); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return os.Chmod(dir, sealedMode)
+}
+
+// WorkDirUser returns the ID of the user whose attempt runs, or ran, in a directory.
+func WorkDirUser(dir fs.FileInfo) int {
+	stat := dir.Sys().(*syscall.Stat_t)
+	if stat.Uid == 0 && dir.Mode() == sealedMode {
+		return int(stat.Gid)
+	}
+	return int(stat.Uid)
+}
+
 // withWork adds to what is kept the directories of attempts.
 func (o *Output) withWork(kept []keptSpool, live func(core.Fence) bool) ([]keptSpool, error) {
 	dirs, err := os.ReadDir(workDir(o.dataDir))
