@@ -3742,10 +3742,12 @@ func (x *Entry) GetCommands() []*Command {
 // Command is one change of the replicated state (core/ledger says what each
 // means and when it is refused).
 type Command struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Proposer uint64                 `protobuf:"fixed64,1,opt,name=proposer,proto3" json:"proposer,omitempty"` // NodeID that asked
-	Id       uint64                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`              // its request, to be answered when applied; 0: nobody waits
-	User     string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`           // who asked the proposer for it, as its kernel says; empty: nobody did; since feature level 5
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Proposer   uint64                 `protobuf:"fixed64,1,opt,name=proposer,proto3" json:"proposer,omitempty"`                        // NodeID that asked
+	Id         uint64                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`                                     // its request, to be answered when applied; 0: nobody waits
+	User       string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`                                  // who asked the proposer for it, as its kernel says; empty: nobody did; since feature level 5
+	Admin      bool                   `protobuf:"varint,620,opt,name=admin,proto3" json:"admin,omitempty"`                             // that user is an administrator there; since feature level 6
+	OwnersOnly bool                   `protobuf:"varint,621,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // refused if it would change another user's schedule or value; since feature level 6
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Command_MemberUp
@@ -3834,6 +3836,20 @@ func (x *Command) GetUser() string {
 		return x.User
 	}
 	return ""
+}
+
+func (x *Command) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
+func (x *Command) GetOwnersOnly() bool {
+	if x != nil {
+		return x.OwnersOnly
+	}
+	return false
 }
 
 func (x *Command) GetBody() isCommand_Body {
@@ -6647,12 +6663,14 @@ func (x *Note) GetText() []byte {
 type Offer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
-	Free          bool                   `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`                        // any command
-	Tasks         []*Definition          `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`                       // by name
-	Unable        []*Unable              `protobuf:"bytes,380,rep,name=unable,proto3" json:"unable,omitempty"`                   // what it is configured to run and cannot
-	RunOnce       bool                   `protobuf:"varint,460,opt,name=run_once,json=runOnce,proto3" json:"run_once,omitempty"` // no task of the cluster is run a second time by itself; since feature level 5
-	Reboots       bool                   `protobuf:"varint,461,opt,name=reboots,proto3" json:"reboots,omitempty"`                // it lets administrators reboot it; since feature level 5
-	Has           []*Amount              `protobuf:"bytes,381,rep,name=has,proto3" json:"has,omitempty"`                         // what tasks can need; since feature level 5
+	Free          bool                   `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`                                      // any command
+	Tasks         []*Definition          `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`                                     // by name
+	Unable        []*Unable              `protobuf:"bytes,380,rep,name=unable,proto3" json:"unable,omitempty"`                                 // what it is configured to run and cannot
+	RunOnce       bool                   `protobuf:"varint,460,opt,name=run_once,json=runOnce,proto3" json:"run_once,omitempty"`               // no task of the cluster is run a second time by itself; since feature level 5
+	Reboots       bool                   `protobuf:"varint,461,opt,name=reboots,proto3" json:"reboots,omitempty"`                              // it lets administrators reboot it; since feature level 5
+	Has           []*Amount              `protobuf:"bytes,381,rep,name=has,proto3" json:"has,omitempty"`                                       // what tasks can need; since feature level 5
+	OwnersOnly    bool                   `protobuf:"varint,620,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"`      // its socket lets only owners change things; since feature level 6
+	UnknownUsers  []string               `protobuf:"bytes,621,rep,name=unknown_users,json=unknownUsers,proto3" json:"unknown_users,omitempty"` // submitters whose commands it cannot run as them, sorted; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6736,6 +6754,20 @@ func (x *Offer) GetHas() []*Amount {
 	return nil
 }
 
+func (x *Offer) GetOwnersOnly() bool {
+	if x != nil {
+		return x.OwnersOnly
+	}
+	return false
+}
+
+func (x *Offer) GetUnknownUsers() []string {
+	if x != nil {
+		return x.UnknownUsers
+	}
+	return nil
+}
+
 // Unable is what a member would run, if something were not in the way.
 type Unable struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6799,14 +6831,18 @@ func (x *Unable) GetTasks() []string {
 
 // Definition is a task that a member has in its configuration.
 type Definition struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Digest        uint64                 `protobuf:"fixed64,2,opt,name=digest,proto3" json:"digest,omitempty"`        // of all that the configuration says of it
-	Args          bool                   `protobuf:"varint,3,opt,name=args,proto3" json:"args,omitempty"`             // it takes arguments
-	Once          bool                   `protobuf:"varint,4,opt,name=once,proto3" json:"once,omitempty"`             // it is never run a second time
-	Idempotent    bool                   `protobuf:"varint,6,opt,name=idempotent,proto3" json:"idempotent,omitempty"` // it may be, whatever run_once says; since feature level 5
-	Need          []*Amount              `protobuf:"bytes,5,rep,name=need,proto3" json:"need,omitempty"`              // at least, of this member, while it runs; since feature level 5
-	Secrets       []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`        // keys of those that it gets; since feature level 5
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Name       string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Digest     uint64                 `protobuf:"fixed64,2,opt,name=digest,proto3" json:"digest,omitempty"`        // of all that the configuration says of it
+	Args       bool                   `protobuf:"varint,3,opt,name=args,proto3" json:"args,omitempty"`             // it takes arguments
+	Once       bool                   `protobuf:"varint,4,opt,name=once,proto3" json:"once,omitempty"`             // it is never run a second time
+	Idempotent bool                   `protobuf:"varint,6,opt,name=idempotent,proto3" json:"idempotent,omitempty"` // it may be, whatever run_once says; since feature level 5
+	Need       []*Amount              `protobuf:"bytes,5,rep,name=need,proto3" json:"need,omitempty"`              // at least, of this member, while it runs; since feature level 5
+	Secrets    []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`        // keys of those that it gets; since feature level 5
+	// Since feature level 6:
+	AcceptFiles   bool     `protobuf:"varint,620,opt,name=accept_files,json=acceptFiles,proto3" json:"accept_files,omitempty"` // it takes files, even without args
+	AdminFiles    bool     `protobuf:"varint,621,opt,name=admin_files,json=adminFiles,proto3" json:"admin_files,omitempty"`    // it takes files only from administrators
+	Who           []string `protobuf:"bytes,622,rep,name=who,proto3" json:"who,omitempty"`                                     // the users and @groups that may start it, besides administrators; none: all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6886,6 +6922,27 @@ func (x *Definition) GetNeed() []*Amount {
 func (x *Definition) GetSecrets() []string {
 	if x != nil {
 		return x.Secrets
+	}
+	return nil
+}
+
+func (x *Definition) GetAcceptFiles() bool {
+	if x != nil {
+		return x.AcceptFiles
+	}
+	return false
+}
+
+func (x *Definition) GetAdminFiles() bool {
+	if x != nil {
+		return x.AdminFiles
+	}
+	return false
+}
+
+func (x *Definition) GetWho() []string {
+	if x != nil {
+		return x.Who
 	}
 	return nil
 }
@@ -6978,17 +7035,22 @@ type Spec struct {
 	Place *Place `protobuf:"bytes,264,opt,name=place,proto3" json:"place,omitempty"` // in the place of a command: files go to where they belong
 	// What it waits for, what it takes of its member, and what its elements are for: all
 	// since feature level 5.
-	After         [][]byte  `protobuf:"bytes,265,rep,name=after,proto3" json:"after,omitempty"`                              // tasks that must have succeeded before it begins
-	AfterEnded    [][]byte  `protobuf:"bytes,266,rep,name=after_ended,json=afterEnded,proto3" json:"after_ended,omitempty"`  // tasks that must have ended, however
-	AtNanos       int64     `protobuf:"varint,267,opt,name=at_nanos,json=atNanos,proto3" json:"at_nanos,omitempty"`          // Unix time before which it does not begin
-	Need          []*Amount `protobuf:"bytes,268,rep,name=need,proto3" json:"need,omitempty"`                                // of its member, while it runs
-	AtMost        []*Amount `protobuf:"bytes,269,rep,name=at_most,json=atMost,proto3" json:"at_most,omitempty"`              // with this key so many tasks at once in the cluster
-	Items         *Blob     `protobuf:"bytes,270,opt,name=items,proto3" json:"items,omitempty"`                              // of an array: what each element is for
-	Among         []uint64  `protobuf:"fixed64,271,rep,packed,name=among,proto3" json:"among,omitempty"`                     // of --all: only these members; none: all
-	Turns         *Turns    `protobuf:"bytes,273,opt,name=turns,proto3" json:"turns,omitempty"`                              // of all members: one after the other
-	Rerun         bool      `protobuf:"varint,274,opt,name=rerun,proto3" json:"rerun,omitempty"`                             // it may run again, whatever run_once says
-	By            string    `protobuf:"bytes,480,opt,name=by,proto3" json:"by,omitempty"`                                    // who submitted it, as his machine calls him; no part of what is run; since feature level 5
-	NoTruncate    bool      `protobuf:"varint,481,opt,name=no_truncate,json=noTruncate,proto3" json:"no_truncate,omitempty"` // it is held back where its output has no room, as long as somebody reads that; since feature level 5
+	After      [][]byte  `protobuf:"bytes,265,rep,name=after,proto3" json:"after,omitempty"`                              // tasks that must have succeeded before it begins
+	AfterEnded [][]byte  `protobuf:"bytes,266,rep,name=after_ended,json=afterEnded,proto3" json:"after_ended,omitempty"`  // tasks that must have ended, however
+	AtNanos    int64     `protobuf:"varint,267,opt,name=at_nanos,json=atNanos,proto3" json:"at_nanos,omitempty"`          // Unix time before which it does not begin
+	Need       []*Amount `protobuf:"bytes,268,rep,name=need,proto3" json:"need,omitempty"`                                // of its member, while it runs
+	AtMost     []*Amount `protobuf:"bytes,269,rep,name=at_most,json=atMost,proto3" json:"at_most,omitempty"`              // with this key so many tasks at once in the cluster
+	Items      *Blob     `protobuf:"bytes,270,opt,name=items,proto3" json:"items,omitempty"`                              // of an array: what each element is for
+	Among      []uint64  `protobuf:"fixed64,271,rep,packed,name=among,proto3" json:"among,omitempty"`                     // of --all: only these members; none: all
+	Turns      *Turns    `protobuf:"bytes,273,opt,name=turns,proto3" json:"turns,omitempty"`                              // of all members: one after the other
+	Rerun      bool      `protobuf:"varint,274,opt,name=rerun,proto3" json:"rerun,omitempty"`                             // it may run again, whatever run_once says
+	By         string    `protobuf:"bytes,480,opt,name=by,proto3" json:"by,omitempty"`                                    // who submitted it, as his machine calls him; no part of what is run; since feature level 5
+	NoTruncate bool      `protobuf:"varint,481,opt,name=no_truncate,json=noTruncate,proto3" json:"no_truncate,omitempty"` // it is held back where its output has no room, as long as somebody reads that; since feature level 5
+	// What the submitter's machine says about the submitter. Like by, it is no part of what is
+	// run. Since feature level 6.
+	Admin         bool     `protobuf:"varint,620,opt,name=admin,proto3" json:"admin,omitempty"`                             // an administrator
+	Groups        []string `protobuf:"bytes,621,rep,name=groups,proto3" json:"groups,omitempty"`                            // those of the submitter's groups that a Definition.who names
+	OwnersOnly    bool     `protobuf:"varint,622,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // its key and its end mean nothing to other users' tasks and schedules
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7292,6 +7354,27 @@ func (x *Spec) GetBy() string {
 func (x *Spec) GetNoTruncate() bool {
 	if x != nil {
 		return x.NoTruncate
+	}
+	return false
+}
+
+func (x *Spec) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
+func (x *Spec) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *Spec) GetOwnersOnly() bool {
+	if x != nil {
+		return x.OwnersOnly
 	}
 	return false
 }
@@ -8892,6 +8975,7 @@ type LockSession struct {
 	Fence         uint64                 `protobuf:"varint,4,opt,name=fence,proto3" json:"fence,omitempty"`                             // position of the command by which it has the lock; 0: it waits
 	SinceNanos    int64                  `protobuf:"varint,5,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"` // when it got it, or began to wait
 	LeaseNanos    int64                  `protobuf:"varint,6,opt,name=lease_nanos,json=leaseNanos,proto3" json:"lease_nanos,omitempty"` // as in AcquireLock
+	User          string                 `protobuf:"bytes,620,opt,name=user,proto3" json:"user,omitempty"`                              // who asked for it, as its member calls that user; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8966,6 +9050,13 @@ func (x *LockSession) GetLeaseNanos() int64 {
 		return x.LeaseNanos
 	}
 	return 0
+}
+
+func (x *LockSession) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
 }
 
 // Tombstone keeps the IDs of a forgotten member from coming back.
@@ -11003,11 +11094,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xea\v\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xa3\f\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
-	"\x04user\x18\x03 \x01(\tR\x04user\x12+\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x12\x15\n" +
+	"\x05admin\x18\xec\x04 \x01(\bR\x05admin\x12 \n" +
+	"\vowners_only\x18\xed\x04 \x01(\bR\n" +
+	"ownersOnly\x12+\n" +
 	"\tmember_up\x18\n" +
 	" \x01(\v2\f.hb.MemberUpH\x00R\bmemberUp\x121\n" +
 	"\vmember_down\x18\v \x01(\v2\x0e.hb.MemberDownH\x00R\n" +
@@ -11241,7 +11335,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x12forget_after_nanos\x18\n" +
 	" \x01(\x03R\x10forgetAfterNanos\"\x1a\n" +
 	"\x04Note\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\fR\x04text\"\xd0\x01\n" +
+	"\x04text\x18\x01 \x01(\fR\x04text\"\x98\x02\n" +
 	"\x05Offer\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12$\n" +
@@ -11251,11 +11345,14 @@ const file_hb_proto_rawDesc = "" +
 	"\brun_once\x18\xcc\x03 \x01(\bR\arunOnce\x12\x19\n" +
 	"\areboots\x18\xcd\x03 \x01(\bR\areboots\x12\x1d\n" +
 	"\x03has\x18\xfd\x02 \x03(\v2\n" +
-	".hb.AmountR\x03has\"D\n" +
+	".hb.AmountR\x03has\x12 \n" +
+	"\vowners_only\x18\xec\x04 \x01(\bR\n" +
+	"ownersOnly\x12$\n" +
+	"\runknown_users\x18\xed\x04 \x03(\tR\funknownUsers\"D\n" +
 	"\x06Unable\x12\x10\n" +
 	"\x03why\x18\x01 \x01(\tR\x03why\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12\x14\n" +
-	"\x05tasks\x18\x03 \x03(\tR\x05tasks\"\xba\x01\n" +
+	"\x05tasks\x18\x03 \x03(\tR\x05tasks\"\x93\x02\n" +
 	"\n" +
 	"Definition\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -11267,10 +11364,14 @@ const file_hb_proto_rawDesc = "" +
 	"idempotent\x12\x1e\n" +
 	"\x04need\x18\x05 \x03(\v2\n" +
 	".hb.AmountR\x04need\x12\x18\n" +
-	"\asecrets\x18\a \x03(\tR\asecrets\":\n" +
+	"\asecrets\x18\a \x03(\tR\asecrets\x12\"\n" +
+	"\faccept_files\x18\xec\x04 \x01(\bR\vacceptFiles\x12 \n" +
+	"\vadmin_files\x18\xed\x04 \x01(\bR\n" +
+	"adminFiles\x12\x11\n" +
+	"\x03who\x18\xee\x04 \x03(\tR\x03who\":\n" +
 	"\x06Submit\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
-	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\"\x9f\b\n" +
+	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\"\xf1\b\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -11317,7 +11418,11 @@ const file_hb_proto_rawDesc = "" +
 	"\x05rerun\x18\x92\x02 \x01(\bR\x05rerun\x12\x0f\n" +
 	"\x02by\x18\xe0\x03 \x01(\tR\x02by\x12 \n" +
 	"\vno_truncate\x18\xe1\x03 \x01(\bR\n" +
-	"noTruncateJ\x04\b4\x105J\x04\b5\x106\"_\n" +
+	"noTruncate\x12\x15\n" +
+	"\x05admin\x18\xec\x04 \x01(\bR\x05admin\x12\x17\n" +
+	"\x06groups\x18\xed\x04 \x03(\tR\x06groups\x12 \n" +
+	"\vowners_only\x18\xee\x04 \x01(\bR\n" +
+	"ownersOnlyJ\x04\b4\x105J\x04\b5\x106\"_\n" +
 	"\x05Turns\x12\x12\n" +
 	"\x04bare\x18\x01 \x01(\bR\x04bare\x12\x16\n" +
 	"\x06reboot\x18\x02 \x01(\bR\x06reboot\x12\x14\n" +
@@ -11454,7 +11559,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04acts\x18\xf4\x03 \x03(\v2\a.hb.ActR\x04actsJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"G\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
-	"\bsessions\x18\x02 \x03(\v2\x0f.hb.LockSessionR\bsessions\"\xab\x01\n" +
+	"\bsessions\x18\x02 \x03(\v2\x0f.hb.LockSessionR\bsessions\"\xc0\x01\n" +
 	"\vLockSession\x12\x18\n" +
 	"\asession\x18\x01 \x01(\fR\asession\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x16\n" +
@@ -11463,7 +11568,8 @@ const file_hb_proto_rawDesc = "" +
 	"\vsince_nanos\x18\x05 \x01(\x03R\n" +
 	"sinceNanos\x12\x1f\n" +
 	"\vlease_nanos\x18\x06 \x01(\x03R\n" +
-	"leaseNanos\"]\n" +
+	"leaseNanos\x12\x13\n" +
+	"\x04user\x18\xec\x04 \x01(\tR\x04user\"]\n" +
 	"\tTombstone\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04raft\x18\x02 \x01(\x06R\x04raft\x12\x12\n" +
