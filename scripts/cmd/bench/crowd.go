@@ -36,6 +36,7 @@ func parts() []part {
 		{"start", (*crowd).starts},
 		{"idle", (*crowd).rests},
 		{"killed", (*crowd).loseOne},
+		{"silent", (*crowd).silenceOne},
 		{"tenth", (*crowd).loseMany},
 		{"split", (*crowd).split},
 		{"command", (*crowd).command},
@@ -279,6 +280,11 @@ func (c *crowd) whole(ctx context.Context) error {
 func (c *crowd) mend(ctx context.Context) error {
 	if err := unplug(false); err != nil {
 		return err
+	}
+	for _, i := range c.nodes {
+		if err := i.host.mute(false); err != nil {
+			return err
+		}
 	}
 	_, err := c.startAll(ctx)
 	return err

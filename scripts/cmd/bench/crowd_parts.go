@@ -161,7 +161,17 @@ func madeOf(ctx context.Context, i *instance) string {
 
 // loseOne kills one member after another, and brings each back.
 func (c *crowd) loseOne(ctx context.Context) ([]row, error) {
-	const times, goal = 3, 200 * time.Millisecond
+	return c.failOne(ctx, "killed", killed, 200*time.Millisecond)
+}
+
+// silenceOne is loseOne with machines that fall silent, which only timeouts can detect.
+func (c *crowd) silenceOne(ctx context.Context) ([]row, error) {
+	return c.failOne(ctx, "silent", silenced, 6*time.Second)
+}
+
+// failOne measures how long all members take to detect the failure of one.
+func (c *crowd) failOne(ctx context.Context, part string, fail failure, goal time.Duration) ([]row, error) {
+	const times = 3
 	var took []time.Duration
 	wrong := 0
 	for range times {
@@ -169,14 +179,14 @@ func (c *crowd) loseOne(ctx context.Context) ([]row, error) {
 		if err != nil {
 			return nil, err
 		}
-		l, err := c.lose(ctx, pick(1, others))
+		l, err := c.lose(ctx, pick(1, others), fail)
 		if err != nil {
 			return nil, err
 		}
 		took, wrong = append(took, l.took), wrong+l.wrong
 	}
-	r := within(fmt.Sprintf("one killed: dead in every view (median of %d)", times), quantile(took, 0.5), goal)
-	r.measured = c.besideSerf("killed", fmt.Sprintf("%s, slowest %s, %d others called dead", r.measured, short(quantile(took, 1)), wrong))
+	r := within(fmt.Sprintf("one %s: dead in every view (median of %d)", part, times), quantile(took, 0.5), goal)
+	r.measured = c.besideSerf(part, fmt.Sprintf("%s, slowest %s, %d others called dead", r.measured, short(quantile(took, 1)), wrong))
 	r.met = r.met && wrong == 0
 	return []row{r}, nil
 }
@@ -192,7 +202,7 @@ func (c *crowd) loseMany(ctx context.Context) ([]row, error) {
 		plain[m.Name] = m.Role == "member"
 	}
 	victims := pick(max(1, len(c.nodes)/10), slices.DeleteFunc(slices.Clone(c.nodes), func(i *instance) bool { return !plain[i.name] }))
-	l, err := c.lose(ctx, victims)
+	l, err := c.lose(ctx, victims, killed)
 	if err != nil {
 		return nil, err
 	}
@@ -210,8 +220,8 @@ type loss struct {
 	wrong, entries int
 }
 
-// lose kills members at once, waits until all others and the log know, and starts them again.
-func (c *crowd) lose(ctx context.Context, victims []*instance) (l loss, err error) {
+// lose makes members fail at once, waits until all others and the log know, and starts them again.
+func (c *crowd) lose(ctx context.Context, victims []*instance, fail failure) (l loss, err error) {
 	if err := sleep(ctx, briefly(len(c.nodes), quiet)); err != nil {
 		return l, err
 	}
@@ -222,7 +232,9 @@ func (c *crowd) lose(ctx context.Context, victims []*instance) (l loss, err erro
 	from := time.Now()
 	for _, i := range victims {
 		gone[i.name] = true
-		i.process.Process.Kill()
+		if err := fail(i); err != nil {
+			return l, err
+		}
 	}
 	for _, i := range victims {
 		i.kill()
@@ -258,6 +270,11 @@ func (c *crowd) lose(ctx context.Context, victims []*instance) (l loss, err erro
 		}
 	}
 	l.wrong, l.entries = len(wrong), len(entries)
+	for _, i := range victims {
+		if err := i.host.mute(false); err != nil {
+			return l, err
+		}
+	}
 	_, err = c.startAll(ctx)
 	return l, err
 }

@@ -80,3 +80,18 @@ func TestTurnsOfALeaderAreCounted(t *testing.T) {
 		}
 	}
 }
+
+func TestAQueryOfSerfEndsAtItsLastAnswer(t *testing.T) {
+	t.Parallel()
+	var now time.Time
+	out := serfAnswers{now: func() time.Time { return now }}
+	for ms, text := range []string{"Ack from 'n1'\n", "Response from 'n1': 6.1\nResp", "onse from 'n2': 6.1\n", "Total Responses: 2\n"} {
+		now = time.UnixMilli(int64(ms))
+		if _, err := out.Write([]byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out.count != 2 || out.last.UnixMilli() != 2 {
+		t.Errorf("%d answers, the last after %d ms", out.count, out.last.UnixMilli())
+	}
+}

@@ -16,6 +16,8 @@ import (
 type host struct {
 	netns *os.File
 	addr  string // without a port
+	// port is the other end of its cable, which belongs to bridge.
+	port, bridge string
 }
 
 // newHosts puts so many hosts on two bridges that a cable joins: the first half is on the
@@ -30,7 +32,7 @@ func newHosts(n int) (hosts []*host, err error) {
 	wires := "link add br0 type bridge\nlink set br0 up\nlink add br1 type bridge\nlink set br1 up\n" +
 		"link add cable0 type veth peer name cable1\nlink set cable0 master br0 up\nlink set cable1 master br1 up\n"
 	for k := range n {
-		h := &host{addr: fmt.Sprintf("10.77.%d.%d", (k+1)/250, (k+1)%250+1)}
+		h := &host{addr: fmt.Sprintf("10.77.%d.%d", (k+1)/250, (k+1)%250+1), port: fmt.Sprintf("p%d", k)}
 		if h.netns, err = newNamespace(); err != nil {
 			return nil, err
 		}
@@ -39,6 +41,7 @@ func newHosts(n int) (hosts []*host, err error) {
 		if k >= n/2 {
 			half = 1
 		}
+		h.bridge = fmt.Sprintf("br%d", half)
 		card := fmt.Sprintf("02:00:00:00:%02x:%02x", k>>8, k&0xff)
 		wires += fmt.Sprintf("link add p%d type veth peer name eth0 address %s netns /proc/%d/fd/%d\nlink set p%d master br%d up\n",
 			k, card, os.Getpid(), h.netns.Fd(), k, half)
@@ -65,6 +68,24 @@ func unplug(away bool) error {
 	}
 	return ip("link set cable0 up\n")
 }
+
+// mute takes the host off its bridge, which drops all its packets, or puts it back. The
+// host keeps its carrier, and nothing tells the others: they see a machine that lost power.
+func (h *host) mute(on bool) error {
+	if on {
+		return ip("link set " + h.port + " nomaster\n")
+	}
+	return ip("link set " + h.port + " master " + h.bridge + "\n")
+}
+
+// A failure makes a node fail.
+type failure func(*instance) error
+
+// killed kills a node's process. Its kernel closes its connections and refuses its packets.
+func killed(i *instance) error { return i.process.Process.Kill() }
+
+// silenced mutes a node's machine, and only then kills the process.
+func silenced(i *instance) error { return errors.Join(i.host.mute(true), killed(i)) }
 
 // removeHosts leaves the network as it was before newHosts.
 func removeHosts(hosts []*host) error {

@@ -69,7 +69,7 @@ func (b *bench) serfCrowd(ctx context.Context, hosts []*host) map[string]serfFig
 	for _, p := range []struct {
 		name    string
 		measure func(context.Context, func(string, serfFigure, error) bool) bool
-	}{{"idle", a.rest}, {"command", a.query}, {"killed", a.loseOne}, {"tenth", a.loseMany}, {"split", a.split}} {
+	}{{"idle", a.rest}, {"command", a.query}, {"killed", a.loseOne}, {"silent", a.silenceOne}, {"tenth", a.loseMany}, {"split", a.split}} {
 		if !b.parts.MatchString(p.name) {
 			continue
 		}
@@ -170,11 +170,12 @@ func (a *agents) rest(ctx context.Context, note func(string, serfFigure, error) 
 		note("packets", serfFigure{text: fmt.Sprintf("%.1f/s", r.packets)}, nil)
 }
 
-// query has all agents run the command that members of hb run.
+// query has all agents run the command that members of hb run. The clock stops at the
+// last answer: serf query itself always waits for its timeout.
 func (a *agents) query(ctx context.Context, note func(string, serfFigure, error) bool) bool {
 	from := time.Now()
 	run := a.nodes[0].command(a.program, "query", "-rpc-addr=127.0.0.1:7373", "uname")
-	var out strings.Builder
+	out := serfAnswers{now: time.Now}
 	run.Stdout = &out
 	err := a.nodes[0].run(run.Start)
 	if err == nil {
@@ -182,28 +183,55 @@ func (a *agents) query(ctx context.Context, note func(string, serfFigure, error)
 		defer over()
 		err = run.Wait()
 	}
-	took := time.Since(from)
-	note("command", serfFigure{fmt.Sprintf("query %s, %d answered", short(took), strings.Count(out.String(), "Response from")), took}, err)
+	if err == nil && out.count == 0 {
+		err = errors.New("no agent answered")
+	}
+	took := out.last.Sub(from)
+	note("command", serfFigure{fmt.Sprintf("query %s, %d answered", short(took), out.count), took}, err)
 	return true
 }
 
+// serfAnswers is a writer that counts the answers that serf query prints, and times the last.
+type serfAnswers struct {
+	now   func() time.Time
+	text  strings.Builder
+	count int
+	last  time.Time
+}
+
+func (s *serfAnswers) Write(p []byte) (int, error) {
+	s.text.Write(p)
+	if n := strings.Count(s.text.String(), "Response from"); n > s.count {
+		s.count, s.last = n, s.now()
+	}
+	return len(p), nil
+}
+
 func (a *agents) loseOne(ctx context.Context, note func(string, serfFigure, error) bool) bool {
-	took, _, err := a.lose(ctx, pick(1, a.nodes[1:]))
+	took, _, err := a.lose(ctx, pick(1, a.nodes[1:]), killed)
 	return note("killed", serfFigure{short(took), took}, err)
 }
 
+func (a *agents) silenceOne(ctx context.Context, note func(string, serfFigure, error) bool) bool {
+	took, _, err := a.lose(ctx, pick(1, a.nodes[1:]), silenced)
+	return note("silent", serfFigure{short(took), took}, err)
+}
+
 func (a *agents) loseMany(ctx context.Context, note func(string, serfFigure, error) bool) bool {
-	took, wrong, err := a.lose(ctx, pick(max(1, len(a.nodes)/10), a.nodes[1:]))
+	took, wrong, err := a.lose(ctx, pick(max(1, len(a.nodes)/10), a.nodes[1:]), killed)
 	return note("tenth", serfFigure{fmt.Sprintf("%d, after %s", wrong, short(took)), took}, err)
 }
 
-// lose kills agents, waits until all others call them failed, and starts them again. It
+// lose makes agents fail, waits until all others call them failed, and starts them again. It
 // also counts those that were called so and live.
-func (a *agents) lose(ctx context.Context, victims []*instance) (took time.Duration, wrong int, err error) {
+func (a *agents) lose(ctx context.Context, victims []*instance, fail failure) (took time.Duration, wrong int, err error) {
 	gone := map[string]bool{}
 	from := time.Now()
 	for _, i := range victims {
 		gone[i.name] = true
+		if err := fail(i); err != nil {
+			return 0, 0, err
+		}
 		i.kill()
 	}
 	survivors := map[*serfView]bool{}
@@ -233,7 +261,7 @@ func (a *agents) lose(ctx context.Context, victims []*instance) (took time.Durat
 	for k, i := range a.nodes {
 		if gone[i.name] {
 			clear(a.views[k].alive)
-			err = errors.Join(err, i.start())
+			err = errors.Join(err, i.host.mute(false), i.start())
 		}
 	}
 	return took, len(mistaken), errors.Join(err, a.whole(ctx))
