@@ -21,18 +21,14 @@ import (
 	"hb/core/wire"
 )
 
-// releasedLevel is the feature level of the last release.
+// releasedLevel is the feature level of the release bf44150.
 const releasedLevel core.Features = 4
 
-// releasedSchema is what the programs of the last release know of a message; they stop at
+// releasedSchema is what the programs of a release know of a message; they stop at
 // a log entry that says more.
-func releasedSchema(t *testing.T, message protoreflect.Name) protoreflect.MessageDescriptor {
+func releasedSchema(t *testing.T, release string, message protoreflect.Name) protoreflect.MessageDescriptor {
 	t.Helper()
-	files, err := filepath.Glob("../../testdata/released/*/schema")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("there is none: %v", err)
-	}
-	text, err := os.ReadFile(files[len(files)-1])
+	text, err := os.ReadFile(filepath.Join("../../testdata/released", release, "schema"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +109,7 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 		return v.Cluster == releasedLevel && strings.Join(v.Holding, ",") == "n3 (hb sim)"
 	})
 
-	specs, known := newSpecs(), releasedSchema(t, "Spec").Fields()
+	specs, known := newSpecs(), releasedSchema(t, "bf44150", "Spec").Fields()
 	for fields, i := (&wire.Spec{}).ProtoReflect().Descriptor().Fields(), 0; i < fields.Len(); i++ {
 		if name := fields.Get(i).Name(); known.ByName(name) == nil && specs[name] == nil && unsaid[name] == nil {
 			t.Errorf("Spec.%s is newer than the last release: say here what it asks for", name)
@@ -139,7 +135,7 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 	pass(t, w, 5*time.Second)
 	w.leave(short)
 
-	command := releasedSchema(t, "Command")
+	command := releasedSchema(t, "bf44150", "Command")
 	log := w.Ask(0, node.FollowLog{})
 	until(t, w, 10*time.Second, func() bool { return log.Done })
 	looked := 0

@@ -1,0 +1,48 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+// A member of 3efe48be stops at an entry or a snapshot with a field that it does not know.
+func TestUnderFaultsAMixedClusterWritesOnlyWhat3efe48beReads(t *testing.T) {
+	for seed := uint64(1); seed <= 3; seed += 2 { // odd seeds keep their whole log
+		w := New(Options{Seed: seed, Time: 45 * time.Second, Faults: AllFaults()})
+		t.Cleanup(w.Close)
+		for _, old := range []int{0, 3} {
+			w.Install(old, 5)
+		}
+		if _, err := w.run(); err != nil {
+			t.Fatal(err)
+		}
+		known := func(m proto.Message, data []byte) {
+			t.Helper()
+			old := dynamicpb.NewMessage(releasedSchema(t, "3efe48be", m.ProtoReflect().Descriptor().Name()))
+			if err := proto.Unmarshal(data, old); err != nil {
+				t.Fatal(err)
+			}
+			if more := strange(old); len(more) > 0 {
+				t.Errorf("seed %d: 3efe48be does not know all of %v", seed, more)
+			}
+		}
+		log := w.Ask(w.Leader(), node.FollowLog{})
+		until(t, w, 10*time.Second, func() bool { return log.Done })
+		all := &wire.Entry{}
+		for _, r := range log.Replies {
+			all.Commands = append(all.Commands, r.(node.LogRecord).Commands...)
+		}
+		if len(all.Commands) < 10 {
+			t.Errorf("seed %d: the log has only %d commands", seed, len(all.Commands))
+		}
+		known(all, wire.Marshal(all))
+		known(&wire.Ledger{}, w.referee.ledger.Encode())
+		w.Close()
+	}
+}
