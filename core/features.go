@@ -62,6 +62,9 @@ const (
 	FeaturesLapse       Features = 5 // who joined by a token is forgotten after being down for long
 	FeaturesRepeats     Features = 5 // a command that comes twice is carried out once
 	FeaturesConnect     Features = 5 // members that cannot be dialled dial those who ask by datagram
+	FeaturesRelay       Features = 6 // members probe paths, and relay for each other
+	FeaturesHealth      Features = 6 // the log names broken links and impaired members; a member is down as unreachable
+	FeaturesAbandon     Features = 6 // a grant is taken from a member that is up and does not start it
 	FeaturesOwners      Features = 6 // tasks, commands and locks say whose they are, and offers who may run what
 	FeaturesReserves    Features = 6 // users who hold little of a shared limit get more when it is reached
 )

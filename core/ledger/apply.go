@@ -81,6 +81,8 @@ func (s *State) apply(o *Outcome) {
 		s.setValue(o, b.SetValue)
 	case *wire.Command_Offer:
 		s.offer(o, b.Offer)
+	case *wire.Command_SetHealth:
+		s.setHealth(o, b.SetHealth)
 	case *wire.Command_Deed:
 		o.Verdict = judgeDeed(b.Deed)
 	case *wire.Command_Note:

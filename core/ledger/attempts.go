@@ -92,7 +92,7 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 		return
 	}
 	m, ok := s.members[core.NodeID(open.Node)]
-	if ok && m.State == Up && !c.Unstarted {
+	if ok && m.State == Up && !c.Unstarted && !(c.Abandoned && s.features >= core.FeaturesAbandon) {
 		o.Verdict = refuse(core.CodeBusy, "task %v: its member %s is up", core.TaskID(c.Task), m.Row.Name)
 		return
 	}

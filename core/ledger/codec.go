@@ -49,7 +49,7 @@ func (s *State) Version() *Version {
 			DatagramKeys: s.keys,
 			Locks:        s.Locks(),
 			Values:       s.Values(), ValuesIndex: s.values.changed, Carried: s.lastCarried(),
-			Acts: s.acts,
+			Acts: s.acts, Health: s.health,
 		},
 		tasks: make([]kept, 0, s.tasks.all.len()),
 	}
@@ -284,7 +284,7 @@ func (s *State) load(l *wire.Ledger) error {
 			return err
 		}
 	}
-	s.acts = l.Acts
+	s.acts, s.health = l.Acts, l.Health
 	if err := s.checkActs(); err != nil {
 		return err
 	}

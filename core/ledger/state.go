@@ -62,11 +62,13 @@ const (
 	Shutdown = "shutdown" // it has said that it ends
 	Restart  = "restart"  // it has said that it will be back in a moment
 	Overdue  = "overdue"  // and was not
+
+	Unreachable = "unreachable" // it lives, but the leader has no path to it
 )
 
 // DownDetails are the details that an event agreed-down may have.
 func DownDetails() []string {
-	return []string{Crash, Unsteady, Shutdown, Restart, Overdue, Left, reasonForgotten}
+	return []string{Crash, Unsteady, Shutdown, Restart, Overdue, Unreachable, Left, reasonForgotten}
 }
 
 // State is the ledger as of one index of the log.
@@ -98,6 +100,7 @@ type State struct {
 	locks    []*wire.Lock           // by name
 	sessions map[LockSession]string // the name of the lock that each is in
 	acts     []*wire.Act            // oldest first
+	health   *wire.Health
 
 	tasks  index
 	specs  shared

@@ -46,7 +46,7 @@ func frameRight(e *wire.Envelope) right {
 	switch e.Body.(type) {
 	case *wire.Envelope_Join:
 		return anyones
-	case *wire.Envelope_Welcome, *wire.Envelope_Refusal, *wire.Envelope_Echo, *wire.Envelope_Watch,
+	case *wire.Envelope_Welcome, *wire.Envelope_Refusal, *wire.Envelope_Echo, *wire.Envelope_Watch, *wire.Envelope_PathProbe,
 		*wire.Envelope_Raft, // and engineRight
 		*wire.Envelope_Rows, *wire.Envelope_MeshAsk, *wire.Envelope_Mesh,
 		*wire.Envelope_Pull, *wire.Envelope_Page, *wire.Envelope_PositionAsk, *wire.Envelope_Position,

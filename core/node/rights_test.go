@@ -120,7 +120,7 @@ var may = map[string][]core.NodeID{
 var ofFrames = map[string]string{
 	"anybody": "join",
 	"members": "welcome refusal raft pull page propose read_index done output_pull output_chunk echo rows transfer " +
-		"refused running explain runs_ask lease_ask position_ask position mesh_ask mesh watch key_ask key_given",
+		"refused running explain runs_ask lease_ask position_ask position mesh_ask mesh watch path_probe key_ask key_given",
 	"leaders": "proposed read_indexed grant kill done_ack explained runs lease_given",
 }
 
@@ -184,7 +184,7 @@ func TestEveryCommandIsTakenFromThoseOnlyWhoHaveTheRight(t *testing.T) {
 	table := map[string]string{
 		"members": "submit cancel note drain set_voters set_vote forget set_schedule drop_schedule pause_schedule create_token revoke_token admit rotate_key wrap_key set_value deed",
 		"signers": "certify entrust",
-		"nobody":  "member_up member_down assign finish requeue expire raise_features fire recertify offer release acquire_lock release_lock",
+		"nobody":  "member_up member_down assign finish requeue expire set_health raise_features fire recertify offer release acquire_lock release_lock",
 	}
 	s := crowded(t)
 	for kind, c := range bodies(t, &wire.Command{}) {

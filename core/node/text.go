@@ -39,6 +39,8 @@ func (n *Node) commandText(c *wire.Command) string {
 			verb += "and empty "
 		}
 		return verb + n.nameOf(core.NodeID(b.Drain.Node))
+	case *wire.Command_SetHealth:
+		return fmt.Sprintf("health: %d broken links, %d impaired members", len(b.SetHealth.GetLinks()), len(b.SetHealth.GetMembers()))
 	case *wire.Command_Deed:
 		return b.Deed.Subject + ": " + b.Deed.Text
 	case *wire.Command_Note:

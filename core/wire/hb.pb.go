@@ -72,6 +72,7 @@ type Envelope struct {
 	//	*Envelope_Watch
 	//	*Envelope_KeyAsk
 	//	*Envelope_KeyGiven
+	//	*Envelope_PathProbe
 	Body          isEnvelope_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -469,6 +470,15 @@ func (x *Envelope) GetKeyGiven() *KeyGiven {
 	return nil
 }
 
+func (x *Envelope) GetPathProbe() *PathProbe {
+	if x != nil {
+		if x, ok := x.Body.(*Envelope_PathProbe); ok {
+			return x.PathProbe
+		}
+	}
+	return nil
+}
+
 type isEnvelope_Body interface {
 	isEnvelope_Body()
 }
@@ -609,6 +619,10 @@ type Envelope_KeyGiven struct {
 	KeyGiven *KeyGiven `protobuf:"bytes,243,opt,name=key_given,json=keyGiven,proto3,oneof"`
 }
 
+type Envelope_PathProbe struct {
+	PathProbe *PathProbe `protobuf:"bytes,700,opt,name=path_probe,json=pathProbe,proto3,oneof"`
+}
+
 func (*Envelope_Join) isEnvelope_Body() {}
 
 func (*Envelope_Welcome) isEnvelope_Body() {}
@@ -676,6 +690,8 @@ func (*Envelope_Watch) isEnvelope_Body() {}
 func (*Envelope_KeyAsk) isEnvelope_Body() {}
 
 func (*Envelope_KeyGiven) isEnvelope_Body() {}
+
+func (*Envelope_PathProbe) isEnvelope_Body() {}
 
 // KeyAsk asks a member for the key that datagrams are sealed with, because this
 // node hears of a later one than it has.
@@ -822,6 +838,275 @@ func (*Watch) Descriptor() ([]byte, []int) {
 	return file_hb_proto_rawDescGZIP(), []int{3}
 }
 
+// PathProbe tests one path between two members, in both directions: the receiver
+// replies on the same path.
+type PathProbe struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Nonce         uint64                 `protobuf:"varint,1,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	Reply         bool                   `protobuf:"varint,2,opt,name=reply,proto3" json:"reply,omitempty"`
+	Via           uint64                 `protobuf:"fixed64,3,opt,name=via,proto3" json:"via,omitempty"`       // the relay; 0: the direct link
+	Padding       []byte                 `protobuf:"bytes,4,opt,name=padding,proto3" json:"padding,omitempty"` // fills a packet, because some links lose only large ones
+	Links         []*BrokenLink          `protobuf:"bytes,5,rep,name=links,proto3" json:"links,omitempty"`     // the sender's own
+	Load          []byte                 `protobuf:"bytes,6,opt,name=load,proto3" json:"load,omitempty"`       // a load report datagram, for a leader that receives no UDP
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PathProbe) Reset() {
+	*x = PathProbe{}
+	mi := &file_hb_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PathProbe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PathProbe) ProtoMessage() {}
+
+func (x *PathProbe) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PathProbe.ProtoReflect.Descriptor instead.
+func (*PathProbe) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PathProbe) GetNonce() uint64 {
+	if x != nil {
+		return x.Nonce
+	}
+	return 0
+}
+
+func (x *PathProbe) GetReply() bool {
+	if x != nil {
+		return x.Reply
+	}
+	return false
+}
+
+func (x *PathProbe) GetVia() uint64 {
+	if x != nil {
+		return x.Via
+	}
+	return 0
+}
+
+func (x *PathProbe) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
+func (x *PathProbe) GetLinks() []*BrokenLink {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *PathProbe) GetLoad() []byte {
+	if x != nil {
+		return x.Load
+	}
+	return nil
+}
+
+// BrokenLink is a direct link between two members that does not work.
+type BrokenLink struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	A             uint64                 `protobuf:"fixed64,1,opt,name=a,proto3" json:"a,omitempty"` // the lower NodeID
+	B             uint64                 `protobuf:"fixed64,2,opt,name=b,proto3" json:"b,omitempty"`
+	Via           uint64                 `protobuf:"fixed64,3,opt,name=via,proto3" json:"via,omitempty"`                       // the member that relays for them; 0: none
+	UdpOnly       bool                   `protobuf:"varint,4,opt,name=udp_only,json=udpOnly,proto3" json:"udp_only,omitempty"` // TCP passes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BrokenLink) Reset() {
+	*x = BrokenLink{}
+	mi := &file_hb_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BrokenLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BrokenLink) ProtoMessage() {}
+
+func (x *BrokenLink) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BrokenLink.ProtoReflect.Descriptor instead.
+func (*BrokenLink) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *BrokenLink) GetA() uint64 {
+	if x != nil {
+		return x.A
+	}
+	return 0
+}
+
+func (x *BrokenLink) GetB() uint64 {
+	if x != nil {
+		return x.B
+	}
+	return 0
+}
+
+func (x *BrokenLink) GetVia() uint64 {
+	if x != nil {
+		return x.Via
+	}
+	return 0
+}
+
+func (x *BrokenLink) GetUdpOnly() bool {
+	if x != nil {
+		return x.UdpOnly
+	}
+	return false
+}
+
+// Impaired is a member that is up but cannot work.
+type Impaired struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Votes         bool                   `protobuf:"varint,3,opt,name=votes,proto3" json:"votes,omitempty"` // it still counts for a quorum
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Impaired) Reset() {
+	*x = Impaired{}
+	mi := &file_hb_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Impaired) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Impaired) ProtoMessage() {}
+
+func (x *Impaired) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Impaired.ProtoReflect.Descriptor instead.
+func (*Impaired) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Impaired) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *Impaired) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Impaired) GetVotes() bool {
+	if x != nil {
+		return x.Votes
+	}
+	return false
+}
+
+// Health is the leader's report of what is broken; since feature level 6.
+type Health struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Links         []*BrokenLink          `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`     // sorted by their ends
+	Members       []*Impaired            `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"` // sorted by node
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Health) Reset() {
+	*x = Health{}
+	mi := &file_hb_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Health) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Health) ProtoMessage() {}
+
+func (x *Health) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Health.ProtoReflect.Descriptor instead.
+func (*Health) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Health) GetLinks() []*BrokenLink {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *Health) GetMembers() []*Impaired {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
 // Join asks any member to be let in.
 type Join struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -838,7 +1123,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_hb_proto_msgTypes[4]
+	mi := &file_hb_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -850,7 +1135,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[4]
+	mi := &file_hb_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -863,7 +1148,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{4}
+	return file_hb_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Join) GetName() string {
@@ -932,7 +1217,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_hb_proto_msgTypes[5]
+	mi := &file_hb_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -944,7 +1229,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[5]
+	mi := &file_hb_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -957,7 +1242,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{5}
+	return file_hb_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Welcome) GetCluster() []byte {
@@ -1030,7 +1315,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_hb_proto_msgTypes[6]
+	mi := &file_hb_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1327,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[6]
+	mi := &file_hb_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1340,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{6}
+	return file_hb_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Refusal) GetReason() string {
@@ -1111,7 +1396,7 @@ type Rows struct {
 
 func (x *Rows) Reset() {
 	*x = Rows{}
-	mi := &file_hb_proto_msgTypes[7]
+	mi := &file_hb_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1408,7 @@ func (x *Rows) String() string {
 func (*Rows) ProtoMessage() {}
 
 func (x *Rows) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[7]
+	mi := &file_hb_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1421,7 @@ func (x *Rows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rows.ProtoReflect.Descriptor instead.
 func (*Rows) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{7}
+	return file_hb_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Rows) GetRows() []*Row {
@@ -1196,7 +1481,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_hb_proto_msgTypes[8]
+	mi := &file_hb_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1208,7 +1493,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[8]
+	mi := &file_hb_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1221,7 +1506,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{8}
+	return file_hb_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Row) GetId() uint64 {
@@ -1326,7 +1611,7 @@ type Echo struct {
 
 func (x *Echo) Reset() {
 	*x = Echo{}
-	mi := &file_hb_proto_msgTypes[9]
+	mi := &file_hb_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1338,7 +1623,7 @@ func (x *Echo) String() string {
 func (*Echo) ProtoMessage() {}
 
 func (x *Echo) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[9]
+	mi := &file_hb_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1351,7 +1636,7 @@ func (x *Echo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Echo.ProtoReflect.Descriptor instead.
 func (*Echo) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{9}
+	return file_hb_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Echo) GetNonce() uint64 {
@@ -1384,7 +1669,7 @@ type Pull struct {
 
 func (x *Pull) Reset() {
 	*x = Pull{}
-	mi := &file_hb_proto_msgTypes[10]
+	mi := &file_hb_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1396,7 +1681,7 @@ func (x *Pull) String() string {
 func (*Pull) ProtoMessage() {}
 
 func (x *Pull) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[10]
+	mi := &file_hb_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1409,7 +1694,7 @@ func (x *Pull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pull.ProtoReflect.Descriptor instead.
 func (*Pull) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{10}
+	return file_hb_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Pull) GetNonce() uint64 {
@@ -1480,7 +1765,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_hb_proto_msgTypes[11]
+	mi := &file_hb_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1492,7 +1777,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[11]
+	mi := &file_hb_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1505,7 +1790,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{11}
+	return file_hb_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Page) GetNonce() uint64 {
@@ -1582,7 +1867,7 @@ type Propose struct {
 
 func (x *Propose) Reset() {
 	*x = Propose{}
-	mi := &file_hb_proto_msgTypes[12]
+	mi := &file_hb_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1594,7 +1879,7 @@ func (x *Propose) String() string {
 func (*Propose) ProtoMessage() {}
 
 func (x *Propose) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[12]
+	mi := &file_hb_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1607,7 +1892,7 @@ func (x *Propose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Propose.ProtoReflect.Descriptor instead.
 func (*Propose) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{12}
+	return file_hb_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Propose) GetId() uint64 {
@@ -1639,7 +1924,7 @@ type Proposed struct {
 
 func (x *Proposed) Reset() {
 	*x = Proposed{}
-	mi := &file_hb_proto_msgTypes[13]
+	mi := &file_hb_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1651,7 +1936,7 @@ func (x *Proposed) String() string {
 func (*Proposed) ProtoMessage() {}
 
 func (x *Proposed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[13]
+	mi := &file_hb_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1664,7 +1949,7 @@ func (x *Proposed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proposed.ProtoReflect.Descriptor instead.
 func (*Proposed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{13}
+	return file_hb_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Proposed) GetId() uint64 {
@@ -1719,7 +2004,7 @@ type ReadIndex struct {
 
 func (x *ReadIndex) Reset() {
 	*x = ReadIndex{}
-	mi := &file_hb_proto_msgTypes[14]
+	mi := &file_hb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +2016,7 @@ func (x *ReadIndex) String() string {
 func (*ReadIndex) ProtoMessage() {}
 
 func (x *ReadIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[14]
+	mi := &file_hb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +2029,7 @@ func (x *ReadIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndex.ProtoReflect.Descriptor instead.
 func (*ReadIndex) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{14}
+	return file_hb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReadIndex) GetId() uint64 {
@@ -1767,7 +2052,7 @@ type ReadIndexed struct {
 
 func (x *ReadIndexed) Reset() {
 	*x = ReadIndexed{}
-	mi := &file_hb_proto_msgTypes[15]
+	mi := &file_hb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1779,7 +2064,7 @@ func (x *ReadIndexed) String() string {
 func (*ReadIndexed) ProtoMessage() {}
 
 func (x *ReadIndexed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[15]
+	mi := &file_hb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1792,7 +2077,7 @@ func (x *ReadIndexed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexed.ProtoReflect.Descriptor instead.
 func (*ReadIndexed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{15}
+	return file_hb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReadIndexed) GetId() uint64 {
@@ -1833,7 +2118,7 @@ type PositionAsk struct {
 
 func (x *PositionAsk) Reset() {
 	*x = PositionAsk{}
-	mi := &file_hb_proto_msgTypes[16]
+	mi := &file_hb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +2130,7 @@ func (x *PositionAsk) String() string {
 func (*PositionAsk) ProtoMessage() {}
 
 func (x *PositionAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[16]
+	mi := &file_hb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +2143,7 @@ func (x *PositionAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionAsk.ProtoReflect.Descriptor instead.
 func (*PositionAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{16}
+	return file_hb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PositionAsk) GetNonce() uint64 {
@@ -1887,7 +2172,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_hb_proto_msgTypes[17]
+	mi := &file_hb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1899,7 +2184,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[17]
+	mi := &file_hb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1912,7 +2197,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{17}
+	return file_hb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Position) GetNonce() uint64 {
@@ -1998,7 +2283,7 @@ type Standing struct {
 
 func (x *Standing) Reset() {
 	*x = Standing{}
-	mi := &file_hb_proto_msgTypes[18]
+	mi := &file_hb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2010,7 +2295,7 @@ func (x *Standing) String() string {
 func (*Standing) ProtoMessage() {}
 
 func (x *Standing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[18]
+	mi := &file_hb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +2308,7 @@ func (x *Standing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Standing.ProtoReflect.Descriptor instead.
 func (*Standing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{18}
+	return file_hb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Standing) GetRaft() uint64 {
@@ -2063,7 +2348,7 @@ type MeshAsk struct {
 
 func (x *MeshAsk) Reset() {
 	*x = MeshAsk{}
-	mi := &file_hb_proto_msgTypes[19]
+	mi := &file_hb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2075,7 +2360,7 @@ func (x *MeshAsk) String() string {
 func (*MeshAsk) ProtoMessage() {}
 
 func (x *MeshAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[19]
+	mi := &file_hb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2088,7 +2373,7 @@ func (x *MeshAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeshAsk.ProtoReflect.Descriptor instead.
 func (*MeshAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{19}
+	return file_hb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MeshAsk) GetNonce() uint64 {
@@ -2132,7 +2417,7 @@ type Mesh struct {
 
 func (x *Mesh) Reset() {
 	*x = Mesh{}
-	mi := &file_hb_proto_msgTypes[20]
+	mi := &file_hb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2144,7 +2429,7 @@ func (x *Mesh) String() string {
 func (*Mesh) ProtoMessage() {}
 
 func (x *Mesh) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[20]
+	mi := &file_hb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2157,7 +2442,7 @@ func (x *Mesh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mesh.ProtoReflect.Descriptor instead.
 func (*Mesh) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{20}
+	return file_hb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Mesh) GetNonce() uint64 {
@@ -2201,7 +2486,7 @@ type MeshView struct {
 
 func (x *MeshView) Reset() {
 	*x = MeshView{}
-	mi := &file_hb_proto_msgTypes[21]
+	mi := &file_hb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2213,7 +2498,7 @@ func (x *MeshView) String() string {
 func (*MeshView) ProtoMessage() {}
 
 func (x *MeshView) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[21]
+	mi := &file_hb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2226,7 +2511,7 @@ func (x *MeshView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeshView.ProtoReflect.Descriptor instead.
 func (*MeshView) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{21}
+	return file_hb_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *MeshView) GetId() uint64 {
@@ -2267,7 +2552,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_hb_proto_msgTypes[22]
+	mi := &file_hb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2564,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[22]
+	mi := &file_hb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2577,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{22}
+	return file_hb_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Transfer) GetTo() uint64 {
@@ -2317,7 +2602,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_hb_proto_msgTypes[23]
+	mi := &file_hb_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2614,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[23]
+	mi := &file_hb_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2627,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{23}
+	return file_hb_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Grant) GetTask() []byte {
@@ -2402,7 +2687,7 @@ type Kill struct {
 
 func (x *Kill) Reset() {
 	*x = Kill{}
-	mi := &file_hb_proto_msgTypes[24]
+	mi := &file_hb_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2699,7 @@ func (x *Kill) String() string {
 func (*Kill) ProtoMessage() {}
 
 func (x *Kill) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[24]
+	mi := &file_hb_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2712,7 @@ func (x *Kill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kill.ProtoReflect.Descriptor instead.
 func (*Kill) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{24}
+	return file_hb_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Kill) GetTask() []byte {
@@ -2485,7 +2770,7 @@ type Running struct {
 
 func (x *Running) Reset() {
 	*x = Running{}
-	mi := &file_hb_proto_msgTypes[25]
+	mi := &file_hb_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2782,7 @@ func (x *Running) String() string {
 func (*Running) ProtoMessage() {}
 
 func (x *Running) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[25]
+	mi := &file_hb_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2795,7 @@ func (x *Running) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Running.ProtoReflect.Descriptor instead.
 func (*Running) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{25}
+	return file_hb_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Running) GetFences() []uint64 {
@@ -2552,7 +2837,7 @@ type RunsAsk struct {
 
 func (x *RunsAsk) Reset() {
 	*x = RunsAsk{}
-	mi := &file_hb_proto_msgTypes[26]
+	mi := &file_hb_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2849,7 @@ func (x *RunsAsk) String() string {
 func (*RunsAsk) ProtoMessage() {}
 
 func (x *RunsAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[26]
+	mi := &file_hb_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2862,7 @@ func (x *RunsAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunsAsk.ProtoReflect.Descriptor instead.
 func (*RunsAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{26}
+	return file_hb_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RunsAsk) GetId() uint64 {
@@ -2607,7 +2892,7 @@ type Runs struct {
 
 func (x *Runs) Reset() {
 	*x = Runs{}
-	mi := &file_hb_proto_msgTypes[27]
+	mi := &file_hb_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2619,7 +2904,7 @@ func (x *Runs) String() string {
 func (*Runs) ProtoMessage() {}
 
 func (x *Runs) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[27]
+	mi := &file_hb_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2632,7 +2917,7 @@ func (x *Runs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Runs.ProtoReflect.Descriptor instead.
 func (*Runs) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{27}
+	return file_hb_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Runs) GetId() uint64 {
@@ -2675,7 +2960,7 @@ type Explain struct {
 
 func (x *Explain) Reset() {
 	*x = Explain{}
-	mi := &file_hb_proto_msgTypes[28]
+	mi := &file_hb_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2687,7 +2972,7 @@ func (x *Explain) String() string {
 func (*Explain) ProtoMessage() {}
 
 func (x *Explain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[28]
+	mi := &file_hb_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2700,7 +2985,7 @@ func (x *Explain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explain.ProtoReflect.Descriptor instead.
 func (*Explain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{28}
+	return file_hb_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Explain) GetId() uint64 {
@@ -2740,7 +3025,7 @@ type Explained struct {
 
 func (x *Explained) Reset() {
 	*x = Explained{}
-	mi := &file_hb_proto_msgTypes[29]
+	mi := &file_hb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2752,7 +3037,7 @@ func (x *Explained) String() string {
 func (*Explained) ProtoMessage() {}
 
 func (x *Explained) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[29]
+	mi := &file_hb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2765,7 +3050,7 @@ func (x *Explained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explained.ProtoReflect.Descriptor instead.
 func (*Explained) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{29}
+	return file_hb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Explained) GetId() uint64 {
@@ -2837,7 +3122,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_hb_proto_msgTypes[30]
+	mi := &file_hb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2849,7 +3134,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[30]
+	mi := &file_hb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2862,7 +3147,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{30}
+	return file_hb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Candidate) GetNode() uint64 {
@@ -2954,7 +3239,7 @@ type LeaseAsk struct {
 
 func (x *LeaseAsk) Reset() {
 	*x = LeaseAsk{}
-	mi := &file_hb_proto_msgTypes[31]
+	mi := &file_hb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2966,7 +3251,7 @@ func (x *LeaseAsk) String() string {
 func (*LeaseAsk) ProtoMessage() {}
 
 func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[31]
+	mi := &file_hb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2979,7 +3264,7 @@ func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAsk.ProtoReflect.Descriptor instead.
 func (*LeaseAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{31}
+	return file_hb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LeaseAsk) GetId() uint64 {
@@ -3016,7 +3301,7 @@ type LeaseGiven struct {
 
 func (x *LeaseGiven) Reset() {
 	*x = LeaseGiven{}
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3028,7 +3313,7 @@ func (x *LeaseGiven) String() string {
 func (*LeaseGiven) ProtoMessage() {}
 
 func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3041,7 +3326,7 @@ func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGiven.ProtoReflect.Descriptor instead.
 func (*LeaseGiven) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{32}
+	return file_hb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LeaseGiven) GetId() uint64 {
@@ -3077,7 +3362,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3089,7 +3374,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3102,7 +3387,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{33}
+	return file_hb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Refused) GetTask() []byte {
@@ -3138,7 +3423,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3150,7 +3435,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3163,7 +3448,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{34}
+	return file_hb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Done) GetTask() []byte {
@@ -3197,7 +3482,7 @@ type DoneAck struct {
 
 func (x *DoneAck) Reset() {
 	*x = DoneAck{}
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3209,7 +3494,7 @@ func (x *DoneAck) String() string {
 func (*DoneAck) ProtoMessage() {}
 
 func (x *DoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3222,7 +3507,7 @@ func (x *DoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoneAck.ProtoReflect.Descriptor instead.
 func (*DoneAck) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{35}
+	return file_hb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DoneAck) GetFence() uint64 {
@@ -3248,7 +3533,7 @@ type OutputPull struct {
 
 func (x *OutputPull) Reset() {
 	*x = OutputPull{}
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3260,7 +3545,7 @@ func (x *OutputPull) String() string {
 func (*OutputPull) ProtoMessage() {}
 
 func (x *OutputPull) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3558,7 @@ func (x *OutputPull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputPull.ProtoReflect.Descriptor instead.
 func (*OutputPull) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{36}
+	return file_hb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *OutputPull) GetId() uint64 {
@@ -3343,7 +3628,7 @@ type OutputChunk struct {
 
 func (x *OutputChunk) Reset() {
 	*x = OutputChunk{}
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3355,7 +3640,7 @@ func (x *OutputChunk) String() string {
 func (*OutputChunk) ProtoMessage() {}
 
 func (x *OutputChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3368,7 +3653,7 @@ func (x *OutputChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputChunk.ProtoReflect.Descriptor instead.
 func (*OutputChunk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{37}
+	return file_hb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *OutputChunk) GetId() uint64 {
@@ -3450,7 +3735,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3462,7 +3747,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3475,7 +3760,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{38}
+	return file_hb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -3588,7 +3873,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3600,7 +3885,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3613,7 +3898,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{39}
+	return file_hb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -3697,7 +3982,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3709,7 +3994,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3722,7 +4007,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{40}
+	return file_hb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -3782,6 +4067,7 @@ type Command struct {
 	//	*Command_ReleaseLock
 	//	*Command_SetValue
 	//	*Command_Deed
+	//	*Command_SetHealth
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3789,7 +4075,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +4087,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +4100,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{41}
+	return file_hb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -4147,6 +4433,15 @@ func (x *Command) GetDeed() *Deed {
 	return nil
 }
 
+func (x *Command) GetSetHealth() *Health {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SetHealth); ok {
+			return x.SetHealth
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -4279,6 +4574,10 @@ type Command_Deed struct {
 	Deed *Deed `protobuf:"bytes,500,opt,name=deed,proto3,oneof"`
 }
 
+type Command_SetHealth struct {
+	SetHealth *Health `protobuf:"bytes,700,opt,name=set_health,json=setHealth,proto3,oneof"`
+}
+
 func (*Command_MemberUp) isCommand_Body() {}
 
 func (*Command_MemberDown) isCommand_Body() {}
@@ -4343,6 +4642,8 @@ func (*Command_SetValue) isCommand_Body() {}
 
 func (*Command_Deed) isCommand_Body() {}
 
+func (*Command_SetHealth) isCommand_Body() {}
+
 // Deed says what an administrator did that no other command tells: to the proposer itself, or
 // by way of it.
 type Deed struct {
@@ -4355,7 +4656,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4367,7 +4668,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4380,7 +4681,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{42}
+	return file_hb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Deed) GetSubject() string {
@@ -4413,7 +4714,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4425,7 +4726,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4438,7 +4739,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{43}
+	return file_hb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -4505,7 +4806,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4517,7 +4818,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4530,7 +4831,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{44}
+	return file_hb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Value) GetKey() string {
@@ -4591,7 +4892,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4603,7 +4904,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4616,7 +4917,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{45}
+	return file_hb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SetValue) GetKey() string {
@@ -4680,7 +4981,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4692,7 +4993,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4705,7 +5006,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{46}
+	return file_hb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -4739,7 +5040,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4751,7 +5052,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4764,7 +5065,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{47}
+	return file_hb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -4786,7 +5087,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4798,7 +5099,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4811,7 +5112,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{48}
+	return file_hb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -4845,7 +5146,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4857,7 +5158,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4870,7 +5171,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -4891,7 +5192,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4903,7 +5204,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4916,7 +5217,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -4944,7 +5245,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4956,7 +5257,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4969,7 +5270,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -4992,7 +5293,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5004,7 +5305,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5017,7 +5318,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -5063,7 +5364,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5075,7 +5376,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5088,7 +5389,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -5145,7 +5446,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5157,7 +5458,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5170,7 +5471,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -5205,7 +5506,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5217,7 +5518,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5230,7 +5531,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -5257,7 +5558,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5269,7 +5570,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5282,7 +5583,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -5303,7 +5604,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5315,7 +5616,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5328,7 +5629,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -5359,7 +5660,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5371,7 +5672,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5384,7 +5685,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Fire) GetName() string {
@@ -5431,7 +5732,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5443,7 +5744,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5456,7 +5757,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -5489,7 +5790,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5501,7 +5802,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5514,7 +5815,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Schedule) GetName() string {
@@ -5670,7 +5971,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5682,7 +5983,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5695,7 +5996,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -5740,7 +6041,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5752,7 +6053,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5765,7 +6066,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -5813,7 +6114,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5825,7 +6126,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5838,7 +6139,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -5865,7 +6166,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5877,7 +6178,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5890,7 +6191,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -5955,7 +6256,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5967,7 +6268,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5980,7 +6281,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -6023,7 +6324,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6035,7 +6336,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6048,7 +6349,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -6077,7 +6378,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6089,7 +6390,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6102,7 +6403,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -6140,7 +6441,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6152,7 +6453,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6165,7 +6466,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -6207,7 +6508,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6219,7 +6520,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6232,7 +6533,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -6261,7 +6562,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6273,7 +6574,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6286,7 +6587,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -6325,7 +6626,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6337,7 +6638,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6350,7 +6651,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -6412,7 +6713,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6424,7 +6725,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6437,7 +6738,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -6515,7 +6816,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6527,7 +6828,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6540,7 +6841,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -6623,7 +6924,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6635,7 +6936,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6648,7 +6949,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Note) GetText() []byte {
@@ -6677,7 +6978,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6689,7 +6990,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6702,7 +7003,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -6780,7 +7081,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6792,7 +7093,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6805,7 +7106,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Unable) GetWhy() string {
@@ -6849,7 +7150,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6861,7 +7162,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6874,7 +7175,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Definition) GetName() string {
@@ -6958,7 +7259,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6970,7 +7271,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6983,7 +7284,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -7057,7 +7358,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7069,7 +7370,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7082,7 +7383,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Spec) GetName() string {
@@ -7393,7 +7694,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7405,7 +7706,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7418,7 +7719,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Turns) GetBare() bool {
@@ -7461,7 +7762,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7473,7 +7774,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7486,7 +7787,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Amount) GetName() string {
@@ -7516,7 +7817,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7528,7 +7829,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7541,7 +7842,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Share) GetName() string {
@@ -7579,7 +7880,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7591,7 +7892,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7604,7 +7905,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Place) GetTo() string {
@@ -7654,7 +7955,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7666,7 +7967,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7679,7 +7980,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Blob) GetId() []byte {
@@ -7710,7 +8011,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7722,7 +8023,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7735,7 +8036,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -7785,7 +8086,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7797,7 +8098,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7810,7 +8111,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -7841,14 +8142,15 @@ type Requeue struct {
 	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
 	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	Unstarted     bool                   `protobuf:"varint,4,opt,name=unstarted,proto3" json:"unstarted,omitempty"` // the member says that it never started it and never will
+	Unstarted     bool                   `protobuf:"varint,4,opt,name=unstarted,proto3" json:"unstarted,omitempty"`   // the member says that it never started it and never will
+	Abandoned     bool                   `protobuf:"varint,700,opt,name=abandoned,proto3" json:"abandoned,omitempty"` // the member is up, but neither starts nor refuses it; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7860,7 +8162,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7873,7 +8175,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -7904,6 +8206,13 @@ func (x *Requeue) GetUnstarted() bool {
 	return false
 }
 
+func (x *Requeue) GetAbandoned() bool {
+	if x != nil {
+		return x.Abandoned
+	}
+	return false
+}
+
 // Drain keeps new work from a member, or lets it come again.
 type Drain struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7917,7 +8226,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7929,7 +8238,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7942,7 +8251,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -7984,7 +8293,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7996,7 +8305,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8009,7 +8318,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -8036,7 +8345,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8048,7 +8357,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8061,7 +8370,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -8096,7 +8405,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8108,7 +8417,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8121,7 +8430,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Result) GetExit() int32 {
@@ -8256,7 +8565,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8268,7 +8577,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8281,7 +8590,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -8411,7 +8720,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8423,7 +8732,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8436,7 +8745,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -8464,7 +8773,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8476,7 +8785,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8489,7 +8798,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -8520,7 +8829,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8532,7 +8841,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8545,7 +8854,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -8602,7 +8911,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8614,7 +8923,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8627,7 +8936,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -8725,13 +9034,14 @@ type Ledger struct {
 	ValuesIndex   uint64                 `protobuf:"varint,491,opt,name=values_index,json=valuesIndex,proto3" json:"values_index,omitempty"`     // at which one of them changed last
 	Carried       []uint64               `protobuf:"fixed64,492,rep,packed,name=carried,proto3" json:"carried,omitempty"`                        // id and proposer of each command that must not be carried out twice, the latest last
 	Acts          []*Act                 `protobuf:"bytes,500,rep,name=acts,proto3" json:"acts,omitempty"`                                       // oldest first
+	Health        *Health                `protobuf:"bytes,700,opt,name=health,proto3" json:"health,omitempty"`                                   // absent: nothing is broken
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8743,7 +9053,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8756,7 +9066,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -8913,6 +9223,13 @@ func (x *Ledger) GetActs() []*Act {
 	return nil
 }
 
+func (x *Ledger) GetHealth() *Health {
+	if x != nil {
+		return x.Health
+	}
+	return nil
+}
+
 // Lock is a lock that somebody has; a free one has no record.
 type Lock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8924,7 +9241,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8936,7 +9253,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8949,7 +9266,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Lock) GetName() string {
@@ -8982,7 +9299,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8994,7 +9311,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9007,7 +9324,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -9072,7 +9389,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9084,7 +9401,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9097,7 +9414,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -9147,7 +9464,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9159,7 +9476,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9172,7 +9489,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -9281,7 +9598,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9293,7 +9610,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9306,7 +9623,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Task) GetId() []byte {
@@ -9511,7 +9828,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9523,7 +9840,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9536,7 +9853,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -9585,7 +9902,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9597,7 +9914,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9610,7 +9927,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -9702,7 +10019,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9714,7 +10031,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9727,7 +10044,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -9927,7 +10244,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9939,7 +10256,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9952,7 +10269,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -10083,7 +10400,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10095,7 +10412,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10108,7 +10425,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -10151,7 +10468,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10163,7 +10480,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10176,7 +10493,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -10214,7 +10531,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10226,7 +10543,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10239,7 +10556,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -10345,7 +10662,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10357,7 +10674,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10370,7 +10687,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -10407,7 +10724,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10419,7 +10736,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10432,7 +10749,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -10473,7 +10790,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10485,7 +10802,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10498,7 +10815,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -10526,7 +10843,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10538,7 +10855,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10551,7 +10868,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -10581,7 +10898,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10593,7 +10910,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10606,7 +10923,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -10658,7 +10975,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10670,7 +10987,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10683,7 +11000,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -10738,7 +11055,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10750,7 +11067,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10763,7 +11080,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -10784,7 +11101,7 @@ var File_hb_proto protoreflect.FileDescriptor
 
 const file_hb_proto_rawDesc = "" +
 	"\n" +
-	"\bhb.proto\x12\x02hb\"\x98\f\n" +
+	"\bhb.proto\x12\x02hb\"\xc9\f\n" +
 	"\bEnvelope\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x12\n" +
@@ -10831,7 +11148,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x05watch\x18d \x01(\v2\t.hb.WatchH\x00R\x05watch\x12&\n" +
 	"\akey_ask\x18\xf2\x01 \x01(\v2\n" +
 	".hb.KeyAskH\x00R\x06keyAsk\x12,\n" +
-	"\tkey_given\x18\xf3\x01 \x01(\v2\f.hb.KeyGivenH\x00R\bkeyGivenB\x06\n" +
+	"\tkey_given\x18\xf3\x01 \x01(\v2\f.hb.KeyGivenH\x00R\bkeyGiven\x12/\n" +
+	"\n" +
+	"path_probe\x18\xbc\x05 \x01(\v2\r.hb.PathProbeH\x00R\tpathProbeB\x06\n" +
 	"\x04body\"(\n" +
 	"\x06KeyAsk\x12\x1e\n" +
 	"\n" +
@@ -10843,7 +11162,27 @@ const file_hb_proto_rawDesc = "" +
 	"generation\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x16\n" +
 	"\x06commit\x18\x03 \x01(\x04R\x06commit\"\a\n" +
-	"\x05Watch\"\xb8\x01\n" +
+	"\x05Watch\"\x9d\x01\n" +
+	"\tPathProbe\x12\x14\n" +
+	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x14\n" +
+	"\x05reply\x18\x02 \x01(\bR\x05reply\x12\x10\n" +
+	"\x03via\x18\x03 \x01(\x06R\x03via\x12\x18\n" +
+	"\apadding\x18\x04 \x01(\fR\apadding\x12$\n" +
+	"\x05links\x18\x05 \x03(\v2\x0e.hb.BrokenLinkR\x05links\x12\x12\n" +
+	"\x04load\x18\x06 \x01(\fR\x04load\"U\n" +
+	"\n" +
+	"BrokenLink\x12\f\n" +
+	"\x01a\x18\x01 \x01(\x06R\x01a\x12\f\n" +
+	"\x01b\x18\x02 \x01(\x06R\x01b\x12\x10\n" +
+	"\x03via\x18\x03 \x01(\x06R\x03via\x12\x19\n" +
+	"\budp_only\x18\x04 \x01(\bR\audpOnly\"L\n" +
+	"\bImpaired\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05votes\x18\x03 \x01(\bR\x05votes\"V\n" +
+	"\x06Health\x12$\n" +
+	"\x05links\x18\x01 \x03(\v2\x0e.hb.BrokenLinkR\x05links\x12&\n" +
+	"\amembers\x18\x02 \x03(\v2\f.hb.ImpairedR\amembers\"\xb8\x01\n" +
 	"\x04Join\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
@@ -11094,7 +11433,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xa3\f\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xd1\f\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -11143,7 +11482,10 @@ const file_hb_proto_rawDesc = "" +
 	"\facquire_lock\x18\xc0\x02 \x01(\v2\x0f.hb.AcquireLockH\x00R\vacquireLock\x125\n" +
 	"\frelease_lock\x18\xc1\x02 \x01(\v2\x0f.hb.ReleaseLockH\x00R\vreleaseLock\x12,\n" +
 	"\tset_value\x18\xea\x03 \x01(\v2\f.hb.SetValueH\x00R\bsetValue\x12\x1f\n" +
-	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deedB\x06\n" +
+	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deed\x12,\n" +
+	"\n" +
+	"set_health\x18\xbc\x05 \x01(\v2\n" +
+	".hb.HealthH\x00R\tsetHealthB\x06\n" +
 	"\x04bodyJ\x04\b)\x10-\"4\n" +
 	"\x04Deed\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
@@ -11454,12 +11796,13 @@ const file_hb_proto_rawDesc = "" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\"\n" +
 	"\x06result\x18\x03 \x01(\v2\n" +
-	".hb.ResultR\x06result\"i\n" +
+	".hb.ResultR\x06result\"\x88\x01\n" +
 	"\aRequeue\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1c\n" +
-	"\tunstarted\x18\x04 \x01(\bR\tunstarted\"U\n" +
+	"\tunstarted\x18\x04 \x01(\bR\tunstarted\x12\x1d\n" +
+	"\tabandoned\x18\xbc\x05 \x01(\bR\tabandoned\"U\n" +
 	"\x05Drain\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x14\n" +
@@ -11529,7 +11872,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fdropped_tags\x18\xee\x02 \x03(\tR\vdroppedTags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x06\n" +
 	"\x06Ledger\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -11556,7 +11899,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x06values\x18\xea\x03 \x03(\v2\t.hb.ValueR\x06values\x12\"\n" +
 	"\fvalues_index\x18\xeb\x03 \x01(\x04R\vvaluesIndex\x12\x19\n" +
 	"\acarried\x18\xec\x03 \x03(\x06R\acarried\x12\x1c\n" +
-	"\x04acts\x18\xf4\x03 \x03(\v2\a.hb.ActR\x04actsJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"G\n" +
+	"\x04acts\x18\xf4\x03 \x03(\v2\a.hb.ActR\x04acts\x12#\n" +
+	"\x06health\x18\xbc\x05 \x01(\v2\n" +
+	".hb.HealthR\x06healthJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"G\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\bsessions\x18\x02 \x03(\v2\x0f.hb.LockSessionR\bsessions\"\xc0\x01\n" +
@@ -11732,275 +12077,285 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 119)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 123)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
 	(*KeyGiven)(nil),        // 2: hb.KeyGiven
 	(*Watch)(nil),           // 3: hb.Watch
-	(*Join)(nil),            // 4: hb.Join
-	(*Welcome)(nil),         // 5: hb.Welcome
-	(*Refusal)(nil),         // 6: hb.Refusal
-	(*Rows)(nil),            // 7: hb.Rows
-	(*Row)(nil),             // 8: hb.Row
-	(*Echo)(nil),            // 9: hb.Echo
-	(*Pull)(nil),            // 10: hb.Pull
-	(*Page)(nil),            // 11: hb.Page
-	(*Propose)(nil),         // 12: hb.Propose
-	(*Proposed)(nil),        // 13: hb.Proposed
-	(*ReadIndex)(nil),       // 14: hb.ReadIndex
-	(*ReadIndexed)(nil),     // 15: hb.ReadIndexed
-	(*PositionAsk)(nil),     // 16: hb.PositionAsk
-	(*Position)(nil),        // 17: hb.Position
-	(*Standing)(nil),        // 18: hb.Standing
-	(*MeshAsk)(nil),         // 19: hb.MeshAsk
-	(*Mesh)(nil),            // 20: hb.Mesh
-	(*MeshView)(nil),        // 21: hb.MeshView
-	(*Transfer)(nil),        // 22: hb.Transfer
-	(*Grant)(nil),           // 23: hb.Grant
-	(*Kill)(nil),            // 24: hb.Kill
-	(*Running)(nil),         // 25: hb.Running
-	(*RunsAsk)(nil),         // 26: hb.RunsAsk
-	(*Runs)(nil),            // 27: hb.Runs
-	(*Explain)(nil),         // 28: hb.Explain
-	(*Explained)(nil),       // 29: hb.Explained
-	(*Candidate)(nil),       // 30: hb.Candidate
-	(*LeaseAsk)(nil),        // 31: hb.LeaseAsk
-	(*LeaseGiven)(nil),      // 32: hb.LeaseGiven
-	(*Refused)(nil),         // 33: hb.Refused
-	(*Done)(nil),            // 34: hb.Done
-	(*DoneAck)(nil),         // 35: hb.DoneAck
-	(*OutputPull)(nil),      // 36: hb.OutputPull
-	(*OutputChunk)(nil),     // 37: hb.OutputChunk
-	(*Enroll)(nil),          // 38: hb.Enroll
-	(*Enrolled)(nil),        // 39: hb.Enrolled
-	(*Entry)(nil),           // 40: hb.Entry
-	(*Command)(nil),         // 41: hb.Command
-	(*Deed)(nil),            // 42: hb.Deed
-	(*Act)(nil),             // 43: hb.Act
-	(*Value)(nil),           // 44: hb.Value
-	(*SetValue)(nil),        // 45: hb.SetValue
-	(*Verdict)(nil),         // 46: hb.Verdict
-	(*MemberUp)(nil),        // 47: hb.MemberUp
-	(*MemberDown)(nil),      // 48: hb.MemberDown
-	(*SetVoters)(nil),       // 49: hb.SetVoters
-	(*SetVote)(nil),         // 50: hb.SetVote
-	(*RaiseFeatures)(nil),   // 51: hb.RaiseFeatures
-	(*Forget)(nil),          // 52: hb.Forget
-	(*AcquireLock)(nil),     // 53: hb.AcquireLock
-	(*ReleaseLock)(nil),     // 54: hb.ReleaseLock
-	(*SetSchedule)(nil),     // 55: hb.SetSchedule
-	(*DropSchedule)(nil),    // 56: hb.DropSchedule
-	(*PauseSchedule)(nil),   // 57: hb.PauseSchedule
-	(*Fire)(nil),            // 58: hb.Fire
-	(*Release)(nil),         // 59: hb.Release
-	(*Schedule)(nil),        // 60: hb.Schedule
-	(*LastEnd)(nil),         // 61: hb.LastEnd
-	(*CreateToken)(nil),     // 62: hb.CreateToken
-	(*RevokeToken)(nil),     // 63: hb.RevokeToken
-	(*Admit)(nil),           // 64: hb.Admit
-	(*Certify)(nil),         // 65: hb.Certify
-	(*Recertify)(nil),       // 66: hb.Recertify
-	(*Entrust)(nil),         // 67: hb.Entrust
-	(*RotateKey)(nil),       // 68: hb.RotateKey
-	(*WrapKey)(nil),         // 69: hb.WrapKey
-	(*WrappedKey)(nil),      // 70: hb.WrappedKey
-	(*DatagramKey)(nil),     // 71: hb.DatagramKey
-	(*JoinToken)(nil),       // 72: hb.JoinToken
-	(*Credential)(nil),      // 73: hb.Credential
-	(*Note)(nil),            // 74: hb.Note
-	(*Offer)(nil),           // 75: hb.Offer
-	(*Unable)(nil),          // 76: hb.Unable
-	(*Definition)(nil),      // 77: hb.Definition
-	(*Submit)(nil),          // 78: hb.Submit
-	(*Spec)(nil),            // 79: hb.Spec
-	(*Turns)(nil),           // 80: hb.Turns
-	(*Amount)(nil),          // 81: hb.Amount
-	(*Share)(nil),           // 82: hb.Share
-	(*Place)(nil),           // 83: hb.Place
-	(*Blob)(nil),            // 84: hb.Blob
-	(*Assign)(nil),          // 85: hb.Assign
-	(*Finish)(nil),          // 86: hb.Finish
-	(*Requeue)(nil),         // 87: hb.Requeue
-	(*Drain)(nil),           // 88: hb.Drain
-	(*Cancel)(nil),          // 89: hb.Cancel
-	(*Expire)(nil),          // 90: hb.Expire
-	(*Result)(nil),          // 91: hb.Result
-	(*Record)(nil),          // 92: hb.Record
-	(*Mark)(nil),            // 93: hb.Mark
-	(*Intent)(nil),          // 94: hb.Intent
-	(*Started)(nil),         // 95: hb.Started
-	(*Identity)(nil),        // 96: hb.Identity
-	(*Ledger)(nil),          // 97: hb.Ledger
-	(*Lock)(nil),            // 98: hb.Lock
-	(*LockSession)(nil),     // 99: hb.LockSession
-	(*Tombstone)(nil),       // 100: hb.Tombstone
-	(*Agreed)(nil),          // 101: hb.Agreed
-	(*Task)(nil),            // 102: hb.Task
-	(*Missing)(nil),         // 103: hb.Missing
-	(*Attempt)(nil),         // 104: hb.Attempt
-	(*ToRunner)(nil),        // 105: hb.ToRunner
-	(*FromRunner)(nil),      // 106: hb.FromRunner
-	(*RunnerHello)(nil),     // 107: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 108: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 109: hb.RunnerExec
-	(*RunnerUser)(nil),      // 110: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 111: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 112: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 113: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 114: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 115: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 116: hb.RunnerNote
-	nil,                     // 117: hb.Row.TagsEntry
-	nil,                     // 118: hb.Identity.TagsEntry
+	(*PathProbe)(nil),       // 4: hb.PathProbe
+	(*BrokenLink)(nil),      // 5: hb.BrokenLink
+	(*Impaired)(nil),        // 6: hb.Impaired
+	(*Health)(nil),          // 7: hb.Health
+	(*Join)(nil),            // 8: hb.Join
+	(*Welcome)(nil),         // 9: hb.Welcome
+	(*Refusal)(nil),         // 10: hb.Refusal
+	(*Rows)(nil),            // 11: hb.Rows
+	(*Row)(nil),             // 12: hb.Row
+	(*Echo)(nil),            // 13: hb.Echo
+	(*Pull)(nil),            // 14: hb.Pull
+	(*Page)(nil),            // 15: hb.Page
+	(*Propose)(nil),         // 16: hb.Propose
+	(*Proposed)(nil),        // 17: hb.Proposed
+	(*ReadIndex)(nil),       // 18: hb.ReadIndex
+	(*ReadIndexed)(nil),     // 19: hb.ReadIndexed
+	(*PositionAsk)(nil),     // 20: hb.PositionAsk
+	(*Position)(nil),        // 21: hb.Position
+	(*Standing)(nil),        // 22: hb.Standing
+	(*MeshAsk)(nil),         // 23: hb.MeshAsk
+	(*Mesh)(nil),            // 24: hb.Mesh
+	(*MeshView)(nil),        // 25: hb.MeshView
+	(*Transfer)(nil),        // 26: hb.Transfer
+	(*Grant)(nil),           // 27: hb.Grant
+	(*Kill)(nil),            // 28: hb.Kill
+	(*Running)(nil),         // 29: hb.Running
+	(*RunsAsk)(nil),         // 30: hb.RunsAsk
+	(*Runs)(nil),            // 31: hb.Runs
+	(*Explain)(nil),         // 32: hb.Explain
+	(*Explained)(nil),       // 33: hb.Explained
+	(*Candidate)(nil),       // 34: hb.Candidate
+	(*LeaseAsk)(nil),        // 35: hb.LeaseAsk
+	(*LeaseGiven)(nil),      // 36: hb.LeaseGiven
+	(*Refused)(nil),         // 37: hb.Refused
+	(*Done)(nil),            // 38: hb.Done
+	(*DoneAck)(nil),         // 39: hb.DoneAck
+	(*OutputPull)(nil),      // 40: hb.OutputPull
+	(*OutputChunk)(nil),     // 41: hb.OutputChunk
+	(*Enroll)(nil),          // 42: hb.Enroll
+	(*Enrolled)(nil),        // 43: hb.Enrolled
+	(*Entry)(nil),           // 44: hb.Entry
+	(*Command)(nil),         // 45: hb.Command
+	(*Deed)(nil),            // 46: hb.Deed
+	(*Act)(nil),             // 47: hb.Act
+	(*Value)(nil),           // 48: hb.Value
+	(*SetValue)(nil),        // 49: hb.SetValue
+	(*Verdict)(nil),         // 50: hb.Verdict
+	(*MemberUp)(nil),        // 51: hb.MemberUp
+	(*MemberDown)(nil),      // 52: hb.MemberDown
+	(*SetVoters)(nil),       // 53: hb.SetVoters
+	(*SetVote)(nil),         // 54: hb.SetVote
+	(*RaiseFeatures)(nil),   // 55: hb.RaiseFeatures
+	(*Forget)(nil),          // 56: hb.Forget
+	(*AcquireLock)(nil),     // 57: hb.AcquireLock
+	(*ReleaseLock)(nil),     // 58: hb.ReleaseLock
+	(*SetSchedule)(nil),     // 59: hb.SetSchedule
+	(*DropSchedule)(nil),    // 60: hb.DropSchedule
+	(*PauseSchedule)(nil),   // 61: hb.PauseSchedule
+	(*Fire)(nil),            // 62: hb.Fire
+	(*Release)(nil),         // 63: hb.Release
+	(*Schedule)(nil),        // 64: hb.Schedule
+	(*LastEnd)(nil),         // 65: hb.LastEnd
+	(*CreateToken)(nil),     // 66: hb.CreateToken
+	(*RevokeToken)(nil),     // 67: hb.RevokeToken
+	(*Admit)(nil),           // 68: hb.Admit
+	(*Certify)(nil),         // 69: hb.Certify
+	(*Recertify)(nil),       // 70: hb.Recertify
+	(*Entrust)(nil),         // 71: hb.Entrust
+	(*RotateKey)(nil),       // 72: hb.RotateKey
+	(*WrapKey)(nil),         // 73: hb.WrapKey
+	(*WrappedKey)(nil),      // 74: hb.WrappedKey
+	(*DatagramKey)(nil),     // 75: hb.DatagramKey
+	(*JoinToken)(nil),       // 76: hb.JoinToken
+	(*Credential)(nil),      // 77: hb.Credential
+	(*Note)(nil),            // 78: hb.Note
+	(*Offer)(nil),           // 79: hb.Offer
+	(*Unable)(nil),          // 80: hb.Unable
+	(*Definition)(nil),      // 81: hb.Definition
+	(*Submit)(nil),          // 82: hb.Submit
+	(*Spec)(nil),            // 83: hb.Spec
+	(*Turns)(nil),           // 84: hb.Turns
+	(*Amount)(nil),          // 85: hb.Amount
+	(*Share)(nil),           // 86: hb.Share
+	(*Place)(nil),           // 87: hb.Place
+	(*Blob)(nil),            // 88: hb.Blob
+	(*Assign)(nil),          // 89: hb.Assign
+	(*Finish)(nil),          // 90: hb.Finish
+	(*Requeue)(nil),         // 91: hb.Requeue
+	(*Drain)(nil),           // 92: hb.Drain
+	(*Cancel)(nil),          // 93: hb.Cancel
+	(*Expire)(nil),          // 94: hb.Expire
+	(*Result)(nil),          // 95: hb.Result
+	(*Record)(nil),          // 96: hb.Record
+	(*Mark)(nil),            // 97: hb.Mark
+	(*Intent)(nil),          // 98: hb.Intent
+	(*Started)(nil),         // 99: hb.Started
+	(*Identity)(nil),        // 100: hb.Identity
+	(*Ledger)(nil),          // 101: hb.Ledger
+	(*Lock)(nil),            // 102: hb.Lock
+	(*LockSession)(nil),     // 103: hb.LockSession
+	(*Tombstone)(nil),       // 104: hb.Tombstone
+	(*Agreed)(nil),          // 105: hb.Agreed
+	(*Task)(nil),            // 106: hb.Task
+	(*Missing)(nil),         // 107: hb.Missing
+	(*Attempt)(nil),         // 108: hb.Attempt
+	(*ToRunner)(nil),        // 109: hb.ToRunner
+	(*FromRunner)(nil),      // 110: hb.FromRunner
+	(*RunnerHello)(nil),     // 111: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 112: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 113: hb.RunnerExec
+	(*RunnerUser)(nil),      // 114: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 115: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 116: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 117: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 118: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 119: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 120: hb.RunnerNote
+	nil,                     // 121: hb.Row.TagsEntry
+	nil,                     // 122: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	4,   // 0: hb.Envelope.join:type_name -> hb.Join
-	5,   // 1: hb.Envelope.welcome:type_name -> hb.Welcome
-	6,   // 2: hb.Envelope.refusal:type_name -> hb.Refusal
-	10,  // 3: hb.Envelope.pull:type_name -> hb.Pull
-	11,  // 4: hb.Envelope.page:type_name -> hb.Page
-	12,  // 5: hb.Envelope.propose:type_name -> hb.Propose
-	13,  // 6: hb.Envelope.proposed:type_name -> hb.Proposed
-	14,  // 7: hb.Envelope.read_index:type_name -> hb.ReadIndex
-	15,  // 8: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
-	23,  // 9: hb.Envelope.grant:type_name -> hb.Grant
-	24,  // 10: hb.Envelope.kill:type_name -> hb.Kill
-	34,  // 11: hb.Envelope.done:type_name -> hb.Done
-	35,  // 12: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	36,  // 13: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	37,  // 14: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
-	9,   // 15: hb.Envelope.echo:type_name -> hb.Echo
-	7,   // 16: hb.Envelope.rows:type_name -> hb.Rows
-	22,  // 17: hb.Envelope.transfer:type_name -> hb.Transfer
-	33,  // 18: hb.Envelope.refused:type_name -> hb.Refused
-	25,  // 19: hb.Envelope.running:type_name -> hb.Running
-	28,  // 20: hb.Envelope.explain:type_name -> hb.Explain
-	29,  // 21: hb.Envelope.explained:type_name -> hb.Explained
-	26,  // 22: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
-	27,  // 23: hb.Envelope.runs:type_name -> hb.Runs
-	31,  // 24: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	32,  // 25: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
-	16,  // 26: hb.Envelope.position_ask:type_name -> hb.PositionAsk
-	17,  // 27: hb.Envelope.position:type_name -> hb.Position
-	19,  // 28: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
-	20,  // 29: hb.Envelope.mesh:type_name -> hb.Mesh
+	8,   // 0: hb.Envelope.join:type_name -> hb.Join
+	9,   // 1: hb.Envelope.welcome:type_name -> hb.Welcome
+	10,  // 2: hb.Envelope.refusal:type_name -> hb.Refusal
+	14,  // 3: hb.Envelope.pull:type_name -> hb.Pull
+	15,  // 4: hb.Envelope.page:type_name -> hb.Page
+	16,  // 5: hb.Envelope.propose:type_name -> hb.Propose
+	17,  // 6: hb.Envelope.proposed:type_name -> hb.Proposed
+	18,  // 7: hb.Envelope.read_index:type_name -> hb.ReadIndex
+	19,  // 8: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
+	27,  // 9: hb.Envelope.grant:type_name -> hb.Grant
+	28,  // 10: hb.Envelope.kill:type_name -> hb.Kill
+	38,  // 11: hb.Envelope.done:type_name -> hb.Done
+	39,  // 12: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	40,  // 13: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	41,  // 14: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	13,  // 15: hb.Envelope.echo:type_name -> hb.Echo
+	11,  // 16: hb.Envelope.rows:type_name -> hb.Rows
+	26,  // 17: hb.Envelope.transfer:type_name -> hb.Transfer
+	37,  // 18: hb.Envelope.refused:type_name -> hb.Refused
+	29,  // 19: hb.Envelope.running:type_name -> hb.Running
+	32,  // 20: hb.Envelope.explain:type_name -> hb.Explain
+	33,  // 21: hb.Envelope.explained:type_name -> hb.Explained
+	30,  // 22: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
+	31,  // 23: hb.Envelope.runs:type_name -> hb.Runs
+	35,  // 24: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	36,  // 25: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	20,  // 26: hb.Envelope.position_ask:type_name -> hb.PositionAsk
+	21,  // 27: hb.Envelope.position:type_name -> hb.Position
+	23,  // 28: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
+	24,  // 29: hb.Envelope.mesh:type_name -> hb.Mesh
 	3,   // 30: hb.Envelope.watch:type_name -> hb.Watch
 	1,   // 31: hb.Envelope.key_ask:type_name -> hb.KeyAsk
 	2,   // 32: hb.Envelope.key_given:type_name -> hb.KeyGiven
-	8,   // 33: hb.Join.rows:type_name -> hb.Row
-	8,   // 34: hb.Welcome.rows:type_name -> hb.Row
-	2,   // 35: hb.Welcome.key:type_name -> hb.KeyGiven
-	11,  // 36: hb.Welcome.log:type_name -> hb.Page
-	8,   // 37: hb.Rows.rows:type_name -> hb.Row
-	117, // 38: hb.Row.tags:type_name -> hb.Row.TagsEntry
-	41,  // 39: hb.Propose.command:type_name -> hb.Command
-	46,  // 40: hb.Proposed.verdict:type_name -> hb.Verdict
-	18,  // 41: hb.Position.standings:type_name -> hb.Standing
-	21,  // 42: hb.Mesh.views:type_name -> hb.MeshView
-	79,  // 43: hb.Grant.spec:type_name -> hb.Spec
-	82,  // 44: hb.Grant.has:type_name -> hb.Share
-	79,  // 45: hb.Explain.spec:type_name -> hb.Spec
-	30,  // 46: hb.Explained.candidates:type_name -> hb.Candidate
-	91,  // 47: hb.Done.result:type_name -> hb.Result
-	46,  // 48: hb.Enrolled.refused:type_name -> hb.Verdict
-	41,  // 49: hb.Entry.commands:type_name -> hb.Command
-	47,  // 50: hb.Command.member_up:type_name -> hb.MemberUp
-	48,  // 51: hb.Command.member_down:type_name -> hb.MemberDown
-	78,  // 52: hb.Command.submit:type_name -> hb.Submit
-	85,  // 53: hb.Command.assign:type_name -> hb.Assign
-	86,  // 54: hb.Command.finish:type_name -> hb.Finish
-	89,  // 55: hb.Command.cancel:type_name -> hb.Cancel
-	74,  // 56: hb.Command.note:type_name -> hb.Note
-	87,  // 57: hb.Command.requeue:type_name -> hb.Requeue
-	90,  // 58: hb.Command.expire:type_name -> hb.Expire
-	88,  // 59: hb.Command.drain:type_name -> hb.Drain
-	49,  // 60: hb.Command.set_voters:type_name -> hb.SetVoters
-	50,  // 61: hb.Command.set_vote:type_name -> hb.SetVote
-	52,  // 62: hb.Command.forget:type_name -> hb.Forget
-	51,  // 63: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	55,  // 64: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	56,  // 65: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	57,  // 66: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	58,  // 67: hb.Command.fire:type_name -> hb.Fire
-	59,  // 68: hb.Command.release:type_name -> hb.Release
-	75,  // 69: hb.Command.offer:type_name -> hb.Offer
-	62,  // 70: hb.Command.create_token:type_name -> hb.CreateToken
-	63,  // 71: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	64,  // 72: hb.Command.admit:type_name -> hb.Admit
-	65,  // 73: hb.Command.certify:type_name -> hb.Certify
-	66,  // 74: hb.Command.recertify:type_name -> hb.Recertify
-	67,  // 75: hb.Command.entrust:type_name -> hb.Entrust
-	68,  // 76: hb.Command.rotate_key:type_name -> hb.RotateKey
-	69,  // 77: hb.Command.wrap_key:type_name -> hb.WrapKey
-	53,  // 78: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	54,  // 79: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	45,  // 80: hb.Command.set_value:type_name -> hb.SetValue
-	42,  // 81: hb.Command.deed:type_name -> hb.Deed
-	8,   // 82: hb.MemberUp.rows:type_name -> hb.Row
-	60,  // 83: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	79,  // 84: hb.Schedule.spec:type_name -> hb.Spec
-	61,  // 85: hb.Schedule.ended:type_name -> hb.LastEnd
-	70,  // 86: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	70,  // 87: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	70,  // 88: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	77,  // 89: hb.Offer.tasks:type_name -> hb.Definition
-	76,  // 90: hb.Offer.unable:type_name -> hb.Unable
-	81,  // 91: hb.Offer.has:type_name -> hb.Amount
-	81,  // 92: hb.Definition.need:type_name -> hb.Amount
-	79,  // 93: hb.Submit.spec:type_name -> hb.Spec
-	84,  // 94: hb.Spec.files:type_name -> hb.Blob
-	84,  // 95: hb.Spec.input:type_name -> hb.Blob
-	83,  // 96: hb.Spec.place:type_name -> hb.Place
-	81,  // 97: hb.Spec.need:type_name -> hb.Amount
-	81,  // 98: hb.Spec.at_most:type_name -> hb.Amount
-	84,  // 99: hb.Spec.items:type_name -> hb.Blob
-	80,  // 100: hb.Spec.turns:type_name -> hb.Turns
-	91,  // 101: hb.Finish.result:type_name -> hb.Result
-	94,  // 102: hb.Record.intent:type_name -> hb.Intent
-	95,  // 103: hb.Record.started:type_name -> hb.Started
-	34,  // 104: hb.Record.ended:type_name -> hb.Done
-	93,  // 105: hb.Record.mark:type_name -> hb.Mark
-	23,  // 106: hb.Intent.grant:type_name -> hb.Grant
-	118, // 107: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	101, // 108: hb.Ledger.members:type_name -> hb.Agreed
-	102, // 109: hb.Ledger.tasks:type_name -> hb.Task
-	100, // 110: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	60,  // 111: hb.Ledger.schedules:type_name -> hb.Schedule
-	72,  // 112: hb.Ledger.tokens:type_name -> hb.JoinToken
-	73,  // 113: hb.Ledger.credentials:type_name -> hb.Credential
-	71,  // 114: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	98,  // 115: hb.Ledger.locks:type_name -> hb.Lock
-	44,  // 116: hb.Ledger.values:type_name -> hb.Value
-	43,  // 117: hb.Ledger.acts:type_name -> hb.Act
-	99,  // 118: hb.Lock.sessions:type_name -> hb.LockSession
-	8,   // 119: hb.Agreed.row:type_name -> hb.Row
-	75,  // 120: hb.Agreed.offer:type_name -> hb.Offer
-	79,  // 121: hb.Task.spec:type_name -> hb.Spec
-	104, // 122: hb.Task.attempts:type_name -> hb.Attempt
-	91,  // 123: hb.Task.result:type_name -> hb.Result
-	103, // 124: hb.Task.missing:type_name -> hb.Missing
-	91,  // 125: hb.Attempt.result:type_name -> hb.Result
-	82,  // 126: hb.Attempt.has:type_name -> hb.Share
-	107, // 127: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	108, // 128: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	109, // 129: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	112, // 130: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	113, // 131: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	114, // 132: hb.ToRunner.read:type_name -> hb.RunnerRead
-	107, // 133: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	95,  // 134: hb.FromRunner.started:type_name -> hb.Started
-	34,  // 135: hb.FromRunner.ended:type_name -> hb.Done
-	115, // 136: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	116, // 137: hb.FromRunner.note:type_name -> hb.RunnerNote
-	95,  // 138: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	110, // 139: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	111, // 140: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	141, // [141:141] is the sub-list for method output_type
-	141, // [141:141] is the sub-list for method input_type
-	141, // [141:141] is the sub-list for extension type_name
-	141, // [141:141] is the sub-list for extension extendee
-	0,   // [0:141] is the sub-list for field type_name
+	4,   // 33: hb.Envelope.path_probe:type_name -> hb.PathProbe
+	5,   // 34: hb.PathProbe.links:type_name -> hb.BrokenLink
+	5,   // 35: hb.Health.links:type_name -> hb.BrokenLink
+	6,   // 36: hb.Health.members:type_name -> hb.Impaired
+	12,  // 37: hb.Join.rows:type_name -> hb.Row
+	12,  // 38: hb.Welcome.rows:type_name -> hb.Row
+	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
+	15,  // 40: hb.Welcome.log:type_name -> hb.Page
+	12,  // 41: hb.Rows.rows:type_name -> hb.Row
+	121, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	45,  // 43: hb.Propose.command:type_name -> hb.Command
+	50,  // 44: hb.Proposed.verdict:type_name -> hb.Verdict
+	22,  // 45: hb.Position.standings:type_name -> hb.Standing
+	25,  // 46: hb.Mesh.views:type_name -> hb.MeshView
+	83,  // 47: hb.Grant.spec:type_name -> hb.Spec
+	86,  // 48: hb.Grant.has:type_name -> hb.Share
+	83,  // 49: hb.Explain.spec:type_name -> hb.Spec
+	34,  // 50: hb.Explained.candidates:type_name -> hb.Candidate
+	95,  // 51: hb.Done.result:type_name -> hb.Result
+	50,  // 52: hb.Enrolled.refused:type_name -> hb.Verdict
+	45,  // 53: hb.Entry.commands:type_name -> hb.Command
+	51,  // 54: hb.Command.member_up:type_name -> hb.MemberUp
+	52,  // 55: hb.Command.member_down:type_name -> hb.MemberDown
+	82,  // 56: hb.Command.submit:type_name -> hb.Submit
+	89,  // 57: hb.Command.assign:type_name -> hb.Assign
+	90,  // 58: hb.Command.finish:type_name -> hb.Finish
+	93,  // 59: hb.Command.cancel:type_name -> hb.Cancel
+	78,  // 60: hb.Command.note:type_name -> hb.Note
+	91,  // 61: hb.Command.requeue:type_name -> hb.Requeue
+	94,  // 62: hb.Command.expire:type_name -> hb.Expire
+	92,  // 63: hb.Command.drain:type_name -> hb.Drain
+	53,  // 64: hb.Command.set_voters:type_name -> hb.SetVoters
+	54,  // 65: hb.Command.set_vote:type_name -> hb.SetVote
+	56,  // 66: hb.Command.forget:type_name -> hb.Forget
+	55,  // 67: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	59,  // 68: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	60,  // 69: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	61,  // 70: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	62,  // 71: hb.Command.fire:type_name -> hb.Fire
+	63,  // 72: hb.Command.release:type_name -> hb.Release
+	79,  // 73: hb.Command.offer:type_name -> hb.Offer
+	66,  // 74: hb.Command.create_token:type_name -> hb.CreateToken
+	67,  // 75: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	68,  // 76: hb.Command.admit:type_name -> hb.Admit
+	69,  // 77: hb.Command.certify:type_name -> hb.Certify
+	70,  // 78: hb.Command.recertify:type_name -> hb.Recertify
+	71,  // 79: hb.Command.entrust:type_name -> hb.Entrust
+	72,  // 80: hb.Command.rotate_key:type_name -> hb.RotateKey
+	73,  // 81: hb.Command.wrap_key:type_name -> hb.WrapKey
+	57,  // 82: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	58,  // 83: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	49,  // 84: hb.Command.set_value:type_name -> hb.SetValue
+	46,  // 85: hb.Command.deed:type_name -> hb.Deed
+	7,   // 86: hb.Command.set_health:type_name -> hb.Health
+	12,  // 87: hb.MemberUp.rows:type_name -> hb.Row
+	64,  // 88: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	83,  // 89: hb.Schedule.spec:type_name -> hb.Spec
+	65,  // 90: hb.Schedule.ended:type_name -> hb.LastEnd
+	74,  // 91: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	74,  // 92: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	74,  // 93: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	81,  // 94: hb.Offer.tasks:type_name -> hb.Definition
+	80,  // 95: hb.Offer.unable:type_name -> hb.Unable
+	85,  // 96: hb.Offer.has:type_name -> hb.Amount
+	85,  // 97: hb.Definition.need:type_name -> hb.Amount
+	83,  // 98: hb.Submit.spec:type_name -> hb.Spec
+	88,  // 99: hb.Spec.files:type_name -> hb.Blob
+	88,  // 100: hb.Spec.input:type_name -> hb.Blob
+	87,  // 101: hb.Spec.place:type_name -> hb.Place
+	85,  // 102: hb.Spec.need:type_name -> hb.Amount
+	85,  // 103: hb.Spec.at_most:type_name -> hb.Amount
+	88,  // 104: hb.Spec.items:type_name -> hb.Blob
+	84,  // 105: hb.Spec.turns:type_name -> hb.Turns
+	95,  // 106: hb.Finish.result:type_name -> hb.Result
+	98,  // 107: hb.Record.intent:type_name -> hb.Intent
+	99,  // 108: hb.Record.started:type_name -> hb.Started
+	38,  // 109: hb.Record.ended:type_name -> hb.Done
+	97,  // 110: hb.Record.mark:type_name -> hb.Mark
+	27,  // 111: hb.Intent.grant:type_name -> hb.Grant
+	122, // 112: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	105, // 113: hb.Ledger.members:type_name -> hb.Agreed
+	106, // 114: hb.Ledger.tasks:type_name -> hb.Task
+	104, // 115: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	64,  // 116: hb.Ledger.schedules:type_name -> hb.Schedule
+	76,  // 117: hb.Ledger.tokens:type_name -> hb.JoinToken
+	77,  // 118: hb.Ledger.credentials:type_name -> hb.Credential
+	75,  // 119: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	102, // 120: hb.Ledger.locks:type_name -> hb.Lock
+	48,  // 121: hb.Ledger.values:type_name -> hb.Value
+	47,  // 122: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 123: hb.Ledger.health:type_name -> hb.Health
+	103, // 124: hb.Lock.sessions:type_name -> hb.LockSession
+	12,  // 125: hb.Agreed.row:type_name -> hb.Row
+	79,  // 126: hb.Agreed.offer:type_name -> hb.Offer
+	83,  // 127: hb.Task.spec:type_name -> hb.Spec
+	108, // 128: hb.Task.attempts:type_name -> hb.Attempt
+	95,  // 129: hb.Task.result:type_name -> hb.Result
+	107, // 130: hb.Task.missing:type_name -> hb.Missing
+	95,  // 131: hb.Attempt.result:type_name -> hb.Result
+	86,  // 132: hb.Attempt.has:type_name -> hb.Share
+	111, // 133: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	112, // 134: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	113, // 135: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	116, // 136: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	117, // 137: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	118, // 138: hb.ToRunner.read:type_name -> hb.RunnerRead
+	111, // 139: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	99,  // 140: hb.FromRunner.started:type_name -> hb.Started
+	38,  // 141: hb.FromRunner.ended:type_name -> hb.Done
+	119, // 142: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	120, // 143: hb.FromRunner.note:type_name -> hb.RunnerNote
+	99,  // 144: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	114, // 145: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	115, // 146: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	147, // [147:147] is the sub-list for method output_type
+	147, // [147:147] is the sub-list for method input_type
+	147, // [147:147] is the sub-list for extension type_name
+	147, // [147:147] is the sub-list for extension extendee
+	0,   // [0:147] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -12043,8 +12398,9 @@ func file_hb_proto_init() {
 		(*Envelope_Watch)(nil),
 		(*Envelope_KeyAsk)(nil),
 		(*Envelope_KeyGiven)(nil),
+		(*Envelope_PathProbe)(nil),
 	}
-	file_hb_proto_msgTypes[41].OneofWrappers = []any{
+	file_hb_proto_msgTypes[45].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -12077,8 +12433,9 @@ func file_hb_proto_init() {
 		(*Command_ReleaseLock)(nil),
 		(*Command_SetValue)(nil),
 		(*Command_Deed)(nil),
+		(*Command_SetHealth)(nil),
 	}
-	file_hb_proto_msgTypes[92].OneofWrappers = []any{
+	file_hb_proto_msgTypes[96].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -12087,7 +12444,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[105].OneofWrappers = []any{
+	file_hb_proto_msgTypes[109].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -12100,7 +12457,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[106].OneofWrappers = []any{
+	file_hb_proto_msgTypes[110].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -12115,7 +12472,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   119,
+			NumMessages:   123,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
