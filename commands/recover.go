@@ -41,10 +41,15 @@ hb recover refuses to run if you give it the directories of a majority of the
 voters (--force overrides this), or if a node runs on one of the directories. It
 changes nothing if the node is already the only voter.
 
-The cluster keeps its identity and starts a new epoch: its log continues 2^32
-entries further on, so that fencing tokens never decrease. It refuses the other
-members of the old epoch, because their logs may differ. Stop each of them, run
-this there, and start it again:
+Tasks that have not ended in that log may have run. Those with --once end as
+unknown, unless their time is still to come, and schedules with --once skip the
+times that they have missed. hb recover lists them, and what will run again.
+
+The cluster keeps its identity and starts a new epoch. Its log skips an entry
+for each millisecond since the last one, and more, so that fencing tokens keep
+rising; set this machine's clock first. It refuses the other members of the old
+epoch, because their logs may differ. Stop each of them, run this there, and
+start it again:
 
     hb recover --rejoin --yes
 
@@ -90,7 +95,7 @@ func runRecover(c *call) error {
 	if anew && len(all[0].Ledger.Authority()) == 0 {
 		return core.Faultf(core.CodeBadInput, "%s is of a cluster without credentials: it has no authority", dir)
 	}
-	plan, err := recovery.NewPlan(all, anew || c.Bool("force"), r)
+	plan, err := recovery.NewPlan(all, anew || c.Bool("force"), time.Now(), r)
 	if err != nil {
 		if c.form == "table" && len(all) > 1 {
 			_ = printSurvivors(c, all, nil) // why, in figures; the error itself follows
@@ -111,13 +116,13 @@ func runRecover(c *call) error {
 	if err != nil {
 		return err
 	}
-	began := false
+	began, review := false, plan.Review()
 	plan.Authority = c.succession(dir, &began)
 	kept, err := plan.Carry(files, r)
 	if err != nil {
 		return err
 	}
-	return c.recovered(dir, kept, plan.Epoch, plan.Index, began)
+	return c.recovered(dir, kept, plan.Epoch, plan.Index, began, review)
 }
 
 // lookAll reads directories without a trace.

@@ -76,15 +76,23 @@ when you start it, it leads at once, and other machines can join.
 
 Use this only if the disks of all voters are lost: everything after the snapshot
 is gone. If any voter's disk survives, hb recover loses less. Restore a snapshot
-on one machine only, and only once: two restored nodes would be two clusters
-with the same identity and the same fencing tokens.
+on one machine only: two restored nodes would be two clusters with the same
+identity.
+
+Tasks that had not ended in the snapshot may have run since. hb lists them on
+stderr before it asks. Those with --once end as unknown, unless their time is
+still to come; hb task retry runs one again. All others run again. Schedules
+catch up on the times since the snapshot, except those with --once.
 
 If the data directory holds older data of the same cluster, hb keeps that in
 before-N there; it refuses the directory of another cluster (exit code 65). The
-cluster keeps its identity and starts a new epoch: its log continues 2^32
-entries further on, so that fencing tokens never decrease. It refuses members
-that still have data of an older epoch, until hb recover --rejoin has moved that
-data aside.
+cluster keeps its identity and starts a new epoch. It refuses members that still
+have data of an older epoch, until hb recover --rejoin has moved that data
+aside.
+
+Set this machine's clock first. The log skips an entry for each millisecond
+since the snapshot, and more, so that fencing tokens keep rising, even if the
+snapshot was restored before.
 
 On a machine without the key of the cluster's certificate authority, such as a
 new one, hb creates a new authority. Then every other machine, including old
@@ -251,6 +259,11 @@ func runSnapshotRestore(c *call) error {
 	if err != nil {
 		return err
 	}
+	now := time.Now()
+	review := s.Review(now)
+	if err := printParagraphs(c.stderr, s.Words(now)); err != nil {
+		return err
+	}
 	what := fmt.Sprintf("%s becomes the only voter's directory of cluster %s, as of entry %d: everything after it is gone.", dir, s.Ledger.Name(), s.Index)
 	if err := c.confirm(what); err != nil {
 		return err
@@ -261,15 +274,15 @@ func runSnapshotRestore(c *call) error {
 	}
 	began := false
 	s.Authority = c.succession(dir, &began)
-	done, err := s.Restore(files, newRand())
+	done, err := s.Restore(files, now, newRand())
 	if err != nil {
 		return err
 	}
-	return c.recovered(dir, done.Kept, done.Epoch, done.Index, began)
+	return c.recovered(dir, done.Kept, done.Epoch, done.Index, began, review)
 }
 
 // recovered tells what became of a data directory.
-func (c *call) recovered(dir, kept string, epoch core.Epoch, index uint64, began bool) error {
+func (c *call) recovered(dir, kept string, epoch core.Epoch, index uint64, began bool, review recovery.Review) error {
 	if c.isJSON() {
 		return render.JSON(c.stdout, struct {
 			Schema       string  `json:"schema"`
@@ -278,7 +291,8 @@ func (c *call) recovered(dir, kept string, epoch core.Epoch, index uint64, began
 			Epoch        string  `json:"epoch"`
 			Index        string  `json:"index"`
 			NewAuthority bool    `json:"new_authority"`
-		}{"hb.recovered/1", dir, knownText(kept), epoch.String(), strconv.FormatUint(index, 10), began})
+			reviewDoc
+		}{"hb.recovered/1", dir, knownText(kept), epoch.String(), strconv.FormatUint(index, 10), began, reviewDocOf(review)})
 	}
 	_, err := fmt.Fprintf(c.stdout, "%s is of epoch %s, which begins at entry %d; start its node\n", render.Safe(dir), epoch, index)
 	if err == nil && kept != "" {

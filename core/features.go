@@ -67,4 +67,7 @@ const (
 	FeaturesAbandon     Features = 6 // a grant is taken from a member that is up and does not start it
 	FeaturesOwners      Features = 6 // tasks, commands and locks say whose they are, and offers who may run what
 	FeaturesReserves    Features = 6 // users who hold little of a shared limit get more when it is reached
+	FeaturesDigest      Features = 6 // the ledger has a digest of the entries that led to it
+	FeaturesRewind      Features = 6 // a schedule whose last time lies in the future is rewound
+	FeaturesPause       Features = 6 // a restored cluster may be paused
 )

@@ -22,6 +22,7 @@ func (s *State) Apply(index uint64, e *wire.Entry) []Outcome {
 		return nil
 	}
 	s.wall = e.WallNanos
+	s.addToDigest(e)
 	outcomes := make([]Outcome, len(e.Commands))
 	for i, c := range e.Commands {
 		outcomes[i] = Outcome{Fence: core.NewFence(index, i), Command: c, By: s.asker(c), Verdict: judgeAsker(c)}
@@ -41,6 +42,13 @@ func (s *State) Apply(index uint64, e *wire.Entry) []Outcome {
 
 // apply carries out one command.
 func (s *State) apply(o *Outcome) {
+	if o.Verdict = s.whilePaused(o.Command); o.Verdict != nil {
+		return
+	}
+	if fire := o.Command.GetFire(); fire.GetRewind() && len(fire.Task) == 0 {
+		s.rewind(o, fire)
+		return
+	}
 	switch b := o.Command.GetBody().(type) {
 	case *wire.Command_MemberUp:
 		s.memberUp(o, b.MemberUp)
@@ -83,6 +91,8 @@ func (s *State) apply(o *Outcome) {
 		s.offer(o, b.Offer)
 	case *wire.Command_SetHealth:
 		s.setHealth(o, b.SetHealth)
+	case *wire.Command_Unpause:
+		s.unpause(o)
 	case *wire.Command_Deed:
 		o.Verdict = judgeDeed(b.Deed)
 	case *wire.Command_Note:

@@ -49,6 +49,7 @@ func (s *State) Version() *Version {
 			DatagramKeys: s.keys,
 			Locks:        s.Locks(),
 			Values:       s.Values(), ValuesIndex: s.values.changed, Carried: s.lastCarried(),
+			Digest: s.digests.sum, Paused: s.paused,
 			Acts: s.acts, Health: s.health,
 		},
 		tasks: make([]kept, 0, s.tasks.all.len()),
@@ -173,6 +174,7 @@ func Decode(b []byte) (*State, error) {
 	}
 	s := New(core.ClusterID(l.Cluster), l.ClusterName)
 	s.applied, s.wall, s.expired, s.voters, s.epoch = l.Applied, l.WallNanos, l.ExpiredMillis, l.Voters, core.Epoch(l.Epoch)
+	s.digests, s.paused = digests{sum: l.Digest, since: l.Applied}, l.Paused
 	err = s.load(&l)
 	if err == nil {
 		err = s.loadTasks(tasks)

@@ -103,6 +103,13 @@
 // Whether a task that was assigned runs by now is not in the log: it is soft
 // state, which the node lays over the record when it shows it.
 //
+// # Histories
+//
+// From feature level 6 on the state has a digest of the entries that led to it, by which
+// members find out that their logs differ (digest.go). A restore or a recovery ends the
+// --once tasks that the lost entries may have started, and may pause the cluster
+// (restore.go, pause.go).
+//
 // # Bounds
 //
 // At most MaxOpen tasks or MaxOpenBytes of them may wait or run; beyond that a

@@ -65,7 +65,7 @@ func (b *book) no(code core.Code, c *wire.Command) Outcome {
 // unplaced is the encoded state but for where in the log and in time it is.
 func unplaced(s *State) string {
 	placed := *s
-	placed.applied, placed.wall = 0, 0
+	placed.applied, placed.wall, placed.digests = 0, 0, digests{}
 	return string(placed.Encode())
 }
 

@@ -78,6 +78,8 @@ type State struct {
 	epoch   core.Epoch
 	applied uint64
 	wall    int64
+	digests digests
+	paused  bool
 	// expired is the latest minting time, in Unix milliseconds, of a task
 	// whose record was dropped; see Expired.
 	expired int64

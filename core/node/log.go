@@ -41,6 +41,7 @@ func (n *Node) carryLog(f replog.Effect) {
 	case replog.Pull:
 		n.sendTo(f.To, &wire.Envelope{Body: &wire.Envelope_Pull{Pull: f.Pull}})
 	case replog.Page:
+		n.addDigest(f.Page)
 		n.answerTo(f.To, &wire.Envelope{Body: &wire.Envelope_Page{Page: f.Page}})
 	case replog.Note:
 		n.log(f.Warn, f.Text)
@@ -64,6 +65,9 @@ func (n *Node) carryLogNews(f replog.Effect) {
 		n.deposed()
 	case replog.LeaderIs:
 		n.leaderChanged()
+	case replog.Diverged:
+		leader, _ := n.nodeOf(f.Leader)
+		n.stopDiverged(leader, f.Index)
 	case replog.Conf:
 		n.confChanged()
 	default:
@@ -76,7 +80,9 @@ func (n *Node) pullAsked(from core.NodeID, p *wire.Pull) {
 }
 
 func (n *Node) pageCame(from core.NodeID, p *wire.Page) {
-	n.replogStep(replog.PageCame{From: from, Page: p})
+	if n.continuesOwnLog(from, p) {
+		n.replogStep(replog.PageCame{From: from, Page: p})
+	}
 }
 
 // apply carries committed entries into the ledger and tells everybody whom
@@ -148,6 +154,9 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 	}
 	for i := range list {
 		n.tellLoads(list[i].Members)
+		if o := &list[i]; o.Command.GetUnpause() != nil && len(o.Events) > 0 && n.leading {
+			n.startWork()
+		}
 	}
 }
 
@@ -174,14 +183,21 @@ func (n *Node) led() {
 	n.counted.led++
 	n.beginAgreement()
 	n.keys.look = n.now
+	n.lockStep(lock.Led{})
+	if !n.ledger.Paused() {
+		n.startWork()
+	}
+	n.agreement.look = n.now
+	n.discover(discover.Leading{Yes: true})
+}
+
+// startWork has this leader place tasks and fire schedules.
+func (n *Node) startWork() {
 	n.dispatches.do(n.now, dispatch.Led{})
 	n.timetables.do(n.now, timetable.Led{})
-	n.lockStep(lock.Led{})
 	n.rollings.do(n.now, rolling.Led{})
 	n.peers[n.self.id] = peer{load: n.load, loaded: true}
 	n.tellLoads(n.ledger.Members())
-	n.agreement.look = n.now
-	n.discover(discover.Leading{Yes: true})
 }
 
 // deposed ends it: whoever waits here is told to ask the next leader.

@@ -244,7 +244,7 @@ func (n *Node) makeParts(from Restored) {
 		Heir: func() bool { return n.successor(n.self.id) != 0 },
 	})
 	n.runner = runner.New(runner.Options{
-		Boot: n.opts.Boot, Node: n.self.id, Instance: n.self.instance, Slots: n.opts.Slots, Has: n.opts.Offer.GetHas(), Doubtful: n.self.journalSince,
+		Boot: n.opts.Boot, Node: n.self.id, Instance: n.self.instance, Slots: n.opts.Slots, Has: n.opts.Offer.GetHas(), Doubtful: n.journalTrusted(from),
 	}, from.Journal)
 	n.memberships = stepper[membership.Event, membership.Effect]{step: n.membership.Step, carry: n.carryView}
 	n.discovers = stepper[discover.Event, discover.Effect]{step: n.discovery.Step, carry: n.carryDiscover}

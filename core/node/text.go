@@ -41,6 +41,8 @@ func (n *Node) commandText(c *wire.Command) string {
 		return verb + n.nameOf(core.NodeID(b.Drain.Node))
 	case *wire.Command_SetHealth:
 		return fmt.Sprintf("health: %d broken links, %d impaired members", len(b.SetHealth.GetLinks()), len(b.SetHealth.GetMembers()))
+	case *wire.Command_Unpause:
+		return "resume the cluster"
 	case *wire.Command_Deed:
 		return b.Deed.Subject + ": " + b.Deed.Text
 	case *wire.Command_Note:

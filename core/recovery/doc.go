@@ -21,16 +21,20 @@
 //
 // The cluster's ID stays; a new epoch begins (core.Epoch), with a new raft ID for
 // its only voter, whose votes under the old one are void. Its log begins with a
-// snapshot 2³² entries after the end of the old one: whatever was granted in
-// entries that are missing now, no fence is ever given out twice, and none goes
-// back. Members of the old epoch are refused (core/node, epoch.go) until Rejoin
+// snapshot far after the end of the old one, and further the more time has passed
+// (fence.go): whatever was granted in entries that are missing now, or after an
+// earlier restore of the same snapshot, no fence goes back. Members of the old epoch are refused (core/node, epoch.go) until Rejoin
 // has put their logs aside: they may hold other entries at the same indexes.
 //
 // Two recoveries made apart, from two survivors, begin two epochs of the same
 // number and different names; their nodes refuse each other, and say why. A
 // snapshot that is restored twice, on machines that know nothing of each other,
-// does the same, and both then give out the same fences: nothing here can prevent
-// that.
+// does the same.
+//
+// # Work
+//
+// The missing entries may have started any task that is open in the ledger. Those
+// with --once end as unknown (ledger.EndMayHaveRun); a Review lists them, and what runs.
 //
 // # Crashes
 //

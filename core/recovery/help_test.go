@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -134,7 +135,7 @@ func tryPlan(force bool, all ...*machine) (*Plan, error) {
 	for _, m := range all {
 		found = append(found, m.look())
 	}
-	return NewPlan(found, force, luck())
+	return NewPlan(found, force, time.Unix(0, 1e18), luck())
 }
 
 func luck() *rand.Rand { return rand.New(rand.NewPCG(1, 2)) }

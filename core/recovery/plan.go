@@ -17,9 +17,6 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// jump is how far a new epoch's log begins after the end of the old one.
-const jump = 1 << 32
-
 // Plan is a recovery that may be carried out.
 type Plan struct {
 	// Own is the directory whose node is to be the only voter; From the one
@@ -36,6 +33,8 @@ type Plan struct {
 	// says that it begins another one in any case.
 	Authority Authority
 	Anew      bool
+
+	now time.Time
 }
 
 // Authority begins a new authority in a ledger whose only voter is to be a node, if that
@@ -60,8 +59,8 @@ func (p *Plan) succeeded() bool {
 // NewPlan compares what survivors hold. The first is the one to lead again. With
 // force, not even a majority among them keeps it from going on. The error is a
 // *core.Fault.
-func NewPlan(all []*Survivor, force bool, r *rand.Rand) (*Plan, error) {
-	p := &Plan{Own: all[0], From: all[0]}
+func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, error) {
+	p := &Plan{Own: all[0], From: all[0], now: now}
 	newest := p.Own.Epoch()
 	for _, s := range all {
 		if s.Cluster() != p.Own.Cluster() {
@@ -105,8 +104,17 @@ func NewPlan(all []*Survivor, force bool, r *rand.Rand) (*Plan, error) {
 			WithHint("start these voters; --force recovers without them")
 	}
 	p.Epoch = number.Next(r.Uint64())
-	p.Index = p.From.Index + jump
+	p.Index = beginIndex(p.From.Ledger, p.From.Index, now)
 	return p, nil
+}
+
+// Review lists what the plan does with tasks and schedules.
+func (p *Plan) Review() Review { return review(p.From.Ledger, p.now, p.complete()) }
+
+// complete reports whether the furthest log has every committed entry: the whole logs of
+// a majority of several voters were compared. An only voter's may be an old copy.
+func (p *Plan) complete() bool {
+	return len(p.From.Voters) > 1 && len(p.votersHere((*Survivor).elects)) > len(p.From.Voters)/2
 }
 
 // votersHere are the names of the voters whose directories are among those
@@ -127,10 +135,8 @@ func (p *Plan) Words(now time.Time) []string {
 		return []string{"Nothing to do: " + p.Needless + "."}
 	}
 	words := []string{p.wordsWhen(), p.wordsWhat(), p.wordsMissing(now)}
-	if open := p.From.Ledger.Open(); open > 0 {
-		words = append(words, fmt.Sprintf("Tasks: %d have not ended. All members count as down until they join the new epoch, so these tasks "+
-			"run again; a --once task that had been given to a member ends as unknown.", open))
-	}
+	words = append(words, p.Review().Words()...)
+	words = append(words, fenceWarnings(p.From.Ledger, p.Index, now)...)
 	if p.succeeded() {
 		why := "Credentials: "
 		if !p.Anew {
@@ -227,6 +233,9 @@ func (p *Plan) Carry(files store.FS, r *rand.Rand) (kept string, err error) {
 		return "", err
 	}
 	p.From.Ledger.Begin(p.Epoch, p.Index, core.NodeID(id.Node), core.RaftID(id.Raft))
+	if !p.complete() {
+		p.From.Ledger.EndMayHaveRun(p.now.UnixNano())
+	}
 	return write(files, st, id, p.From.Ledger, p.From.Term+1)
 }
 

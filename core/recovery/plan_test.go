@@ -274,7 +274,7 @@ func TestASurvivorWithoutTheAuthoritysKeyBeginsAnother(t *testing.T) {
 	s := m.look()
 	s.Ledger.Trust([]byte("ca"), &wire.Credential{Node: 1, Name: "n1", SignKey: make([]byte, 32), WrapKey: make([]byte, 32), Authority: []byte("sealed")},
 		&wire.JoinToken{Id: make([]byte, 5), Hash: make([]byte, 32)})
-	p, err := NewPlan([]*Survivor{s}, false, luck())
+	p, err := NewPlan([]*Survivor{s}, false, time.Unix(0, 1e18), luck())
 	must(t, err)
 	if words := strings.Join(p.Words(time.Now()), "\n"); !strings.Contains(words, "n4 was not a voter") || !strings.Contains(words, "hb join TOKEN") || strings.Contains(words, "--rejoin") {
 		t.Errorf("it says %s", words)

@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"math/rand/v2"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -53,10 +54,18 @@ type Restored struct {
 	Node  core.NodeID
 }
 
+// Review lists what a restore at the time now does with tasks and schedules.
+func (s *Snapshot) Review(now time.Time) Review { return review(s.Ledger, now, false) }
+
+// Words explains that to whoever must decide, a paragraph each.
+func (s *Snapshot) Words(now time.Time) []string {
+	return append(s.Review(now).Words(), fenceWarnings(s.Ledger, beginIndex(s.Ledger, s.Index, now), now)...)
+}
+
 // Restore makes a data directory that of the only voter of the snapshot's
 // cluster, in a new epoch. A directory of another cluster is refused, with
 // CodeBadInput; one of the same keeps its node ID; an empty one gets one.
-func (s *Snapshot) Restore(files store.FS, r *rand.Rand) (*Restored, error) {
+func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restored, error) {
 	st, found, err := store.Open(files)
 	if err != nil {
 		return nil, err
@@ -75,7 +84,7 @@ func (s *Snapshot) Restore(files store.FS, r *rand.Rand) (*Restored, error) {
 			epoch = told
 		}
 	}
-	out := &Restored{Epoch: epoch.Next(r.Uint64()), Index: last + jump}
+	out := &Restored{Epoch: epoch.Next(r.Uint64()), Index: max(beginIndex(s.Ledger, s.Index, now), last+laterJump)}
 	node, err := s.Authority.settle(s.Ledger, core.NodeID(id.GetNode()))
 	if err != nil {
 		return nil, err
@@ -89,6 +98,7 @@ func (s *Snapshot) Restore(files store.FS, r *rand.Rand) (*Restored, error) {
 	id.Cluster, id.ClusterName, id.Raft, id.Epoch = cluster[:], s.Ledger.Name(), mint(r), uint64(out.Epoch)
 	out.Node = core.NodeID(id.Node)
 	s.Ledger.Begin(out.Epoch, out.Index, out.Node, core.RaftID(id.Raft))
+	s.Ledger.EndMayHaveRun(now.UnixNano())
 	if found.Identity != nil {
 		out.Kept, err = write(files, st, id, s.Ledger, term+1)
 		return out, err

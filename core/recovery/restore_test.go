@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 
 	"hb/core"
 	"hb/core/ledger"
@@ -59,7 +60,7 @@ func restore(t *testing.T, m *machine) (*Restored, error) {
 	t.Helper()
 	s, err := Inspect("f", file(t))
 	must(t, err)
-	return s.Restore(m.files(), luck())
+	return s.Restore(m.files(), time.Unix(0, 1e18), luck())
 }
 
 func TestASnapshotIsRestoredIntoAnEmptyDirectory(t *testing.T) {
@@ -80,7 +81,7 @@ func TestARestoredMemberGoesOnBehindAllThatItKnew(t *testing.T) {
 	done, err := restore(t, m)
 	must(t, err)
 	s := m.look()
-	if done.Node != 2 || s.Index != 30+1<<32 || s.Term != 8 || s.Identity.Raft == 102 || s.Ledger.Wall() != 1e18 {
+	if done.Node != 2 || s.Index != 10+1<<32 || s.Term != 8 || s.Identity.Raft == 102 || s.Ledger.Wall() != 1e18 {
 		t.Fatalf("%+v", s)
 	}
 	if old := (&machine{t, done.Kept, 2}).look(); old.Index != 30 {
@@ -89,7 +90,7 @@ func TestARestoredMemberGoesOnBehindAllThatItKnew(t *testing.T) {
 	// Once more: again further on, and another epoch.
 	done, err = restore(t, m)
 	must(t, err)
-	if s := m.look(); s.Index != 30+2<<32 || s.Epoch().Number() != 2 {
+	if s := m.look(); s.Index != 10+1<<32+laterJump || s.Epoch().Number() != 2 {
 		t.Errorf("%+v of %+v", s, done)
 	}
 }

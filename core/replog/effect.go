@@ -94,6 +94,13 @@ type (
 		Index            uint64
 	}
 
+	// Diverged says that a leader's log differs from what is committed here, at Index
+	// or before. The caller must stop: what it has applied is not the cluster's history.
+	Diverged struct {
+		Leader core.RaftID
+		Index  uint64
+	}
+
 	// Note is a line for the operator.
 	Note struct {
 		Warn bool
@@ -116,4 +123,5 @@ func (Led) effect()          {}
 func (Deposed) effect()      {}
 func (LeaderIs) effect()     {}
 func (Conf) effect()         {}
+func (Diverged) effect()     {}
 func (Note) effect()         {}

@@ -273,7 +273,7 @@ func (l *Log) received(m *raftpb.Message) {
 		return
 	}
 	from := core.RaftID(m.GetFrom())
-	if l.fromTheDead(m) {
+	if l.fromTheDead(m) || l.contradicts(m) {
 		return
 	}
 	if l.engine == nil {

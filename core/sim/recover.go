@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"time"
 
 	"hb/core/ledger"
 	"hb/core/recovery"
@@ -25,13 +26,13 @@ func (w *World) Recover(own int, others ...int) (*recovery.Plan, error) {
 		all = append(all, s)
 	}
 	luck := w.chance(fmt.Sprintf("recovery %d at %s", own, w.now))
-	plan, err := recovery.NewPlan(all, false, luck)
+	plan, err := recovery.NewPlan(all, false, time.Unix(0, w.hosts[own].unix()), luck)
 	switch {
 	case err != nil:
 		return plan, err
 	case plan.Needless != "" && plan.Own.Epoch() != w.referee.ledger.Epoch():
 		// A recovery that failed in its last steps had done what matters.
-		w.referee.recovered(plan.Own.Index-1<<32, plan.Own.Index, plan.Own.Ledger.Encode())
+		w.referee.recovered(w.referee.log.end(), plan.Own.Index, plan.Own.Ledger.Encode())
 		return plan, nil
 	case plan.Needless != "":
 		return plan, nil

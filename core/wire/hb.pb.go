@@ -1759,6 +1759,7 @@ type Page struct {
 	SnapshotSize   uint64                 `protobuf:"varint,7,opt,name=snapshot_size,json=snapshotSize,proto3" json:"snapshot_size,omitempty"`
 	SnapshotData   []byte                 `protobuf:"bytes,8,opt,name=snapshot_data,json=snapshotData,proto3" json:"snapshot_data,omitempty"`
 	SnapshotSum    uint32                 `protobuf:"varint,190,opt,name=snapshot_sum,json=snapshotSum,proto3" json:"snapshot_sum,omitempty"` // CRC-32C of the whole snapshot; 0: unknown
+	Digest         *Digest                `protobuf:"bytes,800,opt,name=digest,proto3" json:"digest,omitempty"`                               // of the entries before first; absent: unknown
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1854,6 +1855,13 @@ func (x *Page) GetSnapshotSum() uint32 {
 		return x.SnapshotSum
 	}
 	return 0
+}
+
+func (x *Page) GetDigest() *Digest {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
 }
 
 // Propose asks the leader to put a command in the log.
@@ -2112,6 +2120,8 @@ func (x *ReadIndexed) GetLeader() uint64 {
 type PositionAsk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Nonce         uint64                 `protobuf:"varint,1,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	Asked         int64                  `protobuf:"varint,800,opt,name=asked,proto3" json:"asked,omitempty"`     // the asker's monotonic clock, to be sent back
+	Applied       uint64                 `protobuf:"varint,801,opt,name=applied,proto3" json:"applied,omitempty"` // how far the asker has applied the log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2153,6 +2163,74 @@ func (x *PositionAsk) GetNonce() uint64 {
 	return 0
 }
 
+func (x *PositionAsk) GetAsked() int64 {
+	if x != nil {
+		return x.Asked
+	}
+	return 0
+}
+
+func (x *PositionAsk) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+// Digest sums up the entries that a member has applied up to an index. Members with
+// different sums at one index have different histories.
+type Digest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Sum           uint64                 `protobuf:"fixed64,2,opt,name=sum,proto3" json:"sum,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Digest) Reset() {
+	*x = Digest{}
+	mi := &file_hb_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Digest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Digest) ProtoMessage() {}
+
+func (x *Digest) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Digest.ProtoReflect.Descriptor instead.
+func (*Digest) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *Digest) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Digest) GetSum() uint64 {
+	if x != nil {
+		return x.Sum
+	}
+	return 0
+}
+
 // Position answers it. Standings come from the leader alone.
 type Position struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2165,14 +2243,17 @@ type Position struct {
 	Snapshot      uint64                 `protobuf:"varint,7,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // index of its newest snapshot
 	Role          string                 `protobuf:"bytes,8,opt,name=role,proto3" json:"role,omitempty"`          // leader, voter, learner, member
 	Standings     []*Standing            `protobuf:"bytes,9,rep,name=standings,proto3" json:"standings,omitempty"`
-	Settled       bool                   `protobuf:"varint,10,opt,name=settled,proto3" json:"settled,omitempty"` // of the leader: it means to change nothing about the voters
+	Settled       bool                   `protobuf:"varint,10,opt,name=settled,proto3" json:"settled,omitempty"`                       // of the leader: it means to change nothing about the voters
+	Asked         int64                  `protobuf:"varint,800,opt,name=asked,proto3" json:"asked,omitempty"`                          // as in the question
+	WallNanos     int64                  `protobuf:"varint,801,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"` // its wall clock (Unix time); 0: it does not tell
+	Digest        *Digest                `protobuf:"bytes,802,opt,name=digest,proto3" json:"digest,omitempty"`                         // as far as both have applied; absent: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_hb_proto_msgTypes[21]
+	mi := &file_hb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2265,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[21]
+	mi := &file_hb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2278,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{21}
+	return file_hb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Position) GetNonce() uint64 {
@@ -2270,6 +2351,27 @@ func (x *Position) GetSettled() bool {
 	return false
 }
 
+func (x *Position) GetAsked() int64 {
+	if x != nil {
+		return x.Asked
+	}
+	return 0
+}
+
+func (x *Position) GetWallNanos() int64 {
+	if x != nil {
+		return x.WallNanos
+	}
+	return 0
+}
+
+func (x *Position) GetDigest() *Digest {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
 // Standing is what the leader knows of one member's part in the log, and what
 // it means to do about it.
 type Standing struct {
@@ -2283,7 +2385,7 @@ type Standing struct {
 
 func (x *Standing) Reset() {
 	*x = Standing{}
-	mi := &file_hb_proto_msgTypes[22]
+	mi := &file_hb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2295,7 +2397,7 @@ func (x *Standing) String() string {
 func (*Standing) ProtoMessage() {}
 
 func (x *Standing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[22]
+	mi := &file_hb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2308,7 +2410,7 @@ func (x *Standing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Standing.ProtoReflect.Descriptor instead.
 func (*Standing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{22}
+	return file_hb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Standing) GetRaft() uint64 {
@@ -2348,7 +2450,7 @@ type MeshAsk struct {
 
 func (x *MeshAsk) Reset() {
 	*x = MeshAsk{}
-	mi := &file_hb_proto_msgTypes[23]
+	mi := &file_hb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2360,7 +2462,7 @@ func (x *MeshAsk) String() string {
 func (*MeshAsk) ProtoMessage() {}
 
 func (x *MeshAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[23]
+	mi := &file_hb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2373,7 +2475,7 @@ func (x *MeshAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeshAsk.ProtoReflect.Descriptor instead.
 func (*MeshAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{23}
+	return file_hb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *MeshAsk) GetNonce() uint64 {
@@ -2417,7 +2519,7 @@ type Mesh struct {
 
 func (x *Mesh) Reset() {
 	*x = Mesh{}
-	mi := &file_hb_proto_msgTypes[24]
+	mi := &file_hb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2429,7 +2531,7 @@ func (x *Mesh) String() string {
 func (*Mesh) ProtoMessage() {}
 
 func (x *Mesh) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[24]
+	mi := &file_hb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2442,7 +2544,7 @@ func (x *Mesh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mesh.ProtoReflect.Descriptor instead.
 func (*Mesh) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{24}
+	return file_hb_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Mesh) GetNonce() uint64 {
@@ -2486,7 +2588,7 @@ type MeshView struct {
 
 func (x *MeshView) Reset() {
 	*x = MeshView{}
-	mi := &file_hb_proto_msgTypes[25]
+	mi := &file_hb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2600,7 @@ func (x *MeshView) String() string {
 func (*MeshView) ProtoMessage() {}
 
 func (x *MeshView) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[25]
+	mi := &file_hb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2613,7 @@ func (x *MeshView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeshView.ProtoReflect.Descriptor instead.
 func (*MeshView) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{25}
+	return file_hb_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *MeshView) GetId() uint64 {
@@ -2552,7 +2654,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_hb_proto_msgTypes[26]
+	mi := &file_hb_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2666,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[26]
+	mi := &file_hb_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2679,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{26}
+	return file_hb_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Transfer) GetTo() uint64 {
@@ -2602,7 +2704,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_hb_proto_msgTypes[27]
+	mi := &file_hb_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2614,7 +2716,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[27]
+	mi := &file_hb_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2627,7 +2729,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{27}
+	return file_hb_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Grant) GetTask() []byte {
@@ -2687,7 +2789,7 @@ type Kill struct {
 
 func (x *Kill) Reset() {
 	*x = Kill{}
-	mi := &file_hb_proto_msgTypes[28]
+	mi := &file_hb_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2699,7 +2801,7 @@ func (x *Kill) String() string {
 func (*Kill) ProtoMessage() {}
 
 func (x *Kill) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[28]
+	mi := &file_hb_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2712,7 +2814,7 @@ func (x *Kill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kill.ProtoReflect.Descriptor instead.
 func (*Kill) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{28}
+	return file_hb_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Kill) GetTask() []byte {
@@ -2770,7 +2872,7 @@ type Running struct {
 
 func (x *Running) Reset() {
 	*x = Running{}
-	mi := &file_hb_proto_msgTypes[29]
+	mi := &file_hb_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2782,7 +2884,7 @@ func (x *Running) String() string {
 func (*Running) ProtoMessage() {}
 
 func (x *Running) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[29]
+	mi := &file_hb_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2795,7 +2897,7 @@ func (x *Running) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Running.ProtoReflect.Descriptor instead.
 func (*Running) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{29}
+	return file_hb_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Running) GetFences() []uint64 {
@@ -2837,7 +2939,7 @@ type RunsAsk struct {
 
 func (x *RunsAsk) Reset() {
 	*x = RunsAsk{}
-	mi := &file_hb_proto_msgTypes[30]
+	mi := &file_hb_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2849,7 +2951,7 @@ func (x *RunsAsk) String() string {
 func (*RunsAsk) ProtoMessage() {}
 
 func (x *RunsAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[30]
+	mi := &file_hb_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2862,7 +2964,7 @@ func (x *RunsAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunsAsk.ProtoReflect.Descriptor instead.
 func (*RunsAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{30}
+	return file_hb_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RunsAsk) GetId() uint64 {
@@ -2892,7 +2994,7 @@ type Runs struct {
 
 func (x *Runs) Reset() {
 	*x = Runs{}
-	mi := &file_hb_proto_msgTypes[31]
+	mi := &file_hb_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2904,7 +3006,7 @@ func (x *Runs) String() string {
 func (*Runs) ProtoMessage() {}
 
 func (x *Runs) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[31]
+	mi := &file_hb_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2917,7 +3019,7 @@ func (x *Runs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Runs.ProtoReflect.Descriptor instead.
 func (*Runs) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{31}
+	return file_hb_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Runs) GetId() uint64 {
@@ -2960,7 +3062,7 @@ type Explain struct {
 
 func (x *Explain) Reset() {
 	*x = Explain{}
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2972,7 +3074,7 @@ func (x *Explain) String() string {
 func (*Explain) ProtoMessage() {}
 
 func (x *Explain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2985,7 +3087,7 @@ func (x *Explain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explain.ProtoReflect.Descriptor instead.
 func (*Explain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{32}
+	return file_hb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Explain) GetId() uint64 {
@@ -3025,7 +3127,7 @@ type Explained struct {
 
 func (x *Explained) Reset() {
 	*x = Explained{}
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3037,7 +3139,7 @@ func (x *Explained) String() string {
 func (*Explained) ProtoMessage() {}
 
 func (x *Explained) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3050,7 +3152,7 @@ func (x *Explained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explained.ProtoReflect.Descriptor instead.
 func (*Explained) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{33}
+	return file_hb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Explained) GetId() uint64 {
@@ -3122,7 +3224,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3134,7 +3236,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3147,7 +3249,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{34}
+	return file_hb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Candidate) GetNode() uint64 {
@@ -3239,7 +3341,7 @@ type LeaseAsk struct {
 
 func (x *LeaseAsk) Reset() {
 	*x = LeaseAsk{}
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3251,7 +3353,7 @@ func (x *LeaseAsk) String() string {
 func (*LeaseAsk) ProtoMessage() {}
 
 func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3264,7 +3366,7 @@ func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAsk.ProtoReflect.Descriptor instead.
 func (*LeaseAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{35}
+	return file_hb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LeaseAsk) GetId() uint64 {
@@ -3301,7 +3403,7 @@ type LeaseGiven struct {
 
 func (x *LeaseGiven) Reset() {
 	*x = LeaseGiven{}
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3415,7 @@ func (x *LeaseGiven) String() string {
 func (*LeaseGiven) ProtoMessage() {}
 
 func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3428,7 @@ func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGiven.ProtoReflect.Descriptor instead.
 func (*LeaseGiven) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{36}
+	return file_hb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LeaseGiven) GetId() uint64 {
@@ -3362,7 +3464,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3374,7 +3476,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3387,7 +3489,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{37}
+	return file_hb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Refused) GetTask() []byte {
@@ -3423,7 +3525,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3435,7 +3537,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3448,7 +3550,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{38}
+	return file_hb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Done) GetTask() []byte {
@@ -3482,7 +3584,7 @@ type DoneAck struct {
 
 func (x *DoneAck) Reset() {
 	*x = DoneAck{}
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3494,7 +3596,7 @@ func (x *DoneAck) String() string {
 func (*DoneAck) ProtoMessage() {}
 
 func (x *DoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3507,7 +3609,7 @@ func (x *DoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoneAck.ProtoReflect.Descriptor instead.
 func (*DoneAck) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{39}
+	return file_hb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DoneAck) GetFence() uint64 {
@@ -3533,7 +3635,7 @@ type OutputPull struct {
 
 func (x *OutputPull) Reset() {
 	*x = OutputPull{}
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3545,7 +3647,7 @@ func (x *OutputPull) String() string {
 func (*OutputPull) ProtoMessage() {}
 
 func (x *OutputPull) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3558,7 +3660,7 @@ func (x *OutputPull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputPull.ProtoReflect.Descriptor instead.
 func (*OutputPull) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{40}
+	return file_hb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *OutputPull) GetId() uint64 {
@@ -3628,7 +3730,7 @@ type OutputChunk struct {
 
 func (x *OutputChunk) Reset() {
 	*x = OutputChunk{}
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3640,7 +3742,7 @@ func (x *OutputChunk) String() string {
 func (*OutputChunk) ProtoMessage() {}
 
 func (x *OutputChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3653,7 +3755,7 @@ func (x *OutputChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputChunk.ProtoReflect.Descriptor instead.
 func (*OutputChunk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{41}
+	return file_hb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *OutputChunk) GetId() uint64 {
@@ -3735,7 +3837,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3747,7 +3849,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3760,7 +3862,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{42}
+	return file_hb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -3873,7 +3975,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3885,7 +3987,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3898,7 +4000,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{43}
+	return file_hb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -3982,7 +4084,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4096,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4109,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{44}
+	return file_hb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -4067,6 +4169,7 @@ type Command struct {
 	//	*Command_ReleaseLock
 	//	*Command_SetValue
 	//	*Command_Deed
+	//	*Command_Unpause
 	//	*Command_SetHealth
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -4075,7 +4178,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4087,7 +4190,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4100,7 +4203,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{45}
+	return file_hb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -4433,6 +4536,15 @@ func (x *Command) GetDeed() *Deed {
 	return nil
 }
 
+func (x *Command) GetUnpause() *Unpause {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Unpause); ok {
+			return x.Unpause
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetSetHealth() *Health {
 	if x != nil {
 		if x, ok := x.Body.(*Command_SetHealth); ok {
@@ -4574,6 +4686,10 @@ type Command_Deed struct {
 	Deed *Deed `protobuf:"bytes,500,opt,name=deed,proto3,oneof"`
 }
 
+type Command_Unpause struct {
+	Unpause *Unpause `protobuf:"bytes,800,opt,name=unpause,proto3,oneof"`
+}
+
 type Command_SetHealth struct {
 	SetHealth *Health `protobuf:"bytes,700,opt,name=set_health,json=setHealth,proto3,oneof"`
 }
@@ -4642,6 +4758,8 @@ func (*Command_SetValue) isCommand_Body() {}
 
 func (*Command_Deed) isCommand_Body() {}
 
+func (*Command_Unpause) isCommand_Body() {}
+
 func (*Command_SetHealth) isCommand_Body() {}
 
 // Deed says what an administrator did that no other command tells: to the proposer itself, or
@@ -4656,7 +4774,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4668,7 +4786,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4681,7 +4799,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{46}
+	return file_hb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Deed) GetSubject() string {
@@ -4714,7 +4832,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4726,7 +4844,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4739,7 +4857,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{47}
+	return file_hb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -4806,7 +4924,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4818,7 +4936,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4831,7 +4949,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{48}
+	return file_hb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Value) GetKey() string {
@@ -4892,7 +5010,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4904,7 +5022,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4917,7 +5035,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SetValue) GetKey() string {
@@ -4981,7 +5099,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4993,7 +5111,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5006,7 +5124,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -5040,7 +5158,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5052,7 +5170,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5065,7 +5183,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -5087,7 +5205,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5099,7 +5217,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5112,7 +5230,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -5146,7 +5264,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5158,7 +5276,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5171,7 +5289,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -5192,7 +5310,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5204,7 +5322,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5217,7 +5335,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -5245,7 +5363,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5375,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5388,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -5293,7 +5411,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5305,7 +5423,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5318,7 +5436,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -5364,7 +5482,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5376,7 +5494,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5389,7 +5507,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -5446,7 +5564,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5458,7 +5576,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5471,7 +5589,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -5506,7 +5624,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5518,7 +5636,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5531,7 +5649,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -5558,7 +5676,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5570,7 +5688,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5583,7 +5701,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -5604,7 +5722,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5616,7 +5734,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5629,7 +5747,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -5654,13 +5772,14 @@ type Fire struct {
 	AtNanos       int64                  `protobuf:"varint,3,opt,name=at_nanos,json=atNanos,proto3" json:"at_nanos,omitempty"` // the time that is due (Unix time); unless task is given
 	Passed        uint64                 `protobuf:"varint,4,opt,name=passed,proto3" json:"passed,omitempty"`                  // earlier times that were due and are not made good
 	Task          []byte                 `protobuf:"bytes,5,opt,name=task,proto3" json:"task,omitempty"`                       // a user asks for it now: the task's ID, minted by the client
+	Rewind        bool                   `protobuf:"varint,800,opt,name=rewind,proto3" json:"rewind,omitempty"`                // makes no task: the schedule's last time lies in the future; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5672,7 +5791,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5685,7 +5804,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Fire) GetName() string {
@@ -5723,6 +5842,50 @@ func (x *Fire) GetTask() []byte {
 	return nil
 }
 
+func (x *Fire) GetRewind() bool {
+	if x != nil {
+		return x.Rewind
+	}
+	return false
+}
+
+// Unpause lets a cluster that was restored paused start tasks; since feature level 6.
+type Unpause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unpause) Reset() {
+	*x = Unpause{}
+	mi := &file_hb_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unpause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unpause) ProtoMessage() {}
+
+func (x *Unpause) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
+func (*Unpause) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{64}
+}
+
 // Release lets the tasks begin whose time has come.
 type Release struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5732,7 +5895,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5744,7 +5907,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5757,7 +5920,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -5774,23 +5937,24 @@ type Schedule struct {
 	Paused        bool                   `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"`
 	Order         uint64                 `protobuf:"varint,9,opt,name=order,proto3" json:"order,omitempty"` // fence-like position of the command that set it
 	SetNanos      int64                  `protobuf:"varint,10,opt,name=set_nanos,json=setNanos,proto3" json:"set_nanos,omitempty"`
-	LastNanos     int64                  `protobuf:"varint,11,opt,name=last_nanos,json=lastNanos,proto3" json:"last_nanos,omitempty"`       // nothing due up to this time will be made any more
-	Task          []byte                 `protobuf:"bytes,12,opt,name=task,proto3" json:"task,omitempty"`                                   // the last one made
-	FiredNanos    int64                  `protobuf:"varint,13,opt,name=fired_nanos,json=firedNanos,proto3" json:"fired_nanos,omitempty"`    // when that was
-	Fired         uint64                 `protobuf:"varint,14,opt,name=fired,proto3" json:"fired,omitempty"`                                // how many were made
-	Skipped       uint64                 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`                            // how many were not, though they were due
-	Reading       uint32                 `protobuf:"varint,16,opt,name=reading,proto3" json:"reading,omitempty"`                            // of cron: core/cron.Reading
-	Ended         *LastEnd               `protobuf:"bytes,17,opt,name=ended,proto3" json:"ended,omitempty"`                                 // the last of its tasks that ended; since feature level 5
-	WithinNanos   int64                  `protobuf:"varint,18,opt,name=within_nanos,json=withinNanos,proto3" json:"within_nanos,omitempty"` // what was due longer ago is not made good; 0: as catch_up says; since feature level 5
-	Group         string                 `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`                                 // the schedules that are applied together with it; since feature level 5
-	By            string                 `protobuf:"bytes,20,opt,name=by,proto3" json:"by,omitempty"`                                       // who set it: USER@MEMBER; since feature level 5
+	LastNanos     int64                  `protobuf:"varint,11,opt,name=last_nanos,json=lastNanos,proto3" json:"last_nanos,omitempty"`           // nothing due up to this time will be made any more
+	Task          []byte                 `protobuf:"bytes,12,opt,name=task,proto3" json:"task,omitempty"`                                       // the last one made
+	FiredNanos    int64                  `protobuf:"varint,13,opt,name=fired_nanos,json=firedNanos,proto3" json:"fired_nanos,omitempty"`        // when that was
+	Fired         uint64                 `protobuf:"varint,14,opt,name=fired,proto3" json:"fired,omitempty"`                                    // how many were made
+	Skipped       uint64                 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`                                // how many were not, though they were due
+	Reading       uint32                 `protobuf:"varint,16,opt,name=reading,proto3" json:"reading,omitempty"`                                // of cron: core/cron.Reading
+	Ended         *LastEnd               `protobuf:"bytes,17,opt,name=ended,proto3" json:"ended,omitempty"`                                     // the last of its tasks that ended; since feature level 5
+	WithinNanos   int64                  `protobuf:"varint,18,opt,name=within_nanos,json=withinNanos,proto3" json:"within_nanos,omitempty"`     // what was due longer ago is not made good; 0: as catch_up says; since feature level 5
+	Group         string                 `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`                                     // the schedules that are applied together with it; since feature level 5
+	By            string                 `protobuf:"bytes,20,opt,name=by,proto3" json:"by,omitempty"`                                           // who set it: USER@MEMBER; since feature level 5
+	RewoundNanos  int64                  `protobuf:"varint,800,opt,name=rewound_nanos,json=rewoundNanos,proto3" json:"rewound_nanos,omitempty"` // what last_nanos was before it was last rewound; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5802,7 +5966,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5815,7 +5979,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Schedule) GetName() string {
@@ -5958,6 +6122,13 @@ func (x *Schedule) GetBy() string {
 	return ""
 }
 
+func (x *Schedule) GetRewoundNanos() int64 {
+	if x != nil {
+		return x.RewoundNanos
+	}
+	return 0
+}
+
 // LastEnd is how a task of a schedule ended. It outlives the task's record.
 type LastEnd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5971,7 +6142,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5983,7 +6154,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5996,7 +6167,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -6041,7 +6212,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6053,7 +6224,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6066,7 +6237,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -6114,7 +6285,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6126,7 +6297,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6139,7 +6310,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -6166,7 +6337,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6178,7 +6349,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6191,7 +6362,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -6256,7 +6427,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6268,7 +6439,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6281,7 +6452,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -6324,7 +6495,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6336,7 +6507,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6349,7 +6520,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -6378,7 +6549,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6390,7 +6561,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6403,7 +6574,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -6441,7 +6612,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6453,7 +6624,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6466,7 +6637,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -6508,7 +6679,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6520,7 +6691,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6533,7 +6704,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -6562,7 +6733,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6574,7 +6745,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6587,7 +6758,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -6626,7 +6797,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6638,7 +6809,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6651,7 +6822,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -6713,7 +6884,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6725,7 +6896,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6738,7 +6909,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -6816,7 +6987,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6828,7 +6999,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6841,7 +7012,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -6924,7 +7095,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6936,7 +7107,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6949,7 +7120,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Note) GetText() []byte {
@@ -6978,7 +7149,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6990,7 +7161,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7003,7 +7174,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -7081,7 +7252,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7093,7 +7264,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7106,7 +7277,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Unable) GetWhy() string {
@@ -7150,7 +7321,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7162,7 +7333,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7175,7 +7346,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Definition) GetName() string {
@@ -7259,7 +7430,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7271,7 +7442,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7284,7 +7455,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -7358,7 +7529,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7370,7 +7541,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7383,7 +7554,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Spec) GetName() string {
@@ -7694,7 +7865,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7706,7 +7877,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7719,7 +7890,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Turns) GetBare() bool {
@@ -7762,7 +7933,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7774,7 +7945,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7787,7 +7958,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Amount) GetName() string {
@@ -7817,7 +7988,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7829,7 +8000,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7842,7 +8013,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Share) GetName() string {
@@ -7880,7 +8051,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7892,7 +8063,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7905,7 +8076,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Place) GetTo() string {
@@ -7955,7 +8126,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7967,7 +8138,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7980,7 +8151,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Blob) GetId() []byte {
@@ -8011,7 +8182,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8023,7 +8194,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8036,7 +8207,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -8086,7 +8257,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8098,7 +8269,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8111,7 +8282,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -8150,7 +8321,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8162,7 +8333,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8175,7 +8346,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -8226,7 +8397,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8238,7 +8409,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8251,7 +8422,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -8293,7 +8464,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8305,7 +8476,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8318,7 +8489,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -8345,7 +8516,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8357,7 +8528,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8370,7 +8541,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -8405,7 +8576,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8417,7 +8588,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8430,7 +8601,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Result) GetExit() int32 {
@@ -8565,7 +8736,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8577,7 +8748,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8590,7 +8761,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -8720,7 +8891,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8732,7 +8903,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8745,7 +8916,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -8773,7 +8944,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8785,7 +8956,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8798,7 +8969,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -8829,7 +9000,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8841,7 +9012,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8854,7 +9025,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -8911,7 +9082,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8923,7 +9094,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8936,7 +9107,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -9034,6 +9205,8 @@ type Ledger struct {
 	ValuesIndex   uint64                 `protobuf:"varint,491,opt,name=values_index,json=valuesIndex,proto3" json:"values_index,omitempty"`     // at which one of them changed last
 	Carried       []uint64               `protobuf:"fixed64,492,rep,packed,name=carried,proto3" json:"carried,omitempty"`                        // id and proposer of each command that must not be carried out twice, the latest last
 	Acts          []*Act                 `protobuf:"bytes,500,rep,name=acts,proto3" json:"acts,omitempty"`                                       // oldest first
+	Digest        uint64                 `protobuf:"fixed64,800,opt,name=digest,proto3" json:"digest,omitempty"`                                 // of the entries since feature level 6; 0: there were none
+	Paused        bool                   `protobuf:"varint,801,opt,name=paused,proto3" json:"paused,omitempty"`                                  // no task starts and no schedule fires; since feature level 6
 	Health        *Health                `protobuf:"bytes,700,opt,name=health,proto3" json:"health,omitempty"`                                   // absent: nothing is broken
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9041,7 +9214,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9053,7 +9226,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9066,7 +9239,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -9223,6 +9396,20 @@ func (x *Ledger) GetActs() []*Act {
 	return nil
 }
 
+func (x *Ledger) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *Ledger) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
 func (x *Ledger) GetHealth() *Health {
 	if x != nil {
 		return x.Health
@@ -9241,7 +9428,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9253,7 +9440,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9266,7 +9453,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Lock) GetName() string {
@@ -9299,7 +9486,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9311,7 +9498,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9324,7 +9511,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -9389,7 +9576,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9401,7 +9588,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9414,7 +9601,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -9464,7 +9651,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9476,7 +9663,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9489,7 +9676,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -9598,7 +9785,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9610,7 +9797,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9623,7 +9810,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Task) GetId() []byte {
@@ -9828,7 +10015,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9840,7 +10027,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9853,7 +10040,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -9902,7 +10089,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9914,7 +10101,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9927,7 +10114,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -10019,7 +10206,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10031,7 +10218,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10044,7 +10231,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -10244,7 +10431,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10256,7 +10443,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10269,7 +10456,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -10400,7 +10587,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10412,7 +10599,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10425,7 +10612,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -10468,7 +10655,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10480,7 +10667,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10493,7 +10680,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -10531,7 +10718,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10543,7 +10730,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10556,7 +10743,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -10662,7 +10849,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10674,7 +10861,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10687,7 +10874,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -10724,7 +10911,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10736,7 +10923,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10749,7 +10936,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -10790,7 +10977,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10802,7 +10989,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10815,7 +11002,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -10843,7 +11030,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10855,7 +11042,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10868,7 +11055,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -10898,7 +11085,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10910,7 +11097,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10923,7 +11110,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -10975,7 +11162,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10987,7 +11174,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11000,7 +11187,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -11055,7 +11242,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11067,7 +11254,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11080,7 +11267,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -11242,7 +11429,7 @@ const file_hb_proto_rawDesc = "" +
 	"waitMillis\x12'\n" +
 	"\x0fsnapshot_offset\x18\x05 \x01(\x04R\x0esnapshotOffset\x12%\n" +
 	"\x0esnapshot_index\x18\x06 \x01(\x04R\rsnapshotIndex\x12\x15\n" +
-	"\x05least\x18\xbe\x01 \x01(\x04R\x05least\"\xa0\x02\n" +
+	"\x05least\x18\xbe\x01 \x01(\x04R\x05least\"\xc5\x02\n" +
 	"\x04Page\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x16\n" +
 	"\x06commit\x18\x02 \x01(\x04R\x06commit\x12\x14\n" +
@@ -11252,7 +11439,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x0fsnapshot_offset\x18\x06 \x01(\x04R\x0esnapshotOffset\x12#\n" +
 	"\rsnapshot_size\x18\a \x01(\x04R\fsnapshotSize\x12#\n" +
 	"\rsnapshot_data\x18\b \x01(\fR\fsnapshotData\x12\"\n" +
-	"\fsnapshot_sum\x18\xbe\x01 \x01(\rR\vsnapshotSum\"@\n" +
+	"\fsnapshot_sum\x18\xbe\x01 \x01(\rR\vsnapshotSum\x12#\n" +
+	"\x06digest\x18\xa0\x06 \x01(\v2\n" +
+	".hb.DigestR\x06digest\"@\n" +
 	"\aPropose\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\acommand\x18\x02 \x01(\v2\v.hb.CommandR\acommand\"\x9b\x01\n" +
@@ -11269,9 +11458,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x16\n" +
-	"\x06leader\x18\x04 \x01(\x06R\x06leader\"#\n" +
+	"\x06leader\x18\x04 \x01(\x06R\x06leader\"U\n" +
 	"\vPositionAsk\x12\x14\n" +
-	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\"\x86\x02\n" +
+	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x15\n" +
+	"\x05asked\x18\xa0\x06 \x01(\x03R\x05asked\x12\x19\n" +
+	"\aapplied\x18\xa1\x06 \x01(\x04R\aapplied\"0\n" +
+	"\x06Digest\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x10\n" +
+	"\x03sum\x18\x02 \x01(\x06R\x03sum\"\xe2\x02\n" +
 	"\bPosition\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x16\n" +
@@ -11283,7 +11477,12 @@ const file_hb_proto_rawDesc = "" +
 	"\x04role\x18\b \x01(\tR\x04role\x12*\n" +
 	"\tstandings\x18\t \x03(\v2\f.hb.StandingR\tstandings\x12\x18\n" +
 	"\asettled\x18\n" +
-	" \x01(\bR\asettled\"F\n" +
+	" \x01(\bR\asettled\x12\x15\n" +
+	"\x05asked\x18\xa0\x06 \x01(\x03R\x05asked\x12\x1e\n" +
+	"\n" +
+	"wall_nanos\x18\xa1\x06 \x01(\x03R\twallNanos\x12#\n" +
+	"\x06digest\x18\xa2\x06 \x01(\v2\n" +
+	".hb.DigestR\x06digest\"F\n" +
 	"\bStanding\x12\x12\n" +
 	"\x04raft\x18\x01 \x01(\x06R\x04raft\x12\x14\n" +
 	"\x05match\x18\x02 \x01(\x04R\x05match\x12\x10\n" +
@@ -11433,7 +11632,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xd1\f\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xfb\f\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -11482,7 +11681,8 @@ const file_hb_proto_rawDesc = "" +
 	"\facquire_lock\x18\xc0\x02 \x01(\v2\x0f.hb.AcquireLockH\x00R\vacquireLock\x125\n" +
 	"\frelease_lock\x18\xc1\x02 \x01(\v2\x0f.hb.ReleaseLockH\x00R\vreleaseLock\x12,\n" +
 	"\tset_value\x18\xea\x03 \x01(\v2\f.hb.SetValueH\x00R\bsetValue\x12\x1f\n" +
-	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deed\x12,\n" +
+	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deed\x12(\n" +
+	"\aunpause\x18\xa0\x06 \x01(\v2\v.hb.UnpauseH\x00R\aunpause\x12,\n" +
 	"\n" +
 	"set_health\x18\xbc\x05 \x01(\v2\n" +
 	".hb.HealthH\x00R\tsetHealthB\x06\n" +
@@ -11559,14 +11759,16 @@ const file_hb_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"3\n" +
 	"\rPauseSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02on\x18\x02 \x01(\bR\x02on\"w\n" +
+	"\x02on\x18\x02 \x01(\bR\x02on\"\x90\x01\n" +
 	"\x04Fire\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x19\n" +
 	"\bat_nanos\x18\x03 \x01(\x03R\aatNanos\x12\x16\n" +
 	"\x06passed\x18\x04 \x01(\x04R\x06passed\x12\x12\n" +
-	"\x04task\x18\x05 \x01(\fR\x04task\"\t\n" +
-	"\aRelease\"\x8a\x04\n" +
+	"\x04task\x18\x05 \x01(\fR\x04task\x12\x17\n" +
+	"\x06rewind\x18\xa0\x06 \x01(\bR\x06rewind\"\t\n" +
+	"\aUnpause\"\t\n" +
+	"\aRelease\"\xb0\x04\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -11590,7 +11792,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x05ended\x18\x11 \x01(\v2\v.hb.LastEndR\x05ended\x12!\n" +
 	"\fwithin_nanos\x18\x12 \x01(\x03R\vwithinNanos\x12\x14\n" +
 	"\x05group\x18\x13 \x01(\tR\x05group\x12\x0e\n" +
-	"\x02by\x18\x14 \x01(\tR\x02byJ\x04\b(\x10/\"_\n" +
+	"\x02by\x18\x14 \x01(\tR\x02by\x12$\n" +
+	"\rrewound_nanos\x18\xa0\x06 \x01(\x03R\frewoundNanosJ\x04\b(\x10/\"_\n" +
 	"\aLastEnd\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x12\n" +
@@ -11872,7 +12075,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fdropped_tags\x18\xee\x02 \x03(\tR\vdroppedTags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe2\x06\n" +
 	"\x06Ledger\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -11899,7 +12102,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x06values\x18\xea\x03 \x03(\v2\t.hb.ValueR\x06values\x12\"\n" +
 	"\fvalues_index\x18\xeb\x03 \x01(\x04R\vvaluesIndex\x12\x19\n" +
 	"\acarried\x18\xec\x03 \x03(\x06R\acarried\x12\x1c\n" +
-	"\x04acts\x18\xf4\x03 \x03(\v2\a.hb.ActR\x04acts\x12#\n" +
+	"\x04acts\x18\xf4\x03 \x03(\v2\a.hb.ActR\x04acts\x12\x17\n" +
+	"\x06digest\x18\xa0\x06 \x01(\x06R\x06digest\x12\x17\n" +
+	"\x06paused\x18\xa1\x06 \x01(\bR\x06paused\x12#\n" +
 	"\x06health\x18\xbc\x05 \x01(\v2\n" +
 	".hb.HealthR\x06healthJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"G\n" +
 	"\x04Lock\x12\x12\n" +
@@ -12077,7 +12282,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 123)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 125)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
@@ -12100,108 +12305,110 @@ var file_hb_proto_goTypes = []any{
 	(*ReadIndex)(nil),       // 18: hb.ReadIndex
 	(*ReadIndexed)(nil),     // 19: hb.ReadIndexed
 	(*PositionAsk)(nil),     // 20: hb.PositionAsk
-	(*Position)(nil),        // 21: hb.Position
-	(*Standing)(nil),        // 22: hb.Standing
-	(*MeshAsk)(nil),         // 23: hb.MeshAsk
-	(*Mesh)(nil),            // 24: hb.Mesh
-	(*MeshView)(nil),        // 25: hb.MeshView
-	(*Transfer)(nil),        // 26: hb.Transfer
-	(*Grant)(nil),           // 27: hb.Grant
-	(*Kill)(nil),            // 28: hb.Kill
-	(*Running)(nil),         // 29: hb.Running
-	(*RunsAsk)(nil),         // 30: hb.RunsAsk
-	(*Runs)(nil),            // 31: hb.Runs
-	(*Explain)(nil),         // 32: hb.Explain
-	(*Explained)(nil),       // 33: hb.Explained
-	(*Candidate)(nil),       // 34: hb.Candidate
-	(*LeaseAsk)(nil),        // 35: hb.LeaseAsk
-	(*LeaseGiven)(nil),      // 36: hb.LeaseGiven
-	(*Refused)(nil),         // 37: hb.Refused
-	(*Done)(nil),            // 38: hb.Done
-	(*DoneAck)(nil),         // 39: hb.DoneAck
-	(*OutputPull)(nil),      // 40: hb.OutputPull
-	(*OutputChunk)(nil),     // 41: hb.OutputChunk
-	(*Enroll)(nil),          // 42: hb.Enroll
-	(*Enrolled)(nil),        // 43: hb.Enrolled
-	(*Entry)(nil),           // 44: hb.Entry
-	(*Command)(nil),         // 45: hb.Command
-	(*Deed)(nil),            // 46: hb.Deed
-	(*Act)(nil),             // 47: hb.Act
-	(*Value)(nil),           // 48: hb.Value
-	(*SetValue)(nil),        // 49: hb.SetValue
-	(*Verdict)(nil),         // 50: hb.Verdict
-	(*MemberUp)(nil),        // 51: hb.MemberUp
-	(*MemberDown)(nil),      // 52: hb.MemberDown
-	(*SetVoters)(nil),       // 53: hb.SetVoters
-	(*SetVote)(nil),         // 54: hb.SetVote
-	(*RaiseFeatures)(nil),   // 55: hb.RaiseFeatures
-	(*Forget)(nil),          // 56: hb.Forget
-	(*AcquireLock)(nil),     // 57: hb.AcquireLock
-	(*ReleaseLock)(nil),     // 58: hb.ReleaseLock
-	(*SetSchedule)(nil),     // 59: hb.SetSchedule
-	(*DropSchedule)(nil),    // 60: hb.DropSchedule
-	(*PauseSchedule)(nil),   // 61: hb.PauseSchedule
-	(*Fire)(nil),            // 62: hb.Fire
-	(*Release)(nil),         // 63: hb.Release
-	(*Schedule)(nil),        // 64: hb.Schedule
-	(*LastEnd)(nil),         // 65: hb.LastEnd
-	(*CreateToken)(nil),     // 66: hb.CreateToken
-	(*RevokeToken)(nil),     // 67: hb.RevokeToken
-	(*Admit)(nil),           // 68: hb.Admit
-	(*Certify)(nil),         // 69: hb.Certify
-	(*Recertify)(nil),       // 70: hb.Recertify
-	(*Entrust)(nil),         // 71: hb.Entrust
-	(*RotateKey)(nil),       // 72: hb.RotateKey
-	(*WrapKey)(nil),         // 73: hb.WrapKey
-	(*WrappedKey)(nil),      // 74: hb.WrappedKey
-	(*DatagramKey)(nil),     // 75: hb.DatagramKey
-	(*JoinToken)(nil),       // 76: hb.JoinToken
-	(*Credential)(nil),      // 77: hb.Credential
-	(*Note)(nil),            // 78: hb.Note
-	(*Offer)(nil),           // 79: hb.Offer
-	(*Unable)(nil),          // 80: hb.Unable
-	(*Definition)(nil),      // 81: hb.Definition
-	(*Submit)(nil),          // 82: hb.Submit
-	(*Spec)(nil),            // 83: hb.Spec
-	(*Turns)(nil),           // 84: hb.Turns
-	(*Amount)(nil),          // 85: hb.Amount
-	(*Share)(nil),           // 86: hb.Share
-	(*Place)(nil),           // 87: hb.Place
-	(*Blob)(nil),            // 88: hb.Blob
-	(*Assign)(nil),          // 89: hb.Assign
-	(*Finish)(nil),          // 90: hb.Finish
-	(*Requeue)(nil),         // 91: hb.Requeue
-	(*Drain)(nil),           // 92: hb.Drain
-	(*Cancel)(nil),          // 93: hb.Cancel
-	(*Expire)(nil),          // 94: hb.Expire
-	(*Result)(nil),          // 95: hb.Result
-	(*Record)(nil),          // 96: hb.Record
-	(*Mark)(nil),            // 97: hb.Mark
-	(*Intent)(nil),          // 98: hb.Intent
-	(*Started)(nil),         // 99: hb.Started
-	(*Identity)(nil),        // 100: hb.Identity
-	(*Ledger)(nil),          // 101: hb.Ledger
-	(*Lock)(nil),            // 102: hb.Lock
-	(*LockSession)(nil),     // 103: hb.LockSession
-	(*Tombstone)(nil),       // 104: hb.Tombstone
-	(*Agreed)(nil),          // 105: hb.Agreed
-	(*Task)(nil),            // 106: hb.Task
-	(*Missing)(nil),         // 107: hb.Missing
-	(*Attempt)(nil),         // 108: hb.Attempt
-	(*ToRunner)(nil),        // 109: hb.ToRunner
-	(*FromRunner)(nil),      // 110: hb.FromRunner
-	(*RunnerHello)(nil),     // 111: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 112: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 113: hb.RunnerExec
-	(*RunnerUser)(nil),      // 114: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 115: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 116: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 117: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 118: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 119: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 120: hb.RunnerNote
-	nil,                     // 121: hb.Row.TagsEntry
-	nil,                     // 122: hb.Identity.TagsEntry
+	(*Digest)(nil),          // 21: hb.Digest
+	(*Position)(nil),        // 22: hb.Position
+	(*Standing)(nil),        // 23: hb.Standing
+	(*MeshAsk)(nil),         // 24: hb.MeshAsk
+	(*Mesh)(nil),            // 25: hb.Mesh
+	(*MeshView)(nil),        // 26: hb.MeshView
+	(*Transfer)(nil),        // 27: hb.Transfer
+	(*Grant)(nil),           // 28: hb.Grant
+	(*Kill)(nil),            // 29: hb.Kill
+	(*Running)(nil),         // 30: hb.Running
+	(*RunsAsk)(nil),         // 31: hb.RunsAsk
+	(*Runs)(nil),            // 32: hb.Runs
+	(*Explain)(nil),         // 33: hb.Explain
+	(*Explained)(nil),       // 34: hb.Explained
+	(*Candidate)(nil),       // 35: hb.Candidate
+	(*LeaseAsk)(nil),        // 36: hb.LeaseAsk
+	(*LeaseGiven)(nil),      // 37: hb.LeaseGiven
+	(*Refused)(nil),         // 38: hb.Refused
+	(*Done)(nil),            // 39: hb.Done
+	(*DoneAck)(nil),         // 40: hb.DoneAck
+	(*OutputPull)(nil),      // 41: hb.OutputPull
+	(*OutputChunk)(nil),     // 42: hb.OutputChunk
+	(*Enroll)(nil),          // 43: hb.Enroll
+	(*Enrolled)(nil),        // 44: hb.Enrolled
+	(*Entry)(nil),           // 45: hb.Entry
+	(*Command)(nil),         // 46: hb.Command
+	(*Deed)(nil),            // 47: hb.Deed
+	(*Act)(nil),             // 48: hb.Act
+	(*Value)(nil),           // 49: hb.Value
+	(*SetValue)(nil),        // 50: hb.SetValue
+	(*Verdict)(nil),         // 51: hb.Verdict
+	(*MemberUp)(nil),        // 52: hb.MemberUp
+	(*MemberDown)(nil),      // 53: hb.MemberDown
+	(*SetVoters)(nil),       // 54: hb.SetVoters
+	(*SetVote)(nil),         // 55: hb.SetVote
+	(*RaiseFeatures)(nil),   // 56: hb.RaiseFeatures
+	(*Forget)(nil),          // 57: hb.Forget
+	(*AcquireLock)(nil),     // 58: hb.AcquireLock
+	(*ReleaseLock)(nil),     // 59: hb.ReleaseLock
+	(*SetSchedule)(nil),     // 60: hb.SetSchedule
+	(*DropSchedule)(nil),    // 61: hb.DropSchedule
+	(*PauseSchedule)(nil),   // 62: hb.PauseSchedule
+	(*Fire)(nil),            // 63: hb.Fire
+	(*Unpause)(nil),         // 64: hb.Unpause
+	(*Release)(nil),         // 65: hb.Release
+	(*Schedule)(nil),        // 66: hb.Schedule
+	(*LastEnd)(nil),         // 67: hb.LastEnd
+	(*CreateToken)(nil),     // 68: hb.CreateToken
+	(*RevokeToken)(nil),     // 69: hb.RevokeToken
+	(*Admit)(nil),           // 70: hb.Admit
+	(*Certify)(nil),         // 71: hb.Certify
+	(*Recertify)(nil),       // 72: hb.Recertify
+	(*Entrust)(nil),         // 73: hb.Entrust
+	(*RotateKey)(nil),       // 74: hb.RotateKey
+	(*WrapKey)(nil),         // 75: hb.WrapKey
+	(*WrappedKey)(nil),      // 76: hb.WrappedKey
+	(*DatagramKey)(nil),     // 77: hb.DatagramKey
+	(*JoinToken)(nil),       // 78: hb.JoinToken
+	(*Credential)(nil),      // 79: hb.Credential
+	(*Note)(nil),            // 80: hb.Note
+	(*Offer)(nil),           // 81: hb.Offer
+	(*Unable)(nil),          // 82: hb.Unable
+	(*Definition)(nil),      // 83: hb.Definition
+	(*Submit)(nil),          // 84: hb.Submit
+	(*Spec)(nil),            // 85: hb.Spec
+	(*Turns)(nil),           // 86: hb.Turns
+	(*Amount)(nil),          // 87: hb.Amount
+	(*Share)(nil),           // 88: hb.Share
+	(*Place)(nil),           // 89: hb.Place
+	(*Blob)(nil),            // 90: hb.Blob
+	(*Assign)(nil),          // 91: hb.Assign
+	(*Finish)(nil),          // 92: hb.Finish
+	(*Requeue)(nil),         // 93: hb.Requeue
+	(*Drain)(nil),           // 94: hb.Drain
+	(*Cancel)(nil),          // 95: hb.Cancel
+	(*Expire)(nil),          // 96: hb.Expire
+	(*Result)(nil),          // 97: hb.Result
+	(*Record)(nil),          // 98: hb.Record
+	(*Mark)(nil),            // 99: hb.Mark
+	(*Intent)(nil),          // 100: hb.Intent
+	(*Started)(nil),         // 101: hb.Started
+	(*Identity)(nil),        // 102: hb.Identity
+	(*Ledger)(nil),          // 103: hb.Ledger
+	(*Lock)(nil),            // 104: hb.Lock
+	(*LockSession)(nil),     // 105: hb.LockSession
+	(*Tombstone)(nil),       // 106: hb.Tombstone
+	(*Agreed)(nil),          // 107: hb.Agreed
+	(*Task)(nil),            // 108: hb.Task
+	(*Missing)(nil),         // 109: hb.Missing
+	(*Attempt)(nil),         // 110: hb.Attempt
+	(*ToRunner)(nil),        // 111: hb.ToRunner
+	(*FromRunner)(nil),      // 112: hb.FromRunner
+	(*RunnerHello)(nil),     // 113: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 114: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 115: hb.RunnerExec
+	(*RunnerUser)(nil),      // 116: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 117: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 118: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 119: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 120: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 121: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 122: hb.RunnerNote
+	nil,                     // 123: hb.Row.TagsEntry
+	nil,                     // 124: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -12213,27 +12420,27 @@ var file_hb_proto_depIdxs = []int32{
 	17,  // 6: hb.Envelope.proposed:type_name -> hb.Proposed
 	18,  // 7: hb.Envelope.read_index:type_name -> hb.ReadIndex
 	19,  // 8: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
-	27,  // 9: hb.Envelope.grant:type_name -> hb.Grant
-	28,  // 10: hb.Envelope.kill:type_name -> hb.Kill
-	38,  // 11: hb.Envelope.done:type_name -> hb.Done
-	39,  // 12: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	40,  // 13: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	41,  // 14: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	28,  // 9: hb.Envelope.grant:type_name -> hb.Grant
+	29,  // 10: hb.Envelope.kill:type_name -> hb.Kill
+	39,  // 11: hb.Envelope.done:type_name -> hb.Done
+	40,  // 12: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	41,  // 13: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	42,  // 14: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
 	13,  // 15: hb.Envelope.echo:type_name -> hb.Echo
 	11,  // 16: hb.Envelope.rows:type_name -> hb.Rows
-	26,  // 17: hb.Envelope.transfer:type_name -> hb.Transfer
-	37,  // 18: hb.Envelope.refused:type_name -> hb.Refused
-	29,  // 19: hb.Envelope.running:type_name -> hb.Running
-	32,  // 20: hb.Envelope.explain:type_name -> hb.Explain
-	33,  // 21: hb.Envelope.explained:type_name -> hb.Explained
-	30,  // 22: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
-	31,  // 23: hb.Envelope.runs:type_name -> hb.Runs
-	35,  // 24: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	36,  // 25: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	27,  // 17: hb.Envelope.transfer:type_name -> hb.Transfer
+	38,  // 18: hb.Envelope.refused:type_name -> hb.Refused
+	30,  // 19: hb.Envelope.running:type_name -> hb.Running
+	33,  // 20: hb.Envelope.explain:type_name -> hb.Explain
+	34,  // 21: hb.Envelope.explained:type_name -> hb.Explained
+	31,  // 22: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
+	32,  // 23: hb.Envelope.runs:type_name -> hb.Runs
+	36,  // 24: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	37,  // 25: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
 	20,  // 26: hb.Envelope.position_ask:type_name -> hb.PositionAsk
-	21,  // 27: hb.Envelope.position:type_name -> hb.Position
-	23,  // 28: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
-	24,  // 29: hb.Envelope.mesh:type_name -> hb.Mesh
+	22,  // 27: hb.Envelope.position:type_name -> hb.Position
+	24,  // 28: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
+	25,  // 29: hb.Envelope.mesh:type_name -> hb.Mesh
 	3,   // 30: hb.Envelope.watch:type_name -> hb.Watch
 	1,   // 31: hb.Envelope.key_ask:type_name -> hb.KeyAsk
 	2,   // 32: hb.Envelope.key_given:type_name -> hb.KeyGiven
@@ -12246,116 +12453,119 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	121, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
-	45,  // 43: hb.Propose.command:type_name -> hb.Command
-	50,  // 44: hb.Proposed.verdict:type_name -> hb.Verdict
-	22,  // 45: hb.Position.standings:type_name -> hb.Standing
-	25,  // 46: hb.Mesh.views:type_name -> hb.MeshView
-	83,  // 47: hb.Grant.spec:type_name -> hb.Spec
-	86,  // 48: hb.Grant.has:type_name -> hb.Share
-	83,  // 49: hb.Explain.spec:type_name -> hb.Spec
-	34,  // 50: hb.Explained.candidates:type_name -> hb.Candidate
-	95,  // 51: hb.Done.result:type_name -> hb.Result
-	50,  // 52: hb.Enrolled.refused:type_name -> hb.Verdict
-	45,  // 53: hb.Entry.commands:type_name -> hb.Command
-	51,  // 54: hb.Command.member_up:type_name -> hb.MemberUp
-	52,  // 55: hb.Command.member_down:type_name -> hb.MemberDown
-	82,  // 56: hb.Command.submit:type_name -> hb.Submit
-	89,  // 57: hb.Command.assign:type_name -> hb.Assign
-	90,  // 58: hb.Command.finish:type_name -> hb.Finish
-	93,  // 59: hb.Command.cancel:type_name -> hb.Cancel
-	78,  // 60: hb.Command.note:type_name -> hb.Note
-	91,  // 61: hb.Command.requeue:type_name -> hb.Requeue
-	94,  // 62: hb.Command.expire:type_name -> hb.Expire
-	92,  // 63: hb.Command.drain:type_name -> hb.Drain
-	53,  // 64: hb.Command.set_voters:type_name -> hb.SetVoters
-	54,  // 65: hb.Command.set_vote:type_name -> hb.SetVote
-	56,  // 66: hb.Command.forget:type_name -> hb.Forget
-	55,  // 67: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	59,  // 68: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	60,  // 69: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	61,  // 70: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	62,  // 71: hb.Command.fire:type_name -> hb.Fire
-	63,  // 72: hb.Command.release:type_name -> hb.Release
-	79,  // 73: hb.Command.offer:type_name -> hb.Offer
-	66,  // 74: hb.Command.create_token:type_name -> hb.CreateToken
-	67,  // 75: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	68,  // 76: hb.Command.admit:type_name -> hb.Admit
-	69,  // 77: hb.Command.certify:type_name -> hb.Certify
-	70,  // 78: hb.Command.recertify:type_name -> hb.Recertify
-	71,  // 79: hb.Command.entrust:type_name -> hb.Entrust
-	72,  // 80: hb.Command.rotate_key:type_name -> hb.RotateKey
-	73,  // 81: hb.Command.wrap_key:type_name -> hb.WrapKey
-	57,  // 82: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	58,  // 83: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	49,  // 84: hb.Command.set_value:type_name -> hb.SetValue
-	46,  // 85: hb.Command.deed:type_name -> hb.Deed
-	7,   // 86: hb.Command.set_health:type_name -> hb.Health
-	12,  // 87: hb.MemberUp.rows:type_name -> hb.Row
-	64,  // 88: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	83,  // 89: hb.Schedule.spec:type_name -> hb.Spec
-	65,  // 90: hb.Schedule.ended:type_name -> hb.LastEnd
-	74,  // 91: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	74,  // 92: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	74,  // 93: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	81,  // 94: hb.Offer.tasks:type_name -> hb.Definition
-	80,  // 95: hb.Offer.unable:type_name -> hb.Unable
-	85,  // 96: hb.Offer.has:type_name -> hb.Amount
-	85,  // 97: hb.Definition.need:type_name -> hb.Amount
-	83,  // 98: hb.Submit.spec:type_name -> hb.Spec
-	88,  // 99: hb.Spec.files:type_name -> hb.Blob
-	88,  // 100: hb.Spec.input:type_name -> hb.Blob
-	87,  // 101: hb.Spec.place:type_name -> hb.Place
-	85,  // 102: hb.Spec.need:type_name -> hb.Amount
-	85,  // 103: hb.Spec.at_most:type_name -> hb.Amount
-	88,  // 104: hb.Spec.items:type_name -> hb.Blob
-	84,  // 105: hb.Spec.turns:type_name -> hb.Turns
-	95,  // 106: hb.Finish.result:type_name -> hb.Result
-	98,  // 107: hb.Record.intent:type_name -> hb.Intent
-	99,  // 108: hb.Record.started:type_name -> hb.Started
-	38,  // 109: hb.Record.ended:type_name -> hb.Done
-	97,  // 110: hb.Record.mark:type_name -> hb.Mark
-	27,  // 111: hb.Intent.grant:type_name -> hb.Grant
-	122, // 112: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	105, // 113: hb.Ledger.members:type_name -> hb.Agreed
-	106, // 114: hb.Ledger.tasks:type_name -> hb.Task
-	104, // 115: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	64,  // 116: hb.Ledger.schedules:type_name -> hb.Schedule
-	76,  // 117: hb.Ledger.tokens:type_name -> hb.JoinToken
-	77,  // 118: hb.Ledger.credentials:type_name -> hb.Credential
-	75,  // 119: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	102, // 120: hb.Ledger.locks:type_name -> hb.Lock
-	48,  // 121: hb.Ledger.values:type_name -> hb.Value
-	47,  // 122: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 123: hb.Ledger.health:type_name -> hb.Health
-	103, // 124: hb.Lock.sessions:type_name -> hb.LockSession
-	12,  // 125: hb.Agreed.row:type_name -> hb.Row
-	79,  // 126: hb.Agreed.offer:type_name -> hb.Offer
-	83,  // 127: hb.Task.spec:type_name -> hb.Spec
-	108, // 128: hb.Task.attempts:type_name -> hb.Attempt
-	95,  // 129: hb.Task.result:type_name -> hb.Result
-	107, // 130: hb.Task.missing:type_name -> hb.Missing
-	95,  // 131: hb.Attempt.result:type_name -> hb.Result
-	86,  // 132: hb.Attempt.has:type_name -> hb.Share
-	111, // 133: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	112, // 134: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	113, // 135: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	116, // 136: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	117, // 137: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	118, // 138: hb.ToRunner.read:type_name -> hb.RunnerRead
-	111, // 139: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	99,  // 140: hb.FromRunner.started:type_name -> hb.Started
-	38,  // 141: hb.FromRunner.ended:type_name -> hb.Done
-	119, // 142: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	120, // 143: hb.FromRunner.note:type_name -> hb.RunnerNote
-	99,  // 144: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	114, // 145: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	115, // 146: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	147, // [147:147] is the sub-list for method output_type
-	147, // [147:147] is the sub-list for method input_type
-	147, // [147:147] is the sub-list for extension type_name
-	147, // [147:147] is the sub-list for extension extendee
-	0,   // [0:147] is the sub-list for field type_name
+	123, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	21,  // 43: hb.Page.digest:type_name -> hb.Digest
+	46,  // 44: hb.Propose.command:type_name -> hb.Command
+	51,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
+	23,  // 46: hb.Position.standings:type_name -> hb.Standing
+	21,  // 47: hb.Position.digest:type_name -> hb.Digest
+	26,  // 48: hb.Mesh.views:type_name -> hb.MeshView
+	85,  // 49: hb.Grant.spec:type_name -> hb.Spec
+	88,  // 50: hb.Grant.has:type_name -> hb.Share
+	85,  // 51: hb.Explain.spec:type_name -> hb.Spec
+	35,  // 52: hb.Explained.candidates:type_name -> hb.Candidate
+	97,  // 53: hb.Done.result:type_name -> hb.Result
+	51,  // 54: hb.Enrolled.refused:type_name -> hb.Verdict
+	46,  // 55: hb.Entry.commands:type_name -> hb.Command
+	52,  // 56: hb.Command.member_up:type_name -> hb.MemberUp
+	53,  // 57: hb.Command.member_down:type_name -> hb.MemberDown
+	84,  // 58: hb.Command.submit:type_name -> hb.Submit
+	91,  // 59: hb.Command.assign:type_name -> hb.Assign
+	92,  // 60: hb.Command.finish:type_name -> hb.Finish
+	95,  // 61: hb.Command.cancel:type_name -> hb.Cancel
+	80,  // 62: hb.Command.note:type_name -> hb.Note
+	93,  // 63: hb.Command.requeue:type_name -> hb.Requeue
+	96,  // 64: hb.Command.expire:type_name -> hb.Expire
+	94,  // 65: hb.Command.drain:type_name -> hb.Drain
+	54,  // 66: hb.Command.set_voters:type_name -> hb.SetVoters
+	55,  // 67: hb.Command.set_vote:type_name -> hb.SetVote
+	57,  // 68: hb.Command.forget:type_name -> hb.Forget
+	56,  // 69: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	60,  // 70: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	61,  // 71: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	62,  // 72: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	63,  // 73: hb.Command.fire:type_name -> hb.Fire
+	65,  // 74: hb.Command.release:type_name -> hb.Release
+	81,  // 75: hb.Command.offer:type_name -> hb.Offer
+	68,  // 76: hb.Command.create_token:type_name -> hb.CreateToken
+	69,  // 77: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	70,  // 78: hb.Command.admit:type_name -> hb.Admit
+	71,  // 79: hb.Command.certify:type_name -> hb.Certify
+	72,  // 80: hb.Command.recertify:type_name -> hb.Recertify
+	73,  // 81: hb.Command.entrust:type_name -> hb.Entrust
+	74,  // 82: hb.Command.rotate_key:type_name -> hb.RotateKey
+	75,  // 83: hb.Command.wrap_key:type_name -> hb.WrapKey
+	58,  // 84: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	59,  // 85: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	50,  // 86: hb.Command.set_value:type_name -> hb.SetValue
+	47,  // 87: hb.Command.deed:type_name -> hb.Deed
+	64,  // 88: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 89: hb.Command.set_health:type_name -> hb.Health
+	12,  // 90: hb.MemberUp.rows:type_name -> hb.Row
+	66,  // 91: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	85,  // 92: hb.Schedule.spec:type_name -> hb.Spec
+	67,  // 93: hb.Schedule.ended:type_name -> hb.LastEnd
+	76,  // 94: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	76,  // 95: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	76,  // 96: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	83,  // 97: hb.Offer.tasks:type_name -> hb.Definition
+	82,  // 98: hb.Offer.unable:type_name -> hb.Unable
+	87,  // 99: hb.Offer.has:type_name -> hb.Amount
+	87,  // 100: hb.Definition.need:type_name -> hb.Amount
+	85,  // 101: hb.Submit.spec:type_name -> hb.Spec
+	90,  // 102: hb.Spec.files:type_name -> hb.Blob
+	90,  // 103: hb.Spec.input:type_name -> hb.Blob
+	89,  // 104: hb.Spec.place:type_name -> hb.Place
+	87,  // 105: hb.Spec.need:type_name -> hb.Amount
+	87,  // 106: hb.Spec.at_most:type_name -> hb.Amount
+	90,  // 107: hb.Spec.items:type_name -> hb.Blob
+	86,  // 108: hb.Spec.turns:type_name -> hb.Turns
+	97,  // 109: hb.Finish.result:type_name -> hb.Result
+	100, // 110: hb.Record.intent:type_name -> hb.Intent
+	101, // 111: hb.Record.started:type_name -> hb.Started
+	39,  // 112: hb.Record.ended:type_name -> hb.Done
+	99,  // 113: hb.Record.mark:type_name -> hb.Mark
+	28,  // 114: hb.Intent.grant:type_name -> hb.Grant
+	124, // 115: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	107, // 116: hb.Ledger.members:type_name -> hb.Agreed
+	108, // 117: hb.Ledger.tasks:type_name -> hb.Task
+	106, // 118: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	66,  // 119: hb.Ledger.schedules:type_name -> hb.Schedule
+	78,  // 120: hb.Ledger.tokens:type_name -> hb.JoinToken
+	79,  // 121: hb.Ledger.credentials:type_name -> hb.Credential
+	77,  // 122: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	104, // 123: hb.Ledger.locks:type_name -> hb.Lock
+	49,  // 124: hb.Ledger.values:type_name -> hb.Value
+	48,  // 125: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 126: hb.Ledger.health:type_name -> hb.Health
+	105, // 127: hb.Lock.sessions:type_name -> hb.LockSession
+	12,  // 128: hb.Agreed.row:type_name -> hb.Row
+	81,  // 129: hb.Agreed.offer:type_name -> hb.Offer
+	85,  // 130: hb.Task.spec:type_name -> hb.Spec
+	110, // 131: hb.Task.attempts:type_name -> hb.Attempt
+	97,  // 132: hb.Task.result:type_name -> hb.Result
+	109, // 133: hb.Task.missing:type_name -> hb.Missing
+	97,  // 134: hb.Attempt.result:type_name -> hb.Result
+	88,  // 135: hb.Attempt.has:type_name -> hb.Share
+	113, // 136: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	114, // 137: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	115, // 138: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	118, // 139: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	119, // 140: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	120, // 141: hb.ToRunner.read:type_name -> hb.RunnerRead
+	113, // 142: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	101, // 143: hb.FromRunner.started:type_name -> hb.Started
+	39,  // 144: hb.FromRunner.ended:type_name -> hb.Done
+	121, // 145: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	122, // 146: hb.FromRunner.note:type_name -> hb.RunnerNote
+	101, // 147: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	116, // 148: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	117, // 149: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	150, // [150:150] is the sub-list for method output_type
+	150, // [150:150] is the sub-list for method input_type
+	150, // [150:150] is the sub-list for extension type_name
+	150, // [150:150] is the sub-list for extension extendee
+	0,   // [0:150] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -12400,7 +12610,7 @@ func file_hb_proto_init() {
 		(*Envelope_KeyGiven)(nil),
 		(*Envelope_PathProbe)(nil),
 	}
-	file_hb_proto_msgTypes[45].OneofWrappers = []any{
+	file_hb_proto_msgTypes[46].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -12433,9 +12643,10 @@ func file_hb_proto_init() {
 		(*Command_ReleaseLock)(nil),
 		(*Command_SetValue)(nil),
 		(*Command_Deed)(nil),
+		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
 	}
-	file_hb_proto_msgTypes[96].OneofWrappers = []any{
+	file_hb_proto_msgTypes[98].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -12444,7 +12655,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[109].OneofWrappers = []any{
+	file_hb_proto_msgTypes[111].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -12457,7 +12668,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[110].OneofWrappers = []any{
+	file_hb_proto_msgTypes[112].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -12472,7 +12683,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   123,
+			NumMessages:   125,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,33 @@
+package ledger
+
+import (
+	"hb/core"
+	"hb/core/wire"
+)
+
+// Pause keeps tasks from starting and schedules from firing until an Unpause. It is for a
+// ledger that begins a new epoch. It raises the feature level, because an older leader
+// would not obey.
+func (s *State) Pause() { s.paused, s.features = true, max(s.features, core.FeaturesPause) }
+
+// Paused reports whether the cluster is paused.
+func (s *State) Paused() bool { return s.paused }
+
+// whilePaused refuses the commands that would start work in a paused cluster. A new task is
+// refused, too, so that nobody waits for it without knowing why.
+func (s *State) whilePaused(c *wire.Command) *wire.Verdict {
+	if !s.paused || c.GetSubmit() == nil && c.GetAssign() == nil && c.GetFire() == nil {
+		return nil
+	}
+	v := refuse(core.CodeNo, "the cluster starts no tasks: it was restored with --paused")
+	v.Hint = "hb resume --cluster lets tasks and schedules run"
+	return v
+}
+
+// unpause ends the pause, if there is one.
+func (s *State) unpause(o *Outcome) {
+	if s.paused {
+		s.paused = false
+		o.Events = append(o.Events, Event{Administered, s.name, "tasks and schedules resumed"})
+	}
+}
