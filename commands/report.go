@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/urfave/cli/v2"
 
@@ -155,6 +156,9 @@ func bareTasks(ctx context.Context, client *control.Client) (*control.Tasks, err
 	}
 	for i := range list.Tasks {
 		t := &list.Tasks[i]
+		if t.Name = programOnly(t.Name); len(t.Argv) > 0 && programOnly(t.Argv[0]) != t.Argv[0] {
+			t.Name = redacted // it is what follows the last slash of the line
+		}
 		t.Argv, t.Args, t.Key = nil, nil, nil
 	}
 	return list, nil
@@ -186,12 +190,26 @@ func bareLog(ctx context.Context, client *control.Client) (any, error) {
 func lastEvents(ctx context.Context, client *control.Client) (any, error) {
 	events := []*control.Event{}
 	err := client.Events(ctx, control.EventQuery{Since: "0"}, func(e *control.Event, _ control.Place) error {
-		events = append(events, e)
+		events = append(events, bareEvent(e))
 		return nil
 	})
 	return struct {
 		Events []*control.Event `json:"events"`
 	}{events[max(0, len(events)-reportEvents):]}, err
+}
+
+// bareEvent cuts from an event about a task what may quote its command, directory or input: the
+// task's name, which tasks.json has, and the reason that follows the status.
+func bareEvent(e *control.Event) *control.Event {
+	switch e.Kind {
+	case "task-submitted":
+		e.Detail = redacted
+	case "task-done":
+		if status, _, found := strings.Cut(e.Detail, ": "); found {
+			e.Detail = status + ": " + redacted
+		}
+	}
+	return e
 }
 
 // addConfig takes the configuration in, without what tasks are run with.
@@ -209,13 +227,35 @@ func (b *evidence) addConfig(c *call) {
 		return
 	}
 	for _, t := range conf.Tasks {
-		for i := range t.Command {
-			if i > 0 {
-				t.Command[i] = redacted
-			}
+		redactArguments(t.Command)
+	}
+	redactArguments(conf.Node.Reboot)
+	for i, seed := range conf.Cluster.Seeds {
+		if words := strings.Fields(seed); strings.HasPrefix(seed, config.ExecSeed) {
+			redactArguments(words)
+			conf.Cluster.Seeds[i] = strings.Join(words, " ")
 		}
 	}
 	b.add("hb.toml", []byte(conf.TOML()))
+}
+
+// redactArguments redacts all words of a command but the program. A command line that stands in
+// the program's place is cut after its first word.
+func redactArguments(command []string) {
+	for i, word := range command {
+		if command[i] = redacted; i == 0 {
+			command[i] = programOnly(word)
+		}
+	}
+}
+
+// programOnly cuts the name of a task or program after its first word: a command that was typed
+// as one quoted word has its arguments there.
+func programOnly(name string) string {
+	if at := strings.IndexFunc(name, unicode.IsSpace); at >= 0 {
+		return name[:at] + " " + redacted
+	}
+	return name
 }
 
 // addMachine takes in what /proc says. The command line of the kernel and the table

@@ -35,7 +35,8 @@ func ExpandSeeds(ctx context.Context, seeds []string) (hosts []string, failed []
 			err = fmt.Errorf("it prints no member")
 		}
 		if err != nil {
-			failed = append(failed, fmt.Errorf("%s: %w", seed, err))
+			// Without its arguments, which may be secret: this goes to the journal.
+			failed = append(failed, fmt.Errorf("%s: %w", strings.Fields(seed)[0], err))
 		}
 		hosts = append(hosts, printed...)
 	}
