@@ -52,11 +52,21 @@ func (s *State) WrappedFor(id core.NodeID) []byte {
 	return k.Wraps[i].Sealed
 }
 
-// KeyIsStale says that somebody was forgotten since the newest key was made, who
-// knows it.
-func (s *State) KeyIsStale() bool {
-	n := len(s.tombstones)
-	return n > 0 && s.DatagramKey() != nil && s.tombstones[n-1].Index >= s.DatagramKey().Index
+// KeyIsStale reports whether a member that knows the newest key has since left or been forgotten.
+func (s *State) KeyIsStale() bool { return s.KeyStaleReason() != "" }
+
+// KeyStaleReason returns why the newest key must be replaced, or "".
+func (s *State) KeyStaleReason() string {
+	key := s.DatagramKey()
+	hasLeft := func(w *wire.WrappedKey) bool { return s.members[core.NodeID(w.Node)].GetState() == Left }
+	switch n := len(s.tombstones); {
+	case key == nil:
+	case n > 0 && s.tombstones[n-1].Index >= key.Index:
+		return "a member was forgotten"
+	case slices.ContainsFunc(key.Wraps, hasLeft):
+		return "a member left"
+	}
+	return ""
 }
 
 // applyToKeys carries out a command about keys, and says whether it was one.

@@ -108,7 +108,7 @@ func touchesKeys(o *ledger.Outcome) bool {
 	case *wire.Command_RotateKey, *wire.Command_WrapKey, *wire.Command_Admit, *wire.Command_Forget:
 		return true
 	}
-	return false
+	return o.Command.GetMemberDown().GetReason() == ledger.Left
 }
 
 // keepKeys follows the log, and on the leader sees to it that the log has what
@@ -198,7 +198,7 @@ func (n *Node) leadKeys() {
 	case key == nil:
 		n.rotateKey(0, "the cluster begins", n.keyProposed)
 	case n.ledger.KeyIsStale() && !n.wouldLoseSecrets():
-		n.rotateKey(0, "a member was forgotten", n.keyProposed)
+		n.rotateKey(0, n.ledger.KeyStaleReason(), n.keyProposed)
 	case k.sure < n.newestKey():
 		if k.lacks == 0 {
 			k.lacks = n.now
