@@ -60,6 +60,9 @@ func runTaskShow(c *call) error {
 
 // runTaskCancel cancels each task, also behind one that cannot be.
 func runTaskCancel(c *call) error {
+	if c.IsSet("by") {
+		return cancelByUser(c, c.String("by"))
+	}
 	_, failed := taskWord(c)
 	for i, id := range c.words {
 		err := aboutTask(c, id, func(ctx context.Context, client *control.Client, id string) (*control.Task, error) {

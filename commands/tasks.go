@@ -49,15 +49,20 @@ cluster has no leader, it waits for one. ^C ends the waiting, never the task.
 Examples:
 
     hb tasks wait $id`},
-			{Name: "cancel", Usage: "cancel tasks", ArgsUsage: "ID...", Action: plainWords(-1, runTaskCancel),
+			{Name: "cancel", Usage: "cancel tasks", ArgsUsage: "ID... | --by USER", Action: plainWords(-1, runTaskCancel),
+				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "all open tasks that `USER`, or USER@MEMBER, submitted"}},
 				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
 running task and its child processes get SIGTERM, and SIGKILL if they have not
 ended after five seconds; hb tasks wait waits for that. If a task has already
 ended in another way, hb exits 1.
 
+--by cancels every task of a user that has not ended, and prints their IDs. The
+user's schedules go on: hb schedule pause stops those.
+
 Examples:
 
-    hb tasks cancel $id`},
+    hb tasks cancel $id
+    hb tasks cancel --by alice`},
 			definedCommand(),
 			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: plainWords(1, runTaskRetry),
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "failed", Usage: "only the elements that did not succeed, and the members where it failed or that it did not reach"}},

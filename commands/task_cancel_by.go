@@ -1,0 +1,92 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/control"
+	"hb/core/ledger"
+)
+
+// cancelsAtOnce is how many cancellations are under way at a time, so that they share entries of
+// the log.
+const cancelsAtOnce = 32
+
+// cancelByUser cancels the open tasks of a user, and prints those that it has cancelled.
+func cancelByUser(c *call, user string) error {
+	if user == "" || len(c.words) > 0 {
+		return usage("hb tasks cancel takes either IDs or --by with the name of a user")
+	}
+	client, err := c.client()
+	if err != nil {
+		return err
+	}
+	open, err := openTasksOf(c, client, user)
+	if err != nil {
+		return err
+	}
+	if len(open) == 0 && !c.quiet {
+		fmt.Fprintf(c.stderr, "hb: %s has no open tasks\n", render.Safe(user))
+	}
+	slices.Reverse(open) // the newest first, or each would start as the one before it ends
+	for batch := range slices.Chunk(open, cancelsAtOnce) {
+		if err := cancelBatch(c, client, batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openTasksOf returns the IDs of a user's tasks that have not ended, oldest first.
+func openTasksOf(c *call, client *control.Client, user string) (ids []string, err error) {
+	q := control.TaskQuery{By: user, Status: []string{ledger.Held, ledger.Queued, ledger.Assigned, ledger.Running}}
+	for {
+		page, err := asked(c, func(ctx context.Context) (*control.Tasks, error) { return client.TaskPage(ctx, q) })
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range page.Tasks {
+			ids = append(ids, t.ID)
+		}
+		if page.Next == nil {
+			return ids, nil
+		}
+		q.After = *page.Next
+	}
+}
+
+// cancelBatch cancels tasks concurrently. One that has ended meanwhile is no error.
+func cancelBatch(c *call, client *control.Client, ids []string) error {
+	ctx, done, err := c.answerContext()
+	if err != nil {
+		return err
+	}
+	defer done()
+	tasks, errs := make([]*control.Task, len(ids)), make([]error, len(ids))
+	var all sync.WaitGroup
+	for i, id := range ids {
+		all.Go(func() { tasks[i], errs[i] = client.Cancel(ctx, id) })
+	}
+	all.Wait()
+	var failed error
+	for i, err := range errs {
+		var fault *core.Fault
+		switch {
+		case errors.As(err, &fault) && (fault.Code == core.CodeNo || fault.Code == core.CodeUnheard):
+			continue
+		case err == nil && c.isJSON():
+			err = render.JSON(c.stdout, tasks[i])
+		case err == nil:
+			_, err = fmt.Fprintln(c.stdout, tasks[i].ID)
+		}
+		if err != nil {
+			failed = err
+		}
+	}
+	return failed
+}
