@@ -30,6 +30,10 @@ and exits 0. The lines have this format:
 
     FILE:LINE:COL: key: what is wrong: what would be right
 
+Settings that are valid but give more rights than they seem to, such as a file
+that everybody may write to, get a warning on stderr and do not change the exit
+code.
+
 Examples:
 
     hb config check hb.toml`},
@@ -62,7 +66,7 @@ func runConfigCheck(c *call) error {
 		}
 		return nil
 	}
-	_, findings := config.Load(path)
+	conf, findings := config.Load(path)
 	for _, f := range findings {
 		if _, err := fmt.Fprintln(c.stdout, f); err != nil {
 			return err
@@ -70,6 +74,9 @@ func runConfigCheck(c *call) error {
 	}
 	if len(findings) > 0 {
 		return exit(core.CodeConfig)
+	}
+	for _, risk := range conf.Risks(path) {
+		fmt.Fprintf(c.stderr, "hb: warning: %s: %s\nhint: %s\n", path, risk.What, risk.Remedy)
 	}
 	return nil
 }

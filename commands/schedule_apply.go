@@ -53,7 +53,8 @@ other permissions and no times.
 Schedules that are no longer in the file stay in the cluster, unless the file
 has a group: then hb removes those of the same group that the file no longer
 has. It refuses a file without any schedule. A schedule belongs to at most one
-group. Paused schedules stay paused.
+group. With owners_only = true in hb.toml, the schedules of other users are never
+removed. Paused schedules stay paused.
 
 --dry-run prints what would change, changes nothing, and exits 1 if there are
 differences. hb schedule list --toml prints the current schedules as such a
@@ -120,7 +121,7 @@ func runScheduleApply(c *call) error {
 
 // has reports whether a schedule belongs to the file.
 func (f *scheduleFile) has(sc control.Schedule) bool {
-	return f.group != "" && orEmpty(sc.Group) == f.group
+	return f.group != "" && orEmpty(sc.Group) == f.group && !sc.Foreign
 }
 
 // asked asks the node once, for as long as an answer may take.

@@ -209,7 +209,7 @@ func (i input) Read(b []byte) (int, error) {
 // unpack writes a script, its first word, where the interpreter can read it, which is
 // the next, and leaves no file behind: the name goes before the script begins. What a
 // shell complains of begins with $0: the script's name, not its text.
-const unpack = `f=$(mktemp) && printf %s "$1" >"$f" && exec 3<"$f" && rm -f "$f" || exit 125; shift
+const unpack = control.ScriptPrefix + ` && exec 3<"$f" && rm -f "$f" || exit 125; shift
 command -v "$1" >/dev/null || { echo "$0: its interpreter $1 is not there" >&2; exit 127; }
 exec "$@"`
 

@@ -66,6 +66,8 @@ type Socket struct {
 	Read, Submit, Admin []string
 	// Output lists who may read what the tasks of others print.
 	Output []string
+	// OwnersOnly lets only the owner or an administrator change a task, schedule or value.
+	OwnersOnly bool
 }
 
 // Cluster is the section about the cluster to be in.

@@ -64,7 +64,7 @@ func TestEveryFieldHasItsOwnKey(t *testing.T) {
 			fields += section.NumField()
 		}
 	}
-	if n := reflect.TypeFor[Task]().NumField() - 1; n != len(taskKeys("")) { // idempotent has two
+	if n := reflect.TypeFor[Task]().NumField() - 2; n != len(taskKeys("")) { // idempotent and accept_files have two
 		t.Errorf("%d fields of a task have %d keys", n, len(taskKeys("")))
 	}
 	if fields != len(seen) {

@@ -143,14 +143,17 @@ func socketKeys() []key {
 			"Who may see members, tasks, events and the log.",
 			func(c *Config) any { return &c.Socket.Read }},
 		{"socket", "output", list, `["*"]`, who, checkWho,
-			"Which of these users may also read what other users' tasks print. The user who submitted a task, on any machine, and the user it runs as always may. The files that were sent with a task and those that it leaves are open only to these two and to administrators, whatever this key says.",
+			"Which of these users may also read what other users' tasks print. The same goes for their standard input. The user who submitted a task, on any machine, and the user it runs as always may; a task that runs as the shared user hb counts as its own submitter. The files that were sent with a task and those that it leaves are open only to these two and to administrators, whatever this key says.",
 			func(c *Config) any { return &c.Socket.Output }},
 		{"socket", "submit", list, `["*"]`, who, checkWho,
-			"Who may also submit, cancel and schedule tasks, and write notes to the log.",
+			"Who may also submit, cancel and schedule tasks, set values and secrets, take locks, and write notes to the log.",
 			func(c *Config) any { return &c.Socket.Submit }},
 		{"socket", "admin", list, `[]`, who, checkWho,
-			"Administrators: who may also drain and remove members, move the leadership and votes, and save snapshots.",
+			"Administrators: who may also drain and remove members, move the leadership and votes, save snapshots, and create join tokens. A token makes any machine a member, so an administrator can get every secret.",
 			func(c *Config) any { return &c.Socket.Admin }},
+		{"socket", "owners_only", flag, `false`, "true or false", nil,
+			"If true, only its owner or an administrator may change a task, schedule, value or secret, or see the --env and --script of a task or schedule. The owner is whoever submitted it or last set it. Keys of tasks, groups of schedules and the events succeeded:NAME and failed:NAME then do not cross owners; administrators count as one owner. If false, everybody who may submit may change all of these. Set it alike on all members.",
+			func(c *Config) any { return &c.Socket.OwnersOnly }},
 	}
 }
 
@@ -202,8 +205,8 @@ func clusterKeys() []key {
 			"How long this is kept after a task has ended, if the disk has room.",
 			func(c *Config) any { return &c.Output.Keep }},
 		{"copy", "into", list, `[]`,
-			`absolute paths of directories, like ["/srv/www", "/etc/ssh"]`, checkPath,
-			"Directories in which, and below which, everybody who may submit tasks can write files with hb copy. The user who runs the node writes them, usually root.",
+			`absolute paths of directories, like ["/srv/www"]`, checkPath,
+			"Directories in which, and below which, everybody who may submit tasks can write files with hb copy. The user who runs the node writes them, usually root, with any owner that the submitter names: list no directory from which root takes programs or configuration.",
 			func(c *Config) any { return &c.Copy.Into }},
 	}
 }

@@ -86,7 +86,7 @@ func TestEveryFaultIsNamedWithItsPlaceAndWhatWouldBeRight(t *testing.T) {
 				`f:2:1: tasks.x: stands outside any task: a heading for each task, like [tasks.backup]`,
 				`f:5:1: tasks.backup.user: "a b" cannot name a user or a group: expected the name or number of a user, like "backup"`,
 				`f:6:1: tasks.backup.memory: "512" is less than 1M: expected a number of bytes with K, M, G or T, like "512M"`,
-				`f:7:1: tasks.backup.slot: no such key: known: command, args, user, idempotent, time_limit, memory, cpu, need, processes, files, keep_children, secrets`,
+				`f:7:1: tasks.backup.slot: no such key: known: command, args, accept_files, who, user, idempotent, time_limit, memory, cpu, need, processes, files, keep_children, secrets`,
 				`f:8:1: tasks.-f: "-f" begins with "-": a name of letters, digits, "." "_" "-", at most 63`,
 				`f:9:1: tasks.none: says nothing to run: command = ["/path/to/program", "argument"]`,
 				`f:11:1: tasks.empty.command: is empty: a program and its arguments, like ["/usr/local/bin/backup", "--all"]`,
@@ -162,6 +162,8 @@ cpu = 150
 processes = 9
 files = 64
 secrets = ["db-password"]
+accept_files = false
+who = ["alice", "@ops"]
 [tasks."a.b"]
 command = ["true"]
 [tasks.again]
@@ -189,10 +191,10 @@ func TestGoodKeysAreRead(t *testing.T) {
 		Tasks: map[string]*Task{
 			"backup": {
 				Command: []string{"/bin/backup", ""}, Args: true, User: "backup", TimeLimit: 4 * time.Hour,
-				Memory: "2G", CPU: 150, Processes: 9, Files: 64, Secrets: []string{"db-password"},
+				Memory: "2G", CPU: 150, Processes: 9, Files: 64, Secrets: []string{"db-password"}, AcceptFilesSet: true, Who: []string{"alice", "@ops"},
 			},
-			"a.b":   {Command: []string{"true"}, Idempotent: true, Secrets: []string{}},
-			"again": {Command: []string{"true"}, Idempotent: true, CalledIdempotent: true, Secrets: []string{}},
+			"a.b":   {Command: []string{"true"}, Idempotent: true, Secrets: []string{}, Who: []string{}},
+			"again": {Command: []string{"true"}, Idempotent: true, CalledIdempotent: true, Secrets: []string{}, Who: []string{}},
 		},
 	}
 	if !reflect.DeepEqual(c, want) {

@@ -38,6 +38,20 @@ type Task struct {
 	KeepChildren bool
 	// Secrets are the keys of the shared secrets that it gets.
 	Secrets []string
+	// AcceptFiles is the key accept_files, and AcceptFilesSet whether the file has it. See
+	// OpenToFiles.
+	AcceptFiles, AcceptFilesSet bool
+	// Who are the users and @groups that may start it, besides administrators; empty: all.
+	Who []string
+}
+
+// OpenToFiles reports whether users who are not administrators may send files with the task.
+// The task runs among those files, so they can choose its code.
+func (t *Task) OpenToFiles() bool {
+	if t.AcceptFilesSet {
+		return t.AcceptFiles
+	}
+	return t.Args && t.User == "" && len(t.Secrets) == 0
 }
 
 // tasksSection is the heading under which tasks stand; each is a section of its
@@ -55,6 +69,12 @@ func taskKeys(name string) []key {
 		{section, "args", flag, `false`, "true or false", nil,
 			"If true, whoever submits the task may add arguments to the command.",
 			func(c *Config) any { return &at(c).Args }},
+		{section, "accept_files", flag, `false`, "true or false", nil,
+			"If true, whoever may start the task may send files with it. The task then runs in the directory of these files, so they can replace any script, module or configuration that it loads by a relative path. If false, only administrators may send files, and only with args = true. If this key is not set, it counts as true for a task that has args = true and neither user nor secrets.",
+			func(c *Config) any { return &at(c).AcceptFiles }},
+		{section, "who", list, `[]`, `names of users, and of groups as "@NAME", like ["alice", "@ops"]`, checkStarter,
+			"Who may start the task on this machine, besides administrators: directly, by a schedule, by a retry or with --on-failure. Names and groups are those on the machine where the user typed the command, at that time. If empty: everybody who may submit.",
+			func(c *Config) any { return &at(c).Who }},
 		{section, "user", text, `""`, `the name or number of a user, like "backup"`, maybe(checkAccount),
 			"User that the task runs as. If empty: " + TaskUser + " if root runs the node, otherwise the user who runs the node.",
 			func(c *Config) any { return &at(c).User }},
@@ -111,6 +131,7 @@ func (r *reader) taskSections(values map[string]any) {
 		r.config.Tasks[name] = newTask()
 		r.rows(path, taskKeys(name), settings)
 		r.config.Tasks[name].CalledIdempotent = settings["idempotent"] == true
+		_, r.config.Tasks[name].AcceptFilesSet = settings["accept_files"]
 		if len(r.config.Tasks[name].Command) == 0 {
 			if _, said := settings["command"]; !said {
 				r.report(path, "says nothing to run", `command = ["/path/to/program", "argument"]`)
@@ -122,7 +143,7 @@ func (r *reader) taskSections(values map[string]any) {
 }
 
 // newTask is a task with all defaults.
-func newTask() *Task { return &Task{Idempotent: true, Secrets: []string{}} }
+func newTask() *Task { return &Task{Idempotent: true, Secrets: []string{}, Who: []string{}} }
 
 // checkWord sees one word of a command.
 func checkWord(s string) string {
@@ -130,6 +151,15 @@ func checkWord(s string) string {
 		return "holds a zero byte"
 	}
 	return ""
+}
+
+// checkStarter checks a word of who. Numbers are refused: they differ between machines.
+func checkStarter(s string) string {
+	name := strings.TrimPrefix(s, "@")
+	if name != "" && strings.Trim(name, "0123456789") == "" {
+		return fmt.Sprintf("%q is a number", s)
+	}
+	return checkAccount(name)
 }
 
 func checkSecret(key string) string {
@@ -171,6 +201,9 @@ func (c *Config) taskTOML() string {
 		for _, k := range taskKeys(name) {
 			if t := c.Tasks[name]; k.name == "idempotent" && c.Node.RunOnce && t.Idempotent && !t.CalledIdempotent {
 				continue // to say it would be more than the default
+			}
+			if k.name == "accept_files" && !c.Tasks[name].AcceptFilesSet {
+				continue // neither value means the same as none
 			}
 			b.WriteString(k.name + " = " + k.toml(c) + "\n")
 		}

@@ -21,6 +21,8 @@ type Definitions struct {
 	Free []string `json:"free"`
 	// Unable are the tasks that members define, but cannot run.
 	Unable []Unable `json:"unable"`
+	// OwnersOnly are the members whose hb.toml has owners_only = true.
+	OwnersOnly []string `json:"owners_only,omitempty"`
 }
 
 // Unable are the tasks that one member defines, but cannot run.
@@ -57,6 +59,9 @@ func (s server) defined(r *http.Request) (any, error) {
 		}
 		if m.Offer == nil || m.Offer.Free {
 			out.Free = append(out.Free, m.Name)
+		}
+		if m.Offer.GetOwnersOnly() {
+			out.OwnersOnly = append(out.OwnersOnly, m.Name)
 		}
 		out.Unable = append(out.Unable, unableOf(m.Name, m.Offer.GetUnable())...)
 		for _, d := range m.Offer.GetTasks() {

@@ -120,6 +120,10 @@ func example(r node.Request) []node.Reply {
 			return last(node.LeaderView{})
 		}
 		return last(leader)
+	case node.ListSchedules:
+		return last(node.SchedulesView{})
+	case node.GetValues:
+		return last(node.ValuesView{})
 	case node.ListLocks:
 		return last(node.LocksView{Locks: []*wire.Lock{{Name: "db", Sessions: []*wire.LockSession{
 			{Session: make([]byte, 16), Node: 1, Fence: 7 << 20, SinceNanos: noon},

@@ -73,7 +73,9 @@ func (p *patient) Read(b []byte) (int, error) {
 
 // safe has the files of a task kept by more members than one; nil: it has none.
 func (s server) safe(ctx context.Context, spec *wire.Spec) (*int, error) {
-	sign(ctx, spec)
+	if err := s.sign(ctx, spec); err != nil {
+		return nil, err
+	}
 	if spec.GetPlace() != nil {
 		spec.Place.Admin = callerOf(ctx).Right >= Admin
 	}
@@ -103,6 +105,9 @@ func (s server) mayRetry(ctx context.Context, id core.TaskID) error {
 	if t.GetSpec().GetPlace().GetAdmin() && callerOf(ctx).Right < Admin {
 		return core.Faultf(core.CodeDenied, "an administrator submitted this copy of files, task %v, so only administrators may repeat it", id)
 	}
+	if err := s.mayRepeat(ctx, t.GetSpec()); err != nil {
+		return err
+	}
 	f, is := s.backend.(Files)
 	if !is || !bringsAny(t.GetSpec()) {
 		return nil
@@ -119,7 +124,7 @@ func (s server) mayRetry(ctx context.Context, id core.TaskID) error {
 func (s server) left(w http.ResponseWriter, r *http.Request) {
 	body, err := s.openLeft(r)
 	if err != nil {
-		refuse(w, err)
+		refuse(w, audited(r, err))
 		return
 	}
 	defer body.Close()

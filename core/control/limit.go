@@ -28,13 +28,14 @@ const (
 // or never read would otherwise take every file that the node may open, its
 // disk's and its tasks' included.
 //
-// Who judges each new connection; the answer holds as long as that. An eighth of the
+// Who judges each new connection, and again at Rejudge. An eighth of the
 // places is for those who may do everything, nobody else has more than three quarters of
 // them alone, and who may do nothing has none. Nil: all are alike, and may do nothing that
 // takes a right.
-func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) net.Listener {
+func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) *Listener {
 	s.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
-		return context.WithValue(ctx, callerKey{}, conn.(*limitedConn).caller)
+		c := conn.(*limitedConn)
+		return context.WithValue(context.WithValue(ctx, connKey{}, c), callerKey{}, c.caller)
 	}
 	inner := s.Handler
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -46,23 +47,24 @@ func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) 
 		}
 		inner.ServeHTTP(w, r)
 	})
-	return &limitedListener{Listener: l, most: most, who: who, of: map[string]int{}}
+	return &Listener{Listener: l, most: most, who: who, of: map[string]int{}, conns: map[*limitedConn]bool{}}
 }
 
-// limitedListener accepts no more connections than there are places.
-type limitedListener struct {
+// Listener accepts no more connections than there are places.
+type Listener struct {
 	net.Listener
 	most int
 	who  func(net.Conn) Caller
 
 	mu     sync.Mutex
-	open   int            // places that are taken
-	of     map[string]int // of these by whom
-	spared int            // those without
+	open   int                   // places that are taken
+	of     map[string]int        // of these by whom
+	spared int                   // those without
+	conns  map[*limitedConn]bool // that have a place
 }
 
 // Accept waits for a connection for which there is room.
-func (l *limitedListener) Accept() (net.Conn, error) {
+func (l *Listener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil {
@@ -82,7 +84,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 
 // admit gives a connection its place, or a spare one to be refused in; false: there is
 // neither.
-func (l *limitedListener) admit(c *limitedConn, right Right) bool {
+func (l *Listener) admit(c *limitedConn, right Right) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	who := c.caller.Who
@@ -91,6 +93,7 @@ func (l *limitedListener) admit(c *limitedConn, right Right) bool {
 	if c.spare = c.caller.crowded || right == Nothing; !c.spare {
 		l.open++
 		l.of[who]++
+		l.conns[c] = true
 		return true
 	}
 	if l.spared >= spare {
@@ -103,11 +106,12 @@ func (l *limitedListener) admit(c *limitedConn, right Right) bool {
 // limitedConn gives its place back when it is closed.
 type limitedConn struct {
 	net.Conn
-	of     *limitedListener
+	of     *Listener
 	caller Caller
 	spare  bool
 	unread []byte // what Quicken has read of it
 	once   sync.Once
+	use    use
 }
 
 // Read gives first what was read already.
@@ -132,6 +136,7 @@ func (c *limitedConn) Close() error {
 			return
 		}
 		l.open--
+		delete(l.conns, c)
 		if l.of[c.caller.Who]--; l.of[c.caller.Who] == 0 {
 			delete(l.of, c.caller.Who)
 		}

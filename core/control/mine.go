@@ -2,10 +2,13 @@ package control
 
 import (
 	"context"
+	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -18,13 +21,6 @@ import (
 // owns reports whether a caller may have all of a task.
 func (c Caller) owns(spec *wire.Spec) bool {
 	return c.Right >= Admin || spec.GetBy() != "" && c.Name != nil && c.Name() == spec.By || c.RunsAs != nil && c.RunsAs(spec)
-}
-
-// sign says in a task who has submitted it. One that is run again stays his.
-func sign(ctx context.Context, spec *wire.Spec) {
-	if c := callerOf(ctx); spec.By == "" && c.Name != nil {
-		spec.By = c.Name()
-	}
 }
 
 // notYours is the answer to whoever wants what belongs to others.
@@ -53,34 +49,84 @@ func (s server) mayRead(ctx context.Context, id core.TaskID) error {
 // forCaller is a task's record without what belongs to others.
 func forCaller(ctx context.Context, t *wire.Task) *wire.Task {
 	c := callerOf(ctx)
-	if c.Right >= Admin || !bringsAny(t.GetSpec()) && (c.Output || t.GetResult() == nil) || c.owns(t.GetSpec()) {
+	if c.Right >= Admin || !c.hidesPartOf(t.GetSpec()) && (c.Output || t.GetResult() == nil) || c.owns(t.GetSpec()) {
 		return t
 	}
 	t = proto.CloneOf(t)
-	t.Spec = withoutIDs(t.Spec)
+	c.hide(t.Spec)
 	if !c.Output && t.Result != nil {
 		t.Result.StdoutTail, t.Result.StderrTail = nil, nil
 	}
 	return t
 }
 
-// scheduleFor is the same of a schedule.
-func scheduleFor(ctx context.Context, sc *wire.Schedule) *wire.Schedule {
-	if !bringsAny(sc.GetSpec()) || callerOf(ctx).owns(sc.GetSpec()) {
-		return sc
+// scheduleFor returns a schedule as the caller may see it.
+func scheduleFor(ctx context.Context, sc *wire.Schedule) Schedule {
+	c := callerOf(ctx)
+	if c.hidesPartOf(sc.GetSpec()) && !c.owns(sc.GetSpec()) {
+		sc = proto.CloneOf(sc)
+		c.hide(sc.Spec)
 	}
-	sc = proto.CloneOf(sc)
-	sc.Spec = withoutIDs(sc.Spec)
-	return sc
+	out := shownSchedule(sc, time.Now())
+	out.Foreign = c.OwnersOnly && !ledger.SameOwner(sc.GetSpec(), &wire.Spec{By: c.name(), Admin: c.Right >= Admin})
+	return out
 }
 
-// withoutIDs is a spec that still says how much a task brings.
-func withoutIDs(spec *wire.Spec) *wire.Spec {
-	spec = proto.CloneOf(spec)
+// logRecordFor returns an entry of the log without the scripts that the caller may not see.
+func logRecordFor(ctx context.Context, v node.LogRecord) node.LogRecord {
+	c := callerOf(ctx)
+	if !c.restricted() {
+		return v
+	}
+	for _, command := range v.Commands {
+		if spec := command.GetSubmit().GetSpec(); hasScript(spec) && !c.owns(spec) {
+			// With the words before it, so that one script cannot match a part of another.
+			before := strings.Join(spec.Argv[:scriptWord], " ") + " "
+			before = taskID(command.GetSubmit().Task) + ": " + before
+			v.Text = strings.Replace(v.Text, before+spec.Argv[scriptWord], before+hidden, 1)
+		}
+	}
+	return v
+}
+
+// ScriptPrefix begins the shell program with which hb run --script runs a short script. The
+// command is /bin/sh -c PROGRAM NAME SCRIPT, and more words.
+const ScriptPrefix = `f=$(mktemp) && printf %s "$1" >"$f"`
+
+const (
+	scriptWord = 4          // the index of SCRIPT
+	hidden     = "[hidden]" // replaces what the caller may not see
+)
+
+func hasScript(spec *wire.Spec) bool {
+	return len(spec.GetArgv()) > scriptWord && strings.HasPrefix(spec.Argv[2], ScriptPrefix)
+}
+
+// hidesPartOf reports whether hide would change a spec.
+func (c Caller) hidesPartOf(spec *wire.Spec) bool {
+	return bringsAny(spec) || !c.Output && len(spec.GetStdin()) > 0 || c.OwnersOnly && (len(spec.GetEnv()) > 0 || hasScript(spec))
+}
+
+// hide removes from another user's spec what the caller may not see. The sizes of files and the
+// names of variables stay.
+func (c Caller) hide(spec *wire.Spec) {
 	for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems()} {
 		if b != nil {
 			b.Id = nil
 		}
 	}
-	return spec
+	if !c.Output {
+		spec.Stdin = nil
+	}
+	if !c.OwnersOnly {
+		return
+	}
+	for i, kv := range spec.Env {
+		if name, _, _ := strings.Cut(kv, "="); !ledger.TellsWhy(name) {
+			spec.Env[i] = name + "=" + hidden
+		}
+	}
+	if hasScript(spec) {
+		spec.Argv[scriptWord] = hidden
+	}
 }

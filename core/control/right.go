@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -49,6 +50,12 @@ type Caller struct {
 	Output bool
 	// RunsAs reports whether a task runs as him on this machine; nil: none does.
 	RunsAs func(*wire.Spec) bool
+	// InGroup reports whether the caller is in the group of that name; nil: in none.
+	InGroup func(group string) bool
+	// OwnersOnly is the node's [socket] owners_only.
+	OwnersOnly bool
+	// Audit writes a line about the caller to the node's journal; nil: there is none.
+	Audit func(refusal bool, text string)
 
 	crowded bool // there is no place for him
 }
@@ -92,17 +99,29 @@ func (r Right) needs(inner http.Handler) http.Handler {
 			return
 		}
 		caller := callerOf(req.Context())
-		who := caller.Who
-		if who == "" {
-			who = "this user"
-		}
-		f := core.Faultf(core.CodeDenied, "%s may not do this: it needs the right to %v", who, r)
+		f := core.Faultf(core.CodeDenied, "%s may not do this: it needs the right to %v", caller.title(), r)
 		switch {
 		case caller.Right == Nothing:
-			f = core.Faultf(core.CodeDenied, "%s has no rights on this node", who)
+			f = core.Faultf(core.CodeDenied, "%s has no rights on this node", caller.title())
 		case r == Admin:
-			f = core.Faultf(core.CodeDenied, "%s may not do this: only administrators may", who)
+			f = core.Faultf(core.CodeDenied, "%s may not do this: only administrators may", caller.title())
 		}
-		refuse(w, f.WithHint("root can give you this right in the node's hb.toml, under [socket]: %v = [\"NAME\"]", max(r, Read)))
+		refuse(w, audited(req, f.WithHint("root can give you this right in the node's hb.toml, under [socket]: %v = [\"NAME\"]", max(r, Read))))
 	})
+}
+
+// name returns the caller's user name, or "" if it is unknown.
+func (c Caller) name() string {
+	if c.Name == nil {
+		return ""
+	}
+	return c.Name()
+}
+
+// title returns how messages refer to the caller.
+func (c Caller) title() string {
+	if c.Name != nil {
+		return "user " + c.Name()
+	}
+	return cmp.Or(c.Who, "this user")
 }

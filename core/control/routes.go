@@ -97,6 +97,9 @@ func (s server) explain(r *http.Request) (any, error) {
 }
 
 func (s server) explained(ctx context.Context, spec *wire.Spec) (any, error) {
+	if err := s.sign(ctx, spec); err != nil {
+		return nil, err
+	}
 	v, err := one[*wire.Explained](ctx, s, node.ExplainTask{Spec: spec})
 	if err != nil {
 		return nil, err

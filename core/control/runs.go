@@ -65,6 +65,12 @@ func (s server) listTasks(ctx context.Context, q ledger.Query) (Tasks, error) {
 	if err != nil {
 		return Tasks{}, err
 	}
+	if callerOf(ctx).restricted() {
+		v.Tasks = slices.Clone(v.Tasks)
+		for i, t := range v.Tasks {
+			v.Tasks[i] = forCaller(ctx, t)
+		}
+	}
 	out := tasksOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...))
 	if telling {
 		out.Tasks = slices.DeleteFunc(out.Tasks, func(t TaskRow) bool { return !slices.Contains(want, t.Status) })

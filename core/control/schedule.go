@@ -61,7 +61,10 @@ type Schedule struct {
 	Within *float64 `json:"within"` // make up only for times in the last so many seconds; null: no limit
 	Group  *string  `json:"group"`  // its group, as of hb schedule apply
 	By     *string  `json:"by"`     // who set it, as USER@MEMBER
-	Spec   Spec     `json:"spec"`
+	// Foreign is true if the node has owners_only = true and the schedule has another owner than
+	// the caller. Administrators count as one owner.
+	Foreign bool `json:"foreign,omitempty"`
+	Spec    Spec `json:"spec"`
 }
 
 // ScheduleEnd is how a task of a schedule ended.
@@ -217,6 +220,9 @@ func (s server) checkSchedule(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.sign(r.Context(), c.GetSetSchedule().Schedule.Spec); err != nil {
+		return nil, err
+	}
 	v, err := one[node.ScheduleChange](r.Context(), s, node.ChangeSchedule{Command: c, Dry: true})
 	if err != nil {
 		return nil, err
@@ -239,14 +245,21 @@ func definedSchedule(r *http.Request) (*wire.Command, error) {
 }
 
 func (s server) changeSchedule(r *http.Request, c *wire.Command) (any, error) {
-	return one[empty](r.Context(), s, node.ChangeSchedule{Command: c})
+	return one[empty](r.Context(), s, scheduleRequest(r, c))
+}
+
+// scheduleRequest returns the request for a command, with the rights of its caller.
+func scheduleRequest(r *http.Request, c *wire.Command) node.ChangeSchedule {
+	caller := callerOf(r.Context())
+	c.Admin, c.OwnersOnly = caller.Right >= Admin, caller.restricted()
+	return node.ChangeSchedule{Command: c}
 }
 
 func (s server) schedules(r *http.Request) (any, error) {
 	v, err := one[node.SchedulesView](r.Context(), s, node.ListSchedules{})
 	out := Schedules{Schema: "hb.schedules/1", Schedules: []Schedule{}}
 	for _, sc := range v.Schedules {
-		out.Schedules = append(out.Schedules, shownSchedule(scheduleFor(r.Context(), sc), time.Now()))
+		out.Schedules = append(out.Schedules, scheduleFor(r.Context(), sc))
 	}
 	return out, err
 }
@@ -263,7 +276,7 @@ func (s server) oneSchedule(ctx context.Context, name string) (any, error) {
 	if len(v.Schedules) != 1 {
 		return nil, core.Faultf(core.CodeInternal, "the node answered with %d schedules", len(v.Schedules))
 	}
-	return shownSchedule(scheduleFor(ctx, v.Schedules[0]), time.Now()), nil
+	return scheduleFor(ctx, v.Schedules[0]), nil
 }
 
 func (s server) pauseSchedule(r *http.Request) (any, error)  { return s.setPause(r, true) }
@@ -292,8 +305,11 @@ func (s server) runSchedule(r *http.Request) (any, error) {
 			return nil, core.Faultf(core.CodeUsage, "%v", err)
 		}
 	}
+	if err := s.mayFire(r); err != nil {
+		return nil, err
+	}
 	fire := &wire.Fire{Name: r.PathValue("name"), Task: id[:]}
-	v, err := one[node.Submitted](r.Context(), s, node.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_Fire{Fire: fire}}})
+	v, err := one[node.Submitted](r.Context(), s, scheduleRequest(r, &wire.Command{Body: &wire.Command_Fire{Fire: fire}}))
 	return submittedOf(v), err
 }
 

@@ -34,7 +34,7 @@ type Backend interface {
 func NewServer(b Backend) http.Handler {
 	mux := http.NewServeMux()
 	for pattern, r := range (server{b}).routes() {
-		mux.Handle(pattern, r.right.needs(r.handle))
+		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(r.handle)))
 	}
 	mux.Handle("/", Read.needs(nothing(mux)))
 	return whole(mux)
@@ -79,7 +79,7 @@ func (h handler) answer(r *http.Request) (status int, b []byte) {
 		b, err = json.Marshal(v)
 	}
 	if err != nil {
-		return refusal(err)
+		return refusal(audited(r, err))
 	}
 	return http.StatusOK, append(b, '\n')
 }

@@ -151,7 +151,7 @@ func TestASubmitSaysToTheNodeWhatTheClientSaid(t *testing.T) {
 		`"retries":2,"time_limit_seconds":1.5,"key":"k"}`)
 	want := &wire.Spec{
 		Name: "make", Argv: []string{"/usr/bin/make", "-k"}, Env: []string{"A=b=c"}, Cwd: "/srv", On: "a", Where: []string{"disk=big", "os!=old"},
-		Once: true, Retries: 2, TimeLimitNanos: 15e8, Key: "k",
+		Once: true, Retries: 2, TimeLimitNanos: 15e8, Key: "k", Admin: true,
 	}
 	if got.Spec.String() != want.String() {
 		t.Errorf("got %v, want %v", got.Spec, want)

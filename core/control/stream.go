@@ -22,7 +22,7 @@ func (s server) stream(prepare streamer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ask, line, err := prepare(r)
 		if err != nil {
-			refuse(w, err)
+			refuse(w, audited(r, err))
 			return
 		}
 		out := lines{w: w, control: http.NewResponseController(w), line: line}
@@ -176,7 +176,7 @@ func (s server) log(r *http.Request) (node.Request, func(any) any, error) {
 	who := s.names(r.Context())
 	line := func(body any) any {
 		if v, is := body.(node.LogRecord); is {
-			return entryOf(v, who)
+			return entryOf(logRecordFor(r.Context(), v), who)
 		}
 		return nil
 	}

@@ -8,7 +8,8 @@ type route struct {
 	handle http.Handler
 }
 
-// routes is all that the API has. Nothing is served that is not in it.
+// routes is all that the API has. Nothing is served that is not in it. A route that changes
+// what a user owns says so with owned.
 func (s server) routes() map[string]route {
 	return map[string]route{
 		"GET /v1/members":            {Read, handler(s.members)},
@@ -26,8 +27,8 @@ func (s server) routes() map[string]route {
 		"GET /v1/tasks/{id}/wait":    {Read, handler(s.waitTask)},
 		"GET /v1/tasks/{id}/output":  {Read, s.stream(s.output)},
 		"GET /v1/tasks/{id}/ended":   {Read, handler(s.ended)},
-		"POST /v1/tasks/{id}/cancel": {Submit, handler(s.cancel)},
-		"POST /v1/tasks/{id}/retry":  {Submit, handler(s.retry)},
+		"POST /v1/tasks/{id}/cancel": {Submit, s.owned(taskInPath, "cancelled", s.cancel)},
+		"POST /v1/tasks/{id}/retry":  {Submit, s.owned(taskInPath, "retried", s.retry)},
 		"POST /v1/explain":           {Read, handler(s.explain)},
 		"POST /v1/drain":             {Admin, handler(s.drain)},
 		"POST /v1/resume":            {Admin, handler(s.resume)},
@@ -49,14 +50,14 @@ func (s server) routes() map[string]route {
 		"GET /v1/snapshot":           {Admin, http.HandlerFunc(s.snapshot)},
 
 		"GET /v1/locks":          {Read, handler(s.locks)},
-		"POST /v1/locks":         {Submit, s.stream(s.lock)},
-		"POST /v1/locks/release": {Submit, handler(s.releaseLock)},
-		"POST /v1/leader/run":    {Submit, s.stream(s.leaderRun)},
+		"POST /v1/locks":         {Submit, s.stream(s.ownSession(s.lock))},
+		"POST /v1/locks/release": {Submit, s.owned(lockInBody, "released", s.releaseLock)},
+		"POST /v1/leader/run":    {Submit, s.stream(s.ownSession(s.leaderRun))},
 
 		"GET /v1/values":        {Read, handler(s.values)},
 		"GET /v1/values/watch":  {Read, s.stream(s.watchValues)},
-		"POST /v1/values":       {Submit, handler(s.setValue)},
-		"POST /v1/values/unset": {Submit, handler(s.unsetValue)},
+		"POST /v1/values":       {Submit, s.owned(valueInBody, unaudited, s.setValue)},
+		"POST /v1/values/unset": {Submit, s.owned(valueInBody, "deleted", s.unsetValue)},
 
 		"GET /v1/tokens":              {Admin, handler(s.tokens)},
 		"POST /v1/tokens":             {Admin, handler(s.addToken)},
@@ -65,13 +66,13 @@ func (s server) routes() map[string]route {
 		"GET /v1/schedules":                {Read, handler(s.schedules)},
 		"POST /v1/turns":                   {Admin, handler(s.submitTurns)},
 		"POST /v1/turns/explain":           {Read, handler(s.explainTurns)},
-		"POST /v1/schedules":               {Submit, handler(s.addSchedule)},
-		"POST /v1/schedules/check":         {Submit, handler(s.checkSchedule)},
+		"POST /v1/schedules":               {Submit, s.owned(scheduleInBody, "replaced", s.addSchedule)},
+		"POST /v1/schedules/check":         {Submit, s.owned(scheduleInBody, unaudited, s.checkSchedule)},
 		"GET /v1/schedules/{name}":         {Read, handler(s.schedule)},
-		"POST /v1/schedules/{name}/run":    {Submit, handler(s.runSchedule)},
-		"POST /v1/schedules/{name}/pause":  {Submit, handler(s.pauseSchedule)},
-		"POST /v1/schedules/{name}/resume": {Submit, handler(s.resumeSchedule)},
-		"POST /v1/schedules/{name}/remove": {Submit, handler(s.removeSchedule)},
+		"POST /v1/schedules/{name}/run":    {Submit, s.owned(scheduleInPath, "ran", s.runSchedule)},
+		"POST /v1/schedules/{name}/pause":  {Submit, s.owned(scheduleInPath, "paused", s.pauseSchedule)},
+		"POST /v1/schedules/{name}/resume": {Submit, s.owned(scheduleInPath, "resumed", s.resumeSchedule)},
+		"POST /v1/schedules/{name}/remove": {Submit, s.owned(scheduleInPath, "removed", s.removeSchedule)},
 
 		"GET /metrics":         {Read, http.HandlerFunc(s.metrics)},
 		"GET /v1/openapi.json": {Read, http.HandlerFunc(s.described)},

@@ -91,7 +91,17 @@ func (s server) setValue(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return valuesOf(one[node.ValuesView](r.Context(), s, node.SetValue{Command: c, Secret: v.Secret}))
+	out, err := s.changeValue(r, c, v.Secret)
+	if err == nil && v.Secret {
+		callerOf(r.Context()).audit("set the secret %s", c.Key)
+	}
+	return out, err
+}
+
+func (s server) changeValue(r *http.Request, c *wire.SetValue, secret bool) (any, error) {
+	caller := callerOf(r.Context())
+	ask := node.SetValue{Command: c, Secret: secret, Admin: caller.Right >= Admin, OwnersOnly: caller.restricted()}
+	return valuesOf(one[node.ValuesView](r.Context(), s, ask))
 }
 
 func (s server) unsetValue(r *http.Request) (any, error) {
@@ -100,7 +110,7 @@ func (s server) unsetValue(r *http.Request) (any, error) {
 		return nil, err
 	}
 	c.Unset = true
-	return valuesOf(one[node.ValuesView](r.Context(), s, node.SetValue{Command: c}))
+	return s.changeValue(r, c, false)
 }
 
 func (s server) values(r *http.Request) (any, error) {

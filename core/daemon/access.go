@@ -3,13 +3,11 @@ package daemon
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/user"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"hb/core"
 	"hb/core/config"
@@ -26,15 +24,16 @@ const usualGroup = "hb"
 // then. A database of users would say which groups somebody is to have at the
 // next login, not what this process was given, or has given up.
 type gate struct {
-	owner  int               // the node's own user
-	group  int               // of the socket; negative: it is the owner's alone
-	awaits string            // the group whose the socket will be when there is one; empty: none
-	tasks  func() int        // the user whom tasks run as that name none; negative: nobody of its own
-	users  map[string]string // of the tasks that are defined here, by their names
-	grants []grant
-	output []grant // who reads what tasks of others print; and if open, whoever may read
-	open   bool
-	log    func(warn bool, text string)
+	owner      int               // the node's own user
+	group      int               // of the socket; negative: it is the owner's alone
+	awaits     string            // the group whose the socket will be when there is one; empty: none
+	tasks      func() int        // the user whom tasks run as that name none; negative: nobody of its own
+	users      map[string]string // of the tasks that are defined here, by their names
+	grants     []grant
+	output     []grant // who reads what tasks of others print; and if open, whoever may read
+	open       bool
+	ownersOnly bool
+	log        func(warn bool, text string)
 }
 
 // grant gives a right to a user or to a group.
@@ -47,7 +46,7 @@ type grant struct {
 // openGate works out names. Whom it does not find gets nothing, and a line in
 // the log: a user who was deleted must not keep a node from starting.
 func openGate(o *Options, log func(bool, string)) (gate, *core.Fault) {
-	g := gate{owner: os.Geteuid(), group: -1, tasks: func() int { return -1 }, users: map[string]string{}, log: log}
+	g := gate{owner: os.Geteuid(), group: -1, tasks: func() int { return -1 }, users: map[string]string{}, log: log, ownersOnly: o.Config.Socket.OwnersOnly}
 	for name, task := range o.Config.Tasks { // each on its own
 		g.users[name] = task.User
 	}
@@ -226,22 +225,4 @@ func (g *gate) runsAs(uid int, spec *wire.Spec) bool {
 		return uid == g.tasks()
 	}
 	return user == strconv.Itoa(uid) || user == netutil.UserName(uid)
-}
-
-// judge says who calls, and what he may do.
-func (g *gate) judge(conn net.Conn) control.Caller {
-	unix, is := conn.(*net.UnixConn)
-	if !is {
-		panic(fmt.Sprintf("the local socket gives a %T", conn))
-	}
-	peer, err := netutil.PeerOf(unix)
-	if err != nil {
-		return control.Caller{Who: "whoever the kernel does not name"} // he is gone already
-	}
-	return control.Caller{
-		Right: g.of(peer), Who: fmt.Sprintf("user %d", peer.UID),
-		Name:   sync.OnceValue(func() string { return netutil.UserName(peer.UID) }),
-		Output: g.open || slices.ContainsFunc(g.output, func(has grant) bool { return has.means(peer) }),
-		RunsAs: func(spec *wire.Spec) bool { return g.runsAs(peer.UID, spec) },
-	}
 }

@@ -37,6 +37,14 @@ func (a *attempts) note(f core.Fence, pid int) {
 	a.pids[f] = pid
 }
 
+// leader returns the process ID of an attempt, 0 if it has none yet, and whether it is here.
+func (a *attempts) leader(f core.Fence) (pid int, here bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	pid, here = a.pids[f]
+	return pid, here
+}
+
 // drop forgets one of which nothing runs, and that has used so much processor time.
 func (a *attempts) drop(f core.Fence, spent time.Duration) {
 	a.mu.Lock()

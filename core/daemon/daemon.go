@@ -43,6 +43,7 @@ type daemon struct {
 	scraped     net.Listener // of metrics; nil: they are on the socket only
 	figures     *figures
 	gate        atomic.Pointer[gate]
+	callers     callers
 	seeds       atomic.Pointer[[]string]
 	unresolved  atomic.Pointer[string] // what was said last of seeds without an address
 	place       whereabouts
@@ -277,8 +278,9 @@ func (d *daemon) serveClients() *http.Server {
 		IdleTimeout:       30 * time.Second,
 		ErrorLog:          log.New(&complaints{log: d.logger.line, told: strangers{}}, "", 0),
 	}
-	who := func(conn net.Conn) control.Caller { return d.gate.Load().judge(conn) }
-	socket := control.Limit(server, d.socket, min(max(netutil.OpenFiles()/4, fewestClients), mostClients), who)
+	limited := control.Limit(server, d.socket, min(max(netutil.OpenFiles()/4, fewestClients), mostClients), d.judgeCaller)
+	d.callers.listener.Store(limited)
+	var socket net.Listener = limited
 	if tuned() {
 		socket = control.Quicken(server, d, socket, d.group.Go)
 	}

@@ -29,11 +29,14 @@ type definitions struct {
 	free   bool     // any command
 	into   []string // directories that hb copy may write to
 	named  string   // whom tasks run as that name no user; empty: this process's own
+	owner  string   // the name of the user who runs the node
 	usual  account
 	byName map[string]*definition
 	has    []*wire.Amount // what there is here that tasks can need
 	once   bool           // no task of the cluster is run a second time by itself
 	reboot []string       // what reboots this machine; empty: nothing
+
+	ownersOnly bool // as the socket has it; only told to the cluster
 }
 
 // definition is one task of the configuration.
@@ -55,6 +58,7 @@ func openDefinitions(o *Options, log func(bool, string)) definitions {
 	d := definitions{
 		free: o.Config.Node.AllowExec || o.Dev, into: o.Config.Copy.Into, byName: map[string]*definition{}, has: hasOf(&o.Config),
 		once: o.Config.Node.RunOnce, reboot: o.Config.Node.Reboot,
+		owner: netutil.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly,
 	}
 	if !o.Dev && os.Geteuid() == 0 {
 		d.named = config.TaskUser
@@ -156,6 +160,9 @@ func (d *definitions) complete(e *wire.RunnerExec, spec *wire.Spec) (account, er
 	if def == nil {
 		return account{}, fmt.Errorf("this member's hb.toml defines no task %q", spec.GetName())
 	}
+	if err := def.checkSubmitter(spec, d.owner); err != nil {
+		return account{}, err
+	}
 	if why := def.excess(spec); why != "" {
 		return account{}, fmt.Errorf("this member's task %s takes no %s", spec.Name, why)
 	}
@@ -193,6 +200,20 @@ func (d *definitions) below(p *wire.Place) (string, error) {
 	return "", fmt.Errorf("this member lets nobody copy files to %s: into, under [copy] in its hb.toml, lists the directories that are allowed", p.To)
 }
 
+// checkSubmitter returns an error if the submitter of a task may not start it, or not with
+// files. The log checks the same, but only from feature level 6. The user who runs the node is
+// an administrator.
+func (d *definition) checkSubmitter(spec *wire.Spec, owner string) error {
+	switch {
+	case ledger.ByAdmin(spec) || spec.By == owner && owner != "":
+	case !ledger.MayStart(spec, d.Who):
+		return fmt.Errorf("who, under [tasks.%s] in this member's hb.toml, does not list the submitter", spec.Name)
+	case len(spec.GetFiles().GetId()) > 0 && d.Args && !d.OpenToFiles():
+		return fmt.Errorf("this member's task %s takes files only from administrators: accept_files = true in its hb.toml would allow them", spec.Name)
+	}
+	return nil
+}
+
 // excess is what a spec brings along that a definition does not take. Variables
 // could make any program run another (LD_PRELOAD), so none are taken.
 func (d *definition) excess(spec *wire.Spec) string {
@@ -201,7 +222,7 @@ func (d *definition) excess(spec *wire.Spec) string {
 		return "arguments"
 	case (len(spec.Stdin) > 0 || len(spec.GetInput().GetId()) > 0) && !d.Args:
 		return "standard input"
-	case len(spec.GetFiles().GetId()) > 0 && !d.Args:
+	case len(spec.GetFiles().GetId()) > 0 && !d.Args && !d.AcceptFiles:
 		return "files"
 	case spec.Cwd != "":
 		return "directory"
@@ -220,7 +241,7 @@ func foreign(kv string) bool {
 
 // offer is what the cluster is told: what runs here, and what would and cannot.
 func (d *definitions) offer() *wire.Offer {
-	o := &wire.Offer{Free: d.free && d.usual.bad == nil, Has: d.has, RunOnce: d.once, Reboots: len(d.reboot) > 0}
+	o := &wire.Offer{Free: d.free && d.usual.bad == nil, Has: d.has, RunOnce: d.once, Reboots: len(d.reboot) > 0, OwnersOnly: d.ownersOnly}
 	unable := map[string]*wire.Unable{} // by why
 	cannot := func(bad error) *wire.Unable {
 		u := unable[bad.Error()]
@@ -245,7 +266,10 @@ func (d *definitions) offer() *wire.Offer {
 			u.Tasks = append(u.Tasks, name)
 			continue
 		}
-		o.Tasks = append(o.Tasks, &wire.Definition{Name: name, Digest: def.digest(), Args: def.Args, Once: !def.Idempotent, Idempotent: def.CalledIdempotent, Need: need, Secrets: def.Secrets})
+		o.Tasks = append(o.Tasks, &wire.Definition{
+			Name: name, Digest: def.digest(), Args: def.Args, Once: !def.Idempotent, Idempotent: def.CalledIdempotent, Need: need, Secrets: def.Secrets,
+			AcceptFiles: def.AcceptFiles, AdminFiles: def.Args && !def.OpenToFiles(), Who: def.Who,
+		})
 	}
 	return o
 }
@@ -261,6 +285,9 @@ func (d *definition) digest() uint64 {
 	}
 	if len(d.Secrets) > 0 {
 		said = fmt.Appendf(said, " secrets %q", d.Secrets)
+	}
+	if d.AcceptFilesSet || len(d.Who) > 0 {
+		said = fmt.Appendf(said, " files %v who %q", d.OpenToFiles(), d.Who)
 	}
 	sum := sha256.Sum256(said)
 	return binary.BigEndian.Uint64(sum[:])

@@ -57,6 +57,9 @@ func (d *daemon) openSocket() *core.Fault {
 // have been made, or taken away, since the socket was.
 func (d *daemon) judgeBy(now *gate) {
 	before := d.gate.Swap(now)
+	if l := d.callers.listener.Load(); l != nil {
+		l.Rejudge()
+	}
 	if before.group == now.group {
 		now.takeBack(d.options.Config.Node.Socket)
 		now.openDir(d.options.Config.Node.Socket)

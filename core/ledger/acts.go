@@ -47,11 +47,7 @@ func judgeAsker(c *wire.Command) *wire.Verdict {
 // AskedBy reports whether somebody, as USER@MEMBER, is whom a word means: that, or the
 // user's name on any member.
 func AskedBy(by, word string) bool {
-	user := by
-	if at := strings.LastIndexByte(by, '@'); at >= 0 {
-		user = by[:at]
-	}
-	return word == by || word == user
+	return word == by || word == UserOf(by)
 }
 
 // note keeps what a command has done to the cluster, and tells of it. A command may stand in

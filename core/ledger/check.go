@@ -88,7 +88,7 @@ func (s *State) checkEntry(e *entry, c *counts) error {
 	if err := s.checkRecord(t); err != nil {
 		return err
 	}
-	if e.size != sizeOf(t) || e.id() != core.TaskID(t.Id) || x.byID[e.id()] != e || t.Spec.Key != "" && t.N == 0 && x.keys[t.Spec.Key] != e {
+	if e.size != sizeOf(t) || e.id() != core.TaskID(t.Id) || x.byID[e.id()] != e || t.Spec.Key != "" && t.N == 0 && x.keys[keyOf(t.Spec)] != e {
 		return fmt.Errorf("task %v is not what the index says", core.TaskID(t.Id))
 	}
 	if IsFinal(t.Status) {

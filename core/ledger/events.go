@@ -83,7 +83,7 @@ func (s *State) waitsFor(sc *wire.Schedule, ev Event) bool {
 // waitsForEnd reports whether a schedule makes a task of the end of one.
 func waitsForEnd(sc *wire.Schedule, kind string, t *wire.Task) bool {
 	names, is := strings.CutPrefix(sc.Event, kind+":")
-	if !is {
+	if !is || separated(sc.Spec, t.Spec) {
 		return false
 	}
 	all := strings.Split(names, ",")

@@ -53,10 +53,10 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 		Spec: &wire.Spec{
 			Name: command[strings.LastIndexByte(command, '/')+1:],
 			Argv: []string{command, failed, t.Status, core.TaskID(t.Id).String()},
-			By:   t.Spec.By,
 			Env:  []string{EnvFailedTask + "=" + core.TaskID(t.Id).String(), EnvFailedName + "=" + failed, EnvFailedStatus + "=" + t.Status},
 		},
 	}
+	made.Spec = signedLike(made.Spec, t.Spec)
 	program, _, isLine := strings.Cut(command, " ")
 	switch {
 	case s.features >= core.FeaturesNamedTasks && s.defines(command):

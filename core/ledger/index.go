@@ -148,7 +148,7 @@ func (x *index) note(e *entry) {
 	x.byID[e.id()] = e
 	spec := e.spec()
 	if spec.Key != "" && !e.isElement() {
-		x.keys[spec.Key] = e
+		x.keys[keyOf(spec)] = e
 	}
 	if keep := spec.KeepNanos; keep > 0 && !e.isElement() {
 		x.keeps[keep]++
@@ -201,8 +201,8 @@ func (x *index) drop(e *entry) {
 	x.forgetFolded(e)
 	x.all.remove(e)
 	delete(x.byID, e.past.id)
-	if key := e.past.spec.Key; key != "" {
-		delete(x.keys, key)
+	if spec := e.past.spec; spec.Key != "" {
+		delete(x.keys, keyOf(spec))
 	}
 	if keep := e.past.spec.KeepNanos; keep > 0 {
 		if x.keeps[keep]--; x.keeps[keep] == 0 {

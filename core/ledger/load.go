@@ -51,7 +51,7 @@ func (s *State) loadTask(t *wire.Task) (*entry, error) {
 		return nil, err
 	}
 	id := core.TaskID(t.Id)
-	_, taken := s.tasks.keys[t.Spec.Key]
+	_, taken := s.tasks.keys[keyOf(t.Spec)]
 	open := OpenAttempt(t)
 	switch {
 	case s.tasks.find(id) != nil:

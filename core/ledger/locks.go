@@ -69,6 +69,9 @@ func (s *State) acquireLock(o *Outcome, c *wire.AcquireLock) {
 		l = proto.CloneOf(s.locks[i])
 	}
 	x := &wire.LockSession{Session: c.Session, Node: c.Node, Shared: c.Shared, SinceNanos: s.wall, LeaseNanos: c.LeaseNanos}
+	if s.features >= core.FeaturesOwners {
+		x.User = o.Command.GetUser()
+	}
 	switch {
 	case !c.Wait && !admits(l, x):
 		o.Verdict = refuse(core.CodeNo, "lock %q is held, behind %s", c.Name, s.nameOf(core.NodeID(l.Sessions[0].Node)))

@@ -53,6 +53,11 @@ func (s *State) Offerable(o *wire.Offer) *wire.Offer {
 	if s.features >= core.FeaturesRunOnce {
 		taken.RunOnce, taken.Reboots = o.GetRunOnce(), o.GetReboots()
 	}
+	if s.features >= core.FeaturesOwners {
+		taken.OwnersOnly, taken.UnknownUsers = o.GetOwnersOnly(), o.GetUnknownUsers()
+	} else {
+		taken.Tasks = withoutRights(taken.Tasks)
+	}
 	if s.features >= core.FeaturesNeeds {
 		taken.Has = o.GetHas()
 	} else {
@@ -76,6 +81,7 @@ func plainly(tasks []*wire.Definition) []*wire.Definition {
 // SameOffer says whether two members run the same; nil is one that never said.
 func SameOffer(a, b *wire.Offer) bool {
 	return free(a) == free(b) && a.GetRunOnce() == b.GetRunOnce() && a.GetReboots() == b.GetReboots() &&
+		a.GetOwnersOnly() == b.GetOwnersOnly() && slices.Equal(a.GetUnknownUsers(), b.GetUnknownUsers()) &&
 		slices.EqualFunc(a.GetTasks(), b.GetTasks(), func(x, y *wire.Definition) bool { return proto.Equal(x, y) }) &&
 		slices.EqualFunc(a.GetUnable(), b.GetUnable(), func(x, y *wire.Unable) bool { return proto.Equal(x, y) }) &&
 		slices.EqualFunc(a.GetHas(), b.GetHas(), func(x, y *wire.Amount) bool { return proto.Equal(x, y) })

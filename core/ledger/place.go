@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -99,11 +100,13 @@ func plain(why string) string {
 
 // How near a member is to running a spec that it does not run.
 const (
-	foreign    = iota // it is not meant to
-	narrow            // it runs the task, otherwise
-	incapable         // it is meant to, and cannot
-	unrebooted        // it does, but is not to be rebooted by hb
-	small             // it would, and does not have what that needs
+	foreign       = iota // it is not meant to
+	excluded             // it runs the task, but not for this submitter
+	narrow               // it runs the task, otherwise
+	closedToFiles        // it runs the task, but not with this submitter's files
+	incapable            // it is meant to, and cannot
+	unrebooted           // it does, but is not to be rebooted by hb
+	small                // it would, and does not have what that needs
 )
 
 // unfit says why a spec does not run where that is offered, and how near it is.
@@ -135,16 +138,19 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 		return noCommands, foreign
 	}
 	for _, d := range o.GetTasks() {
+		files := len(spec.GetFiles().GetId()) > 0
 		switch {
 		case d.Name != spec.GetName():
-		case d.Args:
-			return "", 0
-		case len(spec.GetArgs()) > 0:
+		case !MayStart(spec, d.Who):
+			return fmt.Sprintf("does not let %s start %s", cmp.Or(spec.GetBy(), "this user"), d.Name), excluded
+		case !d.Args && len(spec.GetArgs()) > 0:
 			return fmt.Sprintf("takes no arguments for %s", d.Name), narrow
-		case len(spec.GetStdin()) > 0, len(spec.GetInput().GetId()) > 0:
+		case !d.Args && (len(spec.GetStdin()) > 0 || len(spec.GetInput().GetId()) > 0):
 			return fmt.Sprintf("takes no input for %s", d.Name), narrow
-		case len(spec.GetFiles().GetId()) > 0:
-			return fmt.Sprintf("takes no files for %s", d.Name), narrow
+		case files && !d.Args && !d.AcceptFiles:
+			return fmt.Sprintf("takes no files for %s", d.Name), closedToFiles
+		case files && d.AdminFiles && !ByAdmin(spec):
+			return fmt.Sprintf("takes files for %s only from administrators", d.Name), closedToFiles
 		default:
 			return "", 0
 		}
@@ -166,6 +172,9 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 	case !s.defines(spec.Name):
 		v := refuse(core.CodeUnheard, "no member defines a task named %q", spec.Name)
 		v.Hint = fmt.Sprintf("hb tasks defined lists them; a command stands behind --: hb run -- %s", spec.Name)
+		return v
+	}
+	if v := s.judgeFailureHook(spec); v != nil {
 		return v
 	}
 	objection, nearest := "", -1
@@ -214,6 +223,12 @@ func remedy(spec *wire.Spec, near int) string {
 			words[i] = strconv.Quote(w)
 		}
 		return fmt.Sprintf("to allow any command on a member, set allow_exec = true under [node] in its hb.toml; to allow only this one, add [tasks.NAME] with command = [%s]", strings.Join(words, ", ")) + thenReload
+	}
+	if near == excluded {
+		return fmt.Sprintf("in a member's hb.toml, who under [tasks.%s] lists the users and groups that may", spec.Name)
+	}
+	if near == closedToFiles {
+		return fmt.Sprintf("sent files can choose the code that the task runs; to allow that, in a member's hb.toml: [tasks.%s] accept_files = true", spec.Name) + thenReload
 	}
 	if near == narrow {
 		return fmt.Sprintf("in a member's hb.toml: [tasks.%s] args = true", spec.Name) + thenReload

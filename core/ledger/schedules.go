@@ -55,6 +55,9 @@ func (s *State) keepSchedule(sc *wire.Schedule) {
 
 // applyToSchedule carries out a command about a schedule.
 func (s *State) applyToSchedule(o *Outcome) {
+	if o.Verdict = s.judgeScheduleOwner(o.Command); o.Verdict != nil {
+		return
+	}
 	switch b := o.Command.GetBody().(type) {
 	case *wire.Command_SetSchedule:
 		s.setSchedule(o, b.SetSchedule)
@@ -142,6 +145,11 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	old, known := s.Schedule(c.Schedule.Name)
 	switch change {
 	case ScheduleSame:
+		if s.features >= core.FeaturesOwners && old.Spec.By == c.Schedule.Spec.By { // the owner's rights may have changed
+			sc := proto.CloneOf(old)
+			sc.Spec = c.Schedule.Spec
+			s.keepSchedule(sc)
+		}
 		return
 	case ScheduleJoined:
 		sc := proto.CloneOf(old)

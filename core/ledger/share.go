@@ -30,18 +30,14 @@ func (s shared) of(spec *wire.Spec) *wire.Spec {
 
 // sameWork reports whether two specs want the same, whoever has submitted them.
 func sameWork(a, b *wire.Spec) bool {
-	if a.GetBy() != b.GetBy() {
-		b = proto.CloneOf(b)
-		b.By = a.GetBy()
-	}
-	return proto.Equal(a, b)
+	return proto.Equal(a, signedLike(b, a))
 }
 
 // sameSchedule is the same of schedules.
 func sameSchedule(a, b *wire.Schedule) bool {
-	if a.GetSpec().GetBy() != b.GetSpec().GetBy() {
+	if spec := signedLike(b.GetSpec(), a.GetSpec()); spec != b.GetSpec() {
 		b = proto.CloneOf(b)
-		b.Spec.By = a.GetSpec().GetBy()
+		b.Spec = spec
 	}
 	return proto.Equal(a, b)
 }

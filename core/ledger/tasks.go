@@ -30,7 +30,7 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 		o.Verdict.Hint = "submit it again, without the ID; if this happens again, check the clocks of the members"
 		return
 	}
-	if first, taken := s.tasks.keys[c.Spec.Key]; taken && c.Spec.Key != "" {
+	if first := s.tasks.withKey(c.Spec); first != nil {
 		o.Task = first.record()
 		if !sameButTime(first.spec(), c.Spec) {
 			o.Verdict = refuse(core.CodeBadInput, "key %q already belongs to task %v, which is a different task", c.Spec.Key, first.id())

@@ -67,9 +67,9 @@ func stepSpec(whole *wire.Spec, is step) *wire.Spec {
 	case check:
 		words := whole.Turns.Check
 		if whole.Turns.Named {
-			return &wire.Spec{Name: words[0], Args: words[1:], Once: true, TimeLimitNanos: whole.TimeLimitNanos}
+			return signedLike(&wire.Spec{Name: words[0], Args: words[1:], Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
 		}
-		return &wire.Spec{Name: words[0], Argv: words, Once: true, TimeLimitNanos: whole.TimeLimitNanos}
+		return signedLike(&wire.Spec{Name: words[0], Argv: words, Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
 	}
 	spec := proto.CloneOf(whole)
 	spec.Turns = nil

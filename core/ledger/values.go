@@ -126,6 +126,8 @@ func (s *State) setValue(o *Outcome, c *wire.SetValue) {
 	}
 	size := len(c.Key) + len(c.Value)
 	switch {
+	case known && o.Command.GetOwnersOnly() && UserOf(old.By) != o.Command.User:
+		o.Verdict = notOwner("value "+c.Key, UserOf(old.By))
 	case len(c.Value) > mostOfValue(c.Generation):
 		o.Verdict = refuse(core.CodeBadInput, "the value has %d bytes: at most %d are allowed", len(c.Value), MaxValueBytes)
 	case c.IfAbsent && known:

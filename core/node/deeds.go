@@ -15,6 +15,9 @@ func (n *Node) signed(id uint64, c *wire.Command) *wire.Command {
 	if n.ledger.Features() >= core.FeaturesByWhom {
 		c.User = n.clients.users[id]
 	}
+	if n.ledger.Features() < core.FeaturesOwners {
+		ledger.StripRights(c)
+	}
 	return c
 }
 

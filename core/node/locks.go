@@ -17,6 +17,11 @@ func (n *Node) carryLock(f lock.Effect) {
 	switch f := f.(type) {
 	case lock.Acquire:
 		n.keepSession(f.Session)
+		for w := range waitersOf[*locking](n) {
+			if w.session == f.Session {
+				n.signed(w.id, f.Command)
+			}
+		}
 		n.propose(f.Command, func(a answer) {
 			n.lockStep(lock.Answered{Session: f.Session, Fence: a.fence, Fault: answerFault(a)})
 		})
@@ -55,7 +60,7 @@ func (n *Node) holdLock(id uint64, q HoldLock) {
 		n.reply(id, f, true)
 		return
 	}
-	n.wait(&locking{pending{id}})
+	n.wait(&locking{pending{id}, q.Session})
 	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease}
 	if n.ledger.Features() < core.FeaturesShortLease {
 		open.Lease = 0 // members that lead next know no other
@@ -64,7 +69,10 @@ func (n *Node) holdLock(id uint64, q HoldLock) {
 }
 
 // locking is one client of the locks, which know when it has something to hear.
-type locking struct{ pending }
+type locking struct {
+	pending
+	session lock.Session
+}
 
 func (*locking) serve(*Node) core.Instant { return core.Never }
 func (*locking) follows(n *Node) bool     { return n.locks.Waits() }

@@ -25,6 +25,8 @@ type (
 	SetValue struct {
 		Command *wire.SetValue
 		Secret  bool
+		// Admin and OwnersOnly are as in wire.Command.
+		Admin, OwnersOnly bool
 	}
 
 	// WatchValues is answered by a ValuesView at once and, with Follow, by another each time
@@ -82,7 +84,7 @@ func (n *Node) setValue(id uint64, q SetValue) {
 			return
 		}
 	}
-	c := &wire.Command{Body: &wire.Command_SetValue{SetValue: set}}
+	c := &wire.Command{Admin: q.Admin, OwnersOnly: q.OwnersOnly, Body: &wire.Command_SetValue{SetValue: set}}
 	n.proposeFor(id, c, func(a answer) {
 		// Whoever sets a value and then asks for it here shall get that one.
 		n.whenApplied(a.fence.Index(), func() {

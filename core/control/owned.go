@@ -1,0 +1,198 @@
+package control
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"hb/core"
+	"hb/core/ledger"
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+// A resource is an existing task, schedule, value or lock that a request would change.
+type resource struct {
+	kind, name string
+	owner      string // a user name; empty if unknown
+}
+
+// The kinds of resources.
+const (
+	kindTask     = "task"
+	kindSchedule = "schedule"
+	kindValue    = "value"
+	kindSecret   = "secret"
+	kindLock     = "lock"
+)
+
+// A finder returns the resource that a request is about, or nil if there is none yet.
+type finder func(server, *http.Request) (*resource, error)
+
+// unaudited is the verb of a route whose successes owned does not write to the journal.
+const unaudited = ""
+
+// restricted reports whether the caller may change only what the caller owns.
+func (c Caller) restricted() bool { return c.OwnersOnly && c.Right < Admin }
+
+// checkOwner returns an error unless the caller may change a resource. A lock is its holder's
+// even without owners_only.
+func (c Caller) checkOwner(res *resource) error {
+	switch {
+	case res == nil, c.Right >= Admin, res.owner != "" && res.owner == c.name():
+		return nil
+	case res.kind == kindLock:
+		return core.Faultf(core.CodeDenied, "this session of lock %s belongs to %s", res.name, res.owner).
+			WithHint("only its holder or an administrator may release a lock")
+	case c.OwnersOnly:
+		return ledger.NotOwner(res.kind+" "+res.name, res.owner)
+	}
+	return nil
+}
+
+// owned returns a handler that calls inner if the caller may change the resource that find
+// returns. If that is a secret or another user's, it writes the change to the journal with verb.
+func (s server) owned(find finder, verb string, inner handler) handler {
+	return func(r *http.Request) (any, error) {
+		c := callerOf(r.Context())
+		if verb == unaudited && !c.restricted() {
+			return inner(r)
+		}
+		res, err := find(s, r)
+		if err == nil {
+			err = c.checkOwner(res)
+		}
+		if err != nil {
+			return nil, err
+		}
+		out, err := inner(r)
+		if err == nil && verb != unaudited && res != nil && (res.kind == kindSecret || res.owner != c.name()) {
+			c.audit("%s the %s %s of %s", verb, res.kind, res.name, cmp.Or(res.owner, "an unknown user"))
+		}
+		return out, err
+	}
+}
+
+// ownSession returns a streamer that does not continue another user's session of a lock.
+func (s server) ownSession(inner streamer) streamer {
+	return func(r *http.Request) (node.Request, func(any) any, error) {
+		if c := callerOf(r.Context()); c.Right < Admin {
+			res, err := lockInBody(s, r)
+			if err == nil {
+				err = c.checkOwner(res)
+			}
+			if err != nil {
+				return nil, nil, err
+			}
+		}
+		return inner(r)
+	}
+}
+
+func taskInPath(s server, r *http.Request) (*resource, error) {
+	id, err := pathTask(r)
+	if err != nil {
+		return nil, err
+	}
+	t, err := one[*wire.Task](r.Context(), s, node.GetTask{Task: id})
+	if err != nil {
+		return nil, err
+	}
+	return &resource{kindTask, ledger.Name(t), t.GetSpec().GetBy()}, nil
+}
+
+func scheduleInPath(s server, r *http.Request) (*resource, error) {
+	return s.scheduleResource(r, r.PathValue("name"))
+}
+
+func scheduleInBody(s server, r *http.Request) (*resource, error) {
+	var want NewSchedule
+	if err := peek(r, &want); err != nil || !isScheduleName(want.Name) {
+		return nil, err
+	}
+	return s.scheduleResource(r, want.Name)
+}
+
+func (s server) scheduleResource(r *http.Request, name string) (*resource, error) {
+	sc, err := s.findSchedule(r, name)
+	if sc == nil {
+		return nil, err
+	}
+	return &resource{kindSchedule, name, sc.GetSpec().GetBy()}, nil
+}
+
+// findSchedule returns the schedule of a name, or nil if there is none.
+func (s server) findSchedule(r *http.Request, name string) (*wire.Schedule, error) {
+	v, err := one[node.SchedulesView](r.Context(), s, node.ListSchedules{Name: name})
+	if isCode(err, core.CodeUnheard) {
+		return nil, nil
+	}
+	if err != nil || len(v.Schedules) == 0 {
+		return nil, err
+	}
+	return v.Schedules[0], nil
+}
+
+func valueInBody(s server, r *http.Request) (*resource, error) {
+	var want NewValue
+	if err := peek(r, &want); err != nil {
+		return nil, err
+	}
+	v, err := one[node.ValuesView](r.Context(), s, node.GetValues{Keys: []string{want.Key}, Agreed: true})
+	if err != nil || len(v.Values) == 0 {
+		return nil, err
+	}
+	res := &resource{kindValue, want.Key, ledger.UserOf(v.Values[0].By)}
+	if v.Values[0].Generation != 0 {
+		res.kind = kindSecret
+	}
+	return res, nil
+}
+
+// lockInBody finds the lock of a session. Sessions have no owner below feature level 6.
+func lockInBody(s server, r *http.Request) (*resource, error) {
+	var want NewLock
+	if err := peek(r, &want); err != nil {
+		return nil, err
+	}
+	v, err := one[node.LocksView](r.Context(), s, node.ListLocks{})
+	for _, l := range v.Locks {
+		for _, x := range l.Sessions {
+			if x.User != "" && strings.EqualFold(hex.EncodeToString(x.Session), want.Session) {
+				return &resource{kindLock, l.Name, x.User}, nil
+			}
+		}
+	}
+	return nil, err
+}
+
+// peek decodes the body of a request, and leaves it to be read again.
+func peek(r *http.Request, into any) error {
+	b, err := io.ReadAll(r.Body)
+	if err != nil {
+		return err
+	}
+	r.Body = body{bytes.NewReader(b)}
+	return decode(&http.Request{Body: body{bytes.NewReader(b)}}, into)
+}
+
+// audit writes what the caller has done to the journal.
+func (c Caller) audit(format string, args ...any) {
+	if c.Audit != nil {
+		c.Audit(false, c.title()+" "+fmt.Sprintf(format, args...))
+	}
+}
+
+// audited returns err, after writing it to the journal if it denies the caller a right.
+func audited(r *http.Request, err error) error {
+	var f *core.Fault
+	if c := callerOf(r.Context()); errors.As(err, &f) && f.Code == core.CodeDenied && c.Audit != nil {
+		c.Audit(true, fmt.Sprintf("%s was refused %s %.200s: %.300s", c.title(), r.Method, r.URL.Path, f.Message))
+	}
+	return err
+}

@@ -1,0 +1,260 @@
+package control
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+// ownership says when a route refuses a submitter what belongs to another user.
+type ownership int
+
+const (
+	anybodys       ownership = iota // never
+	withOwnersOnly                  // with owners_only
+	ownersAlways                    // with or without it
+)
+
+// access has a row for every route.
+var access = map[string]struct {
+	right Right
+	owner ownership
+}{
+	"GET /v1/members": {Read, anybodys}, "GET /v1/status": {Read, anybodys}, "GET /v1/load": {Read, anybodys},
+	"GET /v1/leader": {Read, anybodys}, "GET /v1/events": {Read, anybodys}, "GET /v1/wait": {Read, anybodys},
+	"GET /v1/log": {Read, anybodys}, "GET /v1/log/positions": {Read, anybodys}, "POST /v1/log": {Submit, anybodys},
+	"POST /v1/probe": {Read, anybodys}, "POST /v1/probe/mesh": {Read, anybodys}, "GET /v1/voters": {Read, anybodys},
+	"GET /v1/keys": {Read, anybodys}, "GET /metrics": {Read, anybodys}, "GET /v1/openapi.json": {Read, anybodys},
+
+	"GET /v1/tasks": {Read, anybodys}, "GET /v1/tasks/defined": {Read, anybodys}, "GET /v1/tasks/{id}": {Read, anybodys},
+	"GET /v1/tasks/{id}/wait": {Read, anybodys}, "POST /v1/explain": {Read, anybodys}, "POST /v1/turns/explain": {Read, anybodys},
+	"POST /v1/tasks": {Submit, anybodys}, "POST /v1/run": {Submit, anybodys}, "POST /v1/files": {Submit, anybodys},
+	"GET /v1/tasks/{id}/files":   {Read, ownersAlways},
+	"GET /v1/tasks/{id}/output":  {Read, ownersAlways}, // unless [socket] output names the caller
+	"GET /v1/tasks/{id}/ended":   {Read, ownersAlways}, // likewise
+	"POST /v1/tasks/{id}/cancel": {Submit, withOwnersOnly},
+	"POST /v1/tasks/{id}/retry":  {Submit, withOwnersOnly},
+
+	"GET /v1/locks":          {Read, anybodys},
+	"POST /v1/locks":         {Submit, ownersAlways},
+	"POST /v1/locks/release": {Submit, ownersAlways},
+	"POST /v1/leader/run":    {Submit, ownersAlways},
+
+	"GET /v1/values": {Read, anybodys}, "GET /v1/values/watch": {Read, anybodys},
+	"POST /v1/values":       {Submit, withOwnersOnly},
+	"POST /v1/values/unset": {Submit, withOwnersOnly},
+
+	"GET /v1/schedules": {Read, anybodys}, "GET /v1/schedules/{name}": {Read, anybodys},
+	"POST /v1/schedules":               {Submit, withOwnersOnly},
+	"POST /v1/schedules/check":         {Submit, withOwnersOnly},
+	"POST /v1/schedules/{name}/run":    {Submit, withOwnersOnly},
+	"POST /v1/schedules/{name}/pause":  {Submit, withOwnersOnly},
+	"POST /v1/schedules/{name}/resume": {Submit, withOwnersOnly},
+	"POST /v1/schedules/{name}/remove": {Submit, withOwnersOnly},
+
+	"POST /v1/leader/transfer": {Admin, anybodys}, "POST /v1/drain": {Admin, anybodys}, "POST /v1/resume": {Admin, anybodys},
+	"POST /v1/tags": {Admin, anybodys}, "POST /v1/leave": {Admin, anybodys}, "POST /v1/forget": {Admin, anybodys},
+	"POST /v1/voters": {Admin, anybodys}, "POST /v1/voters/vote": {Admin, anybodys}, "POST /v1/turns": {Admin, anybodys},
+	"POST /v1/keys/rotate": {Admin, anybodys}, "GET /v1/snapshot": {Admin, anybodys},
+	"GET /v1/tokens": {Admin, anybodys}, "POST /v1/tokens": {Admin, anybodys}, "POST /v1/tokens/{id}/revoke": {Admin, anybodys},
+}
+
+// alices is a node on which alice owns everything. Changed counts the requests to change it.
+func alices(spec *wire.Spec, changed *int) Backend {
+	task := exampleTask()
+	task.Spec, spec.By = spec, "alice"
+	return leaving{filing{backend: func(r node.Request) []node.Reply {
+		switch r.(type) {
+		case node.GetTask, node.WaitTask:
+			return last(task)
+		case node.ListTasks:
+			return last(node.TasksView{Tasks: []*wire.Task{task}})
+		case node.FollowLog:
+			text := "submit " + taskID(task.Id) + ": " + strings.Join(spec.Argv, " ")
+			submit := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: task.Id, Spec: spec}}}
+			return last(node.LogRecord{Text: text, Commands: []*wire.Command{submit}})
+		case node.ListSchedules:
+			return last(node.SchedulesView{Schedules: []*wire.Schedule{{Name: "x", Spec: spec}}})
+		case node.GetValues:
+			return last(node.ValuesView{Values: []*wire.Value{{Key: "x", By: "alice@a", Generation: 1}}})
+		case node.WatchValues:
+			return last(node.ValuesView{})
+		case node.ListLocks:
+			return last(node.LocksView{Locks: []*wire.Lock{{Name: "x", Sessions: []*wire.LockSession{{Session: []byte("\xabcdefghijklmnopq"), User: "alice"}}}}})
+		case node.GetMembers:
+			offer := &wire.Offer{Tasks: []*wire.Definition{{Name: "backup", Who: []string{"alice", "@ops"}}}}
+			return last(node.MembersView{Members: []node.MemberView{{ID: 1, Name: "a", Offer: offer}}})
+		case node.SetValue:
+			*changed++
+			return last(node.ValuesView{})
+		case node.ChangeSchedule, node.EndLock:
+			*changed++
+			return last(nil)
+		case node.CancelTask, node.RetryTask, node.HoldLock:
+			*changed++
+		}
+		return example(r)
+	}}}
+}
+
+// callRoute sends a caller's request for a route, about the things that alices has.
+func callRoute(b Backend, c Caller, pattern string) *httptest.ResponseRecorder {
+	const session = `"session":"AB636465666768696a6b6c6d6e6f7071"`
+	method, path, _ := strings.Cut(pattern, " ")
+	body := map[string]string{
+		"/v1/locks": `{"name":"x",` + session + `}`, "/v1/locks/release": `{` + session + `}`, "/v1/leader/run": `{` + session + `}`,
+		"/v1/values": `{"key":"x","secret":true}`, "/v1/values/unset": `{"key":"x"}`,
+		"/v1/schedules":       `{"name":"x","cron":"@daily","spec":{"argv":["true"]}}`,
+		"/v1/schedules/check": `{"name":"x","cron":"@daily","spec":{"argv":["true"]}}`,
+	}[path]
+	r := httptest.NewRequest(method, strings.NewReplacer("{id}", taskID(exampleTask().Id), "{name}", "x").Replace(path), strings.NewReader(body))
+	w := httptest.NewRecorder()
+	NewServer(b).ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, c)))
+	return w
+}
+
+func TestEveryRouteForEveryRoleAndOwner(t *testing.T) {
+	for pattern := range (server{}).routes() {
+		row, listed := access[pattern]
+		if !listed {
+			t.Errorf("%s has no row in the table of this test", pattern)
+			continue
+		}
+		for _, right := range []Right{Nothing, Read, Submit, Admin} {
+			for _, user := range []string{"alice", "bob"} {
+				for _, ownersOnly := range []bool{false, true} {
+					changed, refusals := 0, 0
+					c := Caller{Right: right, Name: goesBy(user), OwnersOnly: ownersOnly, Audit: func(refusal bool, text string) {
+						if refusal && strings.HasPrefix(text, "user "+user) {
+							refusals++
+						}
+					}}
+					foreign := user != "alice" && right < Admin && (row.owner == ownersAlways || row.owner == withOwnersOnly && ownersOnly)
+					want := right < row.right || foreign
+					w := callRoute(alices(&wire.Spec{Argv: []string{"true"}}, &changed), c, pattern)
+					if denied := w.Code == http.StatusForbidden; denied != want || denied && (changed > 0 || refusals != 1) {
+						t.Errorf("%s by %s with right %v, owners_only %v: HTTP %d, %d changes, %d audit lines: %s", pattern, user, right, ownersOnly, w.Code, changed, refusals, w.Body)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestChangesOfSecretsAndOfOthersThingsAreAudited(t *testing.T) {
+	for _, c := range []struct{ user, pattern, want string }{
+		{"alice", "POST /v1/tasks/{id}/cancel", ""},
+		{"bob", "POST /v1/tasks/{id}/cancel", "user bob cancelled the task " + taskID(exampleTask().Id) + " of alice"},
+		{"alice", "POST /v1/values", "user alice set the secret x"},
+		{"alice", "POST /v1/values/unset", "user alice deleted the secret x of alice"},
+		{"bob", "POST /v1/locks/release", "user bob released the lock x of alice"},
+		{"bob", "POST /v1/schedules/{name}/remove", "user bob removed the schedule x of alice"},
+	} {
+		got := ""
+		caller := Caller{Right: Admin, Name: goesBy(c.user), Audit: func(_ bool, text string) { got += text }}
+		if callRoute(alices(&wire.Spec{}, new(int)), caller, c.pattern); got != c.want {
+			t.Errorf("%s by %s: got %q, want %q", c.pattern, c.user, got, c.want)
+		}
+	}
+}
+
+func TestInputEnvironmentAndScriptsAreHiddenFromOthers(t *testing.T) {
+	spec := &wire.Spec{Argv: []string{"/bin/sh", "-c", ScriptPrefix, "name", "SCRIPT"}, Env: []string{"A=VARIABLE"}, Stdin: []byte("INPUT!")}
+	for _, c := range []struct {
+		caller Caller
+		want   string
+	}{
+		{Caller{Right: Read, Name: goesBy("alice"), OwnersOnly: true}, "SCRIPT VARIABLE SU5QVVQh"},
+		{Caller{Right: Admin, Name: goesBy("bob"), OwnersOnly: true}, "SCRIPT VARIABLE SU5QVVQh"},
+		{Caller{Right: Read, Name: goesBy("bob"), Output: true}, "SCRIPT VARIABLE SU5QVVQh"},
+		{Caller{Right: Read, Name: goesBy("bob")}, "SCRIPT VARIABLE"},
+		{Caller{Right: Read, Name: goesBy("bob"), OwnersOnly: true, Output: true}, "SU5QVVQh"},
+		{Caller{Right: Read, Name: goesBy("bob"), OwnersOnly: true}, ""},
+	} {
+		var all strings.Builder
+		for pattern, row := range access {
+			if row.right == Read {
+				all.WriteString(callRoute(alices(spec, new(int)), c.caller, pattern).Body.String())
+			}
+		}
+		seen := slices.DeleteFunc([]string{"SCRIPT", "VARIABLE", "SU5QVVQh"}, func(word string) bool { return !strings.Contains(all.String(), word) })
+		if got := strings.Join(seen, " "); got != c.want {
+			t.Errorf("%s, %+v: sees %q, want %q", c.caller.Name(), c.caller, got, c.want)
+		}
+	}
+}
+
+func TestWhoHoldsForRetriesAndSchedules(t *testing.T) {
+	for _, pattern := range []string{"POST /v1/tasks/{id}/retry", "POST /v1/schedules/{name}/run"} {
+		for _, spec := range []*wire.Spec{{Name: "backup"}, {Argv: []string{"false"}, OnFailure: "backup"}} {
+			for _, inOps := range []bool{false, true} {
+				changed := 0
+				callRoute(alices(spec, &changed), Caller{Right: Submit, Name: goesBy("bob"), InGroup: func(g string) bool { return inOps && g == "ops" }}, pattern)
+				if (changed > 0) != inOps {
+					t.Errorf("%s of %v, in ops %v: %d changes", pattern, spec, inOps, changed)
+				}
+			}
+		}
+	}
+}
+
+// endless is a node whose streams send one line and then wait.
+type endless struct{}
+
+func (endless) Ask(_ context.Context, r node.Request) <-chan node.Reply {
+	out := make(chan node.Reply, 1)
+	switch r.(type) {
+	case node.FollowOutput:
+		out <- node.Reply{Body: node.Output{Data: []byte("x")}}
+	case node.FollowEvents:
+		out <- node.Reply{Body: node.Record{Kind: "leader"}}
+	}
+	return out
+}
+
+func TestRejudgeEndsTheStreamsThatUsedALostRight(t *testing.T) {
+	var now atomic.Pointer[Caller]
+	now.Store(&Caller{Right: Read, Output: true})
+	s := httptest.NewUnstartedServer(NewServer(endless{}))
+	l := Limit(s.Config, s.Listener, 9, func(net.Conn) Caller { return *now.Load() })
+	s.Listener = l
+	s.Start()
+	defer s.Close()
+	follow := func(path string) io.Reader {
+		resp, err := s.Client().Get(s.URL + path + "?follow=true")
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := bufio.NewReader(resp.Body)
+		if _, err := r.ReadString('\n'); err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	streams := []io.Reader{follow(fmt.Sprintf("/v1/tasks/%s/output", taskID(exampleTask().Id))), follow("/v1/events")}
+	for i, rights := range []Caller{{Right: Read}, {}} {
+		now.Store(&rights)
+		l.Rejudge()
+		l.mu.Lock()
+		open := l.open
+		l.mu.Unlock()
+		if open != 1-i {
+			s.CloseClientConnections()
+			t.Fatalf("with %+v, %d streams are open", rights, open)
+		}
+		if _, err := io.ReadAll(streams[i]); err == nil {
+			t.Errorf("with %+v, a stream ended as if it were complete", rights)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package control
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"hb/core"
+	"hb/core/ledger"
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+// sign records in a spec who submits it, and with which rights. A task that is run again keeps
+// its submitter.
+func (s server) sign(ctx context.Context, spec *wire.Spec) error {
+	c := callerOf(ctx)
+	if spec.By != "" {
+		return nil
+	}
+	spec.By, spec.Admin, spec.OwnersOnly = c.name(), c.Right >= Admin, c.OwnersOnly
+	if spec.Admin || c.InGroup == nil {
+		return nil
+	}
+	lists, err := s.whoLists(ctx, spec)
+	spec.Groups = c.groupsAmong(lists)
+	return err
+}
+
+// whoLists returns the distinct who lists that members have for the named tasks that a spec
+// can start: its own, and that of --on-failure.
+func (s server) whoLists(ctx context.Context, spec *wire.Spec) (lists [][]string, err error) {
+	named := len(spec.GetArgv()) == 0
+	if !named && spec.GetOnFailure() == "" {
+		return nil, nil
+	}
+	view, err := one[node.MembersView](ctx, s, node.GetMembers{})
+	for i := range view.Members {
+		for _, d := range view.Members[i].Offer.GetTasks() {
+			started := named && d.Name == spec.GetName() || d.Name == spec.GetOnFailure()
+			if started && len(d.Who) > 0 && !slices.ContainsFunc(lists, func(who []string) bool { return slices.Equal(who, d.Who) }) {
+				lists = append(lists, d.Who)
+			}
+		}
+	}
+	return lists, err
+}
+
+// groupsAmong returns the caller's groups among those that the lists name, sorted.
+func (c Caller) groupsAmong(lists [][]string) (groups []string) {
+	for _, word := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...)))) {
+		if group, isGroup := strings.CutPrefix(word, "@"); isGroup && c.InGroup != nil && c.InGroup(group) {
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}
+
+// mayRepeat returns an error if running a spec again, with the rights of its submitter, could
+// start a named task that the caller may not start.
+func (s server) mayRepeat(ctx context.Context, spec *wire.Spec) error {
+	c := callerOf(ctx)
+	if c.Right >= Admin {
+		return nil
+	}
+	lists, err := s.whoLists(ctx, spec)
+	caller := &wire.Spec{By: c.name(), Groups: c.groupsAmong(lists)}
+	for _, who := range lists {
+		if ledger.MayStart(spec, who) && !ledger.MayStart(caller, who) {
+			return core.Faultf(core.CodeDenied, "%s may not start %s: only %s and administrators may", c.title(), spec.GetName(), strings.Join(who, ", ")).
+				WithHint("in a member's hb.toml, who under [tasks.NAME] lists the users and groups that may")
+		}
+	}
+	return err
+}
+
+// mayFire is mayRepeat for the schedule in a request's path.
+func (s server) mayFire(r *http.Request) error {
+	if callerOf(r.Context()).Right >= Admin {
+		return nil
+	}
+	sc, err := s.findSchedule(r, r.PathValue("name"))
+	if sc == nil {
+		return err
+	}
+	return s.mayRepeat(r.Context(), sc.GetSpec())
+}
