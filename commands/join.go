@@ -325,12 +325,15 @@ func listening(ctx context.Context, addrs []string) ([]string, bool) {
 func hostPort(word string) (string, error) {
 	host, port, err := net.SplitHostPort(word)
 	if err != nil && word != "" && (net.ParseIP(word) != nil || !strings.Contains(word, ":")) {
-		return net.JoinHostPort(word, strconv.Itoa(config.Port)), nil
+		host, port = word, strconv.Itoa(config.Port)
 	}
 	if n, bad := strconv.ParseUint(port, 10, 16); bad != nil || n == 0 || host == "" {
 		return "", usage("%s: must be HOST:PORT", word)
 	}
-	return word, nil
+	if problem := config.CheckHost(host); problem != "" {
+		return "", usage("%q %s", host, problem)
+	}
+	return net.JoinHostPort(host, port), nil
 }
 
 // findMembers calls on the local network, a few times, until members of a cluster

@@ -187,7 +187,13 @@ func nodeConfig(c *call) (*config.Config, error) {
 	if dev && (len(conf.Node.Bind) == 0 || slices.Equal(conf.Node.Bind, config.New().Node.Bind)) {
 		conf.Node.Bind = []string{"127.0.0.1:0"}
 	}
-	return conf, c.setFlags(conf)
+	if err := c.setFlags(conf); err != nil {
+		return nil, err
+	}
+	for _, note := range conf.Node.MergeBinds() {
+		fmt.Fprintln(c.stderr, note)
+	}
+	return conf, nil
 }
 
 // setFlags lays the flags over a configuration.

@@ -104,6 +104,8 @@ func checkBind(s string) string {
 		return fmt.Sprintf("%q is not an IP address and a port", s)
 	case at.Addr().IsMulticast():
 		return fmt.Sprintf("%q is a multicast address", s)
+	case isBroadcast(at.Addr()):
+		return fmt.Sprintf("%q is a broadcast address", s)
 	}
 	return ""
 }
@@ -139,7 +141,7 @@ func checkAdvertise(s string) string {
 		}
 		addr = at.Addr()
 	}
-	if addr.IsUnspecified() || addr.IsMulticast() {
+	if !oneMachine(addr) {
 		return fmt.Sprintf("%q is not the address of one machine", s)
 	}
 	return ""
@@ -174,14 +176,8 @@ func checkSeed(s string) string {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return fmt.Sprintf("%q has no port from 1 to 65535", s)
 	}
-	if addr, err := netip.ParseAddr(host); err == nil {
-		if addr.IsUnspecified() || addr.IsMulticast() {
-			return fmt.Sprintf("%q is not the address of one machine", s)
-		}
-		return ""
-	}
-	if host == "" || len(host) > 253 || strings.IndexFunc(host, notInName) >= 0 {
-		return fmt.Sprintf("%q has no host name or IP address", s)
+	if problem := CheckHost(host); problem != "" {
+		return fmt.Sprintf("%q %s", s, problem)
 	}
 	return ""
 }

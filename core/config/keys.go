@@ -119,7 +119,7 @@ func addressKeys() []key {
 	return []key{
 		{"node", "bind", list, fmt.Sprintf(`["0.0.0.0:%d"]`, Port),
 			`IP:PORT, like "0.0.0.0:7117" or "[::]:7117"`, checkBind,
-			"Addresses and ports to listen on, by UDP and TCP. Port 0: any free port. \"[::]:7117\" takes IPv6 and IPv4.",
+			"Addresses and ports to listen on, by UDP and TCP. Port 0: any free port. \"[::]:7117\" takes IPv6 and IPv4. Of two addresses that overlap, the node listens on the wider one.",
 			func(c *Config) any { return &c.Node.Bind }},
 		{"node", "advertise", list, `[]`,
 			`IP, IP:PORT or a go-sockaddr template, like "10.0.0.1" or "{{ GetPrivateIP }}"`, checkAdvertise,

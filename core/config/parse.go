@@ -49,6 +49,7 @@ func Parse(name string, data []byte) (*Config, []Finding) {
 	}
 	r.tree(tree)
 	r.tooMany(tree)
+	r.portClashes()
 	if r.full() {
 		r.findings = append(r.findings, Finding{File: name, Line: bytes.Count(data, []byte("\n")) + 1, Problem: "may have more faults", Want: "correct these first"})
 	}
