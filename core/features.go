@@ -69,5 +69,6 @@ const (
 	FeaturesReserves    Features = 6 // users who hold little of a shared limit get more when it is reached
 	FeaturesDigest      Features = 6 // the ledger has a digest of the entries that led to it
 	FeaturesRewind      Features = 6 // a schedule whose last time lies in the future is rewound
+	FeaturesServices    Features = 6 // locks know their services, who is ready to take over, and can be moved
 	FeaturesPause       Features = 6 // a restored cluster may be paused
 )

@@ -182,9 +182,9 @@ func TestEveryMessageOfTheEngineIsHeardFromThoseOnlyWhoHaveTheRight(t *testing.T
 
 func TestEveryCommandIsTakenFromThoseOnlyWhoHaveTheRight(t *testing.T) {
 	table := map[string]string{
-		"members": "submit cancel note drain set_voters set_vote forget set_schedule drop_schedule pause_schedule create_token revoke_token admit rotate_key wrap_key set_value deed unpause",
+		"members": "submit cancel note drain set_voters set_vote forget set_schedule drop_schedule pause_schedule create_token revoke_token admit rotate_key wrap_key set_value deed unpause move_lock",
 		"signers": "certify entrust",
-		"nobody":  "member_up member_down assign finish requeue expire set_health raise_features fire recertify offer release acquire_lock release_lock",
+		"nobody":  "member_up member_down assign finish requeue expire set_health raise_features fire recertify offer release acquire_lock release_lock set_lock_ready",
 	}
 	s := crowded(t)
 	for kind, c := range bodies(t, &wire.Command{}) {

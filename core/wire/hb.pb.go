@@ -3335,6 +3335,7 @@ type LeaseAsk struct {
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Fences        []uint64               `protobuf:"varint,2,rep,packed,name=fences,proto3" json:"fences,omitempty"`
 	Locks         [][]byte               `protobuf:"bytes,320,rep,name=locks,proto3" json:"locks,omitempty"` // sessions of clients that have or want a lock
+	Ready         [][]byte               `protobuf:"bytes,321,rep,name=ready,proto3" json:"ready,omitempty"` // those of them that wait, and are ready to take over
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3386,6 +3387,13 @@ func (x *LeaseAsk) GetFences() []uint64 {
 func (x *LeaseAsk) GetLocks() [][]byte {
 	if x != nil {
 		return x.Locks
+	}
+	return nil
+}
+
+func (x *LeaseAsk) GetReady() [][]byte {
+	if x != nil {
+		return x.Ready
 	}
 	return nil
 }
@@ -4167,6 +4175,8 @@ type Command struct {
 	//	*Command_WrapKey
 	//	*Command_AcquireLock
 	//	*Command_ReleaseLock
+	//	*Command_SetLockReady
+	//	*Command_MoveLock
 	//	*Command_SetValue
 	//	*Command_Deed
 	//	*Command_Unpause
@@ -4518,6 +4528,24 @@ func (x *Command) GetReleaseLock() *ReleaseLock {
 	return nil
 }
 
+func (x *Command) GetSetLockReady() *SetLockReady {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SetLockReady); ok {
+			return x.SetLockReady
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetMoveLock() *MoveLock {
+	if x != nil {
+		if x, ok := x.Body.(*Command_MoveLock); ok {
+			return x.MoveLock
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetSetValue() *SetValue {
 	if x != nil {
 		if x, ok := x.Body.(*Command_SetValue); ok {
@@ -4678,6 +4706,14 @@ type Command_ReleaseLock struct {
 	ReleaseLock *ReleaseLock `protobuf:"bytes,321,opt,name=release_lock,json=releaseLock,proto3,oneof"`
 }
 
+type Command_SetLockReady struct {
+	SetLockReady *SetLockReady `protobuf:"bytes,322,opt,name=set_lock_ready,json=setLockReady,proto3,oneof"`
+}
+
+type Command_MoveLock struct {
+	MoveLock *MoveLock `protobuf:"bytes,323,opt,name=move_lock,json=moveLock,proto3,oneof"`
+}
+
 type Command_SetValue struct {
 	SetValue *SetValue `protobuf:"bytes,490,opt,name=set_value,json=setValue,proto3,oneof"`
 }
@@ -4753,6 +4789,10 @@ func (*Command_WrapKey) isCommand_Body() {}
 func (*Command_AcquireLock) isCommand_Body() {}
 
 func (*Command_ReleaseLock) isCommand_Body() {}
+
+func (*Command_SetLockReady) isCommand_Body() {}
+
+func (*Command_MoveLock) isCommand_Body() {}
 
 func (*Command_SetValue) isCommand_Body() {}
 
@@ -5476,6 +5516,7 @@ type AcquireLock struct {
 	Wait          bool                   `protobuf:"varint,4,opt,name=wait,proto3" json:"wait,omitempty"`                               // in the queue, if others have it; else it is refused
 	Shared        bool                   `protobuf:"varint,5,opt,name=shared,proto3" json:"shared,omitempty"`                           // with other shared sessions of the same node
 	LeaseNanos    int64                  `protobuf:"varint,6,opt,name=lease_nanos,json=leaseNanos,proto3" json:"lease_nanos,omitempty"` // 0: core.Lease; since feature level 5
+	Service       *LockService           `protobuf:"bytes,320,opt,name=service,proto3" json:"service,omitempty"`                        // since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5552,19 +5593,219 @@ func (x *AcquireLock) GetLeaseNanos() int64 {
 	return 0
 }
 
+func (x *AcquireLock) GetService() *LockService {
+	if x != nil {
+		return x.Service
+	}
+	return nil
+}
+
+// LockService describes a client that keeps a service running under its lock.
+type LockService struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Addresses     []string               `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`                      // as ADDRESS/BITS@INTERFACE
+	NeedsReady    bool                   `protobuf:"varint,2,opt,name=needs_ready,json=needsReady,proto3" json:"needs_ready,omitempty"` // the lock is to have a Succession
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockService) Reset() {
+	*x = LockService{}
+	mi := &file_hb_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockService) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockService) ProtoMessage() {}
+
+func (x *LockService) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockService.ProtoReflect.Descriptor instead.
+func (*LockService) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *LockService) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *LockService) GetNeedsReady() bool {
+	if x != nil {
+		return x.NeedsReady
+	}
+	return false
+}
+
+// SetLockReady is the leader's finding that a member is ready to take over a lock, or is
+// not any more. Since feature level 6.
+type SetLockReady struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Node          uint64                 `protobuf:"fixed64,2,opt,name=node,proto3" json:"node,omitempty"`
+	Fence         uint64                 `protobuf:"varint,3,opt,name=fence,proto3" json:"fence,omitempty"` // of the holder; the command is void once that tenure has ended
+	Ready         bool                   `protobuf:"varint,4,opt,name=ready,proto3" json:"ready,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetLockReady) Reset() {
+	*x = SetLockReady{}
+	mi := &file_hb_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetLockReady) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetLockReady) ProtoMessage() {}
+
+func (x *SetLockReady) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
+func (*SetLockReady) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *SetLockReady) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SetLockReady) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *SetLockReady) GetFence() uint64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
+func (x *SetLockReady) GetReady() bool {
+	if x != nil {
+		return x.Ready
+	}
+	return false
+}
+
+// MoveLock is an administrator's choice of a lock's next holder. Since feature level 6.
+type MoveLock struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Node          uint64                 `protobuf:"fixed64,2,opt,name=node,proto3" json:"node,omitempty"`
+	Force         bool                   `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`   // even if the member is not ready
+	Forget        bool                   `protobuf:"varint,4,opt,name=forget,proto3" json:"forget,omitempty"` // instead, drop the lock's Succession
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveLock) Reset() {
+	*x = MoveLock{}
+	mi := &file_hb_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveLock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveLock) ProtoMessage() {}
+
+func (x *MoveLock) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
+func (*MoveLock) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *MoveLock) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *MoveLock) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *MoveLock) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+func (x *MoveLock) GetForget() bool {
+	if x != nil {
+		return x.Forget
+	}
+	return false
+}
+
 // ReleaseLock ends a session, whether it had its lock or waited.
 type ReleaseLock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Session       []byte                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
-	Lost          bool                   `protobuf:"varint,2,opt,name=lost,proto3" json:"lost,omitempty"`  // its lease is over: nobody has asked to end it
-	Node          uint64                 `protobuf:"fixed64,3,opt,name=node,proto3" json:"node,omitempty"` // behind which it is; not looked at when it is lost
+	Lost          bool                   `protobuf:"varint,2,opt,name=lost,proto3" json:"lost,omitempty"`      // its lease is over: nobody has asked to end it
+	Node          uint64                 `protobuf:"fixed64,3,opt,name=node,proto3" json:"node,omitempty"`     // behind which it is; not looked at when it is lost
+	Reason        string                 `protobuf:"bytes,320,opt,name=reason,proto3" json:"reason,omitempty"` // why a service gave up; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5576,7 +5817,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5589,7 +5830,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -5613,6 +5854,13 @@ func (x *ReleaseLock) GetNode() uint64 {
 	return 0
 }
 
+func (x *ReleaseLock) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // SetSchedule takes in a schedule; of it only what is a user's to say counts.
 type SetSchedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5624,7 +5872,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5636,7 +5884,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5649,7 +5897,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -5676,7 +5924,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5688,7 +5936,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5701,7 +5949,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -5722,7 +5970,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5734,7 +5982,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5747,7 +5995,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -5779,7 +6027,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5791,7 +6039,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5804,7 +6052,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Fire) GetName() string {
@@ -5858,7 +6106,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5870,7 +6118,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5883,7 +6131,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -5895,7 +6143,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5907,7 +6155,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5920,7 +6168,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -5954,7 +6202,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5966,7 +6214,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5979,7 +6227,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Schedule) GetName() string {
@@ -6142,7 +6390,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6154,7 +6402,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6167,7 +6415,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -6212,7 +6460,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6224,7 +6472,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6237,7 +6485,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -6285,7 +6533,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6297,7 +6545,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6310,7 +6558,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -6337,7 +6585,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6349,7 +6597,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6362,7 +6610,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -6427,7 +6675,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6439,7 +6687,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6452,7 +6700,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -6495,7 +6743,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6507,7 +6755,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6520,7 +6768,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -6549,7 +6797,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6561,7 +6809,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6574,7 +6822,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -6612,7 +6860,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6624,7 +6872,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6637,7 +6885,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -6679,7 +6927,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6691,7 +6939,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6704,7 +6952,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -6733,7 +6981,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6745,7 +6993,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6758,7 +7006,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -6797,7 +7045,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6809,7 +7057,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6822,7 +7070,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -6884,7 +7132,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6896,7 +7144,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6909,7 +7157,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -6987,7 +7235,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6999,7 +7247,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7012,7 +7260,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -7095,7 +7343,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7107,7 +7355,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7120,7 +7368,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Note) GetText() []byte {
@@ -7149,7 +7397,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7161,7 +7409,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7174,7 +7422,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -7252,7 +7500,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7264,7 +7512,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7277,7 +7525,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Unable) GetWhy() string {
@@ -7321,7 +7569,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7333,7 +7581,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7346,7 +7594,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Definition) GetName() string {
@@ -7430,7 +7678,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7442,7 +7690,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7455,7 +7703,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -7529,7 +7777,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7541,7 +7789,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7554,7 +7802,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Spec) GetName() string {
@@ -7865,7 +8113,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7877,7 +8125,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7890,7 +8138,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Turns) GetBare() bool {
@@ -7933,7 +8181,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7945,7 +8193,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7958,7 +8206,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Amount) GetName() string {
@@ -7988,7 +8236,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8000,7 +8248,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8013,7 +8261,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Share) GetName() string {
@@ -8051,7 +8299,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8063,7 +8311,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8076,7 +8324,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Place) GetTo() string {
@@ -8126,7 +8374,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8138,7 +8386,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8151,7 +8399,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Blob) GetId() []byte {
@@ -8182,7 +8430,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8194,7 +8442,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8207,7 +8455,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -8257,7 +8505,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8269,7 +8517,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8282,7 +8530,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -8321,7 +8569,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8333,7 +8581,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8346,7 +8594,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -8397,7 +8645,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8409,7 +8657,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8422,7 +8670,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -8464,7 +8712,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8476,7 +8724,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8489,7 +8737,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -8516,7 +8764,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8528,7 +8776,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8541,7 +8789,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -8576,7 +8824,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8588,7 +8836,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8601,7 +8849,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Result) GetExit() int32 {
@@ -8736,7 +8984,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8748,7 +8996,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8761,7 +9009,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -8891,7 +9139,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8903,7 +9151,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8916,7 +9164,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -8944,7 +9192,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8956,7 +9204,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8969,7 +9217,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -9000,7 +9248,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9012,7 +9260,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9025,7 +9273,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -9082,7 +9330,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9094,7 +9342,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9107,7 +9355,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -9214,7 +9462,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9226,7 +9474,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9239,7 +9487,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -9421,14 +9669,16 @@ func (x *Ledger) GetHealth() *Health {
 type Lock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Sessions      []*LockSession         `protobuf:"bytes,2,rep,name=sessions,proto3" json:"sessions,omitempty"` // in the order of asking, holders first
+	Sessions      []*LockSession         `protobuf:"bytes,2,rep,name=sessions,proto3" json:"sessions,omitempty"`       // in the order of asking, holders first
+	Succession    *Succession            `protobuf:"bytes,320,opt,name=succession,proto3" json:"succession,omitempty"` // if set, the record stays without sessions
+	Move          *MoveLock              `protobuf:"bytes,321,opt,name=move,proto3" json:"move,omitempty"`             // under way
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9440,7 +9690,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9453,7 +9703,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Lock) GetName() string {
@@ -9470,6 +9720,73 @@ func (x *Lock) GetSessions() []*LockSession {
 	return nil
 }
 
+func (x *Lock) GetSuccession() *Succession {
+	if x != nil {
+		return x.Succession
+	}
+	return nil
+}
+
+func (x *Lock) GetMove() *MoveLock {
+	if x != nil {
+		return x.Move
+	}
+	return nil
+}
+
+// Succession says who may hold a lock next.
+type Succession struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Last          uint64                 `protobuf:"fixed64,1,opt,name=last,proto3" json:"last,omitempty"`          // the member that holds the lock, or held it last
+	Ready         []uint64               `protobuf:"fixed64,2,rep,packed,name=ready,proto3" json:"ready,omitempty"` // the members that are ready, or were when that tenure ended
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Succession) Reset() {
+	*x = Succession{}
+	mi := &file_hb_proto_msgTypes[108]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Succession) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Succession) ProtoMessage() {}
+
+func (x *Succession) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[108]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Succession.ProtoReflect.Descriptor instead.
+func (*Succession) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{108}
+}
+
+func (x *Succession) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *Succession) GetReady() []uint64 {
+	if x != nil {
+		return x.Ready
+	}
+	return nil
+}
+
 // LockSession is one client that has a lock or waits for it.
 type LockSession struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9479,14 +9796,16 @@ type LockSession struct {
 	Fence         uint64                 `protobuf:"varint,4,opt,name=fence,proto3" json:"fence,omitempty"`                             // position of the command by which it has the lock; 0: it waits
 	SinceNanos    int64                  `protobuf:"varint,5,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"` // when it got it, or began to wait
 	LeaseNanos    int64                  `protobuf:"varint,6,opt,name=lease_nanos,json=leaseNanos,proto3" json:"lease_nanos,omitempty"` // as in AcquireLock
-	User          string                 `protobuf:"bytes,620,opt,name=user,proto3" json:"user,omitempty"`                              // who asked for it, as its member calls that user; since feature level 6
+	Service       *LockService           `protobuf:"bytes,320,opt,name=service,proto3" json:"service,omitempty"`
+	Moved         bool                   `protobuf:"varint,321,opt,name=moved,proto3" json:"moved,omitempty"` // it got the lock by a MoveLock
+	User          string                 `protobuf:"bytes,620,opt,name=user,proto3" json:"user,omitempty"`    // who asked for it, as its member calls that user; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9498,7 +9817,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9511,7 +9830,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -9556,6 +9875,20 @@ func (x *LockSession) GetLeaseNanos() int64 {
 	return 0
 }
 
+func (x *LockSession) GetService() *LockService {
+	if x != nil {
+		return x.Service
+	}
+	return nil
+}
+
+func (x *LockSession) GetMoved() bool {
+	if x != nil {
+		return x.Moved
+	}
+	return false
+}
+
 func (x *LockSession) GetUser() string {
 	if x != nil {
 		return x.User
@@ -9576,7 +9909,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9588,7 +9921,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9601,7 +9934,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -9651,7 +9984,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9663,7 +9996,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9676,7 +10009,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -9785,7 +10118,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9797,7 +10130,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9810,7 +10143,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Task) GetId() []byte {
@@ -10015,7 +10348,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10027,7 +10360,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10040,7 +10373,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -10089,7 +10422,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10101,7 +10434,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10114,7 +10447,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -10206,7 +10539,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10218,7 +10551,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10231,7 +10564,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -10431,7 +10764,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10443,7 +10776,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10456,7 +10789,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -10587,7 +10920,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10599,7 +10932,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10612,7 +10945,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -10655,7 +10988,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10667,7 +11000,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10680,7 +11013,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -10718,7 +11051,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10730,7 +11063,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10743,7 +11076,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -10849,7 +11182,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10861,7 +11194,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10874,7 +11207,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -10911,7 +11244,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10923,7 +11256,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10936,7 +11269,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -10977,7 +11310,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10989,7 +11322,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11002,7 +11335,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -11030,7 +11363,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11042,7 +11375,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11055,7 +11388,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -11085,7 +11418,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11097,7 +11430,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11110,7 +11443,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -11162,7 +11495,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11174,7 +11507,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11187,7 +11520,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -11242,7 +11575,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11254,7 +11587,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11267,7 +11600,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -11562,11 +11895,12 @@ const file_hb_proto_rawDesc = "" +
 	"\x04cost\x18\t \x01(\x01R\x04cost\x12\x10\n" +
 	"\x03why\x18\n" +
 	" \x01(\tR\x03why\x12\x17\n" +
-	"\x06stress\x18\x96\x01 \x01(\rR\x06stress\"I\n" +
+	"\x06stress\x18\x96\x01 \x01(\rR\x06stress\"`\n" +
 	"\bLeaseAsk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x15\n" +
-	"\x05locks\x18\xc0\x02 \x03(\fR\x05locks\"K\n" +
+	"\x05locks\x18\xc0\x02 \x03(\fR\x05locks\x12\x15\n" +
+	"\x05ready\x18\xc1\x02 \x03(\fR\x05ready\"K\n" +
 	"\n" +
 	"LeaseGiven\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
@@ -11632,7 +11966,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xfb\f\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xe4\r\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -11679,7 +12013,9 @@ const file_hb_proto_rawDesc = "" +
 	"rotate_key\x18\xf0\x01 \x01(\v2\r.hb.RotateKeyH\x00R\trotateKey\x12)\n" +
 	"\bwrap_key\x18\xf1\x01 \x01(\v2\v.hb.WrapKeyH\x00R\awrapKey\x125\n" +
 	"\facquire_lock\x18\xc0\x02 \x01(\v2\x0f.hb.AcquireLockH\x00R\vacquireLock\x125\n" +
-	"\frelease_lock\x18\xc1\x02 \x01(\v2\x0f.hb.ReleaseLockH\x00R\vreleaseLock\x12,\n" +
+	"\frelease_lock\x18\xc1\x02 \x01(\v2\x0f.hb.ReleaseLockH\x00R\vreleaseLock\x129\n" +
+	"\x0eset_lock_ready\x18\xc2\x02 \x01(\v2\x10.hb.SetLockReadyH\x00R\fsetLockReady\x12,\n" +
+	"\tmove_lock\x18\xc3\x02 \x01(\v2\f.hb.MoveLockH\x00R\bmoveLock\x12,\n" +
 	"\tset_value\x18\xea\x03 \x01(\v2\f.hb.SetValueH\x00R\bsetValue\x12\x1f\n" +
 	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deed\x12(\n" +
 	"\aunpause\x18\xa0\x06 \x01(\v2\v.hb.UnpauseH\x00R\aunpause\x12,\n" +
@@ -11739,7 +12075,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x1a\n" +
 	"\binstance\x18\x02 \x01(\rR\binstance\x12\x14\n" +
 	"\x05force\x18\x03 \x01(\bR\x05force\x12\x16\n" +
-	"\x06lapsed\x18\x04 \x01(\bR\x06lapsed\"\x9c\x01\n" +
+	"\x06lapsed\x18\x04 \x01(\bR\x06lapsed\"\xc8\x01\n" +
 	"\vAcquireLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\asession\x18\x02 \x01(\fR\asession\x12\x12\n" +
@@ -11747,11 +12083,27 @@ const file_hb_proto_rawDesc = "" +
 	"\x04wait\x18\x04 \x01(\bR\x04wait\x12\x16\n" +
 	"\x06shared\x18\x05 \x01(\bR\x06shared\x12\x1f\n" +
 	"\vlease_nanos\x18\x06 \x01(\x03R\n" +
-	"leaseNanos\"O\n" +
+	"leaseNanos\x12*\n" +
+	"\aservice\x18\xc0\x02 \x01(\v2\x0f.hb.LockServiceR\aservice\"L\n" +
+	"\vLockService\x12\x1c\n" +
+	"\taddresses\x18\x01 \x03(\tR\taddresses\x12\x1f\n" +
+	"\vneeds_ready\x18\x02 \x01(\bR\n" +
+	"needsReady\"b\n" +
+	"\fSetLockReady\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x14\n" +
+	"\x05fence\x18\x03 \x01(\x04R\x05fence\x12\x14\n" +
+	"\x05ready\x18\x04 \x01(\bR\x05ready\"`\n" +
+	"\bMoveLock\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\x12\x16\n" +
+	"\x06forget\x18\x04 \x01(\bR\x06forget\"h\n" +
 	"\vReleaseLock\x12\x18\n" +
 	"\asession\x18\x01 \x01(\fR\asession\x12\x12\n" +
 	"\x04lost\x18\x02 \x01(\bR\x04lost\x12\x12\n" +
-	"\x04node\x18\x03 \x01(\x06R\x04node\"Q\n" +
+	"\x04node\x18\x03 \x01(\x06R\x04node\x12\x17\n" +
+	"\x06reason\x18\xc0\x02 \x01(\tR\x06reason\"Q\n" +
 	"\vSetSchedule\x12(\n" +
 	"\bschedule\x18\x01 \x01(\v2\f.hb.ScheduleR\bschedule\x12\x18\n" +
 	"\areplace\x18\x02 \x01(\bR\areplace\"\"\n" +
@@ -12106,10 +12458,18 @@ const file_hb_proto_rawDesc = "" +
 	"\x06digest\x18\xa0\x06 \x01(\x06R\x06digest\x12\x17\n" +
 	"\x06paused\x18\xa1\x06 \x01(\bR\x06paused\x12#\n" +
 	"\x06health\x18\xbc\x05 \x01(\v2\n" +
-	".hb.HealthR\x06healthJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"G\n" +
+	".hb.HealthR\x06healthJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\x9b\x01\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
-	"\bsessions\x18\x02 \x03(\v2\x0f.hb.LockSessionR\bsessions\"\xc0\x01\n" +
+	"\bsessions\x18\x02 \x03(\v2\x0f.hb.LockSessionR\bsessions\x12/\n" +
+	"\n" +
+	"succession\x18\xc0\x02 \x01(\v2\x0e.hb.SuccessionR\n" +
+	"succession\x12!\n" +
+	"\x04move\x18\xc1\x02 \x01(\v2\f.hb.MoveLockR\x04move\"6\n" +
+	"\n" +
+	"Succession\x12\x12\n" +
+	"\x04last\x18\x01 \x01(\x06R\x04last\x12\x14\n" +
+	"\x05ready\x18\x02 \x03(\x06R\x05ready\"\x83\x02\n" +
 	"\vLockSession\x12\x18\n" +
 	"\asession\x18\x01 \x01(\fR\asession\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x16\n" +
@@ -12118,7 +12478,9 @@ const file_hb_proto_rawDesc = "" +
 	"\vsince_nanos\x18\x05 \x01(\x03R\n" +
 	"sinceNanos\x12\x1f\n" +
 	"\vlease_nanos\x18\x06 \x01(\x03R\n" +
-	"leaseNanos\x12\x13\n" +
+	"leaseNanos\x12*\n" +
+	"\aservice\x18\xc0\x02 \x01(\v2\x0f.hb.LockServiceR\aservice\x12\x15\n" +
+	"\x05moved\x18\xc1\x02 \x01(\bR\x05moved\x12\x13\n" +
 	"\x04user\x18\xec\x04 \x01(\tR\x04user\"]\n" +
 	"\tTombstone\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
@@ -12282,7 +12644,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 125)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 129)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
@@ -12343,72 +12705,76 @@ var file_hb_proto_goTypes = []any{
 	(*RaiseFeatures)(nil),   // 56: hb.RaiseFeatures
 	(*Forget)(nil),          // 57: hb.Forget
 	(*AcquireLock)(nil),     // 58: hb.AcquireLock
-	(*ReleaseLock)(nil),     // 59: hb.ReleaseLock
-	(*SetSchedule)(nil),     // 60: hb.SetSchedule
-	(*DropSchedule)(nil),    // 61: hb.DropSchedule
-	(*PauseSchedule)(nil),   // 62: hb.PauseSchedule
-	(*Fire)(nil),            // 63: hb.Fire
-	(*Unpause)(nil),         // 64: hb.Unpause
-	(*Release)(nil),         // 65: hb.Release
-	(*Schedule)(nil),        // 66: hb.Schedule
-	(*LastEnd)(nil),         // 67: hb.LastEnd
-	(*CreateToken)(nil),     // 68: hb.CreateToken
-	(*RevokeToken)(nil),     // 69: hb.RevokeToken
-	(*Admit)(nil),           // 70: hb.Admit
-	(*Certify)(nil),         // 71: hb.Certify
-	(*Recertify)(nil),       // 72: hb.Recertify
-	(*Entrust)(nil),         // 73: hb.Entrust
-	(*RotateKey)(nil),       // 74: hb.RotateKey
-	(*WrapKey)(nil),         // 75: hb.WrapKey
-	(*WrappedKey)(nil),      // 76: hb.WrappedKey
-	(*DatagramKey)(nil),     // 77: hb.DatagramKey
-	(*JoinToken)(nil),       // 78: hb.JoinToken
-	(*Credential)(nil),      // 79: hb.Credential
-	(*Note)(nil),            // 80: hb.Note
-	(*Offer)(nil),           // 81: hb.Offer
-	(*Unable)(nil),          // 82: hb.Unable
-	(*Definition)(nil),      // 83: hb.Definition
-	(*Submit)(nil),          // 84: hb.Submit
-	(*Spec)(nil),            // 85: hb.Spec
-	(*Turns)(nil),           // 86: hb.Turns
-	(*Amount)(nil),          // 87: hb.Amount
-	(*Share)(nil),           // 88: hb.Share
-	(*Place)(nil),           // 89: hb.Place
-	(*Blob)(nil),            // 90: hb.Blob
-	(*Assign)(nil),          // 91: hb.Assign
-	(*Finish)(nil),          // 92: hb.Finish
-	(*Requeue)(nil),         // 93: hb.Requeue
-	(*Drain)(nil),           // 94: hb.Drain
-	(*Cancel)(nil),          // 95: hb.Cancel
-	(*Expire)(nil),          // 96: hb.Expire
-	(*Result)(nil),          // 97: hb.Result
-	(*Record)(nil),          // 98: hb.Record
-	(*Mark)(nil),            // 99: hb.Mark
-	(*Intent)(nil),          // 100: hb.Intent
-	(*Started)(nil),         // 101: hb.Started
-	(*Identity)(nil),        // 102: hb.Identity
-	(*Ledger)(nil),          // 103: hb.Ledger
-	(*Lock)(nil),            // 104: hb.Lock
-	(*LockSession)(nil),     // 105: hb.LockSession
-	(*Tombstone)(nil),       // 106: hb.Tombstone
-	(*Agreed)(nil),          // 107: hb.Agreed
-	(*Task)(nil),            // 108: hb.Task
-	(*Missing)(nil),         // 109: hb.Missing
-	(*Attempt)(nil),         // 110: hb.Attempt
-	(*ToRunner)(nil),        // 111: hb.ToRunner
-	(*FromRunner)(nil),      // 112: hb.FromRunner
-	(*RunnerHello)(nil),     // 113: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 114: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 115: hb.RunnerExec
-	(*RunnerUser)(nil),      // 116: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 117: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 118: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 119: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 120: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 121: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 122: hb.RunnerNote
-	nil,                     // 123: hb.Row.TagsEntry
-	nil,                     // 124: hb.Identity.TagsEntry
+	(*LockService)(nil),     // 59: hb.LockService
+	(*SetLockReady)(nil),    // 60: hb.SetLockReady
+	(*MoveLock)(nil),        // 61: hb.MoveLock
+	(*ReleaseLock)(nil),     // 62: hb.ReleaseLock
+	(*SetSchedule)(nil),     // 63: hb.SetSchedule
+	(*DropSchedule)(nil),    // 64: hb.DropSchedule
+	(*PauseSchedule)(nil),   // 65: hb.PauseSchedule
+	(*Fire)(nil),            // 66: hb.Fire
+	(*Unpause)(nil),         // 67: hb.Unpause
+	(*Release)(nil),         // 68: hb.Release
+	(*Schedule)(nil),        // 69: hb.Schedule
+	(*LastEnd)(nil),         // 70: hb.LastEnd
+	(*CreateToken)(nil),     // 71: hb.CreateToken
+	(*RevokeToken)(nil),     // 72: hb.RevokeToken
+	(*Admit)(nil),           // 73: hb.Admit
+	(*Certify)(nil),         // 74: hb.Certify
+	(*Recertify)(nil),       // 75: hb.Recertify
+	(*Entrust)(nil),         // 76: hb.Entrust
+	(*RotateKey)(nil),       // 77: hb.RotateKey
+	(*WrapKey)(nil),         // 78: hb.WrapKey
+	(*WrappedKey)(nil),      // 79: hb.WrappedKey
+	(*DatagramKey)(nil),     // 80: hb.DatagramKey
+	(*JoinToken)(nil),       // 81: hb.JoinToken
+	(*Credential)(nil),      // 82: hb.Credential
+	(*Note)(nil),            // 83: hb.Note
+	(*Offer)(nil),           // 84: hb.Offer
+	(*Unable)(nil),          // 85: hb.Unable
+	(*Definition)(nil),      // 86: hb.Definition
+	(*Submit)(nil),          // 87: hb.Submit
+	(*Spec)(nil),            // 88: hb.Spec
+	(*Turns)(nil),           // 89: hb.Turns
+	(*Amount)(nil),          // 90: hb.Amount
+	(*Share)(nil),           // 91: hb.Share
+	(*Place)(nil),           // 92: hb.Place
+	(*Blob)(nil),            // 93: hb.Blob
+	(*Assign)(nil),          // 94: hb.Assign
+	(*Finish)(nil),          // 95: hb.Finish
+	(*Requeue)(nil),         // 96: hb.Requeue
+	(*Drain)(nil),           // 97: hb.Drain
+	(*Cancel)(nil),          // 98: hb.Cancel
+	(*Expire)(nil),          // 99: hb.Expire
+	(*Result)(nil),          // 100: hb.Result
+	(*Record)(nil),          // 101: hb.Record
+	(*Mark)(nil),            // 102: hb.Mark
+	(*Intent)(nil),          // 103: hb.Intent
+	(*Started)(nil),         // 104: hb.Started
+	(*Identity)(nil),        // 105: hb.Identity
+	(*Ledger)(nil),          // 106: hb.Ledger
+	(*Lock)(nil),            // 107: hb.Lock
+	(*Succession)(nil),      // 108: hb.Succession
+	(*LockSession)(nil),     // 109: hb.LockSession
+	(*Tombstone)(nil),       // 110: hb.Tombstone
+	(*Agreed)(nil),          // 111: hb.Agreed
+	(*Task)(nil),            // 112: hb.Task
+	(*Missing)(nil),         // 113: hb.Missing
+	(*Attempt)(nil),         // 114: hb.Attempt
+	(*ToRunner)(nil),        // 115: hb.ToRunner
+	(*FromRunner)(nil),      // 116: hb.FromRunner
+	(*RunnerHello)(nil),     // 117: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 118: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 119: hb.RunnerExec
+	(*RunnerUser)(nil),      // 120: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 121: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 122: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 123: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 124: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 125: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 126: hb.RunnerNote
+	nil,                     // 127: hb.Row.TagsEntry
+	nil,                     // 128: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -12453,119 +12819,125 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	123, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	127, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 43: hb.Page.digest:type_name -> hb.Digest
 	46,  // 44: hb.Propose.command:type_name -> hb.Command
 	51,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
 	23,  // 46: hb.Position.standings:type_name -> hb.Standing
 	21,  // 47: hb.Position.digest:type_name -> hb.Digest
 	26,  // 48: hb.Mesh.views:type_name -> hb.MeshView
-	85,  // 49: hb.Grant.spec:type_name -> hb.Spec
-	88,  // 50: hb.Grant.has:type_name -> hb.Share
-	85,  // 51: hb.Explain.spec:type_name -> hb.Spec
+	88,  // 49: hb.Grant.spec:type_name -> hb.Spec
+	91,  // 50: hb.Grant.has:type_name -> hb.Share
+	88,  // 51: hb.Explain.spec:type_name -> hb.Spec
 	35,  // 52: hb.Explained.candidates:type_name -> hb.Candidate
-	97,  // 53: hb.Done.result:type_name -> hb.Result
+	100, // 53: hb.Done.result:type_name -> hb.Result
 	51,  // 54: hb.Enrolled.refused:type_name -> hb.Verdict
 	46,  // 55: hb.Entry.commands:type_name -> hb.Command
 	52,  // 56: hb.Command.member_up:type_name -> hb.MemberUp
 	53,  // 57: hb.Command.member_down:type_name -> hb.MemberDown
-	84,  // 58: hb.Command.submit:type_name -> hb.Submit
-	91,  // 59: hb.Command.assign:type_name -> hb.Assign
-	92,  // 60: hb.Command.finish:type_name -> hb.Finish
-	95,  // 61: hb.Command.cancel:type_name -> hb.Cancel
-	80,  // 62: hb.Command.note:type_name -> hb.Note
-	93,  // 63: hb.Command.requeue:type_name -> hb.Requeue
-	96,  // 64: hb.Command.expire:type_name -> hb.Expire
-	94,  // 65: hb.Command.drain:type_name -> hb.Drain
+	87,  // 58: hb.Command.submit:type_name -> hb.Submit
+	94,  // 59: hb.Command.assign:type_name -> hb.Assign
+	95,  // 60: hb.Command.finish:type_name -> hb.Finish
+	98,  // 61: hb.Command.cancel:type_name -> hb.Cancel
+	83,  // 62: hb.Command.note:type_name -> hb.Note
+	96,  // 63: hb.Command.requeue:type_name -> hb.Requeue
+	99,  // 64: hb.Command.expire:type_name -> hb.Expire
+	97,  // 65: hb.Command.drain:type_name -> hb.Drain
 	54,  // 66: hb.Command.set_voters:type_name -> hb.SetVoters
 	55,  // 67: hb.Command.set_vote:type_name -> hb.SetVote
 	57,  // 68: hb.Command.forget:type_name -> hb.Forget
 	56,  // 69: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	60,  // 70: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	61,  // 71: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	62,  // 72: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	63,  // 73: hb.Command.fire:type_name -> hb.Fire
-	65,  // 74: hb.Command.release:type_name -> hb.Release
-	81,  // 75: hb.Command.offer:type_name -> hb.Offer
-	68,  // 76: hb.Command.create_token:type_name -> hb.CreateToken
-	69,  // 77: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	70,  // 78: hb.Command.admit:type_name -> hb.Admit
-	71,  // 79: hb.Command.certify:type_name -> hb.Certify
-	72,  // 80: hb.Command.recertify:type_name -> hb.Recertify
-	73,  // 81: hb.Command.entrust:type_name -> hb.Entrust
-	74,  // 82: hb.Command.rotate_key:type_name -> hb.RotateKey
-	75,  // 83: hb.Command.wrap_key:type_name -> hb.WrapKey
+	63,  // 70: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	64,  // 71: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	65,  // 72: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	66,  // 73: hb.Command.fire:type_name -> hb.Fire
+	68,  // 74: hb.Command.release:type_name -> hb.Release
+	84,  // 75: hb.Command.offer:type_name -> hb.Offer
+	71,  // 76: hb.Command.create_token:type_name -> hb.CreateToken
+	72,  // 77: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	73,  // 78: hb.Command.admit:type_name -> hb.Admit
+	74,  // 79: hb.Command.certify:type_name -> hb.Certify
+	75,  // 80: hb.Command.recertify:type_name -> hb.Recertify
+	76,  // 81: hb.Command.entrust:type_name -> hb.Entrust
+	77,  // 82: hb.Command.rotate_key:type_name -> hb.RotateKey
+	78,  // 83: hb.Command.wrap_key:type_name -> hb.WrapKey
 	58,  // 84: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	59,  // 85: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	50,  // 86: hb.Command.set_value:type_name -> hb.SetValue
-	47,  // 87: hb.Command.deed:type_name -> hb.Deed
-	64,  // 88: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 89: hb.Command.set_health:type_name -> hb.Health
-	12,  // 90: hb.MemberUp.rows:type_name -> hb.Row
-	66,  // 91: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	85,  // 92: hb.Schedule.spec:type_name -> hb.Spec
-	67,  // 93: hb.Schedule.ended:type_name -> hb.LastEnd
-	76,  // 94: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	76,  // 95: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	76,  // 96: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	83,  // 97: hb.Offer.tasks:type_name -> hb.Definition
-	82,  // 98: hb.Offer.unable:type_name -> hb.Unable
-	87,  // 99: hb.Offer.has:type_name -> hb.Amount
-	87,  // 100: hb.Definition.need:type_name -> hb.Amount
-	85,  // 101: hb.Submit.spec:type_name -> hb.Spec
-	90,  // 102: hb.Spec.files:type_name -> hb.Blob
-	90,  // 103: hb.Spec.input:type_name -> hb.Blob
-	89,  // 104: hb.Spec.place:type_name -> hb.Place
-	87,  // 105: hb.Spec.need:type_name -> hb.Amount
-	87,  // 106: hb.Spec.at_most:type_name -> hb.Amount
-	90,  // 107: hb.Spec.items:type_name -> hb.Blob
-	86,  // 108: hb.Spec.turns:type_name -> hb.Turns
-	97,  // 109: hb.Finish.result:type_name -> hb.Result
-	100, // 110: hb.Record.intent:type_name -> hb.Intent
-	101, // 111: hb.Record.started:type_name -> hb.Started
-	39,  // 112: hb.Record.ended:type_name -> hb.Done
-	99,  // 113: hb.Record.mark:type_name -> hb.Mark
-	28,  // 114: hb.Intent.grant:type_name -> hb.Grant
-	124, // 115: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	107, // 116: hb.Ledger.members:type_name -> hb.Agreed
-	108, // 117: hb.Ledger.tasks:type_name -> hb.Task
-	106, // 118: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	66,  // 119: hb.Ledger.schedules:type_name -> hb.Schedule
-	78,  // 120: hb.Ledger.tokens:type_name -> hb.JoinToken
-	79,  // 121: hb.Ledger.credentials:type_name -> hb.Credential
-	77,  // 122: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	104, // 123: hb.Ledger.locks:type_name -> hb.Lock
-	49,  // 124: hb.Ledger.values:type_name -> hb.Value
-	48,  // 125: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 126: hb.Ledger.health:type_name -> hb.Health
-	105, // 127: hb.Lock.sessions:type_name -> hb.LockSession
-	12,  // 128: hb.Agreed.row:type_name -> hb.Row
-	81,  // 129: hb.Agreed.offer:type_name -> hb.Offer
-	85,  // 130: hb.Task.spec:type_name -> hb.Spec
-	110, // 131: hb.Task.attempts:type_name -> hb.Attempt
-	97,  // 132: hb.Task.result:type_name -> hb.Result
-	109, // 133: hb.Task.missing:type_name -> hb.Missing
-	97,  // 134: hb.Attempt.result:type_name -> hb.Result
-	88,  // 135: hb.Attempt.has:type_name -> hb.Share
-	113, // 136: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	114, // 137: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	115, // 138: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	118, // 139: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	119, // 140: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	120, // 141: hb.ToRunner.read:type_name -> hb.RunnerRead
-	113, // 142: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	101, // 143: hb.FromRunner.started:type_name -> hb.Started
-	39,  // 144: hb.FromRunner.ended:type_name -> hb.Done
-	121, // 145: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	122, // 146: hb.FromRunner.note:type_name -> hb.RunnerNote
-	101, // 147: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	116, // 148: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	117, // 149: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	150, // [150:150] is the sub-list for method output_type
-	150, // [150:150] is the sub-list for method input_type
-	150, // [150:150] is the sub-list for extension type_name
-	150, // [150:150] is the sub-list for extension extendee
-	0,   // [0:150] is the sub-list for field type_name
+	62,  // 85: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	60,  // 86: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	61,  // 87: hb.Command.move_lock:type_name -> hb.MoveLock
+	50,  // 88: hb.Command.set_value:type_name -> hb.SetValue
+	47,  // 89: hb.Command.deed:type_name -> hb.Deed
+	67,  // 90: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 91: hb.Command.set_health:type_name -> hb.Health
+	12,  // 92: hb.MemberUp.rows:type_name -> hb.Row
+	59,  // 93: hb.AcquireLock.service:type_name -> hb.LockService
+	69,  // 94: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	88,  // 95: hb.Schedule.spec:type_name -> hb.Spec
+	70,  // 96: hb.Schedule.ended:type_name -> hb.LastEnd
+	79,  // 97: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	79,  // 98: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	79,  // 99: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	86,  // 100: hb.Offer.tasks:type_name -> hb.Definition
+	85,  // 101: hb.Offer.unable:type_name -> hb.Unable
+	90,  // 102: hb.Offer.has:type_name -> hb.Amount
+	90,  // 103: hb.Definition.need:type_name -> hb.Amount
+	88,  // 104: hb.Submit.spec:type_name -> hb.Spec
+	93,  // 105: hb.Spec.files:type_name -> hb.Blob
+	93,  // 106: hb.Spec.input:type_name -> hb.Blob
+	92,  // 107: hb.Spec.place:type_name -> hb.Place
+	90,  // 108: hb.Spec.need:type_name -> hb.Amount
+	90,  // 109: hb.Spec.at_most:type_name -> hb.Amount
+	93,  // 110: hb.Spec.items:type_name -> hb.Blob
+	89,  // 111: hb.Spec.turns:type_name -> hb.Turns
+	100, // 112: hb.Finish.result:type_name -> hb.Result
+	103, // 113: hb.Record.intent:type_name -> hb.Intent
+	104, // 114: hb.Record.started:type_name -> hb.Started
+	39,  // 115: hb.Record.ended:type_name -> hb.Done
+	102, // 116: hb.Record.mark:type_name -> hb.Mark
+	28,  // 117: hb.Intent.grant:type_name -> hb.Grant
+	128, // 118: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	111, // 119: hb.Ledger.members:type_name -> hb.Agreed
+	112, // 120: hb.Ledger.tasks:type_name -> hb.Task
+	110, // 121: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	69,  // 122: hb.Ledger.schedules:type_name -> hb.Schedule
+	81,  // 123: hb.Ledger.tokens:type_name -> hb.JoinToken
+	82,  // 124: hb.Ledger.credentials:type_name -> hb.Credential
+	80,  // 125: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	107, // 126: hb.Ledger.locks:type_name -> hb.Lock
+	49,  // 127: hb.Ledger.values:type_name -> hb.Value
+	48,  // 128: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 129: hb.Ledger.health:type_name -> hb.Health
+	109, // 130: hb.Lock.sessions:type_name -> hb.LockSession
+	108, // 131: hb.Lock.succession:type_name -> hb.Succession
+	61,  // 132: hb.Lock.move:type_name -> hb.MoveLock
+	59,  // 133: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 134: hb.Agreed.row:type_name -> hb.Row
+	84,  // 135: hb.Agreed.offer:type_name -> hb.Offer
+	88,  // 136: hb.Task.spec:type_name -> hb.Spec
+	114, // 137: hb.Task.attempts:type_name -> hb.Attempt
+	100, // 138: hb.Task.result:type_name -> hb.Result
+	113, // 139: hb.Task.missing:type_name -> hb.Missing
+	100, // 140: hb.Attempt.result:type_name -> hb.Result
+	91,  // 141: hb.Attempt.has:type_name -> hb.Share
+	117, // 142: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	118, // 143: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	119, // 144: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	122, // 145: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	123, // 146: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	124, // 147: hb.ToRunner.read:type_name -> hb.RunnerRead
+	117, // 148: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	104, // 149: hb.FromRunner.started:type_name -> hb.Started
+	39,  // 150: hb.FromRunner.ended:type_name -> hb.Done
+	125, // 151: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	126, // 152: hb.FromRunner.note:type_name -> hb.RunnerNote
+	104, // 153: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	120, // 154: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	121, // 155: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	156, // [156:156] is the sub-list for method output_type
+	156, // [156:156] is the sub-list for method input_type
+	156, // [156:156] is the sub-list for extension type_name
+	156, // [156:156] is the sub-list for extension extendee
+	0,   // [0:156] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -12641,12 +13013,14 @@ func file_hb_proto_init() {
 		(*Command_WrapKey)(nil),
 		(*Command_AcquireLock)(nil),
 		(*Command_ReleaseLock)(nil),
+		(*Command_SetLockReady)(nil),
+		(*Command_MoveLock)(nil),
 		(*Command_SetValue)(nil),
 		(*Command_Deed)(nil),
 		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
 	}
-	file_hb_proto_msgTypes[98].OneofWrappers = []any{
+	file_hb_proto_msgTypes[101].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -12655,7 +13029,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[111].OneofWrappers = []any{
+	file_hb_proto_msgTypes[115].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -12668,7 +13042,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[112].OneofWrappers = []any{
+	file_hb_proto_msgTypes[116].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -12683,7 +13057,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   125,
+			NumMessages:   129,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
