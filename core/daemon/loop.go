@@ -149,6 +149,8 @@ func (l *loop) take(i input) {
 	switch ev := i.ev.(type) {
 	case node.Asked:
 		l.clients[ev.ID] = i.client
+	case node.Datagram:
+		l.at = l.now() // it may answer one that was sent at the time of this batch
 	case node.Gone:
 		if !l.clients.drop(ev.ID) {
 			return // it had its last answer
