@@ -71,4 +71,5 @@ const (
 	FeaturesRewind      Features = 6 // a schedule whose last time lies in the future is rewound
 	FeaturesServices    Features = 6 // locks know their services, who is ready to take over, and can be moved
 	FeaturesPause       Features = 6 // a restored cluster may be paused
+	FeaturesLinkProbes  Features = 6 // members answer datagrams that measure links
 )

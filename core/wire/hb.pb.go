@@ -2582,6 +2582,7 @@ type MeshView struct {
 	Heard         bool                   `protobuf:"varint,2,opt,name=heard,proto3" json:"heard,omitempty"`                          // a packet of its own arrived
 	RttMicros     int64                  `protobuf:"varint,3,opt,name=rtt_micros,json=rttMicros,proto3" json:"rtt_micros,omitempty"` // of a ping; negative: none was answered
 	Status        uint32                 `protobuf:"varint,4,opt,name=status,proto3" json:"status,omitempty"`                        // core.Status, as the member believes
+	Counts        *LinkCounts            `protobuf:"bytes,5,opt,name=counts,proto3" json:"counts,omitempty"`                         // from hb 0.3 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2644,6 +2645,167 @@ func (x *MeshView) GetStatus() uint32 {
 	return 0
 }
 
+func (x *MeshView) GetCounts() *LinkCounts {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+// LinkCounts is a linkprobe.Result.
+type LinkCounts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sent          uint32                 `protobuf:"varint,1,opt,name=sent,proto3" json:"sent,omitempty"`
+	Answered      uint32                 `protobuf:"varint,2,opt,name=answered,proto3" json:"answered,omitempty"`
+	BestMicros    int64                  `protobuf:"varint,3,opt,name=best_micros,json=bestMicros,proto3" json:"best_micros,omitempty"`
+	WorstMicros   int64                  `protobuf:"varint,4,opt,name=worst_micros,json=worstMicros,proto3" json:"worst_micros,omitempty"`
+	Out           *LinkDirection         `protobuf:"bytes,5,opt,name=out,proto3" json:"out,omitempty"`
+	Back          *LinkDirection         `protobuf:"bytes,6,opt,name=back,proto3" json:"back,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkCounts) Reset() {
+	*x = LinkCounts{}
+	mi := &file_hb_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkCounts) ProtoMessage() {}
+
+func (x *LinkCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkCounts.ProtoReflect.Descriptor instead.
+func (*LinkCounts) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *LinkCounts) GetSent() uint32 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *LinkCounts) GetAnswered() uint32 {
+	if x != nil {
+		return x.Answered
+	}
+	return 0
+}
+
+func (x *LinkCounts) GetBestMicros() int64 {
+	if x != nil {
+		return x.BestMicros
+	}
+	return 0
+}
+
+func (x *LinkCounts) GetWorstMicros() int64 {
+	if x != nil {
+		return x.WorstMicros
+	}
+	return 0
+}
+
+func (x *LinkCounts) GetOut() *LinkDirection {
+	if x != nil {
+		return x.Out
+	}
+	return nil
+}
+
+func (x *LinkCounts) GetBack() *LinkDirection {
+	if x != nil {
+		return x.Back
+	}
+	return nil
+}
+
+// LinkDirection is a linkprobe.Direction.
+type LinkDirection struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sent          uint32                 `protobuf:"varint,1,opt,name=sent,proto3" json:"sent,omitempty"`
+	Received      uint32                 `protobuf:"varint,2,opt,name=received,proto3" json:"received,omitempty"`
+	Passed        uint32                 `protobuf:"varint,3,opt,name=passed,proto3" json:"passed,omitempty"`
+	Dropped       uint32                 `protobuf:"varint,4,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkDirection) Reset() {
+	*x = LinkDirection{}
+	mi := &file_hb_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkDirection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkDirection) ProtoMessage() {}
+
+func (x *LinkDirection) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkDirection.ProtoReflect.Descriptor instead.
+func (*LinkDirection) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *LinkDirection) GetSent() uint32 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *LinkDirection) GetReceived() uint32 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
+func (x *LinkDirection) GetPassed() uint32 {
+	if x != nil {
+		return x.Passed
+	}
+	return 0
+}
+
+func (x *LinkDirection) GetDropped() uint32 {
+	if x != nil {
+		return x.Dropped
+	}
+	return 0
+}
+
 // Transfer asks the leader to hand over.
 type Transfer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2654,7 +2816,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_hb_proto_msgTypes[27]
+	mi := &file_hb_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2666,7 +2828,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[27]
+	mi := &file_hb_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2679,7 +2841,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{27}
+	return file_hb_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Transfer) GetTo() uint64 {
@@ -2704,7 +2866,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_hb_proto_msgTypes[28]
+	mi := &file_hb_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2716,7 +2878,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[28]
+	mi := &file_hb_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2729,7 +2891,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{28}
+	return file_hb_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Grant) GetTask() []byte {
@@ -2789,7 +2951,7 @@ type Kill struct {
 
 func (x *Kill) Reset() {
 	*x = Kill{}
-	mi := &file_hb_proto_msgTypes[29]
+	mi := &file_hb_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2801,7 +2963,7 @@ func (x *Kill) String() string {
 func (*Kill) ProtoMessage() {}
 
 func (x *Kill) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[29]
+	mi := &file_hb_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2814,7 +2976,7 @@ func (x *Kill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kill.ProtoReflect.Descriptor instead.
 func (*Kill) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{29}
+	return file_hb_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Kill) GetTask() []byte {
@@ -2872,7 +3034,7 @@ type Running struct {
 
 func (x *Running) Reset() {
 	*x = Running{}
-	mi := &file_hb_proto_msgTypes[30]
+	mi := &file_hb_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +3046,7 @@ func (x *Running) String() string {
 func (*Running) ProtoMessage() {}
 
 func (x *Running) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[30]
+	mi := &file_hb_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2897,7 +3059,7 @@ func (x *Running) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Running.ProtoReflect.Descriptor instead.
 func (*Running) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{30}
+	return file_hb_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Running) GetFences() []uint64 {
@@ -2939,7 +3101,7 @@ type RunsAsk struct {
 
 func (x *RunsAsk) Reset() {
 	*x = RunsAsk{}
-	mi := &file_hb_proto_msgTypes[31]
+	mi := &file_hb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2951,7 +3113,7 @@ func (x *RunsAsk) String() string {
 func (*RunsAsk) ProtoMessage() {}
 
 func (x *RunsAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[31]
+	mi := &file_hb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2964,7 +3126,7 @@ func (x *RunsAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunsAsk.ProtoReflect.Descriptor instead.
 func (*RunsAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{31}
+	return file_hb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RunsAsk) GetId() uint64 {
@@ -2994,7 +3156,7 @@ type Runs struct {
 
 func (x *Runs) Reset() {
 	*x = Runs{}
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3168,7 @@ func (x *Runs) String() string {
 func (*Runs) ProtoMessage() {}
 
 func (x *Runs) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3181,7 @@ func (x *Runs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Runs.ProtoReflect.Descriptor instead.
 func (*Runs) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{32}
+	return file_hb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Runs) GetId() uint64 {
@@ -3062,7 +3224,7 @@ type Explain struct {
 
 func (x *Explain) Reset() {
 	*x = Explain{}
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3236,7 @@ func (x *Explain) String() string {
 func (*Explain) ProtoMessage() {}
 
 func (x *Explain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3249,7 @@ func (x *Explain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explain.ProtoReflect.Descriptor instead.
 func (*Explain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{33}
+	return file_hb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Explain) GetId() uint64 {
@@ -3127,7 +3289,7 @@ type Explained struct {
 
 func (x *Explained) Reset() {
 	*x = Explained{}
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3139,7 +3301,7 @@ func (x *Explained) String() string {
 func (*Explained) ProtoMessage() {}
 
 func (x *Explained) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3152,7 +3314,7 @@ func (x *Explained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explained.ProtoReflect.Descriptor instead.
 func (*Explained) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{34}
+	return file_hb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Explained) GetId() uint64 {
@@ -3224,7 +3386,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3236,7 +3398,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3249,7 +3411,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{35}
+	return file_hb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Candidate) GetNode() uint64 {
@@ -3342,7 +3504,7 @@ type LeaseAsk struct {
 
 func (x *LeaseAsk) Reset() {
 	*x = LeaseAsk{}
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3354,7 +3516,7 @@ func (x *LeaseAsk) String() string {
 func (*LeaseAsk) ProtoMessage() {}
 
 func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3367,7 +3529,7 @@ func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAsk.ProtoReflect.Descriptor instead.
 func (*LeaseAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{36}
+	return file_hb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LeaseAsk) GetId() uint64 {
@@ -3411,7 +3573,7 @@ type LeaseGiven struct {
 
 func (x *LeaseGiven) Reset() {
 	*x = LeaseGiven{}
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3585,7 @@ func (x *LeaseGiven) String() string {
 func (*LeaseGiven) ProtoMessage() {}
 
 func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3598,7 @@ func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGiven.ProtoReflect.Descriptor instead.
 func (*LeaseGiven) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{37}
+	return file_hb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LeaseGiven) GetId() uint64 {
@@ -3472,7 +3634,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3484,7 +3646,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3497,7 +3659,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{38}
+	return file_hb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Refused) GetTask() []byte {
@@ -3533,7 +3695,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3545,7 +3707,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3558,7 +3720,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{39}
+	return file_hb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Done) GetTask() []byte {
@@ -3592,7 +3754,7 @@ type DoneAck struct {
 
 func (x *DoneAck) Reset() {
 	*x = DoneAck{}
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3604,7 +3766,7 @@ func (x *DoneAck) String() string {
 func (*DoneAck) ProtoMessage() {}
 
 func (x *DoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3617,7 +3779,7 @@ func (x *DoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoneAck.ProtoReflect.Descriptor instead.
 func (*DoneAck) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{40}
+	return file_hb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DoneAck) GetFence() uint64 {
@@ -3643,7 +3805,7 @@ type OutputPull struct {
 
 func (x *OutputPull) Reset() {
 	*x = OutputPull{}
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3655,7 +3817,7 @@ func (x *OutputPull) String() string {
 func (*OutputPull) ProtoMessage() {}
 
 func (x *OutputPull) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3668,7 +3830,7 @@ func (x *OutputPull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputPull.ProtoReflect.Descriptor instead.
 func (*OutputPull) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{41}
+	return file_hb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *OutputPull) GetId() uint64 {
@@ -3738,7 +3900,7 @@ type OutputChunk struct {
 
 func (x *OutputChunk) Reset() {
 	*x = OutputChunk{}
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3750,7 +3912,7 @@ func (x *OutputChunk) String() string {
 func (*OutputChunk) ProtoMessage() {}
 
 func (x *OutputChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3763,7 +3925,7 @@ func (x *OutputChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputChunk.ProtoReflect.Descriptor instead.
 func (*OutputChunk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{42}
+	return file_hb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *OutputChunk) GetId() uint64 {
@@ -3845,7 +4007,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3857,7 +4019,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3870,7 +4032,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{43}
+	return file_hb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -3983,7 +4145,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3995,7 +4157,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4008,7 +4170,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{44}
+	return file_hb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -4092,7 +4254,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4104,7 +4266,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4117,7 +4279,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{45}
+	return file_hb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -4188,7 +4350,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4200,7 +4362,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4213,7 +4375,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{46}
+	return file_hb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -4814,7 +4976,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4826,7 +4988,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4839,7 +5001,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{47}
+	return file_hb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Deed) GetSubject() string {
@@ -4872,7 +5034,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4884,7 +5046,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4897,7 +5059,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{48}
+	return file_hb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -4964,7 +5126,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4976,7 +5138,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4989,7 +5151,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Value) GetKey() string {
@@ -5050,7 +5212,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5062,7 +5224,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5075,7 +5237,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetValue) GetKey() string {
@@ -5139,7 +5301,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5151,7 +5313,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5164,7 +5326,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -5198,7 +5360,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5210,7 +5372,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5223,7 +5385,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -5245,7 +5407,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5419,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5432,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -5304,7 +5466,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5316,7 +5478,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5329,7 +5491,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -5350,7 +5512,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5362,7 +5524,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5375,7 +5537,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -5403,7 +5565,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5415,7 +5577,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5428,7 +5590,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -5451,7 +5613,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5463,7 +5625,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5476,7 +5638,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -5523,7 +5685,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5535,7 +5697,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5548,7 +5710,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -5611,7 +5773,7 @@ type LockService struct {
 
 func (x *LockService) Reset() {
 	*x = LockService{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5623,7 +5785,7 @@ func (x *LockService) String() string {
 func (*LockService) ProtoMessage() {}
 
 func (x *LockService) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5636,7 +5798,7 @@ func (x *LockService) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockService.ProtoReflect.Descriptor instead.
 func (*LockService) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *LockService) GetAddresses() []string {
@@ -5667,7 +5829,7 @@ type SetLockReady struct {
 
 func (x *SetLockReady) Reset() {
 	*x = SetLockReady{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5679,7 +5841,7 @@ func (x *SetLockReady) String() string {
 func (*SetLockReady) ProtoMessage() {}
 
 func (x *SetLockReady) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5692,7 +5854,7 @@ func (x *SetLockReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
 func (*SetLockReady) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SetLockReady) GetName() string {
@@ -5736,7 +5898,7 @@ type MoveLock struct {
 
 func (x *MoveLock) Reset() {
 	*x = MoveLock{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5748,7 +5910,7 @@ func (x *MoveLock) String() string {
 func (*MoveLock) ProtoMessage() {}
 
 func (x *MoveLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5761,7 +5923,7 @@ func (x *MoveLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
 func (*MoveLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *MoveLock) GetName() string {
@@ -5805,7 +5967,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5817,7 +5979,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5830,7 +5992,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -5872,7 +6034,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5884,7 +6046,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5897,7 +6059,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -5924,7 +6086,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5936,7 +6098,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5949,7 +6111,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -5970,7 +6132,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5982,7 +6144,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5995,7 +6157,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -6027,7 +6189,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6039,7 +6201,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6052,7 +6214,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Fire) GetName() string {
@@ -6106,7 +6268,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6118,7 +6280,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6131,7 +6293,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -6143,7 +6305,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6155,7 +6317,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6168,7 +6330,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -6202,7 +6364,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6214,7 +6376,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6227,7 +6389,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Schedule) GetName() string {
@@ -6390,7 +6552,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6402,7 +6564,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6415,7 +6577,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -6460,7 +6622,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6472,7 +6634,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6485,7 +6647,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -6533,7 +6695,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6545,7 +6707,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6558,7 +6720,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -6585,7 +6747,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6597,7 +6759,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6610,7 +6772,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -6675,7 +6837,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6687,7 +6849,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6700,7 +6862,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -6743,7 +6905,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6755,7 +6917,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6768,7 +6930,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -6797,7 +6959,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6809,7 +6971,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6822,7 +6984,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -6860,7 +7022,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6872,7 +7034,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6885,7 +7047,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -6927,7 +7089,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6939,7 +7101,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6952,7 +7114,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -6981,7 +7143,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6993,7 +7155,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7006,7 +7168,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -7045,7 +7207,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7057,7 +7219,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7070,7 +7232,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -7132,7 +7294,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7144,7 +7306,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7157,7 +7319,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -7235,7 +7397,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7247,7 +7409,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7260,7 +7422,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -7343,7 +7505,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7355,7 +7517,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7368,7 +7530,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Note) GetText() []byte {
@@ -7397,7 +7559,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7409,7 +7571,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7422,7 +7584,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -7500,7 +7662,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7512,7 +7674,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7525,7 +7687,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Unable) GetWhy() string {
@@ -7569,7 +7731,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7581,7 +7743,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7594,7 +7756,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Definition) GetName() string {
@@ -7678,7 +7840,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7690,7 +7852,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7703,7 +7865,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -7777,7 +7939,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7789,7 +7951,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7802,7 +7964,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Spec) GetName() string {
@@ -8113,7 +8275,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8125,7 +8287,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8138,7 +8300,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Turns) GetBare() bool {
@@ -8181,7 +8343,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8193,7 +8355,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8206,7 +8368,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Amount) GetName() string {
@@ -8236,7 +8398,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8248,7 +8410,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8261,7 +8423,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Share) GetName() string {
@@ -8299,7 +8461,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8311,7 +8473,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8324,7 +8486,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Place) GetTo() string {
@@ -8374,7 +8536,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8386,7 +8548,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8399,7 +8561,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Blob) GetId() []byte {
@@ -8430,7 +8592,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8442,7 +8604,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8455,7 +8617,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -8505,7 +8667,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8517,7 +8679,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8530,7 +8692,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -8569,7 +8731,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8581,7 +8743,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8594,7 +8756,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -8645,7 +8807,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8657,7 +8819,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8670,7 +8832,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -8712,7 +8874,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8724,7 +8886,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8737,7 +8899,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -8764,7 +8926,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8776,7 +8938,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8789,7 +8951,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -8824,7 +8986,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8836,7 +8998,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8849,7 +9011,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Result) GetExit() int32 {
@@ -8984,7 +9146,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8996,7 +9158,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9009,7 +9171,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -9139,7 +9301,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9151,7 +9313,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9164,7 +9326,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -9192,7 +9354,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9204,7 +9366,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9217,7 +9379,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -9248,7 +9410,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9260,7 +9422,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9273,7 +9435,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -9330,7 +9492,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9342,7 +9504,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9355,7 +9517,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -9462,7 +9624,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9474,7 +9636,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9487,7 +9649,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -9678,7 +9840,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9690,7 +9852,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9703,7 +9865,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Lock) GetName() string {
@@ -9745,7 +9907,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9757,7 +9919,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9770,7 +9932,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -9805,7 +9967,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9817,7 +9979,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9830,7 +9992,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -9909,7 +10071,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9921,7 +10083,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9934,7 +10096,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -9984,7 +10146,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9996,7 +10158,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10009,7 +10171,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -10118,7 +10280,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10130,7 +10292,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10143,7 +10305,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Task) GetId() []byte {
@@ -10348,7 +10510,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10360,7 +10522,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10373,7 +10535,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -10422,7 +10584,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10434,7 +10596,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10447,7 +10609,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -10539,7 +10701,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10551,7 +10713,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10564,7 +10726,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -10764,7 +10926,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10776,7 +10938,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10789,7 +10951,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -10920,7 +11082,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10932,7 +11094,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10945,7 +11107,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -10988,7 +11150,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11000,7 +11162,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11013,7 +11175,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -11051,7 +11213,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11063,7 +11225,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11076,7 +11238,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -11182,7 +11344,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11194,7 +11356,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11207,7 +11369,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -11244,7 +11406,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11256,7 +11418,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11269,7 +11431,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -11310,7 +11472,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11322,7 +11484,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11335,7 +11497,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -11363,7 +11525,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11375,7 +11537,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11388,7 +11550,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -11418,7 +11580,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11430,7 +11592,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11443,7 +11605,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -11495,7 +11657,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11507,7 +11669,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11520,7 +11682,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -11575,7 +11737,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11587,7 +11749,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11600,7 +11762,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -11829,13 +11991,28 @@ const file_hb_proto_rawDesc = "" +
 	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x14\n" +
 	"\x05asker\x18\x02 \x01(\x06R\x05asker\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\x06R\x06member\x12\"\n" +
-	"\x05views\x18\x04 \x03(\v2\f.hb.MeshViewR\x05views\"g\n" +
+	"\x05views\x18\x04 \x03(\v2\f.hb.MeshViewR\x05views\"\x8f\x01\n" +
 	"\bMeshView\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x14\n" +
 	"\x05heard\x18\x02 \x01(\bR\x05heard\x12\x1d\n" +
 	"\n" +
 	"rtt_micros\x18\x03 \x01(\x03R\trttMicros\x12\x16\n" +
-	"\x06status\x18\x04 \x01(\rR\x06status\"\x1a\n" +
+	"\x06status\x18\x04 \x01(\rR\x06status\x12&\n" +
+	"\x06counts\x18\x05 \x01(\v2\x0e.hb.LinkCountsR\x06counts\"\xcc\x01\n" +
+	"\n" +
+	"LinkCounts\x12\x12\n" +
+	"\x04sent\x18\x01 \x01(\rR\x04sent\x12\x1a\n" +
+	"\banswered\x18\x02 \x01(\rR\banswered\x12\x1f\n" +
+	"\vbest_micros\x18\x03 \x01(\x03R\n" +
+	"bestMicros\x12!\n" +
+	"\fworst_micros\x18\x04 \x01(\x03R\vworstMicros\x12#\n" +
+	"\x03out\x18\x05 \x01(\v2\x11.hb.LinkDirectionR\x03out\x12%\n" +
+	"\x04back\x18\x06 \x01(\v2\x11.hb.LinkDirectionR\x04back\"q\n" +
+	"\rLinkDirection\x12\x12\n" +
+	"\x04sent\x18\x01 \x01(\rR\x04sent\x12\x1a\n" +
+	"\breceived\x18\x02 \x01(\rR\breceived\x12\x16\n" +
+	"\x06passed\x18\x03 \x01(\rR\x06passed\x12\x18\n" +
+	"\adropped\x18\x04 \x01(\rR\adropped\"\x1a\n" +
 	"\bTransfer\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\x06R\x02to\"\xa2\x01\n" +
 	"\x05Grant\x12\x12\n" +
@@ -12644,7 +12821,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 129)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 131)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
@@ -12673,108 +12850,110 @@ var file_hb_proto_goTypes = []any{
 	(*MeshAsk)(nil),         // 24: hb.MeshAsk
 	(*Mesh)(nil),            // 25: hb.Mesh
 	(*MeshView)(nil),        // 26: hb.MeshView
-	(*Transfer)(nil),        // 27: hb.Transfer
-	(*Grant)(nil),           // 28: hb.Grant
-	(*Kill)(nil),            // 29: hb.Kill
-	(*Running)(nil),         // 30: hb.Running
-	(*RunsAsk)(nil),         // 31: hb.RunsAsk
-	(*Runs)(nil),            // 32: hb.Runs
-	(*Explain)(nil),         // 33: hb.Explain
-	(*Explained)(nil),       // 34: hb.Explained
-	(*Candidate)(nil),       // 35: hb.Candidate
-	(*LeaseAsk)(nil),        // 36: hb.LeaseAsk
-	(*LeaseGiven)(nil),      // 37: hb.LeaseGiven
-	(*Refused)(nil),         // 38: hb.Refused
-	(*Done)(nil),            // 39: hb.Done
-	(*DoneAck)(nil),         // 40: hb.DoneAck
-	(*OutputPull)(nil),      // 41: hb.OutputPull
-	(*OutputChunk)(nil),     // 42: hb.OutputChunk
-	(*Enroll)(nil),          // 43: hb.Enroll
-	(*Enrolled)(nil),        // 44: hb.Enrolled
-	(*Entry)(nil),           // 45: hb.Entry
-	(*Command)(nil),         // 46: hb.Command
-	(*Deed)(nil),            // 47: hb.Deed
-	(*Act)(nil),             // 48: hb.Act
-	(*Value)(nil),           // 49: hb.Value
-	(*SetValue)(nil),        // 50: hb.SetValue
-	(*Verdict)(nil),         // 51: hb.Verdict
-	(*MemberUp)(nil),        // 52: hb.MemberUp
-	(*MemberDown)(nil),      // 53: hb.MemberDown
-	(*SetVoters)(nil),       // 54: hb.SetVoters
-	(*SetVote)(nil),         // 55: hb.SetVote
-	(*RaiseFeatures)(nil),   // 56: hb.RaiseFeatures
-	(*Forget)(nil),          // 57: hb.Forget
-	(*AcquireLock)(nil),     // 58: hb.AcquireLock
-	(*LockService)(nil),     // 59: hb.LockService
-	(*SetLockReady)(nil),    // 60: hb.SetLockReady
-	(*MoveLock)(nil),        // 61: hb.MoveLock
-	(*ReleaseLock)(nil),     // 62: hb.ReleaseLock
-	(*SetSchedule)(nil),     // 63: hb.SetSchedule
-	(*DropSchedule)(nil),    // 64: hb.DropSchedule
-	(*PauseSchedule)(nil),   // 65: hb.PauseSchedule
-	(*Fire)(nil),            // 66: hb.Fire
-	(*Unpause)(nil),         // 67: hb.Unpause
-	(*Release)(nil),         // 68: hb.Release
-	(*Schedule)(nil),        // 69: hb.Schedule
-	(*LastEnd)(nil),         // 70: hb.LastEnd
-	(*CreateToken)(nil),     // 71: hb.CreateToken
-	(*RevokeToken)(nil),     // 72: hb.RevokeToken
-	(*Admit)(nil),           // 73: hb.Admit
-	(*Certify)(nil),         // 74: hb.Certify
-	(*Recertify)(nil),       // 75: hb.Recertify
-	(*Entrust)(nil),         // 76: hb.Entrust
-	(*RotateKey)(nil),       // 77: hb.RotateKey
-	(*WrapKey)(nil),         // 78: hb.WrapKey
-	(*WrappedKey)(nil),      // 79: hb.WrappedKey
-	(*DatagramKey)(nil),     // 80: hb.DatagramKey
-	(*JoinToken)(nil),       // 81: hb.JoinToken
-	(*Credential)(nil),      // 82: hb.Credential
-	(*Note)(nil),            // 83: hb.Note
-	(*Offer)(nil),           // 84: hb.Offer
-	(*Unable)(nil),          // 85: hb.Unable
-	(*Definition)(nil),      // 86: hb.Definition
-	(*Submit)(nil),          // 87: hb.Submit
-	(*Spec)(nil),            // 88: hb.Spec
-	(*Turns)(nil),           // 89: hb.Turns
-	(*Amount)(nil),          // 90: hb.Amount
-	(*Share)(nil),           // 91: hb.Share
-	(*Place)(nil),           // 92: hb.Place
-	(*Blob)(nil),            // 93: hb.Blob
-	(*Assign)(nil),          // 94: hb.Assign
-	(*Finish)(nil),          // 95: hb.Finish
-	(*Requeue)(nil),         // 96: hb.Requeue
-	(*Drain)(nil),           // 97: hb.Drain
-	(*Cancel)(nil),          // 98: hb.Cancel
-	(*Expire)(nil),          // 99: hb.Expire
-	(*Result)(nil),          // 100: hb.Result
-	(*Record)(nil),          // 101: hb.Record
-	(*Mark)(nil),            // 102: hb.Mark
-	(*Intent)(nil),          // 103: hb.Intent
-	(*Started)(nil),         // 104: hb.Started
-	(*Identity)(nil),        // 105: hb.Identity
-	(*Ledger)(nil),          // 106: hb.Ledger
-	(*Lock)(nil),            // 107: hb.Lock
-	(*Succession)(nil),      // 108: hb.Succession
-	(*LockSession)(nil),     // 109: hb.LockSession
-	(*Tombstone)(nil),       // 110: hb.Tombstone
-	(*Agreed)(nil),          // 111: hb.Agreed
-	(*Task)(nil),            // 112: hb.Task
-	(*Missing)(nil),         // 113: hb.Missing
-	(*Attempt)(nil),         // 114: hb.Attempt
-	(*ToRunner)(nil),        // 115: hb.ToRunner
-	(*FromRunner)(nil),      // 116: hb.FromRunner
-	(*RunnerHello)(nil),     // 117: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 118: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 119: hb.RunnerExec
-	(*RunnerUser)(nil),      // 120: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 121: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 122: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 123: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 124: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 125: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 126: hb.RunnerNote
-	nil,                     // 127: hb.Row.TagsEntry
-	nil,                     // 128: hb.Identity.TagsEntry
+	(*LinkCounts)(nil),      // 27: hb.LinkCounts
+	(*LinkDirection)(nil),   // 28: hb.LinkDirection
+	(*Transfer)(nil),        // 29: hb.Transfer
+	(*Grant)(nil),           // 30: hb.Grant
+	(*Kill)(nil),            // 31: hb.Kill
+	(*Running)(nil),         // 32: hb.Running
+	(*RunsAsk)(nil),         // 33: hb.RunsAsk
+	(*Runs)(nil),            // 34: hb.Runs
+	(*Explain)(nil),         // 35: hb.Explain
+	(*Explained)(nil),       // 36: hb.Explained
+	(*Candidate)(nil),       // 37: hb.Candidate
+	(*LeaseAsk)(nil),        // 38: hb.LeaseAsk
+	(*LeaseGiven)(nil),      // 39: hb.LeaseGiven
+	(*Refused)(nil),         // 40: hb.Refused
+	(*Done)(nil),            // 41: hb.Done
+	(*DoneAck)(nil),         // 42: hb.DoneAck
+	(*OutputPull)(nil),      // 43: hb.OutputPull
+	(*OutputChunk)(nil),     // 44: hb.OutputChunk
+	(*Enroll)(nil),          // 45: hb.Enroll
+	(*Enrolled)(nil),        // 46: hb.Enrolled
+	(*Entry)(nil),           // 47: hb.Entry
+	(*Command)(nil),         // 48: hb.Command
+	(*Deed)(nil),            // 49: hb.Deed
+	(*Act)(nil),             // 50: hb.Act
+	(*Value)(nil),           // 51: hb.Value
+	(*SetValue)(nil),        // 52: hb.SetValue
+	(*Verdict)(nil),         // 53: hb.Verdict
+	(*MemberUp)(nil),        // 54: hb.MemberUp
+	(*MemberDown)(nil),      // 55: hb.MemberDown
+	(*SetVoters)(nil),       // 56: hb.SetVoters
+	(*SetVote)(nil),         // 57: hb.SetVote
+	(*RaiseFeatures)(nil),   // 58: hb.RaiseFeatures
+	(*Forget)(nil),          // 59: hb.Forget
+	(*AcquireLock)(nil),     // 60: hb.AcquireLock
+	(*LockService)(nil),     // 61: hb.LockService
+	(*SetLockReady)(nil),    // 62: hb.SetLockReady
+	(*MoveLock)(nil),        // 63: hb.MoveLock
+	(*ReleaseLock)(nil),     // 64: hb.ReleaseLock
+	(*SetSchedule)(nil),     // 65: hb.SetSchedule
+	(*DropSchedule)(nil),    // 66: hb.DropSchedule
+	(*PauseSchedule)(nil),   // 67: hb.PauseSchedule
+	(*Fire)(nil),            // 68: hb.Fire
+	(*Unpause)(nil),         // 69: hb.Unpause
+	(*Release)(nil),         // 70: hb.Release
+	(*Schedule)(nil),        // 71: hb.Schedule
+	(*LastEnd)(nil),         // 72: hb.LastEnd
+	(*CreateToken)(nil),     // 73: hb.CreateToken
+	(*RevokeToken)(nil),     // 74: hb.RevokeToken
+	(*Admit)(nil),           // 75: hb.Admit
+	(*Certify)(nil),         // 76: hb.Certify
+	(*Recertify)(nil),       // 77: hb.Recertify
+	(*Entrust)(nil),         // 78: hb.Entrust
+	(*RotateKey)(nil),       // 79: hb.RotateKey
+	(*WrapKey)(nil),         // 80: hb.WrapKey
+	(*WrappedKey)(nil),      // 81: hb.WrappedKey
+	(*DatagramKey)(nil),     // 82: hb.DatagramKey
+	(*JoinToken)(nil),       // 83: hb.JoinToken
+	(*Credential)(nil),      // 84: hb.Credential
+	(*Note)(nil),            // 85: hb.Note
+	(*Offer)(nil),           // 86: hb.Offer
+	(*Unable)(nil),          // 87: hb.Unable
+	(*Definition)(nil),      // 88: hb.Definition
+	(*Submit)(nil),          // 89: hb.Submit
+	(*Spec)(nil),            // 90: hb.Spec
+	(*Turns)(nil),           // 91: hb.Turns
+	(*Amount)(nil),          // 92: hb.Amount
+	(*Share)(nil),           // 93: hb.Share
+	(*Place)(nil),           // 94: hb.Place
+	(*Blob)(nil),            // 95: hb.Blob
+	(*Assign)(nil),          // 96: hb.Assign
+	(*Finish)(nil),          // 97: hb.Finish
+	(*Requeue)(nil),         // 98: hb.Requeue
+	(*Drain)(nil),           // 99: hb.Drain
+	(*Cancel)(nil),          // 100: hb.Cancel
+	(*Expire)(nil),          // 101: hb.Expire
+	(*Result)(nil),          // 102: hb.Result
+	(*Record)(nil),          // 103: hb.Record
+	(*Mark)(nil),            // 104: hb.Mark
+	(*Intent)(nil),          // 105: hb.Intent
+	(*Started)(nil),         // 106: hb.Started
+	(*Identity)(nil),        // 107: hb.Identity
+	(*Ledger)(nil),          // 108: hb.Ledger
+	(*Lock)(nil),            // 109: hb.Lock
+	(*Succession)(nil),      // 110: hb.Succession
+	(*LockSession)(nil),     // 111: hb.LockSession
+	(*Tombstone)(nil),       // 112: hb.Tombstone
+	(*Agreed)(nil),          // 113: hb.Agreed
+	(*Task)(nil),            // 114: hb.Task
+	(*Missing)(nil),         // 115: hb.Missing
+	(*Attempt)(nil),         // 116: hb.Attempt
+	(*ToRunner)(nil),        // 117: hb.ToRunner
+	(*FromRunner)(nil),      // 118: hb.FromRunner
+	(*RunnerHello)(nil),     // 119: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 120: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 121: hb.RunnerExec
+	(*RunnerUser)(nil),      // 122: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 123: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 124: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 125: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 126: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 127: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 128: hb.RunnerNote
+	nil,                     // 129: hb.Row.TagsEntry
+	nil,                     // 130: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -12786,23 +12965,23 @@ var file_hb_proto_depIdxs = []int32{
 	17,  // 6: hb.Envelope.proposed:type_name -> hb.Proposed
 	18,  // 7: hb.Envelope.read_index:type_name -> hb.ReadIndex
 	19,  // 8: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
-	28,  // 9: hb.Envelope.grant:type_name -> hb.Grant
-	29,  // 10: hb.Envelope.kill:type_name -> hb.Kill
-	39,  // 11: hb.Envelope.done:type_name -> hb.Done
-	40,  // 12: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	41,  // 13: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	42,  // 14: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	30,  // 9: hb.Envelope.grant:type_name -> hb.Grant
+	31,  // 10: hb.Envelope.kill:type_name -> hb.Kill
+	41,  // 11: hb.Envelope.done:type_name -> hb.Done
+	42,  // 12: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	43,  // 13: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	44,  // 14: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
 	13,  // 15: hb.Envelope.echo:type_name -> hb.Echo
 	11,  // 16: hb.Envelope.rows:type_name -> hb.Rows
-	27,  // 17: hb.Envelope.transfer:type_name -> hb.Transfer
-	38,  // 18: hb.Envelope.refused:type_name -> hb.Refused
-	30,  // 19: hb.Envelope.running:type_name -> hb.Running
-	33,  // 20: hb.Envelope.explain:type_name -> hb.Explain
-	34,  // 21: hb.Envelope.explained:type_name -> hb.Explained
-	31,  // 22: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
-	32,  // 23: hb.Envelope.runs:type_name -> hb.Runs
-	36,  // 24: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	37,  // 25: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	29,  // 17: hb.Envelope.transfer:type_name -> hb.Transfer
+	40,  // 18: hb.Envelope.refused:type_name -> hb.Refused
+	32,  // 19: hb.Envelope.running:type_name -> hb.Running
+	35,  // 20: hb.Envelope.explain:type_name -> hb.Explain
+	36,  // 21: hb.Envelope.explained:type_name -> hb.Explained
+	33,  // 22: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
+	34,  // 23: hb.Envelope.runs:type_name -> hb.Runs
+	38,  // 24: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	39,  // 25: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
 	20,  // 26: hb.Envelope.position_ask:type_name -> hb.PositionAsk
 	22,  // 27: hb.Envelope.position:type_name -> hb.Position
 	24,  // 28: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
@@ -12819,125 +12998,128 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	127, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	129, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 43: hb.Page.digest:type_name -> hb.Digest
-	46,  // 44: hb.Propose.command:type_name -> hb.Command
-	51,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
+	48,  // 44: hb.Propose.command:type_name -> hb.Command
+	53,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
 	23,  // 46: hb.Position.standings:type_name -> hb.Standing
 	21,  // 47: hb.Position.digest:type_name -> hb.Digest
 	26,  // 48: hb.Mesh.views:type_name -> hb.MeshView
-	88,  // 49: hb.Grant.spec:type_name -> hb.Spec
-	91,  // 50: hb.Grant.has:type_name -> hb.Share
-	88,  // 51: hb.Explain.spec:type_name -> hb.Spec
-	35,  // 52: hb.Explained.candidates:type_name -> hb.Candidate
-	100, // 53: hb.Done.result:type_name -> hb.Result
-	51,  // 54: hb.Enrolled.refused:type_name -> hb.Verdict
-	46,  // 55: hb.Entry.commands:type_name -> hb.Command
-	52,  // 56: hb.Command.member_up:type_name -> hb.MemberUp
-	53,  // 57: hb.Command.member_down:type_name -> hb.MemberDown
-	87,  // 58: hb.Command.submit:type_name -> hb.Submit
-	94,  // 59: hb.Command.assign:type_name -> hb.Assign
-	95,  // 60: hb.Command.finish:type_name -> hb.Finish
-	98,  // 61: hb.Command.cancel:type_name -> hb.Cancel
-	83,  // 62: hb.Command.note:type_name -> hb.Note
-	96,  // 63: hb.Command.requeue:type_name -> hb.Requeue
-	99,  // 64: hb.Command.expire:type_name -> hb.Expire
-	97,  // 65: hb.Command.drain:type_name -> hb.Drain
-	54,  // 66: hb.Command.set_voters:type_name -> hb.SetVoters
-	55,  // 67: hb.Command.set_vote:type_name -> hb.SetVote
-	57,  // 68: hb.Command.forget:type_name -> hb.Forget
-	56,  // 69: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	63,  // 70: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	64,  // 71: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	65,  // 72: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	66,  // 73: hb.Command.fire:type_name -> hb.Fire
-	68,  // 74: hb.Command.release:type_name -> hb.Release
-	84,  // 75: hb.Command.offer:type_name -> hb.Offer
-	71,  // 76: hb.Command.create_token:type_name -> hb.CreateToken
-	72,  // 77: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	73,  // 78: hb.Command.admit:type_name -> hb.Admit
-	74,  // 79: hb.Command.certify:type_name -> hb.Certify
-	75,  // 80: hb.Command.recertify:type_name -> hb.Recertify
-	76,  // 81: hb.Command.entrust:type_name -> hb.Entrust
-	77,  // 82: hb.Command.rotate_key:type_name -> hb.RotateKey
-	78,  // 83: hb.Command.wrap_key:type_name -> hb.WrapKey
-	58,  // 84: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	62,  // 85: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	60,  // 86: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	61,  // 87: hb.Command.move_lock:type_name -> hb.MoveLock
-	50,  // 88: hb.Command.set_value:type_name -> hb.SetValue
-	47,  // 89: hb.Command.deed:type_name -> hb.Deed
-	67,  // 90: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 91: hb.Command.set_health:type_name -> hb.Health
-	12,  // 92: hb.MemberUp.rows:type_name -> hb.Row
-	59,  // 93: hb.AcquireLock.service:type_name -> hb.LockService
-	69,  // 94: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	88,  // 95: hb.Schedule.spec:type_name -> hb.Spec
-	70,  // 96: hb.Schedule.ended:type_name -> hb.LastEnd
-	79,  // 97: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	79,  // 98: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	79,  // 99: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	86,  // 100: hb.Offer.tasks:type_name -> hb.Definition
-	85,  // 101: hb.Offer.unable:type_name -> hb.Unable
-	90,  // 102: hb.Offer.has:type_name -> hb.Amount
-	90,  // 103: hb.Definition.need:type_name -> hb.Amount
-	88,  // 104: hb.Submit.spec:type_name -> hb.Spec
-	93,  // 105: hb.Spec.files:type_name -> hb.Blob
-	93,  // 106: hb.Spec.input:type_name -> hb.Blob
-	92,  // 107: hb.Spec.place:type_name -> hb.Place
-	90,  // 108: hb.Spec.need:type_name -> hb.Amount
-	90,  // 109: hb.Spec.at_most:type_name -> hb.Amount
-	93,  // 110: hb.Spec.items:type_name -> hb.Blob
-	89,  // 111: hb.Spec.turns:type_name -> hb.Turns
-	100, // 112: hb.Finish.result:type_name -> hb.Result
-	103, // 113: hb.Record.intent:type_name -> hb.Intent
-	104, // 114: hb.Record.started:type_name -> hb.Started
-	39,  // 115: hb.Record.ended:type_name -> hb.Done
-	102, // 116: hb.Record.mark:type_name -> hb.Mark
-	28,  // 117: hb.Intent.grant:type_name -> hb.Grant
-	128, // 118: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	111, // 119: hb.Ledger.members:type_name -> hb.Agreed
-	112, // 120: hb.Ledger.tasks:type_name -> hb.Task
-	110, // 121: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	69,  // 122: hb.Ledger.schedules:type_name -> hb.Schedule
-	81,  // 123: hb.Ledger.tokens:type_name -> hb.JoinToken
-	82,  // 124: hb.Ledger.credentials:type_name -> hb.Credential
-	80,  // 125: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	107, // 126: hb.Ledger.locks:type_name -> hb.Lock
-	49,  // 127: hb.Ledger.values:type_name -> hb.Value
-	48,  // 128: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 129: hb.Ledger.health:type_name -> hb.Health
-	109, // 130: hb.Lock.sessions:type_name -> hb.LockSession
-	108, // 131: hb.Lock.succession:type_name -> hb.Succession
-	61,  // 132: hb.Lock.move:type_name -> hb.MoveLock
-	59,  // 133: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 134: hb.Agreed.row:type_name -> hb.Row
-	84,  // 135: hb.Agreed.offer:type_name -> hb.Offer
-	88,  // 136: hb.Task.spec:type_name -> hb.Spec
-	114, // 137: hb.Task.attempts:type_name -> hb.Attempt
-	100, // 138: hb.Task.result:type_name -> hb.Result
-	113, // 139: hb.Task.missing:type_name -> hb.Missing
-	100, // 140: hb.Attempt.result:type_name -> hb.Result
-	91,  // 141: hb.Attempt.has:type_name -> hb.Share
-	117, // 142: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	118, // 143: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	119, // 144: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	122, // 145: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	123, // 146: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	124, // 147: hb.ToRunner.read:type_name -> hb.RunnerRead
-	117, // 148: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	104, // 149: hb.FromRunner.started:type_name -> hb.Started
-	39,  // 150: hb.FromRunner.ended:type_name -> hb.Done
-	125, // 151: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	126, // 152: hb.FromRunner.note:type_name -> hb.RunnerNote
-	104, // 153: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	120, // 154: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	121, // 155: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	156, // [156:156] is the sub-list for method output_type
-	156, // [156:156] is the sub-list for method input_type
-	156, // [156:156] is the sub-list for extension type_name
-	156, // [156:156] is the sub-list for extension extendee
-	0,   // [0:156] is the sub-list for field type_name
+	27,  // 49: hb.MeshView.counts:type_name -> hb.LinkCounts
+	28,  // 50: hb.LinkCounts.out:type_name -> hb.LinkDirection
+	28,  // 51: hb.LinkCounts.back:type_name -> hb.LinkDirection
+	90,  // 52: hb.Grant.spec:type_name -> hb.Spec
+	93,  // 53: hb.Grant.has:type_name -> hb.Share
+	90,  // 54: hb.Explain.spec:type_name -> hb.Spec
+	37,  // 55: hb.Explained.candidates:type_name -> hb.Candidate
+	102, // 56: hb.Done.result:type_name -> hb.Result
+	53,  // 57: hb.Enrolled.refused:type_name -> hb.Verdict
+	48,  // 58: hb.Entry.commands:type_name -> hb.Command
+	54,  // 59: hb.Command.member_up:type_name -> hb.MemberUp
+	55,  // 60: hb.Command.member_down:type_name -> hb.MemberDown
+	89,  // 61: hb.Command.submit:type_name -> hb.Submit
+	96,  // 62: hb.Command.assign:type_name -> hb.Assign
+	97,  // 63: hb.Command.finish:type_name -> hb.Finish
+	100, // 64: hb.Command.cancel:type_name -> hb.Cancel
+	85,  // 65: hb.Command.note:type_name -> hb.Note
+	98,  // 66: hb.Command.requeue:type_name -> hb.Requeue
+	101, // 67: hb.Command.expire:type_name -> hb.Expire
+	99,  // 68: hb.Command.drain:type_name -> hb.Drain
+	56,  // 69: hb.Command.set_voters:type_name -> hb.SetVoters
+	57,  // 70: hb.Command.set_vote:type_name -> hb.SetVote
+	59,  // 71: hb.Command.forget:type_name -> hb.Forget
+	58,  // 72: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	65,  // 73: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	66,  // 74: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	67,  // 75: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	68,  // 76: hb.Command.fire:type_name -> hb.Fire
+	70,  // 77: hb.Command.release:type_name -> hb.Release
+	86,  // 78: hb.Command.offer:type_name -> hb.Offer
+	73,  // 79: hb.Command.create_token:type_name -> hb.CreateToken
+	74,  // 80: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	75,  // 81: hb.Command.admit:type_name -> hb.Admit
+	76,  // 82: hb.Command.certify:type_name -> hb.Certify
+	77,  // 83: hb.Command.recertify:type_name -> hb.Recertify
+	78,  // 84: hb.Command.entrust:type_name -> hb.Entrust
+	79,  // 85: hb.Command.rotate_key:type_name -> hb.RotateKey
+	80,  // 86: hb.Command.wrap_key:type_name -> hb.WrapKey
+	60,  // 87: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	64,  // 88: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	62,  // 89: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	63,  // 90: hb.Command.move_lock:type_name -> hb.MoveLock
+	52,  // 91: hb.Command.set_value:type_name -> hb.SetValue
+	49,  // 92: hb.Command.deed:type_name -> hb.Deed
+	69,  // 93: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 94: hb.Command.set_health:type_name -> hb.Health
+	12,  // 95: hb.MemberUp.rows:type_name -> hb.Row
+	61,  // 96: hb.AcquireLock.service:type_name -> hb.LockService
+	71,  // 97: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	90,  // 98: hb.Schedule.spec:type_name -> hb.Spec
+	72,  // 99: hb.Schedule.ended:type_name -> hb.LastEnd
+	81,  // 100: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	81,  // 101: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	81,  // 102: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	88,  // 103: hb.Offer.tasks:type_name -> hb.Definition
+	87,  // 104: hb.Offer.unable:type_name -> hb.Unable
+	92,  // 105: hb.Offer.has:type_name -> hb.Amount
+	92,  // 106: hb.Definition.need:type_name -> hb.Amount
+	90,  // 107: hb.Submit.spec:type_name -> hb.Spec
+	95,  // 108: hb.Spec.files:type_name -> hb.Blob
+	95,  // 109: hb.Spec.input:type_name -> hb.Blob
+	94,  // 110: hb.Spec.place:type_name -> hb.Place
+	92,  // 111: hb.Spec.need:type_name -> hb.Amount
+	92,  // 112: hb.Spec.at_most:type_name -> hb.Amount
+	95,  // 113: hb.Spec.items:type_name -> hb.Blob
+	91,  // 114: hb.Spec.turns:type_name -> hb.Turns
+	102, // 115: hb.Finish.result:type_name -> hb.Result
+	105, // 116: hb.Record.intent:type_name -> hb.Intent
+	106, // 117: hb.Record.started:type_name -> hb.Started
+	41,  // 118: hb.Record.ended:type_name -> hb.Done
+	104, // 119: hb.Record.mark:type_name -> hb.Mark
+	30,  // 120: hb.Intent.grant:type_name -> hb.Grant
+	130, // 121: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	113, // 122: hb.Ledger.members:type_name -> hb.Agreed
+	114, // 123: hb.Ledger.tasks:type_name -> hb.Task
+	112, // 124: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	71,  // 125: hb.Ledger.schedules:type_name -> hb.Schedule
+	83,  // 126: hb.Ledger.tokens:type_name -> hb.JoinToken
+	84,  // 127: hb.Ledger.credentials:type_name -> hb.Credential
+	82,  // 128: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	109, // 129: hb.Ledger.locks:type_name -> hb.Lock
+	51,  // 130: hb.Ledger.values:type_name -> hb.Value
+	50,  // 131: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 132: hb.Ledger.health:type_name -> hb.Health
+	111, // 133: hb.Lock.sessions:type_name -> hb.LockSession
+	110, // 134: hb.Lock.succession:type_name -> hb.Succession
+	63,  // 135: hb.Lock.move:type_name -> hb.MoveLock
+	61,  // 136: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 137: hb.Agreed.row:type_name -> hb.Row
+	86,  // 138: hb.Agreed.offer:type_name -> hb.Offer
+	90,  // 139: hb.Task.spec:type_name -> hb.Spec
+	116, // 140: hb.Task.attempts:type_name -> hb.Attempt
+	102, // 141: hb.Task.result:type_name -> hb.Result
+	115, // 142: hb.Task.missing:type_name -> hb.Missing
+	102, // 143: hb.Attempt.result:type_name -> hb.Result
+	93,  // 144: hb.Attempt.has:type_name -> hb.Share
+	119, // 145: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	120, // 146: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	121, // 147: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	124, // 148: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	125, // 149: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	126, // 150: hb.ToRunner.read:type_name -> hb.RunnerRead
+	119, // 151: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	106, // 152: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 153: hb.FromRunner.ended:type_name -> hb.Done
+	127, // 154: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	128, // 155: hb.FromRunner.note:type_name -> hb.RunnerNote
+	106, // 156: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	122, // 157: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	123, // 158: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	159, // [159:159] is the sub-list for method output_type
+	159, // [159:159] is the sub-list for method input_type
+	159, // [159:159] is the sub-list for extension type_name
+	159, // [159:159] is the sub-list for extension extendee
+	0,   // [0:159] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -12982,7 +13164,7 @@ func file_hb_proto_init() {
 		(*Envelope_KeyGiven)(nil),
 		(*Envelope_PathProbe)(nil),
 	}
-	file_hb_proto_msgTypes[46].OneofWrappers = []any{
+	file_hb_proto_msgTypes[48].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -13020,7 +13202,7 @@ func file_hb_proto_init() {
 		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
 	}
-	file_hb_proto_msgTypes[101].OneofWrappers = []any{
+	file_hb_proto_msgTypes[103].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -13029,7 +13211,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[115].OneofWrappers = []any{
+	file_hb_proto_msgTypes[117].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -13042,7 +13224,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[116].OneofWrappers = []any{
+	file_hb_proto_msgTypes[118].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -13057,7 +13239,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   129,
+			NumMessages:   131,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
