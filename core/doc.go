@@ -34,6 +34,8 @@
 //	          membership  table, detector and spreading composed: the weak view as one machine
 //	          discover    beacons, seeds, joining
 //	          seal        datagrams that only members read, and only members made
+//	          route       which path a stream takes: direct, dialled back, or through a relay
+//	          health      whether a member can work; how many voters may fail
 //	          replog      election and log: the raft engine as one machine; voters; catch-up
 //	          ledger      what the log means: directory, tasks; snapshots
 //	          dispatch    which member gets which task

@@ -12,8 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mostCalls is how many calls one peer may have open to this process.
-const mostCalls = 32
+// mostCalls is how many calls one peer may have open to this process. Each tunnel is
+// one, and a leader may need one relay for a whole rack.
+const mostCalls = 256
 
 // Call opens a stream to a member on which both sides speak, as HTTP does; one that cannot be
 // dialled may open it itself (Guard.Recall). With a nil Guard it has no TLS. Whoever waits for an
@@ -56,6 +57,11 @@ func (g *Guard) call(ctx context.Context, to netip.AddrPort, protocol string, th
 		return nil, err
 	}
 	through()
+	return g.secureCall(ctx, tcp, protocol)
+}
+
+// secureCall puts TLS on a connection, which it closes on error.
+func (g *Guard) secureCall(ctx context.Context, tcp net.Conn, protocol string) (*departed, error) {
 	sealed, who, err := g.dial(ctx, tcp, protocol)
 	if err == nil {
 		err = g.depart(who.id, tcp)

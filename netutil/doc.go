@@ -15,6 +15,8 @@
 //	accept.go     incoming streams
 //	call.go       streams on which both sides speak
 //	return.go     those that the called side has dialled
+//	relay.go      tunnels through another member
+//	stall.go      streams whose bytes are not acknowledged
 //	seats.go      how many of them, and who gives way
 //	share.go      how much memory the frames of all, and of one peer, may take
 //	guard.go      whose streams they are, and who is kept out
@@ -66,6 +68,13 @@
 // dials. The Pool goes on dialling beside, ever more seldom, until that succeeds. What is for
 // whoever is at an address, as a probe, is only dialled for: else nobody would notice firewalls.
 // Calls are dialled by the called side in the same case (Guard.Recall).
+//
+// # Relays
+//
+// A tunnel joins two members through a third, which calls the target and copies bytes
+// (HTTP CONNECT on a call, on each leg). The two ends shake hands inside it as on any
+// connection, so the relay can read and change nothing. Either leg may be dialled back.
+// The caller decides when to use one; a Pool tells it when a stream stalls (OnStall).
 //
 // # TLS
 //

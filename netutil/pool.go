@@ -21,6 +21,8 @@ const (
 	stallLimit = 10 * time.Second
 	// idleLimit closes streams that nobody uses; the next frame dials again.
 	idleLimit = 2 * time.Minute
+	// relayedIdle is the same through a relay. One in use carries probes; most were only tried.
+	relayedIdle = 15 * time.Second
 	// answerIdle is the same for answers to strangers, who ask once. It is short: as long
 	// as one has its place, another goes without an answer.
 	answerIdle = 250 * time.Millisecond
@@ -39,11 +41,13 @@ type Pool struct {
 	most  int           // addresses at a time; 0: any number
 	idle  time.Duration // after which one is forgotten
 	// hear reads what others answer on a stream of this pool until it ends; nil: they must not.
-	hear func(tcp, conn net.Conn, who peer) (ended error)
-	call func(at netip.AddrPort) // nil: nobody is called
-	ctx  context.Context
-	stop context.CancelFunc
-	wg   sync.WaitGroup
+	hear    func(tcp, conn net.Conn, who peer) (ended error)
+	call    func(at netip.AddrPort) // nil: nobody is called
+	stalled func(to netip.AddrPort) // nil: streams are not watched
+	via     netip.AddrPort          // the relay of all its streams; invalid: none
+	ctx     context.Context
+	stop    context.CancelFunc
+	wg      sync.WaitGroup
 
 	mu      sync.Mutex
 	peers   map[netip.AddrPort]*outgoing
@@ -92,6 +96,17 @@ func NewAnswers(guard *Guard, most int, lost func(to netip.AddrPort, refused boo
 	p.most, p.idle = most, answerIdle
 	return p
 }
+
+// NewRelayed makes a pool whose streams go through the member at via (see Relay).
+func NewRelayed(guard *Guard, via netip.AddrPort, lost func(to netip.AddrPort, refused bool)) *Pool {
+	p := NewPool(guard, lost)
+	p.via, p.idle = via, relayedIdle
+	return p
+}
+
+// OnStall sets a function that is called, from a goroutine of its own, while a host does
+// not acknowledge what was sent to it. It is called before the first Send.
+func (p *Pool) OnStall(stalled func(to netip.AddrPort)) { p.stalled = stalled }
 
 // Hear has the frames that others answer on streams of this pool (Guard.Answers) handed over
 // like those of streams that they have dialled. It is called before the first Send.

@@ -21,7 +21,8 @@ const writeStep = 64 << 10
 
 // stream is a dialled connection, or the lack of one.
 type stream struct {
-	tcp   *net.TCPConn
+	tcp   net.Conn // a TCP connection, or a tunnel
+	watch *stallWatch
 	conn  net.Conn   // the same, or the TLS on it
 	peer  PeerKey    // who answered
 	stale time.Time  // from when on a fresh stream takes its place; zero: never
@@ -33,12 +34,16 @@ type stream struct {
 
 // open dials, and calls through when the host has answered.
 func (p *Pool) open(ctx context.Context, s *stream, to netip.AddrPort, through func()) error {
-	tcp, err := dial(ctx, to)
+	tcp, err := p.connect(ctx, to)
 	if err != nil {
 		return err
 	}
 	through()
-	var conn net.Conn = tcp
+	if p.stalled != nil {
+		s.watch = &stallWatch{tcp: socketOf(tcp), stalled: func() { p.stalled(to) }}
+		s.watch.arm() // for the handshake
+	}
+	conn := tcp
 	answered, who := false, peer{}
 	if p.guard != nil {
 		sealed, is, err := p.handshake(ctx, tcp)
@@ -61,6 +66,18 @@ func (p *Pool) open(ctx context.Context, s *stream, to netip.AddrPort, through f
 		ended <- err
 	}()
 	return nil
+}
+
+// connect opens a connection to an address, through the pool's relay if it has one.
+func (p *Pool) connect(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	if p.via.IsValid() {
+		return p.guard.tunnel(ctx, p.via, to)
+	}
+	tcp, err := dial(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return tcp, nil
 }
 
 // tally counts the bytes that are read of a connection.
@@ -95,7 +112,7 @@ func dial(ctx context.Context, to netip.AddrPort) (*net.TCPConn, error) {
 }
 
 // handshake puts TLS on a connection, and lets Guard.Bar find it.
-func (p *Pool) handshake(ctx context.Context, tcp *net.TCPConn) (*tls.Conn, peer, error) {
+func (p *Pool) handshake(ctx context.Context, tcp net.Conn) (*tls.Conn, peer, error) {
 	protocols := []string{p.guard.protocol}
 	if p.hear != nil && p.guard.Answers != "" {
 		protocols = []string{p.guard.Answers, p.guard.protocol}
@@ -151,6 +168,7 @@ func (s *stream) write(batch [][]byte) error {
 		return err
 	}
 	s.sent += sizeOf(batch)
+	s.watch.arm()
 	return writeFrames(s.conn, batch)
 }
 

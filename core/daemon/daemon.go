@@ -151,6 +151,8 @@ func (d *daemon) carry(f node.Effect) {
 		d.network.sendFrame(f)
 	case node.ReturnCall:
 		d.group.Go(func() { _ = d.network.guard.Return(d.ctx, f.To, f.Call, d.network.calls) }) // the caller sees that it fails
+	case node.SetRoute:
+		d.network.routes.set(f)
 	case node.Bar:
 		d.network.bar(f.Node)
 	case node.SaveCertificate:

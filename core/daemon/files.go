@@ -22,6 +22,7 @@ import (
 	"hb/core/control"
 	"hb/core/node"
 	"hb/core/wire"
+	"hb/netutil"
 )
 
 const (
@@ -42,6 +43,7 @@ type files struct {
 	dataDir string
 	store   *blobs.Store
 	fetcher *blobs.Fetcher
+	relay   http.Handler // serves the calls that are tunnels
 	ask     func(context.Context, node.Request) <-chan node.Reply
 	tell    func(node.Event) bool
 	log     func(warn bool, text string)
@@ -61,7 +63,8 @@ func newFiles(dataDir string, d *daemon) *files {
 	}
 	at := d.place.now
 	f.self.Store(&at)
-	f.fetcher = blobs.NewFetcher(f.store, func() netip.AddrPort { return *f.self.Load() }, d.network.guard.Call)
+	f.fetcher = blobs.NewFetcher(f.store, func() netip.AddrPort { return *f.self.Load() }, d.network.routes.call)
+	f.relay = &netutil.Relay{Guard: d.network.guard, Member: d.memberAt, Ends: d.network.tunnels, Context: d.ctx}
 	return f
 }
 
@@ -71,7 +74,14 @@ func (f *files) serve(calls net.Listener) {
 	mux.Handle("/blobs/", f.fetcher.Handler())
 	mux.HandleFunc("GET /left/{fence}", f.giveLeft)
 	server := &http.Server{
-		Handler: mux, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute,
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodConnect {
+				f.relay.ServeHTTP(w, r)
+				return
+			}
+			mux.ServeHTTP(w, r)
+		}),
+		ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute,
 		ErrorLog: log.New(io.Discard, "", 0), // whoever called says what went wrong
 	}
 	f.spawn(func() { _ = server.Serve(calls) })

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -26,7 +28,10 @@ type network struct {
 	tcp     []net.Listener
 	beacons *beacons // nil: neither sends nor hears beacons
 	pool    *netutil.Pool
-	answer  *netutil.Pool // to strangers
+	answer  *netutil.Pool                    // to strangers
+	relayed map[netip.AddrPort]*netutil.Pool // by relay
+	routes  *routes
+	tunnels *netutil.Calls // those that end here
 	queue   *queue
 	figures *figures
 	guard   *netutil.Guard // of all streams; nil: they are in the clear
@@ -96,7 +101,7 @@ func (n *network) serve(ctx context.Context, spawn func(func())) {
 	if n.beacons != nil {
 		spawn(func() { n.beacons.read(ctx.Done(), func(next func() (netutil.Received, error)) { n.read(next, true) }) })
 	}
-	for _, tcp := range n.tcp {
+	for _, tcp := range append(slices.Clone(n.tcp), n.tunnels) {
 		told := strangers{}
 		rejected := make(chan refusedStream, 16)
 		spawn(func() {
@@ -183,7 +188,21 @@ func (n *network) openPools() {
 	lost := func(to netip.AddrPort, refused bool) { n.queue.tell(node.StreamLost{To: to, Refused: refused}) }
 	n.pool, n.answer = netutil.NewPool(n.guard, lost), netutil.NewAnswers(n.guard, mostStrangers, lost)
 	n.pool.Call(func(at netip.AddrPort) { n.queue.tell(node.Undialled{To: at}) })
+	n.pool.OnStall(func(to netip.AddrPort) { n.queue.offer(node.Stalled{To: to}) })
+	n.relayed, n.routes = map[netip.AddrPort]*netutil.Pool{}, &routes{guard: n.guard, tell: n.queue.tell}
+	n.tunnels = netutil.NewCalls(&net.TCPAddr{})
 	n.pool.Hear(netutil.Incoming{Guard: n.guard, Deliver: n.deliver})
+}
+
+// through returns the pool for streams through a relay.
+func (n *network) through(via netip.AddrPort) *netutil.Pool {
+	pool := n.relayed[via]
+	if pool == nil {
+		pool = netutil.NewRelayed(n.guard, via, func(to netip.AddrPort, _ bool) { n.queue.tell(node.StreamLost{To: to, Via: via}) })
+		pool.OnStall(func(to netip.AddrPort) { n.queue.offer(node.Stalled{To: to, Via: via}) })
+		n.relayed[via] = pool
+	}
+	return pool
 }
 
 // bar ends the streams of a node that was forgotten, and lets none begin.
@@ -196,7 +215,12 @@ func (n *network) bar(id core.NodeID) {
 // closePools lets what is queued leave, within the grace given.
 func (n *network) closePools(grace time.Duration) {
 	n.answer.Close(0)
+	var closing sync.WaitGroup
+	for _, pool := range n.relayed {
+		closing.Go(func() { pool.Close(grace) })
+	}
 	n.pool.Close(grace)
+	closing.Wait()
 }
 
 // sendFrame queues a frame; one for a peer leaves with the next flush.
@@ -207,6 +231,10 @@ func (n *network) sendFrame(f node.SendFrame) {
 		pool = n.answer
 	}
 	switch {
+	case f.Via.IsValid():
+		pool = n.through(f.Via)
+		pool.Queue(f.To, f.Key, f.Data)
+		pool.Flush()
 	case f.On.IsValid():
 		if pool.Answer(f.On, f.To, f.Key, f.Data); f.Stranger {
 			pool.Flush()

@@ -91,6 +91,18 @@ func (s *session) read(o *wire.ToRunner_Read) bool {
 	return true
 }
 
+// recall takes back the order to start an attempt while there is no runner process
+// to give it to, and reports whether there was one.
+func (s *session) recall(fence uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := slices.IndexFunc(s.waiting, func(m *wire.ToRunner) bool { return m.GetExec().GetFence() == fence })
+	if i >= 0 {
+		s.waiting[i] = &wire.ToRunner{Body: &wire.ToRunner_Recall{Recall: fence}}
+	}
+	return i >= 0
+}
+
 func (s *session) answered(ticket uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -270,6 +282,12 @@ func (t *tasks) order(e node.RunnerOrder) {
 		if !t.session.read(o) {
 			t.spawn(func() { t.tell(noOutput(o.Read.Ticket)) })
 		}
+	case *wire.ToRunner_Recall:
+		if !t.session.recall(o.Recall) {
+			t.session.send(o)
+			return
+		}
+		t.spawn(func() { t.tell(node.RunnerAnswer{Body: &wire.FromRunner_Unbegun{Unbegun: o.Recall}}) })
 	case *wire.ToRunner_Drop:
 		fence := core.Fence(o.Drop)
 		t.drop(fence, 0)

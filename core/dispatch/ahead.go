@@ -131,6 +131,7 @@ func (m *Machine) askBack(now core.Instant, h *host, waiting []core.Fence) {
 		if g == nil || g.taken != 0 || !h.row.Drained && now < g.given.Add(aheadLate) {
 			continue
 		}
+		g.recalled = true
 		m.put(Kill{h.id, &wire.Kill{Task: t.Id, Fence: uint64(f), Instance: ledger.OpenAttempt(t).Instance, Reason: "it waits", Unstarted: true}})
 	}
 }

@@ -183,6 +183,8 @@ func (m *Machine) against(p *placement, h, only *host) string {
 		return h.state
 	case p.on != "" && h != only:
 		return "is not " + p.on
+	case h.impaired != "":
+		return h.impaired
 	case h.lost:
 		return "does not answer"
 	case h.known && h.slots() == 0:

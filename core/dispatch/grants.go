@@ -30,6 +30,10 @@ type grant struct {
 	since     core.Instant // since when it should
 	once      bool         // it may not run again
 	renewed   core.Instant // when its lease was last renewed
+	started   bool         // its runner has said that it runs, or how it ended
+	late      core.Instant // since when it should have started; 0: not yet
+	recalled  bool         // its runner was asked to give it back
+	abandoned bool         // it is being taken back without its runner's word
 	spec      *wire.Spec
 	need      []*wire.Amount // what it has of its host
 	width     int            // how many slots
@@ -261,7 +265,9 @@ func (m *Machine) held(now core.Instant, ev Held) {
 			// Sent only just now, it may not have been there yet.
 			m.wakeAt(g, max(now, g.sent.Add(Resend)))
 		}
-		g.runsSince, g.runs = ev.Begun[g.fence]
+		if g.runsSince, g.runs = ev.Begun[g.fence]; g.runs {
+			m.started(h, g)
+		}
 	}
 	m.askBack(now, h, ev.Waiting)
 	for _, f := range ev.Fences {
@@ -292,6 +298,7 @@ func (m *Machine) refused(now core.Instant, ev Refused) {
 	why := ev.Reason
 	if h := m.byID[ev.Node]; h != nil {
 		why = h.name + ": " + why
+		m.countRefusal(h, g)
 	}
 	m.takeBack(now, g, why, true)
 }

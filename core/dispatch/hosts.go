@@ -11,25 +11,30 @@ import (
 
 // host is a member as the dispatcher sees it.
 type host struct {
-	id       core.NodeID
-	name     string
-	instance core.Instance
-	state    string
-	row      *wire.Agreed // what the directory has of it
-	gone     core.Instant // since when it is not up
-	ledger   func() *ledger.State
-	load     core.Load
-	known    bool    // load was reported since the member last started
-	lost     bool    // see Lost
-	open     int     // its open grants in the ledger
-	plans    []*plan // assignments to it that were not applied yet
-	wide     int     // slots that these take besides one each
-	pace     pace
-	runs     []*grant  // its open grants, as they were made
-	endSum   float64   // the sum of these ends, in seconds, where they are known
-	endCount int       // how many are
-	frees    []float64 // see slotTimes; nil: not looked at
-	room     *float64  // see Machine.room; nil: not looked at
+	id        core.NodeID
+	name      string
+	instance  core.Instance
+	state     string
+	row       *wire.Agreed // what the directory has of it
+	gone      core.Instant // since when it is not up
+	ledger    func() *ledger.State
+	load      core.Load
+	known     bool         // load was reported since the member last started
+	lost      bool         // it gets no new work: it is suspected, or impaired
+	suspected bool         // see Lost
+	impaired  string       // see Impaired
+	missed    bool         // it did not start an attempt, and has started none since
+	refusals  int          // attempts in a row that it gave back unasked
+	arrived   core.Instant // since when this leader knows its present run to be up
+	open      int          // its open grants in the ledger
+	plans     []*plan      // assignments to it that were not applied yet
+	wide      int          // slots that these take besides one each
+	pace      pace
+	runs      []*grant  // its open grants, as they were made
+	endSum    float64   // the sum of these ends, in seconds, where they are known
+	endCount  int       // how many are
+	frees     []float64 // see slotTimes; nil: not looked at
+	room      *float64  // see Machine.room; nil: not looked at
 }
 
 // mostSlots bounds what a member may say of its slots.
@@ -95,7 +100,7 @@ func (m *Machine) hostFor(row *wire.Agreed) *host {
 		m.byID[id] = h
 	}
 	if instance := core.Instance(row.Row.Instance); instance != h.instance {
-		h.instance, h.known, h.lost = instance, false, false
+		h.instance, h.known, h.suspected, h.lost, h.refusals = instance, false, false, h.impaired != "", 0
 	}
 	h.name, h.state, h.row = row.Row.Name, row.State, row
 	m.largest = nil
@@ -105,6 +110,9 @@ func (m *Machine) hostFor(row *wire.Agreed) *host {
 // memberChanged follows the directory: the grants of a member that went are
 // taken back, those of one that came are sent again.
 func (m *Machine) memberChanged(now core.Instant, row *wire.Agreed) {
+	if h := m.byID[core.NodeID(row.Row.Id)]; h != nil && (h.state != row.State || h.instance != core.Instance(row.Row.Instance)) {
+		h.arrived = now
+	}
 	h := m.hostFor(row)
 	if h.state != ledger.Up {
 		h.known, h.gone = false, now
@@ -123,7 +131,7 @@ func (m *Machine) heard(now core.Instant, ev Heard) {
 	if h == nil {
 		return
 	}
-	h.lost = false
+	h.suspected, h.lost = false, h.impaired != ""
 	if !ev.Known {
 		return
 	}

@@ -60,7 +60,7 @@ func (m *Machine) Renew(now core.Instant, node core.NodeID, f core.Fence) bool {
 		return false
 	}
 	g := m.grants[core.TaskID(t.Id)]
-	if g == nil || g.fence != f || g.taken != 0 {
+	if g == nil || g.fence != f || g.taken != 0 || g.abandoned {
 		return false
 	}
 	g.renewed = now

@@ -37,6 +37,9 @@ type Options struct {
 	Ledger func() *ledger.State
 	// Rand draws among equals.
 	Rand *rand.Rand
+	// Finishing reports whether the end of an attempt is on its way to the log. If it
+	// is nil, no runners report, and attempts are not checked for having started.
+	Finishing func(core.Fence) bool
 }
 
 // Event is what the node tells the machine.
@@ -91,17 +94,25 @@ type (
 	// work until it is Heard again. Its tasks are taken back only once the log
 	// agrees that it is down.
 	Lost struct{ Node core.NodeID }
+
+	// Impaired says why a member that is up gets no new work (core/health); an
+	// empty Why that it does again.
+	Impaired struct {
+		Node core.NodeID
+		Why  string
+	}
 )
 
-func (Tick) event()    {}
-func (Led) event()     {}
-func (Deposed) event() {}
-func (Applied) event() {}
-func (Heard) event()   {}
-func (Held) event()    {}
-func (Refused) event() {}
-func (Dropped) event() {}
-func (Lost) event()    {}
+func (Tick) event()     {}
+func (Led) event()      {}
+func (Deposed) event()  {}
+func (Applied) event()  {}
+func (Heard) event()    {}
+func (Held) event()     {}
+func (Refused) event()  {}
+func (Dropped) event()  {}
+func (Lost) event()     {}
+func (Impaired) event() {}
 
 // Effect is what the machine wants done.
 type Effect interface{ effect() }
@@ -122,11 +133,19 @@ type (
 		Node core.NodeID
 		Kill *wire.Kill
 	}
+
+	// Start reports that a member did not start an attempt in time, or, with OK,
+	// that it has started one since.
+	Start struct {
+		Node core.NodeID
+		OK   bool
+	}
 )
 
 func (Propose) effect() {}
 func (Grant) effect()   {}
 func (Kill) effect()    {}
+func (Start) effect()   {}
 
 // Machine is the dispatcher. It is idle until Led.
 type Machine struct {
@@ -154,6 +173,7 @@ type Machine struct {
 	// due is no later than the first grant or plan that is to be looked at.
 	due    core.Instant
 	expiry core.Instant // when old records are looked for
+	starts core.Instant // when grants are next checked for having started
 	again  core.Instant // when tasks that wait for a better member are weighed anew
 
 	history   history
@@ -196,6 +216,7 @@ func New(opt Options) *Machine {
 
 func (m *Machine) reset() {
 	m.leading, m.hosts, m.due, m.expiry, m.again = false, nil, core.Never, core.Never, core.Never
+	m.starts = core.Never
 	m.history, m.estimated, m.roomy, m.common, m.lastRan, m.unfit = history{}, nil, nil, samples{}, nil, false
 	m.byID = map[core.NodeID]*host{}
 	m.grants = map[core.TaskID]*grant{}
@@ -228,7 +249,11 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.heard(now, ev)
 	case Lost:
 		if h := m.byID[ev.Node]; h != nil {
-			h.lost = true
+			h.suspected, h.lost = true, true
+		}
+	case Impaired:
+		if h := m.byID[ev.Node]; h != nil {
+			h.impaired, h.lost = ev.Why, h.suspected || ev.Why != ""
 		}
 	case Held:
 		m.held(now, ev)
@@ -240,6 +265,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		}
 	}
 	m.lookAtDue(now)
+	m.checkStarts(now)
 	m.refit(now)
 	m.queue.wake(now)
 	m.fill(now)
@@ -248,7 +274,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 
 // Next is when the machine wants a Tick at the latest.
 func (m *Machine) Next() core.Instant {
-	return core.Earlier(core.Earlier(m.due, m.expiry), core.Earlier(m.again, m.queue.next()))
+	return min(m.due, m.expiry, m.starts, m.again, m.queue.next())
 }
 
 func (m *Machine) put(e Effect) { m.effects = append(m.effects, e) }
@@ -260,7 +286,7 @@ func (m *Machine) lead(now core.Instant) {
 	m.leading, m.expiry = true, now.Add(ExpireEvery)
 	l := m.opt.Ledger()
 	for _, row := range l.Members() {
-		m.hostFor(row)
+		m.hostFor(row).arrived = now
 	}
 	m.learnAgain(now)
 	for _, t := range l.OpenGrants() {

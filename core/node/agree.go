@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/agree"
+	"hb/core/health"
 	"hb/core/ledger"
 	"hb/core/member"
 	"hb/core/membership"
@@ -71,6 +72,7 @@ func (n *Node) agree() {
 			if r := member.ToWire(n.now, row); n.ledger.CheckRow(r) == nil {
 				up.Rows = append(up.Rows, r)
 			}
+		case n.routes.Bypassed(n.now, row.ID): // it answers, whatever gossip says
 		case stands && m.State == ledger.Up && (row.Status != core.Alive || n.membership.Steadiness(n.now, row.ID) != membership.Steady):
 			silent = append(silent, row)
 		}
@@ -199,7 +201,9 @@ func (n *Node) stale(m *wire.Agreed, row member.Row) bool {
 	case core.Instance(m.Row.Instance) < row.Instance:
 		return true
 	case m.State == ledger.Down && m.Reason == reasonUnsteady:
-		return n.steadyAgain(row.ID)
+		return n.steadyAgain(row.ID) && n.routes.Unreachable(n.now, row.ID) == 0
+	case m.State == ledger.Down && m.Reason == ledger.Unreachable:
+		return n.routes.Confirmed(n.now, row.ID)
 	case m.State == ledger.Down:
 		return !saidItself(m.Reason)
 	case m.State == ledger.Left:
@@ -281,10 +285,11 @@ func (n *Node) tellPeers() {
 	for _, m := range n.ledger.Members() {
 		id := core.NodeID(m.Row.Id)
 		row, ok := n.membership.Table().Get(id)
+		verdict := n.monitor.Verdict(id)
 		list = append(list, replog.Peer{
 			Raft: core.RaftID(m.Row.Raft), Node: id,
-			Up:   m.State == ledger.Up && ok && row.Status == core.Alive,
-			Left: m.State == ledger.Left,
+			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.routes.Bypassed(n.now, id)) && verdict < health.Behind,
+			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.routes.Via(id) != 0,
 			Zone: m.Row.Tags["zone"], Wish: replog.Wish(m.Vote),
 		})
 		if ok && row.Status == core.Alive && row.Instance > core.Instance(m.Row.Instance) && uint64(row.Raft) != m.Row.Raft {

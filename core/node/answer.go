@@ -32,7 +32,7 @@ func (n *Node) leader() leaderHint {
 	if n.votes() {
 		return leaderHint{}
 	}
-	if row, ok := n.membership.Table().Get(n.hint.id); !ok || row.Status == core.Dead || row.Status == core.Left {
+	if row, ok := n.membership.Table().Get(n.hint.id); !ok || !row.Living() && !n.routes.Bypassed(n.now, n.hint.id) {
 		return leaderHint{}
 	}
 	return n.hint
@@ -93,7 +93,7 @@ func (n *Node) statusView() StatusView {
 	slices.SortFunc(v.Voters, func(a, b core.NodeID) int {
 		return cmp.Or(cmp.Compare(n.nameOf(a), n.nameOf(b)), cmp.Compare(a, b))
 	})
-	v.Features = n.featuresView()
+	v.Features, v.Faults, v.RoundTrip = n.featuresView(), n.faultsView(), n.condition.roundTrip
 	v.Work = WorkView{Queued: n.ledger.Waiting(), Held: n.ledger.Held(), Granted: n.ledger.Granted(), Ended: maps.Clone(n.counted.ended)}
 	v.Unable, v.Unconfined, v.Unlimited = n.opts.Offer.GetUnable(), n.opts.Unconfined, n.opts.Unlimited
 	v.Plight, v.ToDo = n.plight()

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 
 	"hb/core"
 	"hb/core/wire"
@@ -194,7 +195,12 @@ func (n *Node) noQuorum() *core.Fault {
 	if why, hint := n.plight(); why != "" {
 		return core.Faultf(core.CodeNoQuorum, "no leader: %s", why).WithHint("%s", hint)
 	}
-	return core.Faultf(core.CodeNoQuorum, "there is no leader, or no quorum confirms it")
+	fault := core.Faultf(core.CodeNoQuorum, "there is no leader, or no quorum confirms it")
+	if i := slices.IndexFunc(n.ownLinks(), func(l *wire.BrokenLink) bool { return l.Via == 0 && !l.UdpOnly }); i >= 0 {
+		fault.Message += ": " + n.ledger.LinkText(n.ownLinks()[i])
+		return fault.WithHint("hb probe --mesh shows which members reach each other")
+	}
+	return fault
 }
 
 // appendNote puts a user's note in the log.

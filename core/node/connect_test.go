@@ -2,6 +2,7 @@ package node
 
 import (
 	"testing"
+	"time"
 
 	"hb/core"
 	"hb/core/wire"
@@ -45,10 +46,10 @@ func TestWhoCannotBeDialledIsAskedToDial(t *testing.T) {
 	}
 	asked("first", 1)
 	asked("again at once", 0)
-	s.now = s.now.Add(connectAgain)
+	s.now = s.now.Add(time.Second)
 	asked("when the first datagram may be lost", 1)
 	s.hearConnect(row.ID)
-	s.now = s.now.Add(connectAgain)
+	s.now = s.now.Add(time.Second)
 	asked("when it can dial nobody either", 0)
 }
 

@@ -43,7 +43,14 @@ type (
 		// On is the stream, by Frame.From, on which the question came that this answers: it
 		// goes there, or else to the address like any other. Invalid: it answers nothing.
 		On netip.AddrPort
+		// Via is the member that relays the stream, which has TLS from end to end all
+		// the same. Invalid: the frame takes the direct link.
+		Via netip.AddrPort
 	}
+
+	// SetRoute says through which member the driver's own calls to an address go
+	// from now on; an invalid Via that they take the direct link.
+	SetRoute struct{ To, Via netip.AddrPort }
 
 	// ReturnCall opens a connection to a member that cannot open one, for its call of this number.
 	ReturnCall struct {
@@ -132,6 +139,7 @@ func (SendDatagram) effect()    {}
 func (SendBeacon) effect()      {}
 func (SendFrame) effect()       {}
 func (ReturnCall) effect()      {}
+func (SetRoute) effect()        {}
 func (Bar) effect()             {}
 func (Append) effect()          {}
 func (FetchFiles) effect()      {}

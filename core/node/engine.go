@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -17,12 +16,8 @@ import (
 // This file is how the engines of the voters talk. Heartbeats and their answers
 // are most of it by far, and the only part that may be lost or overtaken: they
 // are single datagrams, half the packets of a stream and its acknowledgements.
-// Everything else goes over streams.
-
-// streamEvery is how often a heartbeat takes the stream all the same: the
-// stream must not close for want of use, because its end is how voters learn at
-// once that the leader's process has died.
-const streamEvery = 30 * time.Second
+// Everything else goes over streams. Path probes keep those open (core/route): their
+// end is how voters learn at once that the leader's process has died.
 
 // sendRaft sends an engine's message to the node that owns the raft ID.
 func (n *Node) sendRaft(f replog.Send) {
@@ -31,23 +26,17 @@ func (n *Node) sendRaft(f replog.Send) {
 		return
 	}
 	kind, beat, ok := beatOf(f.Msg)
-	if ok && n.streams(id) && n.sendBeat(id, wire.Packet{Kind: kind, Engine: beat}) {
+	// A heartbeat takes both ways while datagrams go unanswered, and is answered the way it came.
+	overdue := ok && kind == wire.KindEngineBeat && n.routes.ExpectDatagram(n.now, id)
+	streamed := kind == wire.KindEngineAnswer && n.questions.now.IsValid()
+	if ok && !streamed && n.sendBeat(id, wire.Packet{Kind: kind, Engine: beat}) && !overdue {
 		return
-	} else if ok {
-		n.streamed[id] = n.now
 	}
 	b, err := proto.Marshal(f.Msg)
 	if err != nil {
 		panic(fmt.Sprintf("node: a message of the engine does not encode: %v", err))
 	}
 	n.sendTo(id, &wire.Envelope{Body: &wire.Envelope_Raft{Raft: b}})
-}
-
-// streams says that there is a stream to a member, used a short while ago and
-// not known to be broken.
-func (n *Node) streams(id core.NodeID) bool {
-	at, ever := n.streamed[id]
-	return ever && n.now.Sub(at) < streamEvery
 }
 
 // sendBeat sends a datagram of the engine, sealed so that nobody else can have
@@ -79,6 +68,9 @@ func (n *Node) beatCame(from netip.AddrPort, p *wire.Packet) {
 	case p.Cluster != n.tag():
 		n.complainOnce(from.Addr(), errForeign)
 	default:
+		if p.Kind == wire.KindEngineAnswer {
+			n.routes.GotDatagram(n.now, p.From)
+		}
 		n.engineSaid(p.From, messageOf(p))
 	}
 }

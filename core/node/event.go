@@ -44,7 +44,15 @@ type (
 	StreamLost struct {
 		To      netip.AddrPort
 		Refused bool
+		Via     netip.AddrPort // as in SendFrame
 	}
+
+	// Stalled says that the host at an address does not acknowledge what was sent
+	// on the stream to it. The stream is not given up yet.
+	Stalled struct{ To, Via netip.AddrPort }
+
+	// Calling says that the driver opens a call to an address, so the path there matters.
+	Calling struct{ To netip.AddrPort }
 
 	// Undialled says that no connection to an address can be made, or not soon, while there is
 	// something to say to a member there: frames or, unless it is 0, a call of this number.
@@ -133,6 +141,8 @@ func (Datagram) event()        {}
 func (Frame) event()           {}
 func (Knocked) event()         {}
 func (StreamLost) event()      {}
+func (Stalled) event()         {}
+func (Calling) event()         {}
 func (Undialled) event()       {}
 func (Unreachable) event()     {}
 func (Synced) event()          {}

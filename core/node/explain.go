@@ -19,7 +19,7 @@ func (n *Node) explain(client uint64, q ExplainTask) {
 		ask.Task = q.Task[:]
 	}
 	n.wait(&question{
-		pending: pending{client}, ticket: ask.Id, limit: n.now.Add(explainLimit),
+		pending: pending{client}, ticket: ask.Id, limit: n.now.Add(n.timeout(explainLimit)),
 		frame: &wire.Envelope{Body: &wire.Envelope_Explain{Explain: ask}},
 		here:  func() any { return n.explained(ask) },
 		alone: func() any { return n.noQuorum() },

@@ -16,11 +16,22 @@ func (n *Node) sendTo(id core.NodeID, e *wire.Envelope) { n.sendOn(netip.AddrPor
 
 // sendOn is sendTo for the answer to a question that came on some stream.
 func (n *Node) sendOn(on netip.AddrPort, id core.NodeID, e *wire.Envelope) {
+	n.sendVia(on, id, n.routes.Use(n.now, id), e)
+}
+
+// sendVia is sendOn through a given relay, or on the direct link if that is 0.
+func (n *Node) sendVia(on netip.AddrPort, id, relay core.NodeID, e *wire.Envelope) {
 	addr, ok := n.addrOf(id)
 	if !ok {
 		return
 	}
 	f := SendFrame{To: addr, On: on}
+	if relay != 0 {
+		f.On = netip.AddrPort{}
+		if f.Via, ok = n.addrOf(relay); !ok {
+			return
+		}
+	}
 	if c, known := n.ledger.Credential(id); known {
 		copy(f.Key[:], c.SignKey)
 	}
@@ -113,6 +124,8 @@ func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
 	n.questions.by[from] = n.questions.now
 	switch body := e.Body.(type) {
 	case *wire.Envelope_Watch: // that the stream is open is all
+	case *wire.Envelope_PathProbe:
+		n.probeCame(from, body.PathProbe)
 	case *wire.Envelope_Raft:
 		n.raftCame(from, body.Raft)
 	case *wire.Envelope_Pull:

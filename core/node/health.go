@@ -1,29 +1,52 @@
 package node
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
+	"hb/core/dispatch"
+	"hb/core/health"
 	"hb/core/ledger"
 	"hb/core/member"
+	"hb/core/replog"
+	"hb/core/route"
+	"hb/core/wire"
 )
 
-// This file is the one word for this node's place in its cluster, and the event when
-// it has become another.
+// This file feeds core/health with what the node observes, and acts on its verdicts.
 
-// healthLasts is how long a word must hold before it is told: an election, and a
-// suspicion that is refuted, are over before.
-const healthLasts = 2 * time.Second
+const (
+	// observeEvery is how often members and links are observed.
+	observeEvery = time.Second
+	// reportOverdue is when the leader misses a member's load reports: two in a
+	// row are lost by then.
+	reportOverdue = 2*loadIdle + loadIdle/2
+	// longestRTT bounds the round trip that timeouts follow.
+	longestRTT = time.Second
+)
 
-// condition is the word, and what was told of it.
+// Unfit says why this machine cannot begin tasks for now, as seen from outside the node;
+// an empty Why that it can.
+type Unfit struct{ Why string }
+
+func (Unfit) event() {}
+
+// condition caches what is derived from the state of members and links.
 type condition struct {
-	word, told string
-	since      core.Instant // when word began to hold
-	troubled   bool         // a member was down, suspected, dead or unreachable
-	look       bool         // whether that may have changed
+	health.Local
+	look      bool // troubled is out of date
+	troubled  bool
+	observed  core.Instant  // when observe last ran; 0: it is due
+	watched   []core.NodeID // as the route machine was last told
+	roundTrip time.Duration // to the leader or to a quorum, whichever is longer
+	reporting bool          // a health report is on its way to the log
 }
 
-// health is one word about this node's place in the cluster.
+// health returns one word about this node's place in the cluster.
 func (n *Node) health() string {
 	switch {
 	case n.membership.Isolated():
@@ -36,11 +59,11 @@ func (n *Node) health() string {
 	return "healthy"
 }
 
-// troubled says whether a member is down, suspected, dead or unreachable. It looks
-// at all of them only when one has changed.
+// troubled reports whether a member is down, suspected or impaired, or a link is broken.
 func (n *Node) troubled() bool {
-	if n.condition.look {
-		n.condition.look, n.condition.troubled = false, n.someInTrouble()
+	if c := &n.condition; c.look {
+		report := n.healthReport()
+		c.look, c.troubled = false, len(report.Links)+len(report.Members) > 0 || n.someInTrouble()
 	}
 	return n.condition.troubled
 }
@@ -59,25 +82,239 @@ func (n *Node) someInTrouble() bool {
 	return trouble
 }
 
-// tellHealth has an event tell the word once it has held for long enough.
+// tellHealth emits an event when the node's health has changed for long enough.
 func (n *Node) tellHealth() {
 	if !n.self.joined {
 		return
 	}
-	c := &n.condition
-	if word := n.health(); word != c.word {
-		c.word, c.since = word, n.now
+	if n.condition.observed == 0 || n.now.Sub(n.condition.observed) >= observeEvery {
+		n.observe()
 	}
-	if c.word != c.told && n.now >= c.since.Add(healthLasts) {
-		c.told = c.word
-		n.emit("health", n.opts.Name, c.word)
+	if word := n.health(); n.condition.SetState(n.now, word) {
+		n.emit("health", n.opts.Name, word)
 	}
 }
 
-// nextHealth is when tellHealth has something to tell.
+// nextHealth returns when tellHealth has something to do. A member that does not
+// lead observes only when something else wakes it.
 func (n *Node) nextHealth() core.Instant {
-	if c := &n.condition; n.self.joined && c.word != c.told {
-		return c.since.Add(healthLasts)
+	switch {
+	case !n.self.joined:
+		return core.Never
+	case n.condition.observed == 0:
+		return n.now
+	case n.leading:
+		return core.Earlier(n.condition.Next(), n.condition.observed.Add(2*observeEvery))
 	}
-	return core.Never
+	return n.condition.Next()
+}
+
+// observe brings the round trip, the watched links and the verdicts up to date.
+func (n *Node) observe() {
+	c := &n.condition
+	c.observed = n.now
+	quorum := min(n.quorumRTT(), longestRTT)
+	c.roundTrip = min(max(quorum, n.routes.RTT(n.leader().id)), longestRTT)
+	if n.votes() && n.replog.WantsRoundTrip(quorum) {
+		n.replogStep(replog.RoundTrip{Quorum: quorum})
+	}
+	if n.leading {
+		n.linksCame(n.self.id, n.ownLinks())
+		n.monitors.do(n.now, health.Look{Members: n.observations(), Commit: n.replog.Commit()})
+		n.reportHealth()
+	}
+	if watched := n.linksToWatch(); !slices.Equal(watched, c.watched) {
+		c.watched = watched
+		n.routings.do(n.now, route.Watch{Peers: watched})
+	}
+	c.look = c.look || c.troubled || n.monitor.Report() != nil || n.ledger.Health() != nil
+}
+
+// linksToWatch returns the members whose links this node probes while they are
+// idle. Each link between two voters has one watcher: the leader, or else the
+// lower ID.
+func (n *Node) linksToWatch() (ids []core.NodeID) {
+	leader := n.leader().id
+	for _, id := range n.voterNodes() {
+		if id != n.self.id && n.votes() && (n.leading || id != leader && id > n.self.id) {
+			ids = append(ids, id)
+		}
+	}
+	if n.leading {
+		for _, m := range n.ledger.Members() {
+			if m.State == ledger.Down && (m.Reason == ledger.Unreachable || m.Reason == reasonUnsteady) {
+				ids = append(ids, core.NodeID(m.Row.Id))
+			}
+		}
+	} else if leader != 0 && leader != n.self.id && (len(n.ownLinks()) > 0 || n.votes() && !n.measures(leader)) {
+		ids = append(ids, leader)
+	}
+	return ids
+}
+
+// measures reports whether the failure detector knows the round trip to a member.
+func (n *Node) measures(id core.NodeID) bool {
+	_, known := n.membership.RTT(id)
+	return known
+}
+
+// observations returns what this leader knows of each member that is up.
+func (n *Node) observations() (all []health.Observation) {
+	match := n.replog.Matches()
+	for _, m := range n.ledger.Members() {
+		id := core.NodeID(m.Row.Id)
+		if m.State != ledger.Up {
+			continue
+		}
+		p := n.peers[id]
+		o := health.Observation{
+			Node: id, Instance: core.Instance(m.Row.Instance), NoSlots: p.loaded && p.load.Slots == 0, Index: p.applied, At: p.heard,
+		}
+		if row, ok := n.membership.Table().Get(id); ok && row.Status == core.Alive && row.Instance == o.Instance {
+			o.NoPath = n.routes.Unreachable(n.now, id) // for any other the failure detector decides
+		}
+		if index, votes := match[core.RaftID(m.Row.Raft)]; votes {
+			o.Index, o.At = index, n.now
+		} else if id != n.self.id && n.now.Sub(max(p.datagram, n.agreement.begun)) >= reportOverdue && n.wall()-m.SinceNanos >= int64(reportOverdue) {
+			n.routes.ExpectDatagram(n.now, id)
+		}
+		all = append(all, o)
+	}
+	return all
+}
+
+// carryHealth carries out one effect of the monitor.
+func (n *Node) carryHealth(f health.Effect) {
+	switch f := f.(type) {
+	case health.Judged:
+		why := f.Verdict.String()
+		if f.Verdict == health.NoSlots {
+			why = "" // the dispatcher counts slots itself, and sooner
+		}
+		n.dispatches.do(n.now, dispatch.Impaired{Node: f.Node, Why: why})
+		n.peersChanged = n.now
+	case health.Down:
+		if n.agreement.flying > 0 {
+			return
+		}
+		down := &wire.MemberDown{Reason: ledger.Unreachable}
+		if n.ledger.Features() < core.FeaturesHealth {
+			down.Reason = reasonUnsteady
+		}
+		for _, o := range f.Members {
+			down.Ids, down.Instances = append(down.Ids, uint64(o.Node)), append(down.Instances, uint32(o.Instance))
+		}
+		n.proposeAgreed(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: down}})
+	default:
+		panic(fmt.Sprintf("node: no way to carry out %T", f))
+	}
+}
+
+// reportHealth proposes the monitor's report if the log has another.
+func (n *Node) reportHealth() {
+	report := n.monitor.Report()
+	if n.condition.reporting || n.ledger.Features() < core.FeaturesHealth || proto.Equal(report, n.ledger.Health()) {
+		return
+	}
+	if report == nil {
+		report = &wire.Health{}
+	}
+	n.condition.reporting = true
+	n.propose(&wire.Command{Body: &wire.Command_SetHealth{SetHealth: report}}, func(answer) { n.condition.reporting = false })
+}
+
+// linksChanged has the leader told of this node's broken links.
+func (n *Node) linksChanged() {
+	n.condition.look, n.condition.observed = true, 0
+	n.agreement.look = n.now
+	if leader := n.leader().id; leader != 0 && leader != n.self.id && n.probes(leader) && (len(n.ownLinks()) > 0 || n.ledger.Health() != nil) {
+		n.routings.do(n.now, route.Recheck{Peer: leader})
+	}
+}
+
+// linksCame gives the monitor a member's broken links.
+func (n *Node) linksCame(from core.NodeID, links []*wire.BrokenLink) {
+	n.monitors.do(n.now, health.Links{Node: from, Links: links})
+}
+
+// ownLinks returns this node's broken links to members that live.
+func (n *Node) ownLinks() (links []*wire.BrokenLink) {
+	for _, l := range n.routes.Broken() {
+		link := &wire.BrokenLink{A: uint64(min(n.self.id, l.Peer)), B: uint64(max(n.self.id, l.Peer)), Via: uint64(l.Via), UdpOnly: l.UDPOnly}
+		if n.linkMatters(link) {
+			links = append(links, link)
+		}
+	}
+	return links
+}
+
+// linkMatters reports whether a link is broken between two members that live, as
+// opposed to leading to a dead one.
+func (n *Node) linkMatters(l *wire.BrokenLink) bool {
+	for _, id := range [...]core.NodeID{core.NodeID(l.A), core.NodeID(l.B)} {
+		row, known := n.membership.Table().Get(id)
+		m, agreed := n.ledger.Member(id)
+		if !known || !agreed || m.State == ledger.Left || m.State == ledger.Down && saidItself(m.Reason) {
+			return false
+		}
+		if row.Status != core.Alive && l.Via == 0 && !l.UdpOnly {
+			return false
+		}
+	}
+	return true
+}
+
+// healthReport returns the leader's report together with this node's own broken links.
+func (n *Node) healthReport() *wire.Health {
+	report := n.ledger.Health()
+	if n.leading {
+		report = n.monitor.Report()
+	}
+	return &wire.Health{Links: health.Merge(append(n.ownLinks(), report.GetLinks()...)), Members: report.GetMembers()}
+}
+
+// FaultsView lists what is broken although the members concerned live.
+type FaultsView struct {
+	Links    []LinkView
+	Impaired []*wire.Impaired
+}
+
+// LinkView is a broken link and a sentence that describes it.
+type LinkView struct {
+	*wire.BrokenLink
+	Text string
+}
+
+func (n *Node) faultsView() FaultsView {
+	report := n.healthReport()
+	v := FaultsView{Impaired: report.Members}
+	for _, l := range report.Links {
+		v.Links = append(v.Links, LinkView{l, n.ledger.LinkText(l)})
+	}
+	return v
+}
+
+// quorumWithout reports whether this leader's voters have a quorum when only
+// those members take part that can work and for which away returns false.
+func (n *Node) quorumWithout(away func(core.NodeID) bool) bool {
+	present := func(id core.NodeID) bool {
+		m, known := n.ledger.Member(id)
+		return known && m.State == ledger.Up && n.monitor.Verdict(id).Votes() && !away(id)
+	}
+	return health.Quorum(n.voterNodes(), present, n.healthReport().Links)
+}
+
+// unfit returns why this node cannot start tasks now, or "", and logs a change.
+func (n *Node) unfit() string {
+	why := n.condition.Obstacle
+	if n.disk.stalled(n.now) {
+		why = "the disk of its data directory takes no writes" // it hangs, or is full
+	}
+	switch changed := n.condition.ObstacleChanged(why); {
+	case changed && why == "":
+		n.log(false, "this node takes new tasks again")
+	case changed:
+		n.log(true, "this node takes no new tasks for now: "+why)
+	}
+	return why
 }

@@ -9,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/discover"
 	"hb/core/dispatch"
+	"hb/core/health"
 	"hb/core/ledger"
 	"hb/core/lock"
 	"hb/core/replog"
@@ -130,6 +131,7 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		if o.Command.GetSetVoters() != nil {
 			n.peersChanged = n.now
 		}
+		n.condition.look = n.condition.look || o.Command.GetSetHealth() != nil
 		delete(n.losing, core.NodeID(o.Command.GetForget().GetNode()))
 		scheduling, locking = scheduling || isScheduling(o.Command), locking || o.Locked
 		n.keys.changed = n.keys.changed || touchesKeys(o)
@@ -193,6 +195,8 @@ func (n *Node) led() {
 
 // startWork has this leader place tasks and fire schedules.
 func (n *Node) startWork() {
+	n.monitors.do(n.now, health.Led{Report: n.ledger.Health()})
+	n.condition.observed = 0
 	n.dispatches.do(n.now, dispatch.Led{})
 	n.timetables.do(n.now, timetable.Led{})
 	n.rollings.do(n.now, rolling.Led{})
@@ -204,6 +208,9 @@ func (n *Node) startWork() {
 func (n *Node) deposed() {
 	n.leading = false
 	clear(n.losing)
+	n.monitors.do(n.now, health.Deposed{})
+	n.routes.ExpectNothing(n.now)
+	n.peersChanged, n.condition.observed = n.now, 0
 	n.dispatches.do(n.now, dispatch.Deposed{})
 	n.timetables.do(n.now, timetable.Deposed{})
 	n.lockStep(lock.Deposed{})

@@ -23,7 +23,8 @@
 // of the dispatcher and the runner, schedules.go those of the timetable, locks.go
 // those of the locks, output.go brings tasks' output to clients. knock.go and
 // admission.go let machines in, join.go those among them that come; life.go lets
-// this one go. datagrams.go seals what leaves and judges what comes, with the keys
+// this one go. routes.go chooses the paths of frames, health.go judges who can work.
+// datagrams.go seals what leaves and judges what comes, with the keys
 // that keys.go and keyask.go care for; rights.go says who may send which frame.
 package node
 
@@ -36,12 +37,14 @@ import (
 	"hb/core/detect/kinds"
 	"hb/core/discover"
 	"hb/core/dispatch"
+	"hb/core/health"
 	"hb/core/ledger"
 	"hb/core/lock"
 	"hb/core/member"
 	"hb/core/membership"
 	"hb/core/replog"
 	"hb/core/rolling"
+	"hb/core/route"
 	"hb/core/runner"
 	"hb/core/spread"
 	"hb/core/timetable"
@@ -90,6 +93,8 @@ type parts struct {
 	locks      *lock.Machine
 	rolling    *rolling.Machine
 	runner     *runner.Machine
+	routes     *route.Machine
+	monitor    *health.Monitor
 
 	memberships stepper[membership.Event, membership.Effect]
 	discovers   stepper[discover.Event, discover.Effect]
@@ -99,6 +104,8 @@ type parts struct {
 	lockings    stepper[lock.Event, lock.Effect]
 	rollings    stepper[rolling.Event, rolling.Effect]
 	runners     stepper[runner.Event, runner.Effect]
+	routings    stepper[route.Event, route.Effect]
+	monitors    stepper[health.Event, health.Effect]
 }
 
 // shared is what the machines' news leave behind.
@@ -122,7 +129,6 @@ type shared struct {
 	sourceTold   core.Instant                 // when that was last said where nobody is known to be
 	doubted      map[core.NodeID]doubtful     // who wants to lead, and is no voter
 	losing       map[core.NodeID]bool         // whom this leader has in the log to be forgotten, not applied yet
-	streamed     map[core.NodeID]core.Instant // when a heartbeat of the engine last took the stream
 	refusal      string                       // last said
 	voterNames   string                       // last said
 	votersMoved  bool                         // since then, perhaps
@@ -133,7 +139,6 @@ type shared struct {
 	following    bool
 	left         bool
 	disk         diskWatch
-	fitness      fitness
 	counted      counted
 	history      history
 	packet       wire.Packet // decoded into, over and over
@@ -153,12 +158,12 @@ func New(o Options, from Restored) *Node {
 	n.told = map[core.NodeID]core.Instant{}
 	n.doubted = map[core.NodeID]doubtful{}
 	n.losing = map[core.NodeID]bool{}
-	n.streamed = map[core.NodeID]core.Instant{}
 	n.proposals = proposals{open: map[uint64]*proposal{}, look: core.Never}
 	n.peersChanged, n.headlines.due = core.Never, core.Never
-	n.reads.remote = map[uint64]remoteRead{}
+	// An answer to a question of an earlier start must match no ticket.
+	n.reads.remote, n.reads.next = map[uint64]remoteRead{}, uint64(from.Instance)<<instanceBits
 	n.pulls.remote, n.questions.by = map[uint64]outputAsk{}, map[core.NodeID]netip.AddrPort{}
-	n.refusals = refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}, connect: map[core.NodeID]core.Instant{}}
+	n.refusals = refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}}
 	n.clients.open, n.clients.users = map[uint64]bool{}, map[uint64]string{}
 	n.clients.ring = newRing(uint32(from.Instance))
 	n.identify(from)
@@ -236,11 +241,17 @@ func (n *Node) makeParts(from Restored) {
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,
 		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex, Damaged: from.Damaged != nil,
 	})
-	n.dispatcher = dispatch.New(dispatch.Options{Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Rand: n.fork()})
+	n.routes, n.monitor = n.newRoutes(), health.New(n.linkMatters)
+	n.routings = stepper[route.Event, route.Effect]{step: n.routes.Step, carry: n.carryRoute}
+	n.monitors = stepper[health.Event, health.Effect]{step: n.monitor.Step, carry: n.carryHealth}
+	n.dispatcher = dispatch.New(dispatch.Options{
+		Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Rand: n.fork(),
+		Finishing: func(f core.Fence) bool { return n.finishing[f] },
+	})
 	n.timetable = timetable.New(timetable.Options{Ledger: func() *ledger.State { return n.ledger }})
 	n.locks = lock.New(lock.Options{Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }})
 	n.rolling = rolling.New(rolling.Options{
-		Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Voters: n.voterNodes,
+		Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Voters: n.voterNodes, Quorum: n.quorumWithout,
 		Heir: func() bool { return n.successor(n.self.id) != 0 },
 	})
 	n.runner = runner.New(runner.Options{

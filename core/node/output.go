@@ -27,6 +27,9 @@ const (
 	// outputAgain is when an unanswered pull is repeated; a runner answers one
 	// of a silent task after half a second.
 	outputAgain = 2 * time.Second
+	// outputUnreachable is how long there may be no path to the member of an attempt
+	// that has ended before the rest of its output is given up.
+	outputUnreachable = 4 * time.Second
 	// outputPause is the wait before asking again for a spool that is not
 	// there yet.
 	outputPause = 50 * time.Millisecond
@@ -49,8 +52,9 @@ type follower struct {
 	over bool
 	// holds says that the task is held back for this client, and its runner is told now and
 	// then that he is there.
-	holds bool
-	again core.Instant
+	holds   bool
+	again   core.Instant
+	repeats int // of the pull under way
 }
 
 // pulls are the output questions under way: of this node's clients, and of
@@ -71,9 +75,14 @@ type outputAsk struct {
 // log says that its attempt is over.
 func (f *follower) serve(n *Node) core.Instant {
 	if f.pull != 0 && n.now >= f.again {
-		f.pull = 0
-		if t, ok := n.ledger.Task(f.task); ok && f.attempt < len(t.Attempts) && n.unreachableRunner(t.Attempts[f.attempt]) {
-			f.attempt, f.from = f.attempt+1, 0
+		switch t, ok := n.ledger.Task(f.task); {
+		case !ok || f.pull == pausedPull || f.attempt >= len(t.Attempts):
+			f.pull = 0
+		case n.unreachableRunner(t.Attempts[f.attempt]):
+			f.pull, f.attempt, f.from = 0, f.attempt+1, 0
+		default: // under the same ID, so that a late answer counts
+			f.repeats++
+			n.sendPull(f, t.Attempts[f.attempt])
 		}
 	}
 	n.advanceOutput(f)
@@ -121,8 +130,27 @@ func (n *Node) holdOutput(f *follower, t *wire.Task) {
 // pullOutput asks the attempt's runner for the next piece of its spool.
 func (n *Node) pullOutput(f *follower, a *wire.Attempt) {
 	n.pulls.next++
-	f.pull, f.over, f.again = n.pulls.next, a.Outcome != "", n.now.Add(outputAgain)
+	f.pull, f.over, f.repeats = n.pulls.next, a.Outcome != "", 0
+	n.sendPull(f, a)
+}
+
+// pausedPull stands in follower.pull while the follower waits to ask again.
+const pausedPull = ^uint64(0)
+
+// sendPull sends the pull under way. Repeats slow down, or a link that is slower than they
+// are would fill with copies of one piece.
+func (n *Node) sendPull(f *follower, a *wire.Attempt) {
+	f.again = n.now.Add(outputAgain<<min(f.repeats/3, 2) + timeoutTrips*n.routes.RTT(core.NodeID(a.Node)))
 	n.askOutput(a, &wire.OutputPull{Id: f.pull, Task: f.task[:], From: f.from, MaxBytes: outputChunk, Reader: f.id})
+}
+
+// repeatPulls has the pulls from a member repeated at once.
+func (n *Node) repeatPulls(from core.NodeID) {
+	for f := range waitersOf[*follower](n) {
+		if t, ok := n.ledger.Task(f.task); ok && f.pull != 0 && f.attempt < len(t.Attempts) && core.NodeID(t.Attempts[f.attempt].Node) == from {
+			f.again = n.now
+		}
+	}
 }
 
 // askOutput gives a question to the runner of an attempt.
@@ -199,7 +227,7 @@ func (n *Node) outputPiece(f *follower, c *wire.OutputChunk) {
 	case c.Eof, c.Error != "" && f.over:
 		f.attempt, f.from = f.attempt+1, 0
 	case c.Error != "": // granted, but not started when asked
-		f.pull, f.again = ^uint64(0), n.now.Add(outputPause)
+		f.pull, f.again = pausedPull, n.now.Add(outputPause)
 		return
 	case !f.follow && len(c.Data) == 0:
 		f.attempt = len(t.Attempts)
@@ -224,5 +252,5 @@ func (n *Node) unreachableRunner(a *wire.Attempt) bool {
 		return false
 	}
 	m, ok := n.ledger.Member(core.NodeID(a.Node))
-	return !ok || m.State != ledger.Up
+	return !ok || m.State != ledger.Up || n.routes.Unreachable(n.now, core.NodeID(a.Node)) >= outputUnreachable
 }

@@ -62,7 +62,7 @@ func (n *Node) answers(raft core.RaftID) bool {
 		return false
 	}
 	row, known := n.membership.Table().Get(id)
-	return id == n.self.id || known && (row.Status == core.Alive || row.Status == core.Suspect)
+	return id == n.self.id || known && row.Living() && n.routes.Unreachable(n.now, id) < time.Second
 }
 
 // those is a clause about some voters; nothing about none.

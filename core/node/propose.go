@@ -72,7 +72,7 @@ func (n *Node) proposeAs(client uint64, c *wire.Command, done func(answer)) {
 	p.next++
 	c.Proposer, c.Id = uint64(n.self.id), uint64(n.self.instance)<<40|p.next
 	_, note := c.Body.(*wire.Command_Note)
-	pr := &proposal{command: c, done: done, limit: n.now.Add(proposeLimit), client: client, again: !note}
+	pr := &proposal{command: c, done: done, limit: n.now.Add(n.timeout(proposeLimit)), client: client, again: !note}
 	p.open[c.Id] = pr
 	p.order = append(p.order, pr)
 	p.look = core.Earlier(p.look, n.now.Add(proposeLook))
@@ -326,7 +326,7 @@ func (n *Node) retryProposals() {
 		p.look = n.now.Add(proposeLook)
 	}
 	for _, pr := range open {
-		if pr.sent == 0 || pr.again && n.now >= pr.sent.Add(proposeAgain) {
+		if pr.sent == 0 || pr.again && n.now >= pr.sent.Add(proposeAgain+2*n.condition.roundTrip) {
 			n.dispatchProposal(pr)
 		}
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// readAgain is when an unanswered round is asked once more, with a fresh
-	// context.
+	// readAgain is when an unanswered round is asked once more, on a local
+	// network. The answer to an earlier asking still counts.
 	readAgain = 300 * time.Millisecond
-	// readLimit is how long a read waits for a quorum.
+	// readLimit is how long a read waits for a quorum there.
 	readLimit = 2 * time.Second
 )
 
@@ -41,7 +41,8 @@ type reads struct {
 	asked   []*read // on the round under way
 	lagging []*read // answered, but not yet applied here
 	ticket  uint64  // of the round under way; 0: none
-	sent    core.Instant
+	first   uint64  // the round's first ticket; each asking has a new one
+	again   core.Instant
 	// remote are rounds that other nodes asked of this leader, by ticket.
 	remote map[uint64]remoteRead
 	next   uint64
@@ -55,7 +56,7 @@ type remoteRead struct {
 // readIndex asks for a linearizable point. With local, done is called when
 // this node's ledger has reached it.
 func (n *Node) readIndex(local bool, done func(readResult)) {
-	r := &read{done: done, limit: n.now.Add(readLimit), local: local}
+	r := &read{done: done, limit: n.now.Add(n.timeout(readLimit)), local: local}
 	n.reads.waiting = append(n.reads.waiting, r)
 	if n.reads.ticket == 0 {
 		n.startRound()
@@ -81,23 +82,22 @@ func (n *Node) whenApplied(index uint64, then func()) {
 		then()
 		return
 	}
-	r := &read{done: func(readResult) { then() }, limit: n.now.Add(readLimit), result: readResult{index: index}}
+	r := &read{done: func(readResult) { then() }, limit: n.now.Add(n.timeout(readLimit)), result: readResult{index: index}}
 	n.reads.lagging = append(n.reads.lagging, r)
 }
 
 // startRound puts all waiting questions on one round.
 func (n *Node) startRound() {
 	r := &n.reads
-	r.asked, r.waiting = r.waiting, nil
+	r.asked, r.waiting, r.first = r.waiting, nil, r.next+1
 	n.askRound()
 }
 
-// askRound asks the round's question, again under a new ticket when it was
-// asked before: an answer to an older asking is not trusted to be of this one.
+// askRound asks the round's question under a new ticket.
 func (n *Node) askRound() {
 	r := &n.reads
 	r.next++
-	r.ticket, r.sent = r.next, n.now
+	r.ticket, r.again = r.next, n.now.Add(readAgain+2*n.condition.roundTrip)
 	switch leader := n.leader(); {
 	case n.replog.Leading():
 		n.replogStep(replog.Read{Ticket: r.ticket})
@@ -116,7 +116,7 @@ func (n *Node) readAnswered(ticket uint64, res readResult) {
 		}}})
 		return
 	}
-	if ticket != r.ticket || !res.ok {
+	if r.ticket == 0 || ticket < r.first || ticket > r.ticket || !res.ok {
 		return // asked again at its time
 	}
 	asked := r.asked
@@ -167,7 +167,7 @@ func (n *Node) serveReads() {
 		n.startRound()
 	case len(r.asked) == 0:
 		r.ticket = 0
-	case n.now >= r.sent.Add(readAgain):
+	case n.now >= r.again:
 		n.askRound()
 	}
 }
@@ -193,7 +193,7 @@ func (n *Node) nextRead() core.Instant {
 	r := &n.reads
 	next := core.Never
 	if len(r.asked) > 0 {
-		next = r.sent.Add(readAgain)
+		next = r.again
 	}
 	for _, list := range [][]*read{r.asked, r.waiting, r.lagging} {
 		if len(list) > 0 {

@@ -25,8 +25,6 @@ import (
 type refusals struct {
 	seen  map[core.NodeID]core.Instant // when a member's host last refused or reset one
 	asked map[core.NodeID]core.Instant // when one was last tried for that purpose
-	// connect is when a member may be asked again for a stream that it opens (connect.go).
-	connect map[core.NodeID]core.Instant
 }
 
 const (
@@ -54,7 +52,7 @@ func (n *Node) tryConnection(id core.NodeID) {
 		return
 	}
 	n.refusals.asked[id] = n.now
-	n.sendTo(id, &wire.Envelope{Body: &wire.Envelope_Watch{Watch: &wire.Watch{}}})
+	n.sendWatch(id)
 }
 
 // refusedBy says whether a member is accused because its host refuses, and that

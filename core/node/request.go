@@ -357,6 +357,8 @@ type (
 		Unlimited       []string       // the limits of tasks, by their keys in hb.toml, that do not bind here
 		CertifiedUntil  int64          // Unix time in nanoseconds; 0: no certificate
 		OnceBy          string         // the member whose hb.toml has tasks run at most once; empty: none
+		Faults          FaultsView
+		RoundTrip       time.Duration // to the leader or to a majority of the voters, whichever is longer
 	}
 
 	// WorkView counts tasks. Ended are those that ended since this node started,
@@ -376,6 +378,7 @@ type (
 		Changing       bool // a change is under way
 		Settled        bool // the leader means to change nothing
 		Members        []VoterView
+		Faults         FaultsView
 	}
 
 	// VoterView is one member's part in the log.

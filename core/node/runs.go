@@ -22,7 +22,7 @@ func (n *Node) askRuns(client uint64, q AskRuns) {
 	for _, task := range q.Tasks[:min(len(q.Tasks), runsMost)] {
 		ask.Tasks = append(ask.Tasks, task[:])
 	}
-	limit := n.now.Add(runsLimit)
+	limit := n.now.Add(n.timeout(runsLimit))
 	if n.leader().id == 0 {
 		limit = n.now // there is nobody to wait for
 	}

@@ -12,6 +12,7 @@ import (
 	"hb/core/membership"
 	"hb/core/replog"
 	"hb/core/rolling"
+	"hb/core/route"
 	"hb/core/runner"
 	"hb/core/timetable"
 	"hb/core/wire"
@@ -89,7 +90,13 @@ func (n *Node) outer(ev Event) {
 	case StreamLost:
 		n.streamLost(ev)
 	case Undialled:
-		n.askToConnect(ev)
+		n.undialled(ev)
+	case Calling:
+		if row, ok := n.livingAt(ev.To); ok {
+			n.routes.Use(n.now, row.ID)
+		}
+	case Stalled:
+		n.pathTrouble(ev.To, ev.Via, false)
 	case Unreachable:
 		n.datagramRefused(ev.To)
 	case Seeds:
@@ -109,7 +116,7 @@ func (n *Node) outer(ev Event) {
 	case Reconfigured:
 		n.reconfigured(ev)
 	case Unfit:
-		n.fitness.why = ev.Why
+		n.condition.Obstacle = ev.Why
 	default:
 		n.outerDisk(ev)
 	}
@@ -180,6 +187,9 @@ func (n *Node) tickParts() {
 	if n.now >= n.discovery.Next() {
 		n.discover(discover.Tick{})
 	}
+	if n.now >= n.routes.Next() {
+		n.routings.do(n.now, route.Tick{})
+	}
 	if n.now >= n.replog.Next() {
 		n.replogStep(replog.Tick{})
 	}
@@ -207,7 +217,7 @@ func (n *Node) Next() core.Instant {
 	}
 	next := core.Never
 	for _, t := range [...]core.Instant{
-		n.membership.Next(), n.discovery.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
+		n.membership.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
 		n.nextRead(), n.proposals.look, n.clients.due, n.nextLife(), n.nextAgree(), n.nextLoad(),
 		n.nextStepAside(), n.nextOffer(), n.nextWards(), n.nextKeys(), n.nextAdmission(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
 	} {

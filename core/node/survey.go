@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/route"
 	"hb/core/wire"
 )
 
@@ -25,7 +26,7 @@ type surveying struct {
 // answers of those who gave one in time.
 func (n *Node) survey(id uint64, whom []core.NodeID, view func(map[core.NodeID]*wire.Position) any) {
 	n.clients.tickets++
-	s := &surveying{pending: pending{id}, nonce: n.clients.tickets, limit: n.now.Add(surveyLimit), answers: map[core.NodeID]*wire.Position{}, view: view}
+	s := &surveying{pending: pending{id}, nonce: n.clients.tickets, limit: n.now.Add(n.timeout(surveyLimit)), answers: map[core.NodeID]*wire.Position{}, view: view}
 	for _, id := range whom {
 		if id == n.self.id {
 			s.answers[id] = n.position(0)
@@ -59,6 +60,10 @@ func (n *Node) positionAsked(from core.NodeID, m *wire.PositionAsk) {
 
 // positionCame is a member's answer.
 func (n *Node) positionCame(from core.NodeID, m *wire.Position) {
+	if m.Nonce&pathNonce != 0 {
+		n.routings.do(n.now, route.Answered{Peer: from, Nonce: m.Nonce &^ pathNonce})
+		return
+	}
 	for s := range waitersOf[*surveying](n) {
 		if at := slices.Index(s.waiting, from); s.nonce == m.Nonce && at >= 0 {
 			s.waiting = slices.Delete(s.waiting, at, at+1)

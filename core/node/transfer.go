@@ -37,7 +37,7 @@ func (n *Node) transfer(id uint64, to core.NodeID) {
 	} else {
 		n.record(id, n.nameOf(to), "asked to lead")
 	}
-	n.wait(&transferring{pending: pending{id}, from: leader.id, limit: n.now.Add(transferLimit)})
+	n.wait(&transferring{pending: pending{id}, from: leader.id, limit: n.now.Add(n.timeout(transferLimit))})
 	if n.replog.Leading() {
 		n.transferAsked(to)
 		return

@@ -48,7 +48,7 @@ func (n *Node) datagram(ev Datagram) {
 			return
 		}
 		if p.Kind == wire.KindConnect {
-			n.connectAsked(p)
+			n.dialBack(p)
 			return
 		}
 		n.memberships.do(n.now, membership.Packet{From: ev.From, P: p, Cast: ev.Beacon})
@@ -78,6 +78,7 @@ func (n *Node) carryView(f membership.Effect) {
 		n.heard(f)
 	case membership.Loaded:
 		n.loaded(f)
+		n.loadDatagramCame(f.Node)
 	case membership.Reached:
 		n.reached(f)
 	case membership.MeshProbed:
@@ -139,6 +140,7 @@ func (n *Node) rowChanged(f membership.Changed) {
 	if row.ID == n.self.id {
 		return
 	}
+	n.routeRowChanged(f.Before, row)
 	if f.Before.Instance != row.Instance {
 		delete(n.peers, row.ID) // what an earlier run said of itself
 	}
@@ -148,7 +150,6 @@ func (n *Node) rowChanged(f membership.Changed) {
 	if !row.Living() {
 		delete(n.unmet, row.ID)
 		delete(n.refusals.asked, row.ID)
-		delete(n.refusals.connect, row.ID)
 	}
 	if n.unmet[row.ID] == nil && (f.Before.Status != row.Status || f.Before.Instance != row.Instance) {
 		n.emit("member-"+row.Status.String(), row.Name, f.Why)
@@ -186,19 +187,40 @@ func (n *Node) heard(f membership.Heard) {
 
 func (n *Node) loaded(f membership.Loaded) {
 	p := n.peers[f.Node]
-	p.applied = f.Applied
+	p.applied, p.heard = f.Applied, n.now
 	n.peers[f.Node] = p
 	n.heardLoad(f.Node, f.Load)
 }
 
+// loadDatagramCame notes that a member's datagrams arrive. Of one whose engine runs,
+// only the answers to heartbeats count, which show both directions.
+func (n *Node) loadDatagramCame(id core.NodeID) {
+	p := n.peers[id]
+	p.datagram = n.now
+	n.peers[id] = p
+	if !n.leading || n.roleOf(id) == "member" {
+		n.routes.GotDatagram(n.now, id)
+	}
+}
+
 // streamLost tells everybody whom it concerns that frames may be lost.
 func (n *Node) streamLost(ev StreamLost) {
+	n.pathTrouble(ev.To, ev.Via, true)
+	if row, ok := n.livingAt(ev.To); ev.Via.IsValid() || ok && n.routes.Via(row.ID) != 0 {
+		// A relay's refusal says nothing of the peer, nor does the direct link while it is bypassed.
+		if via, _ := n.addrOf(n.routes.Via(row.ID)); ok && via == ev.Via && row.Raft != 0 {
+			n.replogStep(replog.Lost{Raft: row.Raft})
+		}
+		if !ev.Via.IsValid() {
+			n.probeLost(ev)
+		}
+		return
+	}
 	if ev.Refused {
 		n.memberships.do(n.now, membership.Refused{Addr: ev.To})
 	}
 	n.discover(discover.Refused{Addr: ev.To, Reason: "no answer from there"})
 	if row, ok := n.rowAt(ev.To); ok && row.Raft != 0 {
-		delete(n.streamed, row.ID)
 		if ev.Refused {
 			n.refusals.seen[row.ID] = n.now
 			n.wardLost(row.ID)
@@ -315,19 +337,24 @@ func (n *Node) leaderChanged() {
 		n.emitAt(n.leaderRecord(leader))
 		n.notices.wanted = true
 		n.counted.leaders++
-		n.condition.look = true // other members may be watched now
-		n.runnersNewLeader()
-		n.reportLoad(true)
-		for _, pr := range n.proposals.order {
-			if n.proposals.open[pr.command.Id] != nil && (pr.sent == 0 || pr.again) {
-				n.dispatchProposal(pr)
-			}
-		}
-		if n.reads.ticket != 0 {
-			n.askRound()
-		}
+		n.condition.look, n.condition.observed = true, 0 // other members may be watched now
+		n.repeatToLeader()
 	}
 	if leader.id != 0 {
 		n.lastLeader = leader
+	}
+}
+
+// repeatToLeader sends again what a new leader lacks, or what was lost on the way to it.
+func (n *Node) repeatToLeader() {
+	n.runnersNewLeader()
+	n.reportLoad(true)
+	for _, pr := range n.proposals.order {
+		if n.proposals.open[pr.command.Id] != nil && (pr.sent == 0 || pr.again) {
+			n.dispatchProposal(pr)
+		}
+	}
+	if n.reads.ticket != 0 {
+		n.askRound()
 	}
 }

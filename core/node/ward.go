@@ -6,7 +6,6 @@ import (
 	"hb/core"
 	"hb/core/detect"
 	"hb/core/member"
-	"hb/core/wire"
 )
 
 // wards are the members whose processes this node watches: the three before it on
@@ -82,7 +81,7 @@ func (n *Node) wardsChanged() {
 
 func (n *Node) watch(id core.NodeID, w *ward) {
 	w.spoken = n.now
-	n.sendTo(id, &wire.Envelope{Body: &wire.Envelope_Watch{Watch: &wire.Watch{}}})
+	n.sendWatch(id)
 }
 
 // wardLost opens a stream again that ended. If nobody listens there any more, that

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/dispatch"
+	"hb/core/health"
 	"hb/core/ledger"
 	"hb/core/membership"
 	"hb/core/runner"
@@ -47,6 +48,8 @@ func (n *Node) carryDispatch(f dispatch.Effect) {
 			return
 		}
 		n.sendTo(f.Node, &wire.Envelope{Body: &wire.Envelope_Kill{Kill: f.Kill}})
+	case dispatch.Start:
+		n.monitors.do(n.now, health.Start(f))
 	default:
 		panic(fmt.Sprintf("node: no way to carry out %T", f))
 	}
@@ -195,6 +198,8 @@ type peer struct {
 	load    core.Load
 	loaded  bool
 	applied uint64
+	// heard is when it said so, and datagram when it last did by datagram.
+	heard, datagram core.Instant
 }
 
 // heardLoad takes a load report, a member's or this node's own.
@@ -240,8 +245,7 @@ func (n *Node) reportLoad(now bool) {
 	load := n.sample
 	load.Slots, load.Running = uint16(n.opts.Slots), uint16(n.runner.Running())
 	load.Granted = n.runner.LastGrant()
-	unfit := n.unfit()
-	if n.sayUnfit(unfit); unfit != "" || n.life.leaving != nil || n.life.stopping {
+	if n.unfit() != "" || n.life.leaving != nil || n.life.stopping {
 		load.Slots = 0
 	}
 	since := n.now.Sub(n.loadSent)

@@ -46,7 +46,9 @@ type snapping struct {
 
 // electionTimeout is the shortest time after which this member elects anew, and as a leader
 // takes its disk for stalled: both may only seem so to one that is late itself.
-func (l *Log) electionTimeout() time.Duration { return electionTicks * (l.opt.Tick + l.late.mean) }
+func (l *Log) electionTimeout() time.Duration {
+	return electionTicks * (l.opt.Tick + l.late.mean + l.late.stretch)
+}
 
 // switchEngine starts the engine when the applied log makes this member a voter
 // or learner, and stops it when it does not any more.

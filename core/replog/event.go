@@ -128,6 +128,9 @@ type Peer struct {
 	Left bool   // left on purpose, or was forgotten
 	Zone string // voters are spread over zones where they are given
 	Wish Wish
+	// Impaired says that it is up, but relayed or not fully working: others are
+	// preferred as new voters.
+	Impaired bool
 }
 
 // Wish is what people want of a member's vote.

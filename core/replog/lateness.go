@@ -14,10 +14,11 @@ import (
 // whose host is slow is heard as seldom, and followers on better hosts, whose ticks are as
 // short as ever, elect another.
 type lateness struct {
-	recent [8]time.Duration
-	count  int
-	mean   time.Duration // of all of them but the greatest
-	owed   time.Duration // time that has passed and was not given to the engine yet
+	recent  [8]time.Duration
+	count   int
+	mean    time.Duration // of all of them but the greatest
+	stretch time.Duration // what long links add to each tick (distance.go)
+	owed    time.Duration // time that has passed and was not given to the engine yet
 }
 
 const (
@@ -41,9 +42,10 @@ func (s *lateness) note(now, due core.Instant, tick time.Duration) {
 
 // ticks says whether the engine's clock moves with this tick.
 func (s *lateness) ticks(tick time.Duration) bool {
-	if s.owed += tick; s.owed < tick+s.mean {
+	slow := s.mean + s.stretch
+	if s.owed += tick; s.owed < tick+slow {
 		return false
 	}
-	s.owed = max(0, min(s.owed-tick-s.mean, tick))
+	s.owed = max(0, min(s.owed-tick-slow, tick))
 	return true
 }

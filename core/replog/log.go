@@ -185,6 +185,8 @@ func (l *Log) take(ev Event) {
 		l.saved(ev.Index)
 	case Transfer:
 		l.transfer(ev.To)
+	case RoundTrip:
+		l.late.stretch = l.stretchFor(ev.Quorum)
 	case Lost:
 		l.streamLost(ev)
 	default:

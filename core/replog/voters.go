@@ -215,11 +215,11 @@ func (l *Log) candidates(stay []core.RaftID) []core.RaftID {
 }
 
 func (l *Log) rank(p Peer, crowd map[string]int) int {
-	return 2*crowd[p.Zone] + btoi(!runsEngine(l.state.conf, p.Raft)) - promotion*btoi(p.Wish == WishVote)
+	return impairment*btoi(p.Impaired) + 2*crowd[p.Zone] + btoi(!runsEngine(l.state.conf, p.Raft)) - promotion*btoi(p.Wish == WishVote)
 }
 
-// promotion is more than any number of voters in one zone.
-const promotion = 1000
+// promotion and impairment are more than any number of voters in one zone.
+const promotion, impairment = 1000, 100
 
 // eligible says whether a member may be given a vote.
 func (l *Log) eligible(p Peer) bool { return p.Raft != 0 && p.Up && !p.Left && p.Wish < WishYield }

@@ -29,6 +29,9 @@ type Options struct {
 	Ledger func() *ledger.State
 	Voters func() []core.NodeID
 	Heir   func() bool
+	// Quorum reports whether the voters that can work reach a majority without the
+	// members for which away returns true (core/health).
+	Quorum func(away func(core.NodeID) bool) bool
 }
 
 // Event is what the node tells the machine.
@@ -259,17 +262,15 @@ func (m *Machine) rank(id core.NodeID) int {
 // may be at any moment.
 func (m *Machine) spared(now core.Instant, node core.NodeID) bool {
 	voters := m.opt.Voters()
-	if !slices.Contains(voters, node) || len(voters) == 1 {
+	away := func(id core.NodeID) bool {
+		row, known := m.opt.Ledger().Member(id)
+		return !known || row.State != ledger.Up || now < m.flying[id] || m.inTurn(row)
+	}
+	if len(voters) == 1 || m.opt.Quorum(func(id core.NodeID) bool { return id == node || away(id) }) {
 		return true
 	}
-	there := 0
-	for _, id := range voters {
-		row, known := m.opt.Ledger().Member(id)
-		if id != node && known && row.State == ledger.Up && now >= m.flying[id] && !m.inTurn(row) {
-			there++
-		}
-	}
-	return there > len(voters)/2
+	// One that neither votes nor relays between voters makes no difference.
+	return !slices.Contains(voters, node) && !m.opt.Quorum(away)
 }
 
 // inTurn reports whether a member has its turn at a task that is under way.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/health"
 	"hb/core/ledger"
 	"hb/core/wire"
 )
@@ -24,6 +25,7 @@ type crew struct {
 	most    int      // members that were drained at once
 	dead    map[core.NodeID]bool
 	warned  []string
+	links   []*wire.BrokenLink
 }
 
 var task = core.TaskID{1}
@@ -49,6 +51,9 @@ func (c *crew) lead(id core.NodeID) {
 	c.leader = id
 	c.machine = New(Options{
 		Self: id, Ledger: func() *ledger.State { return c.state }, Voters: func() []core.NodeID { return c.voters },
+		Quorum: func(away func(core.NodeID) bool) bool {
+			return health.Quorum(c.voters, func(id core.NodeID) bool { return !away(id) }, c.links)
+		},
 		Heir: func() bool { return len(c.voters) > 1 },
 	})
 	c.do(Led{})

@@ -48,11 +48,11 @@ func TestWhatWaitsForASlotHasItsIntentOnDiskAndMayBeTakenBack(t *testing.T) {
 	if got := fmt.Sprint(b.waiting()); got != "[2]" {
 		t.Fatalf("it would give back %s", got)
 	}
-	for _, n := range []int{1, 3, 2} {
+	for _, n := range []int{1, 2} {
 		k := kill(n, n)
 		k.Kill.Unstarted = true
 		b.do(k)
-		b.want(map[int]string{1: "", 2: "recall 2;", 3: ""}[n])
+		b.want(map[int]string{1: "", 2: "recall 2;"}[n])
 	}
 	b.do(unbegun(2))
 	b.want("refuse 2;")
@@ -159,4 +159,19 @@ func TestWhatHadToWaitForItsFilesIsNotTakenBackForThat(t *testing.T) {
 	b.want("exec 1;")
 	b.do(Fetched{Fence: 2})
 	held("[2]") // for a slot
+}
+
+// The leader asks for it only when the member is late, and it may move only after a refusal.
+func TestATaskThatRunsOnceIsGivenBackOnRequestUntilItHasBegun(t *testing.T) {
+	b := newBench(t, 1)
+	b.running(1)
+	b.once(2)
+	k := kill(2, 2)
+	k.Kill.Unstarted = true
+	b.do(k)
+	b.want("refuse 2;")
+	b.do(ended(1, &wire.Result{}))
+	b.want("report 1 exit 0;journal ended 1;")
+	b.once(2)
+	b.want("refuse 2;")
 }

@@ -407,8 +407,8 @@ func (m *Machine) killed(now core.Instant, k *wire.Kill) {
 	if a, ok := m.find(f); ok {
 		if !k.Unstarted {
 			m.kill(now, a, byKill)
-		} else if a.revocable() && a.cause == byItself {
-			m.giveBack(a, "it waited too long for a slot")
+		} else if a.phase <= starting && a.cause == byItself {
+			m.giveBack(a, "it was asked back before it began")
 		}
 		return
 	}
@@ -473,7 +473,7 @@ func (m *Machine) terminate(a *attempt) {
 
 // giveBack gives an attempt back, if it has not started.
 func (m *Machine) giveBack(a *attempt, why string) {
-	if a.phase == handed {
+	if a.phase == handed || a.phase == starting {
 		m.order(&wire.ToRunner_Recall{Recall: uint64(a.fence)})
 		return
 	}

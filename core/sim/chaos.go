@@ -3,6 +3,8 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
+
+	"hb/core"
 )
 
 // chaos lets things go wrong, one after the other and often several at once,
@@ -29,7 +31,7 @@ func newChaos(w *World, f Faults, end moment) *chaos {
 		{f.Partition, c.partition}, {f.OneWay, c.oneWay}, {f.Loss, c.loss},
 		{f.SlowDisk, c.slowDisk}, {f.Clock, c.clock}, {f.Stop, c.stop},
 		{f.Rot, c.rot}, {f.Wipe, c.wipe}, {f.FailSync, c.failSync}, {f.Full, c.full},
-		{f.Sever, c.sever}, {f.Move, c.move}, {f.Removal, c.removal}, {f.Reload, c.reload}, {f.Firewall, c.firewall},
+		{f.Sever, c.sever}, {f.Move, c.move}, {f.Removal, c.removal}, {f.Reload, c.reload}, {f.Firewall, c.firewall}, {f.Link, c.link},
 	} {
 		for range kind.weight {
 			c.kinds = append(c.kinds, kind.strike)
@@ -52,9 +54,12 @@ func (c *chaos) wait() {
 	})
 }
 
-// lasting draws how long a fault lasts: often short, sometimes long, never
-// beyond the end.
+// lasting draws how long a fault lasts: often short, sometimes longer than any
+// lease, never beyond the end.
 func (c *chaos) lasting() time.Duration {
+	if c.luck.IntN(25) == 0 {
+		return max(0, min(core.Lease+time.Duration(c.luck.Int64N(int64(2*core.Lease))), c.end-c.w.now))
+	}
 	d := 20*time.Millisecond + time.Duration(c.luck.ExpFloat64()*float64(2*time.Second))
 	return max(0, min(d, 8*time.Second, c.end-c.w.now))
 }

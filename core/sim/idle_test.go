@@ -57,17 +57,17 @@ func TestAnIdleClusterSendsHeartbeatsAsDatagramsAndLittleElse(t *testing.T) {
 	pass(t, w, 20*time.Second)
 	sent = traffic{}
 	pass(t, w, seconds*time.Second)
-	const beats = 2 * (voters - 1) * int(seconds*time.Second/replog.DefaultTick)
+	const beats = 2 * (voters - 1) * int(seconds*time.Second/replog.DefaultTick+1)
 	if sent.beats > beats+voters || sent.beats < beats*9/10 {
 		t.Errorf("%d heartbeats and answers as datagrams; %d expected", sent.beats, beats)
 	}
 	if rest, most := sent.datagrams-sent.beats, nodes*seconds*24/10; rest > most {
 		t.Errorf("%d other datagrams, more than 2.4 a member and second, which is %d", rest, most)
 	}
-	// A pull and its page each 10 s by each that does not vote, and each 30 s a
-	// heartbeat and its answer that keep a stream open; and once in that time, at
+	// A pull and its page each 10 s by each that does not vote, and each 5 s a
+	// probe and its reply between any two voters; and once in a minute, at
 	// most, a word to each of the three that a member watches.
-	if most := 2*(nodes-voters)*seconds/10 + 2*(voters-1)*seconds/30 + 3*nodes; sent.frames > most+voters {
+	if most := 2*(nodes-voters)*seconds/10 + voters*(voters-1)*seconds/5 + 3*nodes; sent.frames > most+voters {
 		t.Errorf("%d frames, expected at most %d", sent.frames, most)
 	}
 	t.Logf("a second: %.1f heartbeats, %.1f other datagrams, %.2f frames",

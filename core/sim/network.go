@@ -16,6 +16,9 @@ type network struct {
 	was  Network // in ordinary times
 	// cut[from][to] counts the reasons why nothing passes in that direction.
 	cut [][]int
+	// links[from][to] are the lasting faults of that direction; Heal leaves them.
+	links   [][]Link
+	tunnels map[[3]int]*tunnel // by sender, relay and receiver
 	// loss is what a host loses beside, of all that it sends and gets.
 	loss    []float64
 	streams map[[2]int]*stream
@@ -38,9 +41,11 @@ type behind struct{ since, again moment }
 
 func newNetwork(w *World, o Network) *network {
 	n := &network{w: w, luck: w.chance("network"), is: o, was: o, streams: map[[2]int]*stream{}, silent: map[int]bool{}, behind: map[[2]int]behind{}, strayed: map[netip.AddrPort]int{}, loss: make([]float64, w.options.Nodes)}
+	n.tunnels = map[[3]int]*tunnel{}
 	n.walls, n.cut = make([]int, w.options.Nodes), make([][]int, w.options.Nodes)
 	for i := range n.cut {
 		n.cut[i] = make([]int, w.options.Nodes)
+		n.links = append(n.links, make([]Link, w.options.Nodes))
 	}
 	return n
 }
@@ -56,7 +61,7 @@ func (n *network) chance(p float64) bool { return p > 0 && n.luck.Float64() < p 
 
 // loses says whether what one host sends another is lost.
 func (n *network) loses(from, to *host) bool {
-	return n.chance(n.is.Loss) || n.chance(n.loss[from.i]) || n.chance(n.loss[to.i])
+	return n.chance(n.is.Loss) || n.chance(n.loss[from.i]) || n.chance(n.loss[to.i]) || n.chance(n.links[from.i][to.i].Loss)
 }
 
 // datagram sends one packet; one to a host whose process is down comes back as
@@ -85,8 +90,9 @@ func (n *network) beacon(from *host, data []byte) {
 }
 
 func (n *network) packet(from, to *host, packet node.Datagram) {
-	delay := n.delay()
-	lost := n.loses(from, to)
+	link := n.links[from.i][to.i]
+	delay := n.delay() + link.Delay
+	lost := n.loses(from, to) || link.NoUDP || link.Small && len(packet.Data) > smallPacket
 	if n.chance(n.is.Reorder) {
 		delay += time.Duration(n.luck.Int64N(int64(20 * time.Millisecond)))
 	}
@@ -99,7 +105,7 @@ func (n *network) packet(from, to *host, packet node.Datagram) {
 			to.deliver(to.life, packet)
 			return
 		}
-		if to.powered && !packet.Beacon && n.passes(to, from) {
+		if to.powered && !packet.Beacon && n.passes(to, from) && !n.links[to.i][from.i].NoUDP {
 			n.w.after(n.delay(), func() { from.deliver(life, node.Unreachable{To: to.addr}) })
 		}
 	})

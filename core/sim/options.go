@@ -44,6 +44,9 @@ type Options struct {
 	Log replog.Limits
 	// Faults is what goes wrong during Run; the zero value is nothing.
 	Faults Faults
+	// Lasting is the chance, in percent, that some links stay broken when the faults
+	// end, and work must finish all the same (liveness.go).
+	Lasting int
 	// Clients is how many clients work during Run; default 4.
 	Clients int
 	// Watch sees every call of a client when it is over, and every task when the
@@ -117,6 +120,8 @@ type Faults struct {
 	Ambush float64
 	// Reload takes from a member, for a while, some of what tasks can need.
 	Reload int
+	// Link breaks some links for a while, in one of the ways of Link.
+	Link int
 }
 
 // AllFaults is every kind of fault, in the proportions of scripts/soak seeds.
@@ -126,6 +131,7 @@ func AllFaults() Faults {
 		Pause: 3, Kill: 4, Runner: 2, Power: 3, Blackout: 1, Partition: 4, OneWay: 2,
 		Loss: 2, SlowDisk: 2, Clock: 1, Stop: 1, Ambush: 10,
 		Rot: 2, Wipe: 1, FailSync: 1, Full: 2, Sever: 1, Move: 1, Removal: 1, Reload: 2, Firewall: 3,
+		Link: 2,
 	}
 }
 

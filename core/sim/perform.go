@@ -38,6 +38,7 @@ func (h *host) perform(eff node.Effect) {
 		h.resolve()
 	case node.Reply:
 		h.reply(e)
+	case node.SetRoute: // for calls, which the simulator does not have
 	case node.Bar:
 		h.bar(e.Node)
 	case node.SaveCertificate:

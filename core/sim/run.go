@@ -56,9 +56,11 @@ func (w *World) run() (Report, error) {
 	w.after(quiet, func() { w.calm() })
 	w.after(quiet+drainsEnd, func() { w.crowd.resumeAll() })
 	w.after(quiet+o.Quiet/settling, func() { w.crowd.closed, w.lockers.closed = true, true })
+	lasting := w.planLasting(quiet)
 	if err := w.For(o.Time); err != nil {
 		return w.report(), err
 	}
+	lasting.judgeAndRepair()
 	w.finish()
 	return w.report(), w.Err()
 }

@@ -22,6 +22,8 @@ const (
 	// time between two dials while its own stream serves.
 	callAfter  = 300 * time.Millisecond
 	lastRedial = 10 * time.Second
+	// stallAfter is how long a stream stalls before the node is told, on a local network.
+	stallAfter = 800 * time.Millisecond
 	// idleLimit closes a stream that nobody uses, without a word to anybody.
 	idleLimit = 2 * time.Minute
 )
@@ -50,6 +52,7 @@ type lane struct {
 type parcel struct {
 	whom core.NodeID
 	data []byte
+	due  moment // when it can arrive at the earliest, on a long link
 }
 
 // frame sends one frame, as netutil.Pool does: an answer on the stream of its question, if there is
@@ -58,7 +61,11 @@ type parcel struct {
 // used it for long.
 func (n *network) frame(from *host, e node.SendFrame, whom core.NodeID) {
 	to := n.w.hostAt(e.To)
-	next := parcel{whom, e.Data}
+	next := parcel{whom: whom, data: e.Data}
+	if e.Via.IsValid() {
+		n.relay(from, e)
+		return
+	}
 	if s := n.streamTo(from, to); s == nil || !s.made {
 		if asked := n.backTo(n.w.hostAt(e.On), from, whom); asked != nil && ephemeral(asked.from) == e.On {
 			n.put(asked, &asked.back, next)
@@ -96,9 +103,9 @@ func (n *network) dial(from, to *host, stranger bool) *stream {
 	}
 	n.streams[[2]int{from.i, to.i}] = s
 	s.there.moving = true
-	n.w.after(n.delay(), func() { n.arrive(s, &s.there) })
+	n.w.after(n.delay()+2*n.roundTrip(from, to)+n.links[from.i][to.i].Delay, func() { n.arrive(s, &s.there) })
 	n.w.after(callAfter, func() {
-		if n.streams[[2]int{from.i, to.i}] == s && !s.made {
+		if n.streams[[2]int{from.i, to.i}] == s && !s.made && (n.roundTrip(from, to) == 0 || n.roundTrip(from, to) > callAfter || !n.connects(from, to)) {
 			n.isBehind(s, 0)
 			n.call(from, to.addr, s.there.frames)
 		}
@@ -173,10 +180,15 @@ func (n *network) divert(from *host, frames []parcel, since moment) (unsent []pa
 
 // put sends a frame in one direction of a stream.
 func (n *network) put(s *stream, l *lane, next parcel) {
+	far := n.links[s.from.i][s.to.i].Delay
+	if l == &s.back {
+		far = n.links[s.to.i][s.from.i].Delay
+	}
+	next.due = n.w.now + far
 	l.frames = append(l.frames, next)
 	if !l.moving {
 		l.moving = true
-		n.w.after(n.delay(), func() { n.arrive(s, l) })
+		n.w.after(n.delay()+far, func() { n.arrive(s, l) })
 	}
 }
 
@@ -198,7 +210,7 @@ func (n *network) arrive(s *stream, l *lane) {
 	l.frames = l.frames[1:]
 	if l.moving = len(l.frames) > 0; l.moving {
 		// The rest follows closely; what was sent together arrives together.
-		n.w.after(time.Duration(n.luck.Int64N(int64(20*time.Microsecond))), func() { n.arrive(s, l) })
+		n.w.after(max(time.Duration(n.luck.Int64N(int64(20*time.Microsecond))), l.frames[0].due-n.w.now), func() { n.arrive(s, l) })
 	}
 	if l == &s.there {
 		s.spoken = n.w.now
@@ -214,7 +226,7 @@ func (n *network) arrive(s *stream, l *lane) {
 func (n *network) moves(s *stream, l *lane) bool {
 	lost := n.loses(s.from, s.to)
 	switch {
-	case s.to.powered && !lost && n.walls[s.to.i] == 0 && n.passes(s.from, s.to) && n.passes(s.to, s.from):
+	case !lost && n.connects(s.from, s.to) && !n.tooLarge(s, l):
 		if s.to.up() && s.to.life == s.life[1] {
 			s.made, s.stalled = true, never
 			delete(n.behind, [2]int{s.from.i, s.to.i})
@@ -231,8 +243,22 @@ func (n *network) moves(s *stream, l *lane) bool {
 		n.lose(s, 0, false)
 		return false
 	}
-	n.w.after(min(max(resend, n.w.now-s.stalled), resendMost), func() { n.arrive(s, l) })
+	rtt := n.roundTrip(s.from, s.to)
+	if s.made && l == &s.there && n.w.now-s.stalled >= stallAfter+3*rtt {
+		s.from.deliver(s.life[0], node.Stalled{To: s.to.addr})
+	}
+	n.w.after(min(max(resend+rtt, n.w.now-s.stalled), resendMost), func() { n.arrive(s, l) })
 	return false
+}
+
+// tooLarge reports whether what a stream has to carry next is lost for its size. A
+// handshake always is.
+func (n *network) tooLarge(s *stream, l *lane) bool {
+	there, back := n.links[s.from.i][s.to.i].Small, n.links[s.to.i][s.from.i].Small
+	if !s.made {
+		return there || back
+	}
+	return len(l.frames) > 0 && len(l.frames[0].data) > smallPacket && (there && l == &s.there || back && l == &s.back)
 }
 
 // answered sends on a stream on which its host has spoken what waits until that can be dialled.
@@ -261,10 +287,11 @@ func (n *network) reset(h *host) {
 	for i := range n.w.hosts {
 		delete(n.streams, [2]int{h.i, i})
 		s := n.streams[[2]int{i, h.i}]
-		if s != nil && !s.forgotten(n.w.now) && h.powered && n.passes(h, s.from) {
+		if s != nil && !s.forgotten(n.w.now) && h.powered && n.passes(h, s.from) && !n.links[h.i][i].NoTCP {
 			n.lose(s, n.delay(), true)
 		}
 	}
+	n.resetTunnels(h)
 }
 
 // ephemeral is the address from which a host's connections come.

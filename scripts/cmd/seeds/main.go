@@ -59,9 +59,9 @@ func (s settings) run() int {
 
 // options says what to simulate for one seed.
 func (s settings) options(seed uint64) sim.Options {
-	o := sim.Options{Seed: seed, Nodes: s.nodes, Time: s.time, Faults: sim.AllFaults(), Detector: s.detector, Spread: s.spread}
+	o := sim.Options{Seed: seed, Nodes: s.nodes, Time: s.time, Faults: sim.AllFaults(), Lasting: 50, Detector: s.detector, Spread: s.spread}
 	if s.calm {
-		o.Faults = sim.Faults{}
+		o.Faults, o.Lasting = sim.Faults{}, 0
 	}
 	return o
 }

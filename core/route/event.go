@@ -1,0 +1,93 @@
+package route
+
+import "hb/core"
+
+// Event is an input of the machine.
+type Event interface{ event() }
+
+type (
+	// Tick reports that time has passed; it is due at Next.
+	Tick struct{}
+
+	// Trouble reports that the path to Peer through Via (0: direct) does not
+	// carry what was sent. Failed means that a dial or a stream has failed, and
+	// is not just late.
+	Trouble struct {
+		Peer, Via core.NodeID
+		Failed    bool
+	}
+
+	// Undialled is Trouble on the direct link that a dial back may solve. Call
+	// is the number of the driver's call that waits, or 0 for frames.
+	Undialled struct {
+		Peer core.NodeID
+		Call uint64
+	}
+
+	// DialledBack reports that this member dials Peer at Peer's request.
+	DialledBack struct{ Peer core.NodeID }
+
+	// Asked reports a probe that Peer sent through Via.
+	Asked struct{ Peer, Via core.NodeID }
+
+	// Answered reports the reply to a Probe.
+	Answered struct {
+		Peer  core.NodeID
+		Nonce uint64
+	}
+
+	// Watch replaces the set of peers that are probed even while nothing is
+	// sent to them.
+	Watch struct{ Peers []core.NodeID }
+
+	// Recheck asks for a probe of Peer's current path now.
+	Recheck struct{ Peer core.NodeID }
+
+	// Restarted reports that Peer has a new process or address.
+	Restarted struct{ Peer core.NodeID }
+
+	// Forget drops all state about Peer.
+	Forget struct{ Peer core.NodeID }
+)
+
+func (Tick) event()        {}
+func (Trouble) event()     {}
+func (Undialled) event()   {}
+func (DialledBack) event() {}
+func (Asked) event()       {}
+func (Answered) event()    {}
+func (Watch) event()       {}
+func (Recheck) event()     {}
+func (Restarted) event()   {}
+func (Forget) event()      {}
+
+// Effect is an output of the machine.
+type Effect interface{ effect() }
+
+type (
+	// Probe asks for a probe to Peer through Via (0: direct). A Large one fills
+	// a packet.
+	Probe struct {
+		Peer, Via core.NodeID
+		Nonce     uint64
+		Large     bool
+	}
+
+	// DialBack asks Peer, by datagram, to open a stream to this member.
+	DialBack struct {
+		Peer core.NodeID
+		Call uint64
+	}
+
+	// Switched reports that streams to Peer go through Via (0: direct) from now
+	// on. What was sent on the previous path may be lost.
+	Switched struct{ Peer, Via core.NodeID }
+
+	// Changed reports that Broken would return something else than before.
+	Changed struct{}
+)
+
+func (Probe) effect()    {}
+func (DialBack) effect() {}
+func (Switched) effect() {}
+func (Changed) effect()  {}

@@ -1,0 +1,271 @@
+package route
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"hb/core"
+)
+
+const (
+	// watchEvery is the probe interval of a watched link that works, and
+	// relayedEvery that of a broken one.
+	watchEvery   = 5 * time.Second
+	relayedEvery = 2 * time.Second
+	// directPatience is how long, beyond three round trips, the direct link may
+	// take to answer before relays are tried.
+	directPatience = 250 * time.Millisecond
+	// brokenAfter is how long, beyond the time that a relayed handshake takes, a
+	// search lasts before its link is reported.
+	brokenAfter = 2 * time.Second
+	// searchFirst and searchMost bound the interval between rounds of a search;
+	// searchDead is the interval for a peer that is believed dead.
+	searchFirst = time.Second
+	searchMost  = 4 * time.Second
+	searchDead  = 10 * time.Second
+	// relaysAtOnce is how many relays one round tries.
+	relaysAtOnce = 3
+	// returnAfter is how many direct probes in a row must be answered before a
+	// relay is given up.
+	returnAfter = 2
+	// handshakeTrips is how many round trips the first probe through a relay
+	// takes: each direction opens a tunnel of two legs.
+	handshakeTrips = 12
+	// inUse is how long after its last frame a peer is worth a search, and
+	// keepUnused how long a broken link to it is tracked.
+	inUse      = 15 * time.Second
+	keepUnused = time.Minute
+	// dialBackAgain is the interval between requests to dial back. A peer that
+	// has asked this member is not asked for dialBackQuiet, or two members
+	// behind firewalls would ask each other for ever.
+	dialBackAgain = time.Second
+	dialBackQuiet = 10 * time.Second
+	// openMost bounds the unanswered probes that are remembered for one peer.
+	openMost = 32
+)
+
+// Options connect the machine to the member's view of its cluster. The
+// functions' results may change between steps.
+type Options struct {
+	// Relays returns the members that may relay to a peer, best first.
+	Relays func(peer core.NodeID) []core.NodeID
+	// Alive reports whether the failure detector believes that a peer lives.
+	Alive func(peer core.NodeID) bool
+	// Needed reports whether the cluster depends on the link to a peer, so that
+	// it is tracked while broken even if nothing is sent.
+	Needed func(peer core.NodeID) bool
+	// RTT returns the failure detector's round trip to a peer, or 0.
+	RTT func(peer core.NodeID) time.Duration
+}
+
+// Machine holds one member's paths. It is not safe for concurrent use.
+type Machine struct {
+	opt     Options
+	paths   map[core.NodeID]*path
+	next    core.Instant
+	nonce   uint64
+	effects []Effect
+}
+
+// New returns a machine whose paths are all direct.
+func New(opt Options) *Machine {
+	return &Machine{opt: opt, paths: map[core.NodeID]*path{}, next: core.Never}
+}
+
+// Next returns the time at which a Tick is due.
+func (m *Machine) Next() core.Instant { return m.next }
+
+// Step handles one event. The result is valid until the next Step.
+func (m *Machine) Step(now core.Instant, ev Event) []Effect {
+	m.effects = m.effects[:0]
+	switch ev := ev.(type) {
+	case Tick:
+		m.tick(now)
+	case Trouble:
+		m.trouble(now, ev)
+	case Undialled:
+		m.undialled(now, ev)
+	case DialledBack:
+		m.path(ev.Peer).dialBack = now.Add(dialBackQuiet)
+	case Asked:
+		m.asked(now, ev)
+	case Answered:
+		m.answered(now, ev)
+	case Watch:
+		m.watch(now, ev.Peers)
+	case Recheck:
+		if p := m.path(ev.Peer); p.searching == 0 {
+			m.probe(now, p, p.via)
+		}
+	case Restarted:
+		m.restarted(now, ev.Peer)
+	case Forget:
+		if p := m.paths[ev.Peer]; p != nil {
+			m.reset(p)
+			delete(m.paths, ev.Peer)
+		}
+	}
+	return m.effects
+}
+
+// Use records that a frame is sent to a peer, and returns the relay that it
+// takes, or 0 for the direct link.
+func (m *Machine) Use(now core.Instant, peer core.NodeID) core.NodeID {
+	p := m.path(peer)
+	p.used = now
+	return p.via
+}
+
+// Via returns the relay to a peer, or 0 for the direct link.
+func (m *Machine) Via(peer core.NodeID) core.NodeID {
+	if p := m.paths[peer]; p != nil {
+		return p.via
+	}
+	return 0
+}
+
+// RTT returns the round trip of the path to a peer, or 0 if it is not known.
+func (m *Machine) RTT(peer core.NodeID) time.Duration {
+	rtt := m.opt.RTT(peer)
+	if p := m.paths[peer]; p != nil && p.samples.full() && (p.via != 0 || rtt == 0 || p.watched) {
+		return p.samples.least()
+	}
+	return rtt
+}
+
+// Unreachable returns for how long no path to a peer has answered, or 0 while
+// one works.
+func (m *Machine) Unreachable(now core.Instant, peer core.NodeID) time.Duration {
+	if p := m.paths[peer]; p != nil && p.searching != 0 {
+		return max(1, now.Sub(p.searching)-handshakeTrips*m.RTT(peer))
+	}
+	return 0
+}
+
+// Confirmed reports whether the path to a peer has answered a probe lately, and
+// has given no trouble since.
+func (m *Machine) Confirmed(now core.Instant, peer core.NodeID) bool {
+	p := m.paths[peer]
+	return p != nil && p.searching == 0 && p.confirmed != 0 && now.Sub(p.confirmed) < watchEvery
+}
+
+// Bypassed reports whether a peer has lately answered on a path that the
+// failure detector's datagrams do not take.
+func (m *Machine) Bypassed(now core.Instant, peer core.NodeID) bool {
+	p := m.paths[peer]
+	return p != nil && p.searching == 0 && (p.via != 0 || p.noUDP) && now.Sub(p.confirmed) < relayedEvery+m.probeLimit(p)
+}
+
+// Link is a direct link of this member's that does not work.
+type Link struct {
+	Peer core.NodeID
+	// Via is the member that relays, or 0 if there is none.
+	Via core.NodeID
+	// UDPOnly means that streams pass.
+	UDPOnly bool
+}
+
+// Broken returns this member's broken links, sorted by peer. A dead peer looks
+// like a broken link; the caller tells them apart.
+func (m *Machine) Broken() []Link {
+	var links []Link
+	for _, p := range m.paths { // sorted below
+		if p.reported.Peer != 0 {
+			links = append(links, p.reported)
+		}
+	}
+	slices.SortFunc(links, func(a, b Link) int { return cmp.Compare(a.Peer, b.Peer) })
+	return links
+}
+
+// ExpectDatagram records that a peer owes this member a datagram, and reports
+// whether one is overdue already.
+func (m *Machine) ExpectDatagram(now core.Instant, peer core.NodeID) (overdue bool) {
+	p := m.path(peer)
+	if p.expected == 0 {
+		p.expected = now
+	}
+	if now.Sub(p.expected) < directPatience+2*m.RTT(peer) {
+		return false
+	}
+	m.wake(p, now.Add(relayedEvery))
+	return true
+}
+
+// GotDatagram records that a peer's datagram has arrived.
+func (m *Machine) GotDatagram(now core.Instant, peer core.NodeID) {
+	p := m.paths[peer]
+	if p == nil {
+		return
+	}
+	if p.expected = 0; p.noUDP {
+		p.noUDP = false
+		m.wake(p, now)
+	}
+}
+
+// ExpectNothing records that no peer owes this member a datagram any more.
+func (m *Machine) ExpectNothing(now core.Instant) {
+	for _, peer := range slices.Sorted(maps.Keys(m.paths)) {
+		m.GotDatagram(now, peer)
+	}
+}
+
+func (m *Machine) path(peer core.NodeID) *path {
+	p := m.paths[peer]
+	if p == nil {
+		p = &path{peer: peer, due: core.Never}
+		m.paths[peer] = p
+	}
+	return p
+}
+
+// wake has a path looked at no later than at.
+func (m *Machine) wake(p *path, at core.Instant) {
+	p.due = core.Earlier(p.due, at)
+	m.next = core.Earlier(m.next, at)
+}
+
+func (m *Machine) tick(now core.Instant) {
+	if now < m.next {
+		return
+	}
+	m.next = core.Never
+	for _, peer := range slices.Sorted(maps.Keys(m.paths)) {
+		p := m.paths[peer]
+		if now >= p.due {
+			p.due = core.Never
+			m.visit(now, p)
+		}
+		m.next = core.Earlier(m.next, p.due)
+	}
+}
+
+func (m *Machine) watch(now core.Instant, peers []core.NodeID) {
+	for _, p := range m.paths { // in any order: each path is changed on its own
+		p.watched = p.watched && slices.Contains(peers, p.peer)
+	}
+	for _, peer := range peers {
+		if p := m.path(peer); !p.watched {
+			p.watched = true
+			m.wake(p, now.Add(searchFirst))
+		}
+	}
+}
+
+func (m *Machine) undialled(now core.Instant, ev Undialled) {
+	p := m.path(ev.Peer)
+	switch {
+	case !m.opt.Alive(ev.Peer):
+	case ev.Call != 0:
+		m.put(DialBack(ev))
+	case now >= p.dialBack:
+		p.dialBack = now.Add(dialBackAgain)
+		m.put(DialBack(ev))
+	}
+	m.trouble(now, Trouble{Peer: ev.Peer})
+}
+
+func (m *Machine) put(f Effect) { m.effects = append(m.effects, f) }

@@ -1,0 +1,265 @@
+package route
+
+import (
+	"slices"
+	"time"
+
+	"hb/core"
+)
+
+// path is the state of the way to one peer.
+type path struct {
+	peer    core.NodeID
+	via     core.NodeID  // the relay in use; 0: the direct link
+	used    core.Instant // when the last frame was sent
+	watched bool
+	due     core.Instant // of the next visit
+
+	search
+	open      []sentProbe
+	confirmed core.Instant // when the path in use last answered
+	direct    int          // answers in a row on the direct link while a relay is in use
+	samples   samples
+	dialBack  core.Instant // no request to dial back before this
+
+	expected core.Instant // since when a datagram is expected; 0: none is
+	noUDP    bool
+	reported Link // zero: the link is not reported as broken
+}
+
+// search is the state of a search for a path that answers.
+type search struct {
+	searching core.Instant // when it began; 0: there is none
+	rounds    int
+	cursor    int         // the next relay to try
+	hint      core.NodeID // a relay that has worked for the peer
+}
+
+// sentProbe is a probe that has not been answered.
+type sentProbe struct {
+	nonce uint64
+	via   core.NodeID
+	at    core.Instant
+}
+
+// samples holds the last round trips. Their minimum leaves out handshakes and
+// queueing.
+type samples struct {
+	last  [3]time.Duration
+	count int
+}
+
+func (s *samples) add(rtt time.Duration) {
+	s.last[s.count%len(s.last)] = rtt
+	s.count++
+}
+
+func (s *samples) full() bool           { return s.count >= len(s.last) }
+func (s *samples) least() time.Duration { return slices.Min(s.last[:]) }
+
+// probeLimit returns how long an answer may take on a path that works.
+func (m *Machine) probeLimit(p *path) time.Duration {
+	return relayedEvery + handshakeTrips*m.RTT(p.peer)
+}
+
+func (m *Machine) probe(now core.Instant, p *path, via core.NodeID) {
+	m.nonce++
+	p.open = append(p.open[max(0, len(p.open)-openMost+1):], sentProbe{m.nonce, via, now})
+	m.put(Probe{Peer: p.peer, Via: via, Nonce: m.nonce, Large: p.searching != 0 || p.via != 0})
+}
+
+// wanted reports whether a path was used within d, or must be tracked anyway.
+func (m *Machine) wanted(now core.Instant, p *path, d time.Duration) bool {
+	return p.watched || p.used != 0 && now.Sub(p.used) < d
+}
+
+func (m *Machine) trouble(now core.Instant, ev Trouble) {
+	p := m.paths[ev.Peer]
+	if p == nil {
+		return
+	}
+	if ev.Via == 0 {
+		p.direct = 0
+	}
+	if ev.Via != p.via || p.searching != 0 || !m.wanted(now, p, inUse) && !m.opt.Needed(p.peer) {
+		return
+	}
+	m.beginSearch(now, p)
+	if ev.Failed {
+		// Long enough for the failure detector to find that a process has died.
+		m.wake(p, now.Add(directPatience/5))
+	}
+}
+
+// beginSearch probes the path in use, and schedules the first round for when
+// that probe is late.
+func (m *Machine) beginSearch(now core.Instant, p *path) {
+	p.searching, p.rounds, p.due = now, 0, core.Never
+	m.probe(now, p, p.via)
+	m.wake(p, now.Add(directPatience+3*m.RTT(p.peer)))
+}
+
+// asked follows a peer's probe: its path is worth trying, and a relayed one is a
+// sign that the direct link is broken.
+func (m *Machine) asked(now core.Instant, ev Asked) {
+	p := m.paths[ev.Peer]
+	switch {
+	case p == nil:
+		return
+	case ev.Via == 0:
+		if p.searching != 0 && p.rounds > 0 {
+			m.probe(now, p, 0)
+		}
+		return
+	case p.searching != 0 && p.rounds > 0 && p.hint != ev.Via:
+		m.probe(now, p, ev.Via)
+	case p.searching == 0 && p.via == 0 && m.wanted(now, p, inUse):
+		m.beginSearch(now, p)
+	}
+	p.hint = ev.Via
+}
+
+func (m *Machine) restarted(now core.Instant, peer core.NodeID) {
+	p := m.paths[peer]
+	if p == nil {
+		return
+	}
+	p.expected, p.noUDP, p.dialBack = 0, false, 0
+	if p.searching != 0 {
+		m.beginSearch(now, p)
+	}
+	m.report(now, p)
+}
+
+// visit does what is due on a path.
+func (m *Machine) visit(now core.Instant, p *path) {
+	broken := p.searching != 0 || p.via != 0 || p.expected != 0
+	switch {
+	case broken && !m.wanted(now, p, keepUnused) && !m.opt.Needed(p.peer):
+		m.reset(p)
+		return
+	case p.searching != 0:
+		m.round(now, p)
+	case p.via != 0 && now.Sub(p.confirmed) > relayedEvery+m.probeLimit(p):
+		m.beginSearch(now, p)
+	case p.via != 0:
+		m.probe(now, p, 0)
+		m.probe(now, p, p.via)
+		m.wake(p, now.Add(relayedEvery))
+	case p.expected != 0 && now.Sub(p.expected) >= relayedEvery:
+		m.probe(now, p, 0)
+		m.wake(p, now.Add(relayedEvery))
+	case p.watched:
+		m.probe(now, p, 0)
+		if p.samples.full() {
+			m.wake(p, now.Add(watchEvery))
+		} else {
+			m.wake(p, now.Add(searchFirst))
+		}
+	}
+	m.report(now, p)
+}
+
+// round probes the direct link and the next few relays.
+func (m *Machine) round(now core.Instant, p *path) {
+	wait := min(searchFirst<<min(p.rounds/4, 8), searchMost)
+	alive := m.opt.Alive(p.peer)
+	if !alive && p.rounds >= 4 {
+		wait = searchDead
+	}
+	m.probe(now, p, 0)
+	if alive || p.rounds > 0 {
+		for _, via := range m.nextRelays(p) {
+			m.probe(now, p, via)
+		}
+	}
+	p.rounds++
+	m.wake(p, now.Add(wait))
+}
+
+// nextRelays returns the relays for one round: the hint, and the others in turn.
+func (m *Machine) nextRelays(p *path) []core.NodeID {
+	all := m.opt.Relays(p.peer)
+	var some []core.NodeID
+	if slices.Contains(all, p.hint) {
+		some = append(some, p.hint)
+	}
+	if p.rounds == 0 {
+		p.cursor = 0
+	}
+	for len(some) < min(relaysAtOnce, len(all)) {
+		if via := all[p.cursor%len(all)]; !slices.Contains(some, via) {
+			some = append(some, via)
+		}
+		p.cursor++
+	}
+	return some
+}
+
+func (m *Machine) answered(now core.Instant, ev Answered) {
+	p := m.paths[ev.Peer]
+	if p == nil {
+		return
+	}
+	i := slices.IndexFunc(p.open, func(s sentProbe) bool { return s.nonce == ev.Nonce })
+	if i < 0 {
+		return
+	}
+	sent := p.open[i]
+	p.open = slices.Delete(p.open, i, i+1)
+	switch {
+	case p.searching != 0 && sent.at >= p.searching:
+		m.switchTo(now, p, sent.via)
+	case p.searching == 0 && p.via != 0 && sent.via == 0 && now.Sub(sent.at) <= m.probeLimit(p):
+		if p.direct++; p.direct >= returnAfter {
+			m.switchTo(now, p, 0)
+		}
+	}
+	if sent.via == p.via && p.searching == 0 {
+		p.confirmed = now
+		p.samples.add(now.Sub(sent.at))
+		p.noUDP = p.via == 0 && p.expected != 0 && sent.at.Sub(p.expected) >= relayedEvery+2*m.RTT(p.peer)
+	}
+	m.report(now, p)
+}
+
+// switchTo ends a search, or the use of a relay, with a path that has answered.
+func (m *Machine) switchTo(now core.Instant, p *path, via core.NodeID) {
+	p.searching, p.direct, p.confirmed, p.due = 0, 0, now, core.Never
+	m.wake(p, now.Add(relayedEvery))
+	if p.expected != 0 {
+		p.expected = now
+	}
+	if via != p.via {
+		p.via, p.samples = via, samples{}
+		m.put(Switched{Peer: p.peer, Via: via})
+	}
+}
+
+// reset forgets what is known of a path.
+func (m *Machine) reset(p *path) {
+	if p.via != 0 {
+		m.put(Switched{Peer: p.peer})
+	}
+	if p.reported != (Link{}) {
+		m.put(Changed{})
+	}
+	*p = path{peer: p.peer, due: core.Never}
+}
+
+// report updates what Broken returns for a path.
+func (m *Machine) report(now core.Instant, p *path) {
+	var link Link
+	switch {
+	case m.Unreachable(now, p.peer) >= brokenAfter:
+		link = Link{Peer: p.peer}
+	case p.via != 0:
+		link = Link{Peer: p.peer, Via: p.via}
+	case p.noUDP:
+		link = Link{Peer: p.peer, UDPOnly: true}
+	}
+	if link != p.reported {
+		p.reported = link
+		m.put(Changed{})
+	}
+}
