@@ -85,11 +85,16 @@ func (s server) taskQuery(r *http.Request) (q ledger.Query, err error) {
 		q.Since = at.UnixNano()
 	}
 	if after := words.Get("after"); after != "" {
-		if n, err := fmt.Sscanf(after, "%d-%d", &q.After.Order, &q.After.Cause); n != 2 || err != nil {
-			return q, core.Faultf(core.CodeUsage, "after=%s is not what \"next\" of the previous page says", after)
-		}
+		q.After, err = parseCursor(after)
 	}
-	return q, nil
+	return q, err
+}
+
+func parseCursor(word string) (c ledger.Cursor, err error) {
+	if n, err := fmt.Sscanf(word, "%d-%d", &c.Order, &c.Cause); n != 2 || err != nil {
+		return c, core.Faultf(core.CodeUsage, "after=%s is not what \"next\" of the previous page says", word)
+	}
+	return c, nil
 }
 
 func cursorWord(c ledger.Cursor) string { return fmt.Sprintf("%d-%d", c.Order, c.Cause) }

@@ -1,9 +1,11 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"io"
+	"math"
 	"net/http"
 	"time"
 
@@ -66,12 +68,38 @@ func (s server) transfer(r *http.Request) (any, error) {
 	return leaderOf(v), err
 }
 
-func (s server) tasks(r *http.Request) (any, error) {
+// tasks lists tasks. It asks the node for a page at a time, as the client reads.
+func (s server) tasks(r *http.Request) (*longList, error) {
 	q, err := s.taskQuery(r)
 	if err != nil {
 		return nil, err
 	}
-	return s.listTasks(r.Context(), q)
+	left := cmp.Or(q.Limit, math.MaxInt)
+	if !q.Newest {
+		q.Limit = min(left, nextPage)
+	}
+	page, err := s.listTasks(r.Context(), q)
+	doc := &Tasks{Schema: page.Schema, Tasks: []TaskRow{}}
+	return &longList{doc, "tasks", func(yield func(any, error) bool) {
+		for {
+			for i := range page.Tasks {
+				if !yield(&page.Tasks[i], nil) {
+					return
+				}
+			}
+			if doc.Next, left = page.Next, left-q.Limit; page.Next == nil || left == 0 {
+				return
+			}
+			q.Limit = min(left, nextPage)
+			if q.After, err = parseCursor(*page.Next); err == nil {
+				page, err = s.listTasks(r.Context(), q)
+			}
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+		}
+	}}, err
 }
 
 // wanted reads the task that a client describes.

@@ -255,13 +255,10 @@ func scheduleRequest(r *http.Request, c *wire.Command) node.ChangeSchedule {
 	return node.ChangeSchedule{Command: c}
 }
 
-func (s server) schedules(r *http.Request) (any, error) {
+func (s server) schedules(r *http.Request) (*longList, error) {
 	v, err := one[node.SchedulesView](r.Context(), s, node.ListSchedules{})
-	out := Schedules{Schema: "hb.schedules/1", Schedules: []Schedule{}}
-	for _, sc := range v.Schedules {
-		out.Schedules = append(out.Schedules, scheduleFor(r.Context(), sc))
-	}
-	return out, err
+	show := func(sc *wire.Schedule) Schedule { return scheduleFor(r.Context(), sc) }
+	return listOf(&Schedules{Schema: "hb.schedules/1", Schedules: []Schedule{}}, "schedules", v.Schedules, show), err
 }
 
 func (s server) schedule(r *http.Request) (any, error) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"hb/core"
@@ -32,8 +33,11 @@ type Backend interface {
 // NewServer makes the handler of the local API in front of a node. The server
 // that it is given to needs Limit.
 func NewServer(b Backend) http.Handler {
-	mux := http.NewServeMux()
+	mux, unread := http.NewServeMux(), new(atomic.Int64)
 	for pattern, r := range (server{b}).routes() {
+		if h, whole := r.handle.(handler); whole {
+			r.handle = h.bounded(unread)
+		}
 		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(r.handle)))
 	}
 	mux.Handle("/", Read.needs(nothing(mux)))

@@ -67,23 +67,31 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 		l.w.Header().Set(indexHeader, number(at.Index))
 	}
 	l.begin()
-	if reply.Body != nil {
-		if v := l.line(reply.Body); v != nil {
-			b, err := json.Marshal(v)
-			if err != nil {
-				b = encodeFault(faultOf(err))
-			} else {
-				b = append(b, '\n')
-			}
-			if _, err := l.w.Write(b); err != nil {
-				return false
-			}
-		}
+	if reply.Body != nil && l.writeLine(l.line(reply.Body)) != nil {
+		return false
 	}
 	if reply.Last {
 		return false
 	}
 	return !flush || l.control.Flush() == nil
+}
+
+// writeLine writes a document, unless it is nil.
+func (l *lines) writeLine(v any) error {
+	switch v := v.(type) {
+	case nil:
+		return nil
+	case *longList:
+		return v.writeTo(l.w)
+	}
+	b, err := json.Marshal(v)
+	if err != nil {
+		b = encodeFault(faultOf(err))
+	} else {
+		b = append(b, '\n')
+	}
+	_, err = l.w.Write(b)
+	return err
 }
 
 func (l *lines) begin() {

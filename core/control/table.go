@@ -17,7 +17,7 @@ func (s server) routes() map[string]route {
 		"GET /v1/load":               {Read, handler(s.load)},
 		"GET /v1/leader":             {Read, handler(s.leader)},
 		"POST /v1/leader/transfer":   {Admin, handler(s.transfer)},
-		"GET /v1/tasks":              {Read, handler(s.tasks)},
+		"GET /v1/tasks":              {Read, lister(s.tasks)},
 		"POST /v1/tasks":             {Submit, handler(s.submit)},
 		"POST /v1/run":               {Submit, handler(s.run)},
 		"GET /v1/tasks/defined":      {Read, handler(s.defined)},
@@ -63,7 +63,7 @@ func (s server) routes() map[string]route {
 		"POST /v1/tokens":             {Admin, handler(s.addToken)},
 		"POST /v1/tokens/{id}/revoke": {Admin, handler(s.revokeToken)},
 
-		"GET /v1/schedules":                {Read, handler(s.schedules)},
+		"GET /v1/schedules":                {Read, lister(s.schedules)},
 		"POST /v1/turns":                   {Admin, handler(s.submitTurns)},
 		"POST /v1/turns/explain":           {Read, handler(s.explainTurns)},
 		"POST /v1/schedules":               {Submit, s.owned(scheduleInBody, "replaced", s.addSchedule)},

@@ -1,11 +1,16 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
+
+	"google.golang.org/protobuf/proto"
 
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/wire"
 )
 
 const (
@@ -157,12 +162,26 @@ func (d *daemon) answer(ctx context.Context, id uint64, c *client) {
 	}
 }
 
+// size estimates the memory that a reply keeps alive while it waits for its client.
 func size(r node.Reply) int64 {
-	const aboutAnyOther = 256
-	if o, is := r.Body.(node.Output); is {
-		return int64(len(o.Data)) + aboutAnyOther
+	const aboutAnyOther, pointer = 256, 8
+	bytes := aboutAnyOther
+	switch body := r.Body.(type) {
+	case node.Output:
+		bytes += len(body.Data)
+	case node.LogRecord:
+		bytes += len(body.Text)
+		for _, c := range body.Commands {
+			bytes += aboutAnyOther + proto.Size(c)
+		}
+	case node.ValuesView:
+		// Successive views share all values but the one that has changed.
+		bytes += pointer * len(body.Values)
+		if len(body.Values) > 0 {
+			bytes += len(slices.MaxFunc(body.Values, func(a, b *wire.Value) int { return cmp.Compare(a.Index, b.Index) }).Value)
+		}
 	}
-	return aboutAnyOther
+	return int64(bytes)
 }
 
 // clients are the requests under way, by ID. Only the loop uses them.

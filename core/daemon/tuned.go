@@ -46,6 +46,10 @@ func newCollector() *collector {
 	if !tuned() || os.Getenv("GOGC") != "" {
 		c.set, c.free = func(int) {}, func() {}
 	}
+	// Garbage alone must not take a node beyond what its machine or control group has.
+	if memory := memoryHere(ownCgroup()); memory > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(int64(memory / 4 * 3))
+	}
 	c.pace(startPercent)
 	return c
 }

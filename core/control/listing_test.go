@@ -1,0 +1,71 @@
+package control
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"hb/core/ledger"
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+func TestALongListOfTasksIsAskedForInPages(t *testing.T) {
+	const all = 2*nextPage + 500
+	b := backend(func(r node.Request) []node.Reply {
+		list, is := r.(node.ListTasks)
+		if !is {
+			return example(r)
+		}
+		if list.Query.Limit == 0 || list.Query.Limit > nextPage {
+			t.Errorf("%d tasks are asked for at once", list.Query.Limit)
+		}
+		end := min(all, list.Query.After.Order+uint64(list.Query.Limit))
+		v := node.TasksView{Next: ledger.Cursor{Order: end}, More: end < all}
+		for n := list.Query.After.Order; n < end; n++ {
+			v.Tasks = append(v.Tasks, &wire.Task{Id: make([]byte, 16), Spec: &wire.Spec{Name: fmt.Sprint(n)}})
+		}
+		return last(v)
+	})
+	for query, want := range map[string]int{"": all, "limit=2001": 2001, "limit=4000": 4000, "limit=9000": all, "limit=7": 7} {
+		_, body := raw(t, b, "GET", "/v1/tasks?"+query, "")
+		var got Tasks
+		if err := json.Unmarshal([]byte(body), &got); err != nil || len(got.Tasks) != want || got.Tasks[want-1].Name != fmt.Sprint(want-1) {
+			t.Fatalf("%q: %d tasks, want %d: %v", query, len(got.Tasks), want, err)
+		}
+		if (got.Next == nil) != (want == all) || got.Next != nil && *got.Next != fmt.Sprintf("%d-0", want) {
+			t.Errorf("%q: next is %v", query, got.Next)
+		}
+	}
+}
+
+// stalled is a client that calls a function instead of reading.
+type stalled struct {
+	*httptest.ResponseRecorder
+	meanwhile func()
+}
+
+func (s stalled) Write(b []byte) (int, error) {
+	s.meanwhile()
+	return len(b), nil
+}
+
+func TestUnreadAnswersAreBounded(t *testing.T) {
+	var unread atomic.Int64
+	unread.Store(maxUnread - 3*smallAnswer)
+	large := handler(func(*http.Request) (any, error) { return strings.Repeat("x", 2*smallAnswer), nil }).bounded(&unread)
+	status := func(meanwhile func()) int {
+		w := stalled{httptest.NewRecorder(), meanwhile}
+		large.ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
+		return w.Code
+	}
+	second := 0
+	first := status(func() { second = status(func() {}) })
+	if third := status(func() {}); first != http.StatusOK || second == http.StatusOK || third != http.StatusOK {
+		t.Errorf("HTTP %d, then %d while that is unread, and %d afterwards", first, second, third)
+	}
+}
