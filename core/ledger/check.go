@@ -47,6 +47,9 @@ func Check(s *State) error {
 	if err := s.checkNeeds(); err != nil {
 		return err
 	}
+	if err := s.checkAccounts(); err != nil {
+		return err
+	}
 	x := &s.tasks
 	var c counts
 	for e := range x.all.each() {

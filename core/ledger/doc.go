@@ -113,7 +113,7 @@
 // # Bounds
 //
 // At most MaxOpen tasks or MaxOpenBytes of them may wait or run; beyond that a
-// submit is told to come back. Records of tasks that ended are kept for those
+// submit is told to come back, unless a reserve takes it (reserve.go). Records of tasks that ended are kept for those
 // who ask later: the newest KeepRecords of them or KeepBytes, whichever is less,
 // and less by Expire. A dropped record takes its --key with it. Apply drops
 // them, in the order in which the tasks ended, so all members drop the same.

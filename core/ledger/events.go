@@ -143,7 +143,7 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	o.made++
 	targets, missing := s.split(sc.Spec)
 	why := s.objection(sc)
-	if v := s.room(len(targets)); v != nil {
+	if v := s.room(sc.Spec, true, len(targets)); v != nil {
 		why = v.Message
 	}
 	if why != "" {

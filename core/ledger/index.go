@@ -28,6 +28,9 @@ type index struct {
 	taken   map[core.NodeID]map[string]uint64 // what open grants have of their member, by name
 	sharing map[string]map[uint64]uint64      // by at-most key: how many open grants have which bound
 
+	// accounts has one for each user who has had a task since the ledger was loaded.
+	accounts map[accountKey]*account
+
 	// fresh are the records that the last entry has ended, unpacked: they are asked for at once.
 	fresh map[core.TaskID]*wire.Task
 
@@ -46,7 +49,8 @@ type entry struct {
 	out  int   // of a parent: its elements with an open grant
 	ends []end // of a parent: those that have ended, in that order
 	// awaits is, of a held task, how many others it waits for.
-	awaits int
+	awaits  int
+	account *account
 }
 
 // record is the record as a message.
@@ -106,32 +110,33 @@ func sizeOf(t *wire.Task) int {
 
 func newIndex() index {
 	return index{
-		byID:    map[core.TaskID]*entry{},
-		folded:  map[core.TaskID][]*entry{},
-		keys:    map[string]*entry{},
-		all:     line{key: (*entry).submitted},
-		queued:  line{key: (*entry).submitted},
-		ended:   line{key: (*entry).endedAt},
-		granted: map[core.Fence]*entry{},
-		holders: map[string]*entry{},
-		on:      map[core.NodeID]map[core.Fence]*entry{},
-		order:   newOrder(),
-		taken:   map[core.NodeID]map[string]uint64{},
-		sharing: map[string]map[uint64]uint64{},
-		keeps:   map[int64]int{},
-		fresh:   map[core.TaskID]*wire.Task{},
+		byID:     map[core.TaskID]*entry{},
+		folded:   map[core.TaskID][]*entry{},
+		keys:     map[string]*entry{},
+		all:      line{key: (*entry).submitted},
+		queued:   line{key: (*entry).submitted},
+		ended:    line{key: (*entry).endedAt},
+		granted:  map[core.Fence]*entry{},
+		holders:  map[string]*entry{},
+		on:       map[core.NodeID]map[core.Fence]*entry{},
+		order:    newOrder(),
+		taken:    map[core.NodeID]map[string]uint64{},
+		sharing:  map[string]map[uint64]uint64{},
+		accounts: map[accountKey]*account{},
+		keeps:    map[int64]int{},
+		fresh:    map[core.TaskID]*wire.Task{},
 	}
 }
 
 // add takes in a new task.
 func (x *index) add(t *wire.Task) {
-	e := newEntry(t)
+	e := x.newEntry(t)
 	x.note(e)
 	x.place(e)
 }
 
-func newEntry(t *wire.Task) *entry {
-	e := &entry{size: sizeOf(t)}
+func (x *index) newEntry(t *wire.Task) *entry {
+	e := &entry{size: sizeOf(t), account: x.accountOf(t)}
 	e.hold(t)
 	return e
 }
@@ -193,6 +198,7 @@ func (x *index) set(e *entry, t *wire.Task) {
 // drop forgets a task that has ended, with its elements.
 func (x *index) drop(e *entry) {
 	x.ended.remove(e)
+	e.account.ended.remove(e)
 	x.finals--
 	x.endedBytes -= e.size + e.past.blockSize
 	if delete(x.fresh, e.past.id); e.past.elements > 0 {
@@ -217,6 +223,7 @@ func (x *index) place(e *entry) {
 	case e.past != nil:
 		if !e.isElement() { // elements go with their parent
 			x.ended.insert(e)
+			e.account.ended.insert(e)
 		}
 		x.countPast(e)
 		return
@@ -240,6 +247,7 @@ func (x *index) place(e *entry) {
 		x.countOut(e, 1)
 	}
 	x.openBytes += e.size
+	e.charge(1)
 }
 
 func (x *index) countPast(e *entry) {
@@ -267,6 +275,7 @@ func (x *index) unplace(e *entry) {
 		x.countOut(e, -1)
 	}
 	x.openBytes -= e.size
+	e.charge(-1)
 }
 
 // countOut keeps count of a parent's elements that are out.

@@ -68,7 +68,7 @@ func (s *State) loadTask(t *wire.Task) (*entry, error) {
 	if t.N == 0 {
 		t.Spec = s.specs.of(t.Spec)
 	}
-	e := newEntry(t)
+	e := s.tasks.newEntry(t)
 	s.tasks.note(e)
 	if e.past != nil && t.N > 0 {
 		s.lookup(t.Parent).ends = append(s.lookup(t.Parent).ends, end{t.Final, t.N})
@@ -118,6 +118,7 @@ func (s *State) finishLoading() error {
 		}
 		e.past.block = bytes.Clone(e.past.block) // without the room to grow
 		x.noteFolded(e)
+		e.account.ended.insert(e)
 	}
 	for e := range x.all.each() {
 		slices.SortFunc(e.ends, end.compare)

@@ -126,7 +126,7 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 		v := refuse(core.CodeBadInput, "schedule %q already exists, with another definition", want.Name)
 		v.Hint = "hb schedule show " + want.Name + " shows it; --replace takes the new one"
 		return "", v
-	case !known && len(s.schedules) >= MaxSchedules:
+	case !known && !s.roomForSchedule(want.Spec):
 		return "", refuse(core.CodeBusy, "there are already %d schedules, the most that a cluster can have", len(s.schedules))
 	case known:
 		return ScheduleReplaced, nil
@@ -287,7 +287,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		return
 	}
 	targets, missing := s.split(sc.Spec)
-	if o.Verdict = s.room(len(targets)); o.Verdict != nil {
+	if o.Verdict = s.room(sc.Spec, true, len(targets)); o.Verdict != nil {
 		return // the leader tries again
 	}
 	id := c.Task

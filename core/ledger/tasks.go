@@ -38,7 +38,7 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 		return
 	}
 	targets, missing := s.split(c.Spec)
-	if o.Verdict = s.room(len(targets)); o.Verdict != nil {
+	if o.Verdict = s.room(c.Spec, false, len(targets)); o.Verdict != nil {
 		return
 	}
 	if o.Verdict = s.InVain(c.Spec); o.Verdict != nil {
@@ -59,16 +59,6 @@ func sameButTime(first, again *wire.Spec) bool {
 		again.AtNanos = first.AtNanos
 	}
 	return sameWork(first, again)
-}
-
-// room refuses a task, with so many elements, when too many are open.
-func (s *State) room(elements int) *wire.Verdict {
-	if s.Open()+elements < s.bounds.open && s.tasks.openBytes < s.bounds.openBytes {
-		return nil
-	}
-	v := refuse(core.CodeBusy, "%d tasks are waiting or running, the most that a cluster can have", s.Open())
-	v.Hint = "try again when some have ended"
-	return v
 }
 
 // create puts a new task into the queue, with its elements if it has any.
@@ -269,14 +259,6 @@ func Name(t *wire.Task) string {
 		return fmt.Sprintf("%v.%d", core.TaskID(t.Parent), t.N)
 	}
 	return core.TaskID(t.Id).String()
-}
-
-// forgetOldest keeps the records of tasks that ended within their bounds.
-func (s *State) forgetOldest() {
-	x := &s.tasks // elements that have ended count, but stay for as long as others have not
-	for x.ended.len() > s.bounds.records || x.endedBytes > s.bounds.recordBytes && x.ended.len() > 0 {
-		s.forget(x.ended.entries()[0])
-	}
 }
 
 // forget drops a record and remembers that there was one.

@@ -144,7 +144,7 @@ func (s *State) setValue(o *Outcome, c *wire.SetValue) {
 		o.Verdict.Hint = "use hb set --secret, or delete it first with hb unset"
 	case c.Generation != 0 && s.judgeSecret(c) != nil:
 		o.Verdict = s.judgeSecret(c)
-	case !c.Unset && s.values.bytes-sizeOfValue(old)+size > MaxValuesBytes:
+	case !c.Unset && !s.roomForValue(o.Command, old, size):
 		o.Verdict = refuse(core.CodeBusy, "all values together have %d bytes: at most %d are allowed", s.values.bytes, MaxValuesBytes)
 		o.Verdict.Hint = "hb get lists them with their sizes; hb unset deletes one"
 	default:
@@ -202,7 +202,7 @@ func (s *State) checkValues() error {
 		last = v.Key
 		bytes += sizeOfValue(v)
 	}
-	if bytes != s.values.bytes || bytes > MaxValuesBytes || s.values.changed > s.applied {
+	if bytes != s.values.bytes || bytes > adminTier.ceiling(MaxValuesBytes) || s.values.changed > s.applied {
 		return fmt.Errorf("the values have %d bytes, not %d, and changed at %d", bytes, s.values.bytes, s.values.changed)
 	}
 	return nil

@@ -1,0 +1,201 @@
+package ledger
+
+import (
+	"fmt"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// This file keeps one user from using up a limit that all share. On top of each limit lie three
+// reserves, each a tenth of it: one for all, one also for the tasks of schedules, and one only for
+// administrators. Only who holds little may use them: at most a hundredth of the limit, or an
+// administrator half of it. Failure hooks need no reserve, for they are never refused.
+
+// A tier is how many of the reserves a request may use.
+type tier int
+
+const (
+	noTier tier = iota // below core.FeaturesReserves
+	userTier
+	scheduleTier
+	adminTier
+)
+
+// ceiling returns a limit together with the reserves of a tier.
+func (t tier) ceiling(limit int) int { return limit + int(t)*(limit/10) }
+
+// admits reports whether the total of all users may grow to total, of which own is the
+// requester's.
+func (t tier) admits(limit, total, own int) bool {
+	share := limit / 100
+	if t == adminTier {
+		share = limit / 2
+	}
+	return total <= limit || total <= t.ceiling(limit) && own <= share
+}
+
+func (s *State) tierOf(admin, scheduled bool) tier {
+	switch {
+	case s.features < core.FeaturesReserves:
+		return noTier
+	case admin:
+		return adminTier
+	case scheduled:
+		return scheduleTier
+	}
+	return userTier
+}
+
+// An accountKey names whom a task counts against: a user, or the schedules of a user.
+type accountKey struct {
+	user      string
+	scheduled bool
+}
+
+// An account is what the tasks of one accountKey hold.
+type account struct {
+	open, openBytes int
+	ended           line // without elements
+}
+
+// accountOf returns the account of a new task, and creates it if there is none.
+func (x *index) accountOf(t *wire.Task) *account {
+	if t.N > 0 {
+		if parent := x.byID[core.TaskID(t.Parent)]; parent != nil {
+			return parent.account
+		}
+	}
+	key := accountKey{t.Spec.By, t.Schedule != ""}
+	if x.accounts[key] == nil {
+		x.accounts[key] = &account{ended: line{key: (*entry).endedAt}}
+	}
+	return x.accounts[key]
+}
+
+// charge adds an open task to its account, or with sign -1 takes it out.
+func (e *entry) charge(sign int) {
+	a, tasks := e.account, 1
+	if e.task.Held {
+		tasks += int(e.task.Elements)
+	}
+	a.open += sign * tasks
+	a.openBytes += sign * e.size
+}
+
+// room refuses a task, with so many elements, when too many are open.
+func (s *State) room(spec *wire.Spec, scheduled bool, elements int) *wire.Verdict {
+	var own account
+	if a := s.tasks.accounts[accountKey{spec.By, scheduled}]; a != nil {
+		own = *a
+	}
+	t := s.tierOf(ByAdmin(spec), scheduled)
+	if t.admits(s.bounds.open, s.Open()+elements+1, own.open+elements+1) && t.admits(s.bounds.openBytes, s.tasks.openBytes+1, own.openBytes+1) {
+		return nil
+	}
+	v := refuse(core.CodeBusy, "%d tasks are waiting or running, the most that a cluster can have", s.Open())
+	v.Hint = "try again when some have ended"
+	if user, open := s.Busiest(); t != noTier && user != "" {
+		v.Hint += fmt.Sprintf("; %d are %s's, and hb tasks cancel --by %s cancels those", open, user, user)
+	}
+	return v
+}
+
+// QueueFull reports whether a new task needs a reserve.
+func (s *State) QueueFull() bool {
+	return s.Open() >= s.bounds.open || s.tasks.openBytes >= s.bounds.openBytes
+}
+
+// Busiest returns the user with the most open tasks, and their number.
+func (s *State) Busiest() (user string, open int) {
+	for key, a := range s.tasks.accounts { // the greatest is the same in any order
+		if a.open > open || a.open == open && open > 0 && key.user < user {
+			user, open = key.user, a.open
+		}
+	}
+	return user, open
+}
+
+// roomForSchedule reports whether a user may add another schedule.
+func (s *State) roomForSchedule(spec *wire.Spec) bool {
+	own := 1
+	for _, sc := range s.schedules {
+		if sc.Spec.By == spec.By {
+			own++
+		}
+	}
+	return s.tierOf(ByAdmin(spec), false).admits(MaxSchedules, len(s.schedules)+1, own)
+}
+
+// roomForValue reports whether a command may put a value of size bytes in the place of old.
+func (s *State) roomForValue(c *wire.Command, old *wire.Value, size int) bool {
+	total := s.values.bytes - sizeOfValue(old) + size
+	t := s.tierOf(c.GetAdmin(), false)
+	if total <= MaxValuesBytes || t != noTier && size <= sizeOfValue(old) {
+		return true
+	}
+	own := size
+	for _, v := range s.values.list {
+		if v != old && UserOf(v.By) == c.GetUser() {
+			own += sizeOfValue(v)
+		}
+	}
+	return t.admits(MaxValuesBytes, total, own)
+}
+
+// forgetOldest keeps the records of tasks that ended within their bounds.
+func (s *State) forgetOldest() {
+	for e := s.nextToForget(); e != nil; e = s.nextToForget() {
+		s.forget(e)
+	}
+}
+
+// nextToForget returns the record to drop, or nil if all fit. The records of accounts that have
+// few are kept on top of the bounds, as long as they fit into the reserves. Elements that have
+// ended count, but stay for as long as others of their task have not.
+func (s *State) nextToForget() *entry {
+	x, b := &s.tasks, s.bounds
+	records, bytes := x.ended.len(), x.endedBytes
+	if records == 0 || records <= b.records && bytes <= b.recordBytes {
+		return nil
+	}
+	if t := s.tierOf(true, false); records > t.ceiling(b.records) || bytes > t.ceiling(b.recordBytes) {
+		return x.ended.entries()[0]
+	}
+	var oldest *entry
+	for _, a := range x.accounts { // sums and the least are the same in any order
+		if size, few := a.fewRecords(b); few {
+			records, bytes = records-a.ended.len(), bytes-size
+		} else if first := a.ended.entries()[0]; oldest == nil || first.endedAt().compare(oldest.endedAt()) < 0 {
+			oldest = first
+		}
+	}
+	if records <= b.records && bytes <= b.recordBytes {
+		return nil
+	}
+	return oldest
+}
+
+// fewRecords reports whether an account has at most a thousandth of the records that are kept,
+// and a hundredth of their bytes, and if so returns its bytes.
+func (a *account) fewRecords(b bounds) (bytes int, few bool) {
+	if a.ended.len() > b.records/1000 {
+		return 0, false
+	}
+	for e := range a.ended.each() {
+		bytes += e.size + e.past.blockSize
+	}
+	return bytes, bytes <= b.recordBytes/100
+}
+
+// checkAccounts checks that the accounts add up to the index.
+func (s *State) checkAccounts() error {
+	var open, bytes, ended int
+	for _, a := range s.tasks.accounts { // sums are the same in any order
+		open, bytes, ended = open+a.open, bytes+a.openBytes, ended+a.ended.len()
+	}
+	if open != s.Open() || bytes != s.tasks.openBytes || ended != s.tasks.ended.len() {
+		return fmt.Errorf("the accounts have %d open tasks of %d bytes and %d records, the index %d of %d and %d", open, bytes, ended, s.Open(), s.tasks.openBytes, s.tasks.ended.len())
+	}
+	return nil
+}
