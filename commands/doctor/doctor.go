@@ -73,6 +73,7 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	g.askNode(ctx)
 	g.lookAtEnd()
 	g.lookAtTasks()
+	g.lookAtSharing(ctx)
 	g.lookAtLinks()
 	g.lookAtPorts()
 	g.lookAtAddress()

@@ -44,7 +44,8 @@ type Facts struct {
 	Token      *Token
 	Node       *Node
 	// Unable are tasks that the configuration has, and that no user is there for.
-	Unable []control.Unable
+	Unable  []control.Unable
+	Sharing Sharing
 }
 
 // Config is the configuration file.
