@@ -30,6 +30,9 @@ func TestRealScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		Deadline:            time.Now().Add(8 * time.Minute),
 		Condition: func(name string) (bool, error) {
+			if name == "users" {
+				return canBeSeveralUsers(), nil
+			}
 			if name != "machines" {
 				return false, fmt.Errorf("there is no condition %s", name)
 			}

@@ -48,12 +48,20 @@ type Node struct {
 	Slots int
 	// AllowExec lets commands run here that Tasks does not define.
 	AllowExec bool
+	// RunAs is whom such commands run as: RunAsShared or RunAsSubmitter.
+	RunAs string
 	// RunOnce says that no task of the cluster is run a second time by itself, unless
 	// somebody has called it idempotent.
 	RunOnce bool
 	// Reboot is the command that reboots this machine; empty: hb does not.
 	Reboot []string
 }
+
+// The values of Node.RunAs.
+const (
+	RunAsShared    = "shared"
+	RunAsSubmitter = "submitter"
+)
 
 // Socket is the section about who may use the local API: users by name or
 // number, groups with "@" before it, and "*" for the socket's own group.

@@ -175,7 +175,7 @@ func TestGoodKeysAreRead(t *testing.T) {
 	c, _ := Parse("f", []byte(good))
 	want := &Config{
 		Node: Node{
-			Name: "web1", Data: "/srv/hb", Socket: "/srv/hb.sock", Slots: 8, AllowExec: true, RunOnce: true, Reboot: []string{"systemctl", "reboot"},
+			Name: "web1", Data: "/srv/hb", Socket: "/srv/hb.sock", Slots: 8, AllowExec: true, RunAs: RunAsShared, RunOnce: true, Reboot: []string{"systemctl", "reboot"},
 			Bind:      []string{"10.0.0.1:7117", "[::1]:0"},
 			Advertise: []string{"{{ GetPrivateIP }}", "10.0.0.1", "[fd00::1]:99"},
 			Interface: []string{"eth0", "br-1.5"},

@@ -124,6 +124,9 @@ func (f *files) prepare(ctx context.Context, fence core.Fence, spec *wire.Spec, 
 
 // unpack makes the directory of an attempt, with what is in a bundle; nil: nothing.
 func (f *files) unpack(r io.Reader, fence core.Fence, as account) error {
+	if as.pending != nil {
+		as = as.pending()
+	}
 	root, err := runnerd.MakeWorkDir(f.dataDir, fence, as.credential != nil)
 	if err != nil {
 		return err

@@ -36,6 +36,10 @@ type definitions struct {
 	once   bool           // no task of the cluster is run a second time by itself
 	reboot []string       // what reboots this machine; empty: nothing
 
+	// submitters is nil unless commands run as their submitters. Unknown is what its unknown
+	// returned when the users were last looked up.
+	submitters *submitters
+	unknown    []string
 	ownersOnly bool // as the socket has it; only told to the cluster
 }
 
@@ -50,6 +54,8 @@ type account struct {
 	credential *wire.RunnerUser // nil: this process's own user
 	env        []string         // what the environment says of the user
 	bad        error            // why nothing can run as this user, behind a member's name
+	// pending, unless nil, says that the user is still being looked up. It waits for the account.
+	pending func() account
 }
 
 // openDefinitions looks up the users of all tasks. One that is not there keeps
@@ -62,6 +68,9 @@ func openDefinitions(o *Options, log func(bool, string)) definitions {
 	}
 	if !o.Dev && os.Geteuid() == 0 {
 		d.named = config.TaskUser
+	}
+	if d.free && o.Config.Node.RunAs == config.RunAsSubmitter {
+		d.submitters = newSubmitters(log)
 	}
 	for name, task := range o.Config.Tasks { // each on its own
 		d.byName[name] = &definition{Task: task}
@@ -79,6 +88,9 @@ func (d *definitions) lookedUp() definitions {
 	now.usual, now.byName = ownAccount(), map[string]*definition{}
 	if d.named != "" {
 		now.usual = accountOf(d.named)
+	}
+	if d.submitters != nil {
+		now.unknown = d.submitters.unknown()
 	}
 	for name, def := range d.byName { // each on its own
 		as := now.usual
@@ -150,11 +162,15 @@ func (d *definitions) complete(e *wire.RunnerExec, spec *wire.Spec) (account, er
 		if !d.free {
 			return account{}, errors.New("this member runs only the tasks that its hb.toml defines: allow_exec is false there")
 		}
-		e.Argv, e.Cwd, e.Stdin, e.User = raw(spec.Argv), spec.Cwd, spec.Stdin, d.usual.credential
+		as := d.usual
+		if d.submitters != nil {
+			as = d.submitters.account(spec.By, d.usual)
+		}
+		e.Argv, e.Cwd, e.Stdin, e.User = raw(spec.Argv), spec.Cwd, spec.Stdin, as.credential
 		if !utf8.ValidString(spec.Cwd) {
 			e.Argv, e.Cwd = raw(append([]string{"/bin/sh", "-c", enter, "sh", spec.Cwd}, spec.Argv...)), ""
 		}
-		return d.usual, d.usual.trouble()
+		return as, as.trouble()
 	}
 	def := d.byName[spec.GetName()]
 	if def == nil {
@@ -241,7 +257,7 @@ func foreign(kv string) bool {
 
 // offer is what the cluster is told: what runs here, and what would and cannot.
 func (d *definitions) offer() *wire.Offer {
-	o := &wire.Offer{Free: d.free && d.usual.bad == nil, Has: d.has, RunOnce: d.once, Reboots: len(d.reboot) > 0, OwnersOnly: d.ownersOnly}
+	o := &wire.Offer{Free: d.free && d.usual.bad == nil, Has: d.has, RunOnce: d.once, Reboots: len(d.reboot) > 0, OwnersOnly: d.ownersOnly, UnknownUsers: d.unknown}
 	unable := map[string]*wire.Unable{} // by why
 	cannot := func(bad error) *wire.Unable {
 		u := unable[bad.Error()]
@@ -297,6 +313,10 @@ func (d *definition) digest() uint64 {
 func (t *tasks) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
 	spec := t.lines.fill(o.Exec.Fence, wire.PlainSpec(grant.Spec))
 	as, err := t.may.complete(o.Exec, spec)
+	if as.pending != nil || errors.Is(err, errNoSubmitter) && spec.On == "" && !spec.All {
+		t.giveBack(o.Exec.Fence, as)
+		return
+	}
 	if err != nil {
 		t.refuse(o.Exec.Fence, err)
 		return

@@ -39,10 +39,16 @@ func (d *daemon) keepReloading(may definitions) {
 		switch {
 		case len(may.offer().Unable) > 0:
 			again = time.After(usersEvery)
-		case d.gate.Load().awaits != "":
+		case d.gate.Load().awaits != "", len(may.unknown) > 0:
 			again = time.After(groupEvery)
 		}
+		var missed <-chan struct{}
+		if may.submitters != nil {
+			missed = may.submitters.missed
+		}
 		select {
+		case <-missed:
+			d.lookAgain(&o, &may)
 		case <-wishes:
 			d.herald.reloading()
 			d.reload(&o, &may)

@@ -104,6 +104,7 @@ const (
 	excluded             // it runs the task, but not for this submitter
 	narrow               // it runs the task, otherwise
 	closedToFiles        // it runs the task, but not with this submitter's files
+	userless             // it runs commands as their submitter, and cannot as this one
 	incapable            // it is meant to, and cannot
 	unrebooted           // it does, but is not to be rebooted by hb
 	small                // it would, and does not have what that needs
@@ -132,10 +133,13 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 		}
 	}
 	if !named {
-		if free(o) {
-			return "", 0
+		switch {
+		case !free(o):
+			return noCommands, foreign
+		case slices.Contains(o.GetUnknownUsers(), spec.GetBy()):
+			return "cannot run commands as the user " + spec.By, userless
 		}
-		return noCommands, foreign
+		return "", 0
 	}
 	for _, d := range o.GetTasks() {
 		files := len(spec.GetFiles().GetId()) > 0
@@ -223,6 +227,9 @@ func remedy(spec *wire.Spec, near int) string {
 			words[i] = strconv.Quote(w)
 		}
 		return fmt.Sprintf("to allow any command on a member, set allow_exec = true under [node] in its hb.toml; to allow only this one, add [tasks.NAME] with command = [%s]", strings.Join(words, ", ")) + thenReload
+	}
+	if near == userless {
+		return fmt.Sprintf(`its hb.toml has run_as = "submitter": create the user %s there; the member notices that within seconds`, spec.By)
 	}
 	if near == excluded {
 		return fmt.Sprintf("in a member's hb.toml, who under [tasks.%s] lists the users and groups that may", spec.Name)

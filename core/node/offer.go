@@ -73,6 +73,9 @@ func OfferText(o *wire.Offer) string {
 	for _, u := range o.Unable {
 		text += "; " + UnableText(u)
 	}
+	if len(o.UnknownUsers) > 0 {
+		text += "; no commands of " + strings.Join(o.UnknownUsers, ", ")
+	}
 	return text
 }
 

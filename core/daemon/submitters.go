@@ -1,0 +1,159 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os/user"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"hb/core/node"
+	"hb/core/wire"
+	"hb/netutil"
+)
+
+const (
+	// firstUserID is the lowest ID that is not a system account's: UID_MIN of login.defs(5).
+	firstUserID = 1000
+	// accountLasts is how long an account is used before it is looked up again.
+	accountLasts = 10 * time.Second
+	// maxUnknownUsers bounds the list of missing users that the cluster is told.
+	maxUnknownUsers = 256
+)
+
+// errNoSubmitter is wrapped by the error of an account that commands cannot run as.
+var errNoSubmitter = errors.New(`runs commands as their submitter (run_as = "submitter")`)
+
+// submitters finds the accounts that commands run as under run_as = "submitter". The loop calls
+// it, so only /etc/passwd is read at once: a directory server may take seconds, and is asked in
+// the background.
+type submitters struct {
+	isLocal func(name string) bool
+	lookUp  func(name string) (as account, system bool)
+	log     func(warn bool, text string)
+	missed  chan struct{} // receives when a user turns out to be missing
+
+	mu     sync.Mutex
+	byName map[string]*submitterAccount
+}
+
+// submitterAccount is the last result of looking up a user.
+type submitterAccount struct {
+	as     account
+	system bool          // its commands run as the shared user
+	at     time.Time     // of the result; zero before the first
+	done   chan struct{} // closed when the lookup in progress has ended; nil if there is none
+}
+
+func newSubmitters(log func(bool, string)) *submitters {
+	return &submitters{
+		isLocal: func(name string) bool { _, err := user.Lookup(name); return err == nil },
+		lookUp:  lookUpSubmitter, log: log, missed: make(chan struct{}, 1), byName: map[string]*submitterAccount{},
+	}
+}
+
+// lookUpSubmitter finds the user with exactly this name. A submitter whose own machine has no
+// name for it has a number instead, which may be somebody else's here.
+func lookUpSubmitter(name string) (as account, system bool) {
+	u, err := netutil.FindUser(name)
+	if err != nil || u.Username != name {
+		return account{bad: fmt.Errorf("%w, and has no user %s", errNoSubmitter, name)}, false
+	}
+	if id, err := strconv.Atoi(u.Uid); err != nil || id < firstUserID || id == nobody {
+		return account{}, true
+	}
+	if as = accountOf(name); as.bad != nil {
+		as.bad = fmt.Errorf("%w, and %w", errNoSubmitter, as.bad)
+	}
+	return as, false
+}
+
+// account returns whom the commands of a submitter run as: that user, or else shared.
+func (s *submitters) account(name string, shared account) account {
+	if name == "" || name == "root" {
+		return shared
+	}
+	last := s.last(name)
+	if time.Since(last.at) > accountLasts {
+		done := s.refresh(name)
+		switch {
+		case s.isLocal(name):
+			<-done
+			last = s.last(name)
+		case last.at.IsZero():
+			return account{bad: fmt.Errorf("is still looking up the user %s", name), pending: func() account {
+				<-done
+				return s.account(name, shared)
+			}}
+		}
+	}
+	if last.system {
+		return shared
+	}
+	return last.as
+}
+
+func (s *submitters) last(name string) submitterAccount {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byName[name] == nil {
+		s.byName[name] = &submitterAccount{}
+	}
+	return *s.byName[name]
+}
+
+// refresh looks up a user in the background, unless that is under way. The channel is closed
+// when the result is there.
+func (s *submitters) refresh(name string) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	entry := s.byName[name]
+	if entry.done != nil {
+		return entry.done
+	}
+	done := make(chan struct{})
+	entry.done = done
+	go func() {
+		defer close(done)
+		as, system := s.lookUp(name)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if as.bad != nil && entry.as.bad == nil {
+			s.log(true, "this node "+as.bad.Error())
+			select {
+			case s.missed <- struct{}{}:
+			default:
+			}
+		}
+		*entry = submitterAccount{as: as, system: system, at: time.Now()}
+	}()
+	return done
+}
+
+// unknown looks for the missing users again, and returns the names of those that still are.
+func (s *submitters) unknown() []string {
+	s.mu.Lock()
+	names := slices.Sorted(maps.Keys(s.byName))
+	s.mu.Unlock()
+	names = slices.DeleteFunc(names, func(name string) bool {
+		if s.last(name).as.bad != nil {
+			<-s.refresh(name)
+		}
+		return s.last(name).as.bad == nil
+	})
+	return names[:min(len(names), maxUnknownUsers)]
+}
+
+// giveBack tells the node that an attempt has not begun, so that it is assigned again. If its
+// user is being looked up, it waits for that first.
+func (t *tasks) giveBack(fence uint64, as account) {
+	t.spawn(func() {
+		if as.pending != nil {
+			as.pending()
+		}
+		t.tell(node.RunnerAnswer{Body: &wire.FromRunner_Unbegun{Unbegun: fence}})
+	})
+}
