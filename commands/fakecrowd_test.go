@@ -64,11 +64,11 @@ func crowdStatus(s node.StatusView, count int) node.StatusView {
 
 // crowdProbe has all answer but the dead.
 func crowdProbe(count int, id core.NodeID) node.ProbeView {
-	way := node.Reach{OK: true, RTT: time.Millisecond}
+	way, link := node.Reach{OK: true, RTT: time.Millisecond}, fakeLink(0)
 	if int(id) == count-9 || int(id) == count-8 { // as above
-		way = node.Reach{Error: "no answer"}
+		way, link = node.Reach{Error: "no answer"}, fakeLink(20)
 	}
-	return node.ProbeView{UDP: way, TCP: way}
+	return node.ProbeView{UDP: way, TCP: way, Link: link}
 }
 
 // crowdMesh has all hear each other but the dead.
@@ -81,7 +81,7 @@ func crowdMesh(count int, whom []core.NodeID) (v node.MeshView) {
 		for _, to := range whom {
 			p := node.MeshPair{From: from, To: to, Known: all[to-1].Status != core.Dead, RTT: -1, Status: all[to-1].Status}
 			if p.Arrives = answers && p.Known; p.Arrives {
-				p.RTT = time.Millisecond
+				p.RTT, p.Sent, p.Answered = time.Millisecond, 20, 20
 			}
 			if from != to {
 				v.Pairs = append(v.Pairs, p)

@@ -5,24 +5,47 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/linkprobe"
 	"hb/core/node"
 )
 
+// fakeLink is the result of 20 probes, of which some are lost on the way out.
+func fakeLink(lost int) linkprobe.Result {
+	if lost == 20 {
+		return linkprobe.Result{Sent: 20}
+	}
+	return linkprobe.Result{
+		Sent: 20, Answered: 20 - lost, Best: time.Millisecond, Worst: 2 * time.Millisecond, Heard: true,
+		Out:  linkprobe.Direction{Sent: 20, Received: 20 - lost, Passed: linkprobe.Full},
+		Back: linkprobe.Direction{Sent: 20 - lost, Received: 20 - lost, Passed: linkprobe.Full},
+	}
+}
+
+// probe has b answer. At port 7003 is a link that loses packets on the way out, and large ones on
+// the way back; at port 7004 an old member.
 func (f *fake) probe(q node.Probe) any {
 	if n := f.crowd(); n > 0 {
 		return crowdProbe(n, q.Node)
 	}
-	if q.Node == 2 || q.Addr.Port() == 7002 {
+	if port := q.Addr.Port(); q.Node == 2 || port >= 7002 && port <= 7004 {
 		ok := node.Reach{OK: true, RTT: 1250 * time.Microsecond}
 		via := ok
 		via.Node = "d"
-		return node.ProbeView{UDP: ok, TCP: ok, Via: []node.Reach{via}}
+		v := node.ProbeView{UDP: ok, TCP: ok, Via: []node.Reach{via}, Link: fakeLink(0)}
+		switch port {
+		case 7003:
+			v.Link = fakeLink(6)
+			v.Link.Back.Passed, v.Link.Back.Dropped = 0, linkprobe.Large
+		case 7004:
+			v.Mode, v.Link.Out, v.Link.Back = linkprobe.Pings, linkprobe.Direction{}, linkprobe.Direction{}
+		}
+		return v
 	}
-	return node.ProbeView{UDP: node.Reach{Error: "no answer"}, TCP: node.Reach{Error: "connection refused"}, Via: []node.Reach{{Node: "b", Error: "no answer"}}}
+	return node.ProbeView{Link: fakeLink(20), UDP: node.Reach{Error: "no answer"}, TCP: node.Reach{Error: "connection refused"}, Via: []node.Reach{{Node: "b", Error: "no answer"}}}
 }
 
 // mesh is one of a (1), b (2), c (3) and d (4), of which c does not answer and d
-// hears a but is not heard; alone there are a and c, many have more members, of which all is well.
+// hears a but is not heard, and loses some of what b sends; alone there are a and c, many have more members, of which all is well.
 func (f *fake) mesh(q node.ProbeMesh) any {
 	if n := f.crowd(); n > 0 {
 		return crowdMesh(n, q.Members)
@@ -55,6 +78,13 @@ func (f *fake) mesh(q node.ProbeMesh) any {
 				p.Arrives, p.RTT = false, -1
 			case from.ID == 1 && to.ID == 4:
 				p.RTT, p.Status = -1, core.Suspect
+			}
+			link := fakeLink(0)
+			if from.ID == 2 && to.ID == 4 {
+				link = fakeLink(6)
+			}
+			if p.RTT >= 0 {
+				p.Sent, p.Answered, p.Best, p.Worst, p.Packets = link.Sent, link.Answered, link.Best, link.Worst, link.Out
 			}
 			v.Pairs = append(v.Pairs, p)
 		}

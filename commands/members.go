@@ -32,11 +32,14 @@ NAME, or read the list through a pipe (hb members | less).
               (on purpose); or unreachable (this node hears nothing of it, and
               cannot confirm that it is dead)
     ROLE      leader, voter, learner (will vote soon) or member (hb help voters)
-    STRESS    its load, from 0 (idle) to 1000 (saturated)
-    RTT       how long a packet takes from this node to the member and back
+    STRESS    its load, from 0 (idle) to 1000 (saturated); none if it is gone
+    RTT       how long the latest packet took from this node to the member and
+              back; none while the member does not answer directly
     TASKS     running tasks/slots; "drained" if it gets no new tasks
     APPLIED   the last entry of the replicated log that it has applied
     HAS       what tasks can reserve there (hb run --need), as used/total
+    CONTACT   how long ago the last UDP packet came directly from it; this grows
+              with the size of the cluster. It is not in -o plain
 
 Members that left more than an hour ago appear only with --status left or by
 name. Below the table, on stderr, hb explains why a member is suspect or dead:
@@ -184,7 +187,7 @@ func keys(m map[string]string) []string {
 func membersState(list *control.Members) string {
 	still := slices.Clone(list.Members)
 	for i := range still {
-		still[i].RTT, still[i].Stress, still[i].Applied = nil, nil, nil
+		still[i].RTT, still[i].Stress, still[i].Applied, still[i].LastContact = nil, nil, nil, nil
 	}
 	b, err := json.Marshal(still)
 	if err != nil {
@@ -231,6 +234,11 @@ func membersTable(c *call, list *control.Members) *render.Table {
 	if equipped { // else all that there is to need is in use by nobody
 		t.Header, t.Shrink, t.Drop = append(t.Header, "HAS"), append(t.Shrink, 11), append(t.Drop, 11)
 	}
+	forPeople := c.form != "plain" // scripts find HAS, which may be missing, in the last column
+	if forPeople {
+		t.Drop = slices.Insert(t.Drop, 3, len(t.Header))
+		t.Header = append(t.Header, "CONTACT")
+	}
 	for _, m := range list.Members {
 		status := m.Status
 		if c.Bool("agreed") {
@@ -243,9 +251,24 @@ func membersTable(c *call, list *control.Members) *render.Table {
 		if equipped {
 			row = append(row, thingsText(m.Has))
 		}
+		if forPeople {
+			row = append(row, contactAge(m.LastContact, time.Now()))
+		}
 		t.Rows = append(t.Rows, row)
 	}
 	return t
+}
+
+// contactAge shows how long ago a member was heard; empty if never.
+func contactAge(at *time.Time, now time.Time) string {
+	if at == nil {
+		return ""
+	}
+	age := max(now.Sub(*at), 0)
+	if age < 10*time.Second {
+		return fmt.Sprintf("%.1fs", age.Seconds())
+	}
+	return core.FormatDuration(age.Round(time.Second))
 }
 
 func printMembers(c *call, list *control.Members) error {

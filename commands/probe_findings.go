@@ -37,6 +37,11 @@ func (m *matrix) words() (lines []string) {
 	lines = append(lines, m.groups("%s got no answer from %s, although packets arrive both ways: many are lost", func(i, j int) bool {
 		return m.members[i].Answered && m.pairs[i][j].RTT == nil && yes(m.pairs[i][j].Arrives) && yes(m.pairs[j][i].Arrives)
 	})...)
+	lines = append(lines, m.directed("some of what %s sends to %s is lost", func(i, j int) bool { return m.pairs[i][j].Packets.Lossy() })...)
+	lines = append(lines, m.groups("packets between %s and %s are lost, in one direction or both", func(i, j int) bool {
+		return m.pairs[i][j].Packets == nil && m.pairs[i][j].Pings.Lossy()
+	})...)
+	lines = append(lines, m.directed("large packets from %s to %s are lost; "+needsMTU, func(i, j int) bool { return m.pairs[i][j].Packets.DropsLarge() })...)
 	if more := len(lines) - mostFindings; more > 0 {
 		lines = append(lines[:mostFindings], strconv.Itoa(more)+" more lines like these are left out; hb probe --mesh -o plain lists every pair")
 	}
@@ -45,7 +50,16 @@ func (m *matrix) words() (lines []string) {
 
 // groups says the same of all pairs that are meant, in one line for those members that have
 // it with the same others.
-func (m *matrix) groups(format string, meant func(i, j int) bool) (lines []string) {
+func (m *matrix) groups(format string, meant func(i, j int) bool) []string {
+	return m.grouped(format, true, meant)
+}
+
+// directed is groups for a statement that says nothing of the other direction.
+func (m *matrix) directed(format string, meant func(i, j int) bool) []string {
+	return m.grouped(format, false, meant)
+}
+
+func (m *matrix) grouped(format string, mutual bool, meant func(i, j int) bool) (lines []string) {
 	with := make([][]int, len(m.members))
 	for i := range m.members {
 		for j := range m.members {
@@ -64,7 +78,7 @@ func (m *matrix) groups(format string, meant func(i, j int) bool) (lines []strin
 		for k := range m.members {
 			for _, j := range others {
 				if same(k) {
-					said[[2]int{k, j}], said[[2]int{j, k}] = true, true
+					said[[2]int{k, j}], said[[2]int{j, k}] = true, mutual || said[[2]int{j, k}]
 				}
 			}
 		}

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,10 +27,23 @@ func runProbeMesh(c *call) error {
 	if err != nil {
 		return err
 	}
-	mesh, err := client.ProbeMesh(ctx, whom)
-	if err != nil {
+	var total meshTotal
+	ended := c.repeatProbe(func(ctx context.Context) error {
+		mesh, err := client.ProbeMesh(ctx, whom)
+		if err == nil {
+			total.add(mesh)
+		}
 		return err
+	})
+	if total.probes == 0 {
+		return ended
 	}
+	return cmp.Or(ended, printMesh(c, &total, dead))
+}
+
+// printMesh prints the sum of the meshes and their problems; with any, the exit code is 1.
+func printMesh(c *call, total *meshTotal, dead []string) error {
+	mesh := total.mesh
 	dead = slices.DeleteFunc(dead, func(name string) bool {
 		return slices.ContainsFunc(mesh.Members, func(m control.MeshMember) bool { return m.Name == name })
 	})
@@ -60,12 +74,13 @@ func runProbeMesh(c *call) error {
 			return err
 		}
 	}
-	words := m.words()
-	if c.form == "table" && !c.quiet {
-		for _, line := range words {
-			fmt.Fprintln(c.stderr, "hb: "+render.Safe(line))
+	if c.IsSet("count") && c.form == "table" {
+		if err := total.printSummary(c); err != nil {
+			return err
 		}
 	}
+	words := m.words()
+	c.printNotes(slices.Concat(words, m.unmeasured()))
 	if len(words) > 0 {
 		return exit(1)
 	}
@@ -116,9 +131,9 @@ func pairRecords(mesh *control.Mesh) (records []any) {
 }
 
 func pairsTable(mesh *control.Mesh) *render.Table {
-	t := &render.Table{Header: []string{"FROM", "TO", "PACKETS", "RTT", "STATUS"}}
+	t := &render.Table{Header: []string{"FROM", "TO", "PACKETS", "RTT", "STATUS", "LOSS", "ONE WAY", "LARGE"}}
 	for _, p := range mesh.Pairs {
-		t.Rows = append(t.Rows, []string{p.From, p.To, fate(p), rtt(p.RTT), orEmpty(p.Status)})
+		t.Rows = append(t.Rows, []string{p.From, p.To, fate(p), rtt(p.RTT), orEmpty(p.Status), pingLoss(p.Pings), directionLoss(p.Packets), largeText(p.Packets)})
 	}
 	return t
 }
@@ -176,6 +191,9 @@ func (m *matrix) table() *render.Table {
 			if p.RTT != nil {
 				cell = rtt(p.RTT)
 			}
+			if damage := pairDamage(p); damage != "" {
+				cell += ", " + damage
+			}
 			if s := orEmpty(p.Status); s != "" && s != "alive" {
 				cell += " (" + s + ")"
 			}
@@ -204,7 +222,7 @@ func (m *matrix) summary() *render.Table {
 		of := "/" + strconv.Itoa(len(m.members)-1)
 		t.Rows = append(t.Rows, []string{
 			member.Name, strconv.Itoa(arrives) + of, strconv.Itoa(hears) + of, rtt(slowest),
-			hostlist.Few(m.names(func(j int) bool { return no(m.pairs[i][j].Arrives) })),
+			hostlist.Few(m.names(func(j int) bool { return loses(m.pairs[i][j]) })),
 		})
 	}
 	return t
@@ -218,7 +236,7 @@ func (m *matrix) losers() (worst []int) {
 		most, at := 0, 0
 		for i := range m.members {
 			lost := len(m.names(func(j int) bool {
-				return i != j && !out[i] && !out[j] && (no(m.pairs[i][j].Arrives) || no(m.pairs[j][i].Arrives))
+				return i != j && !out[i] && !out[j] && (loses(m.pairs[i][j]) || loses(m.pairs[j][i]))
 			}))
 			if lost > most {
 				most, at = lost, i
@@ -263,6 +281,9 @@ func (m *matrix) names(meant func(i int) bool) (list []string) {
 	}
 	return list
 }
+
+// loses reports whether a direction loses some packets, or all.
+func loses(p control.MeshPair) bool { return no(p.Arrives) || pairDamage(p) != "" }
 
 func yes(b *bool) bool { return b != nil && *b }
 func no(b *bool) bool  { return b != nil && !*b }

@@ -32,6 +32,7 @@
 //	          agree       which silent members the log shall call down, and when
 //	          spread      which news rides on which packet, and how often
 //	          membership  table, detector and spreading composed: the weak view as one machine
+//	          linkprobe   round-trip time, loss and packet sizes of the link to a member
 //	          discover    beacons, seeds, joining
 //	          seal        datagrams that only members read, and only members made
 //	          route       which path a stream takes: direct, dialled back, or through a relay

@@ -27,6 +27,17 @@ type Probe struct {
 	UDP    Reach  `json:"udp"`
 	TCP    Reach  `json:"tcp"`
 	Via    []Via  `json:"via"`
+	// Pings counts the UDP round trips on the direct link.
+	Pings *Pings `json:"pings"`
+	// Out is the direction to the target, Back the other one; null: not measured.
+	Out  *Direction `json:"out"`
+	Back *Direction `json:"back"`
+	// Heard says whether any UDP packet came directly from the target during the probe.
+	Heard bool `json:"heard"`
+	// Unmeasured says why Out and Back cannot be measured with this target; null: they can.
+	Unmeasured *string `json:"unmeasured"`
+	// AnsweredBy is another node that answered at the target's address; null: none did.
+	AnsweredBy *string `json:"answered_by"`
 }
 
 // Reach is one way to a node. RTT is null if the node did not answer, Error if it did.
@@ -57,6 +68,8 @@ type MeshMember struct {
 	Name     string `json:"name"`
 	Self     bool   `json:"self"`
 	Answered bool   `json:"answered"`
+	// Unmeasured says why directions to and from it cannot be measured; null: they can.
+	Unmeasured *string `json:"unmeasured"`
 }
 
 // MeshPair is one direction between two members, by name.
@@ -69,6 +82,10 @@ type MeshPair struct {
 	RTT *float64 `json:"rtt_seconds"`
 	// Status is To's status as From sees it; null: From did not report it.
 	Status *string `json:"status"`
+	// Pings counts the round trips that From began; null: it did not report them.
+	Pings *Pings `json:"pings"`
+	// Packets counts the packets of this direction; null: not measured.
+	Packets *Direction `json:"packets"`
 }
 
 type probeBody struct {
@@ -98,7 +115,7 @@ func (s server) probe(r *http.Request) (any, error) {
 	faults := make([]error, len(want.Targets))
 	var all sync.WaitGroup
 	for i, target := range want.Targets {
-		all.Go(func() { out.Results[i], faults[i] = s.probeOne(r.Context(), &members, target) })
+		all.Go(func() { out.Results[i], faults[i] = s.probeOne(r.Context(), &members, target, len(want.Targets)) })
 	}
 	all.Wait()
 	for _, err := range faults {
@@ -109,11 +126,12 @@ func (s server) probe(r *http.Request) (any, error) {
 	return out, nil
 }
 
-func (s server) probeOne(ctx context.Context, members *node.MembersView, target string) (Probe, error) {
+func (s server) probeOne(ctx context.Context, members *node.MembersView, target string, among int) (Probe, error) {
 	ask, fault := probeTarget(ctx, members, target)
 	if fault != nil {
 		return Probe{}, fault
 	}
+	ask.Among = among
 	v, err := one[node.ProbeView](ctx, s, ask)
 	return probeOf(v, target), err
 }
@@ -160,6 +178,9 @@ func (s server) probeMesh(r *http.Request) (any, error) {
 
 func probeOf(v node.ProbeView, target string) Probe {
 	out := Probe{Target: target, UDP: reachOf(v.UDP), TCP: reachOf(v.TCP), Via: []Via{}}
+	out.Pings = pingsOf(v.Link.Sent, v.Link.Answered, v.Link.Best, v.Link.Worst, v.UDP.OK)
+	out.Out, out.Back, out.Heard = directionOf(v.Link.Out), directionOf(v.Link.Back), v.Link.Heard
+	out.Unmeasured, out.AnsweredBy = unmeasured(v.Mode), text(v.AnsweredBy)
 	for _, via := range v.Via {
 		out.Via = append(out.Via, Via{Node: via.Node, OK: via.OK, RTT: known(via.RTT.Seconds(), via.OK)})
 	}
@@ -175,12 +196,13 @@ func meshOf(v node.MeshView) Mesh {
 	who := names{}
 	for _, m := range v.Members {
 		who[m.ID] = m.Name
-		out.Members = append(out.Members, MeshMember{ID: m.ID.String(), Name: m.Name, Self: m.Self, Answered: m.Answered})
+		out.Members = append(out.Members, MeshMember{ID: m.ID.String(), Name: m.Name, Self: m.Self, Answered: m.Answered, Unmeasured: known(tooOld, m.Old)})
 	}
 	for _, p := range v.Pairs {
 		out.Pairs = append(out.Pairs, MeshPair{
 			From: who.of(p.From), To: who.of(p.To), Arrives: known(p.Arrives, p.Known),
 			RTT: known(p.RTT.Seconds(), p.RTT >= 0), Status: known(p.Status.String(), p.Status != 0),
+			Pings: pingsOf(p.Sent, p.Answered, p.Best, p.Worst, p.RTT >= 0), Packets: directionOf(p.Packets),
 		})
 	}
 	return out

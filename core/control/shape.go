@@ -93,19 +93,20 @@ func memberOf(v *node.MemberView) Member {
 		Role:    v.Role,
 		Self:    v.Self,
 		Drained: v.Drained,
-		Stress:  known(int(v.Load.Stress), v.Loaded),
+		Stress:  known(int(v.Load.Stress), v.Loaded && (v.Status == core.Alive || v.Status == core.Suspect)),
 		RTT:     span(v.RTT),
 		Tasks: Slots{
 			Running: known(int(v.Load.Running), v.Loaded),
 			Slots:   known(int(v.Load.Slots), v.Loaded),
 		},
-		Applied:  position(v.Applied),
-		Version:  text(v.Version),
-		Tags:     tags,
-		Has:      thingsOf(v),
-		Instance: uint32(v.Instance),
-		Since:    wallTime(v.Since),
-		Blame:    text(v.Blame),
+		Applied:     position(v.Applied),
+		Version:     text(v.Version),
+		Tags:        tags,
+		Has:         thingsOf(v),
+		Instance:    uint32(v.Instance),
+		Since:       wallTime(v.Since),
+		Blame:       text(v.Blame),
+		LastContact: wallTime(v.LastContact),
 	}
 }
 

@@ -38,6 +38,8 @@ type Member struct {
 	Instance uint32            `json:"instance"`
 	Since    *time.Time        `json:"since"`
 	Blame    *string           `json:"blame"` // who suspects it, and why
+	// LastContact is when a UDP packet last came directly from it; null: never, or it is this node.
+	LastContact *time.Time `json:"last_contact"`
 }
 
 // Slots is how many tasks run on a member, and how many may run at once.

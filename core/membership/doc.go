@@ -29,7 +29,7 @@
 //     come: in a crowd of a thousand that saves four fifths of what is sent.
 //   - heal.go: the dead are pinged now and then, so that halves find each other.
 //   - leave.go: a departure is told until three members have acknowledged it.
-//   - reach.go: an operator's probe; mesh.go: one of each member by each.
+//   - reach.go: an operator's probe.
 //   - steady.go: who is accused so often, though it refutes, that it is of no use.
 //   - notes.go: two processes with one identity, two members with one name.
 //

@@ -60,19 +60,14 @@ type (
 
 	// Reach probes an address for an operator: directly, and through up to
 	// Helpers other living members when Target is one. Reached follows for each
-	// way. A zero Target asks whoever is there.
+	// way. A zero Target asks whoever is there. Wait is how long answers may
+	// take, if that is more than a second.
 	Reach struct {
 		Ticket  uint64
 		Target  core.NodeID
 		Addr    netip.AddrPort
 		Helpers int
-	}
-
-	// MeshProbe has this node ping members and listen whom of them it hears, as
-	// all of them are to do at the same time. MeshProbed follows.
-	MeshProbe struct {
-		Ticket uint64
-		Whom   []core.NodeID
+		Wait    time.Duration
 	}
 
 	// Roll asks for a roll call: all living members are pinged at once, and the
@@ -90,18 +85,17 @@ type (
 	Leave struct{}
 )
 
-func (Tick) event()      {}
-func (Packet) event()    {}
-func (Rows) event()      {}
-func (Refused) event()   {}
-func (Report) event()    {}
-func (Notice) event()    {}
-func (Reach) event()     {}
-func (MeshProbe) event() {}
-func (Roll) event()      {}
-func (Retag) event()     {}
-func (Move) event()      {}
-func (Leave) event()     {}
+func (Tick) event()    {}
+func (Packet) event()  {}
+func (Rows) event()    {}
+func (Refused) event() {}
+func (Report) event()  {}
+func (Notice) event()  {}
+func (Reach) event()   {}
+func (Roll) event()    {}
+func (Retag) event()   {}
+func (Move) event()    {}
+func (Leave) event()   {}
 
 // Effect is what the machine wants done or known.
 type Effect interface{ effect() }
@@ -170,12 +164,6 @@ type (
 		RTT    time.Duration
 	}
 
-	// MeshProbed ends MeshProbe. Without Views this node could take no part.
-	MeshProbed struct {
-		Ticket uint64
-		Views  []MeshView
-	}
-
 	// Rolled ends Roll: everybody has answered, is suspected, or had the time for
 	// either.
 	Rolled struct{}
@@ -199,19 +187,9 @@ func (Unreachable) effect() {}
 func (Heard) effect()       {}
 func (Loaded) effect()      {}
 func (Reached) effect()     {}
-func (MeshProbed) effect()  {}
 func (Rolled) effect()      {}
 func (Note) effect()        {}
 func (Left) effect()        {}
-
-// MeshView is what a node found out about another one in a mesh of probes.
-type MeshView struct {
-	ID core.NodeID
-	// Heard says that a packet of its own arrived here.
-	Heard bool
-	// RTT is the round trip of a ping to it; negative: none was answered.
-	RTT time.Duration
-}
 
 // Wire is what is to be sent.
 func (e SendRows) Wire() *wire.Rows {

@@ -66,8 +66,7 @@ type Machine struct {
 	heal      heal
 	leave     *leave // under way
 	reaches   []reach
-	meshes    []*mesh // under way
-	roll      *roll   // under way
+	roll      *roll // under way
 	// testimonies are those about members that are suspect or dead.
 	testimonies map[core.NodeID]testimony
 	unrest      map[core.NodeID]*unrest // of those accused lately
@@ -139,8 +138,6 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.tellLog(e.ID, e.To)
 	case Reach:
 		m.reach(now, e)
-	case MeshProbe:
-		m.beginMesh(now, e)
 	case Roll:
 		m.callRoll(now)
 	case Retag:
@@ -220,7 +217,6 @@ func (m *Machine) tellLog(id core.NodeID, to netip.AddrPort) {
 // tick runs out clocks.
 func (m *Machine) tick(now core.Instant) {
 	m.endReaches(now, func(r reach) bool { return now >= r.end })
-	m.serveMeshes(now)
 	if m.detector == nil {
 		return
 	}
@@ -236,7 +232,7 @@ func (m *Machine) tick(now core.Instant) {
 
 // Next is when the machine wants a Tick at the latest.
 func (m *Machine) Next() core.Instant {
-	next := m.nextMesh()
+	next := core.Never
 	for _, r := range m.reaches {
 		next = core.Earlier(next, r.end)
 	}

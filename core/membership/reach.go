@@ -27,7 +27,8 @@ const (
 // reach sends the probes. They are answered like the detector's own, whose
 // state they do not touch.
 func (m *Machine) reach(now core.Instant, e Reach) {
-	direct := m.open(now, e.Ticket, 0, e.Addr)
+	e.Wait = max(e.Wait, reachWait)
+	direct := m.open(now, e, 0, e.Addr)
 	if e.Target == 0 || e.Target == m.self || m.detector == nil {
 		m.emit(e.Target, e.Addr, wire.Packet{Kind: wire.KindEcho, Nonce: direct})
 		return
@@ -38,14 +39,14 @@ func (m *Machine) reach(now core.Instant, e Reach) {
 	})
 	for _, h := range helpers {
 		m.send(h.ID, h.Addr, wire.Packet{
-			Kind: wire.KindPingReq, Nonce: m.open(now, e.Ticket, h.ID, h.Addr),
-			Target: e.Target, Addr: e.Addr, Budget: uint16(reachWait / time.Millisecond),
+			Kind: wire.KindPingReq, Nonce: m.open(now, e, h.ID, h.Addr),
+			Target: e.Target, Addr: e.Addr, Budget: uint16(e.Wait / time.Millisecond),
 		})
 	}
 }
 
-func (m *Machine) open(now core.Instant, ticket uint64, via core.NodeID, addr netip.AddrPort) uint64 {
-	r := reach{ticket: ticket, via: via, addr: addr, nonce: m.nonce(), sent: now, end: now.Add(reachWait)}
+func (m *Machine) open(now core.Instant, e Reach, via core.NodeID, addr netip.AddrPort) uint64 {
+	r := reach{ticket: e.Ticket, via: via, addr: addr, nonce: m.nonce(), sent: now, end: now.Add(e.Wait)}
 	m.reaches = append(m.reaches, r)
 	if len(m.reaches) > maxReaches {
 		first := m.reaches[0].nonce

@@ -216,8 +216,9 @@ func (n *Node) memberView(row member.Row) MemberView {
 	if m, ok := n.ledger.Member(row.ID); ok {
 		v.Agreed, v.Drained, v.Offer, v.Taken = m.State, m.Drained, m.Offer, n.ledger.Taken(row.ID)
 	}
-	if rtt, ok := n.membership.RTT(row.ID); ok {
-		v.RTT = rtt
+	v.RTT = n.currentRTT(row)
+	if at, heard := n.prober.Contacts.Last(row.ID); heard && !v.Self {
+		v.LastContact = n.wallAt(at)
 	}
 	if seen, ok := n.peers[row.ID]; ok {
 		v.Load, v.Loaded, v.Applied = seen.load, seen.loaded, seen.applied

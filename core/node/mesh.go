@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/membership"
+	"hb/core/linkprobe"
 	"hb/core/wire"
 )
 
@@ -20,6 +20,8 @@ const (
 	meshRelays = 2
 	// MaxMesh is how many members one mesh may have: each pings every other.
 	MaxMesh = 128
+	// maxMeshParts is how many meshes a node takes part in at a time.
+	maxMeshParts = 8
 )
 
 // meshing is one client's mesh of probes under way. It has two turns: in the first all
@@ -40,6 +42,7 @@ type meshSight struct {
 	heard  bool
 	rtt    time.Duration // negative: no ping was answered
 	status core.Status
+	counts *wire.LinkCounts // nil from an older member
 }
 
 // meshPart is this node's part in somebody's mesh.
@@ -152,25 +155,37 @@ func (n *Node) meshAsked(from core.NodeID, ask *wire.MeshAsk) {
 	n.clients.tickets++
 	part := &meshPart{ask: ask, ticket: n.clients.tickets, replyTo: []core.NodeID{from}}
 	n.clients.taking = append(n.clients.taking, part)
-	probe := membership.MeshProbe{Ticket: part.ticket}
+	start := linkprobe.Start{Ticket: part.ticket, Helpers: n.linkHelpers()}
 	for _, id := range ask.Whom {
-		probe.Whom = append(probe.Whom, core.NodeID(id))
+		row, known := n.membership.Table().Get(core.NodeID(id))
+		if known && row.ID != n.self.id && len(n.clients.taking) <= maxMeshParts {
+			start.Peers = append(start.Peers, n.linkPeer(row.ID, row.Addr))
+		}
 	}
-	n.memberships.do(n.now, probe)
+	n.prober.do(n.now, start)
 }
 
-// meshProbed tells whoever asked what this node found out.
-func (n *Node) meshProbed(f membership.MeshProbed) {
+// meshProbed tells whoever asked what this node found out, if the results are of a mesh.
+func (n *Node) meshProbed(f linkprobe.Done) {
 	i := slices.IndexFunc(n.clients.taking, func(p *meshPart) bool { return p.ticket == f.Ticket })
+	if i < 0 {
+		return
+	}
 	part := n.clients.taking[i]
 	n.clients.taking = slices.Delete(n.clients.taking, i, i+1)
 	m := &wire.Mesh{Nonce: part.ask.Nonce, Asker: part.ask.Asker, Member: uint64(n.self.id)}
-	for _, v := range f.Views {
+	for _, r := range f.Results {
 		micros := int64(-1)
-		if v.RTT >= 0 {
-			micros = v.RTT.Microseconds()
+		if r.Mean >= 0 {
+			micros = r.Mean.Microseconds()
 		}
-		m.Views = append(m.Views, &wire.MeshView{Id: uint64(v.ID), Heard: v.Heard, RttMicros: micros, Status: uint32(n.believed(v.ID))})
+		m.Views = append(m.Views, &wire.MeshView{
+			Id: uint64(r.Peer), Heard: r.Heard, RttMicros: micros, Status: uint32(n.believed(r.Peer)),
+			Counts: &wire.LinkCounts{
+				Sent: uint32(r.Sent), Answered: uint32(r.Answered), BestMicros: r.Best.Microseconds(), WorstMicros: r.Worst.Microseconds(),
+				Out: directionToWire(r.Out), Back: directionToWire(r.Back),
+			},
+		})
 	}
 	for _, to := range part.replyTo {
 		if to == n.self.id {
@@ -179,6 +194,14 @@ func (n *Node) meshProbed(f membership.MeshProbed) {
 		}
 		n.sendTo(to, &wire.Envelope{Body: &wire.Envelope_Mesh{Mesh: m}})
 	}
+}
+
+func directionToWire(d linkprobe.Direction) *wire.LinkDirection {
+	return &wire.LinkDirection{Sent: uint32(d.Sent), Received: uint32(d.Received), Passed: uint32(d.Passed), Dropped: uint32(d.Dropped)}
+}
+
+func directionFromWire(d *wire.LinkDirection) linkprobe.Direction {
+	return linkprobe.Direction{Sent: int(d.GetSent()), Received: int(d.GetReceived()), Passed: int(d.GetPassed()), Dropped: int(d.GetDropped())}
 }
 
 // meshCame is a member's part of a mesh, to be kept or passed on.
@@ -208,6 +231,9 @@ func (p *meshing) note(pair [2]core.NodeID, v *wire.MeshView) {
 	sight, again := p.seen[pair]
 	if !again {
 		sight.rtt = -1
+	}
+	if v.RttMicros >= 0 || sight.rtt < 0 {
+		sight.counts = v.Counts
 	}
 	if v.RttMicros >= 0 {
 		sight.rtt = time.Duration(v.RttMicros) * time.Microsecond
@@ -269,7 +295,10 @@ func (p *meshing) doubts(n *Node) map[core.NodeID][]core.NodeID {
 func (n *Node) meshView(p *meshing) MeshView {
 	var v MeshView
 	for _, from := range p.whom {
-		v.Members = append(v.Members, MeshMember{ID: from, Name: n.nameOf(from), Self: from == n.self.id, Answered: p.answered[from]})
+		row, _ := n.membership.Table().Get(from)
+		v.Members = append(v.Members, MeshMember{
+			ID: from, Name: n.nameOf(from), Self: from == n.self.id, Answered: p.answered[from], Old: !knowsProbes(row),
+		})
 		pinged := p.answered[from] || !p.heard(from)
 		for _, to := range p.whom {
 			if to == from {
@@ -280,9 +309,13 @@ func (n *Node) meshView(p *meshing) MeshView {
 				there.rtt = -1
 			}
 			back, listened := p.seen[[2]core.NodeID{to, from}]
-			arrives := there.rtt >= 0 || back.heard
+			packets := directionFromWire(there.counts.GetOut()).Add(directionFromWire(back.counts.GetBack()))
+			arrives := there.rtt >= 0 || back.heard || packets.Received > 0
 			v.Pairs = append(v.Pairs, MeshPair{
-				From: from, To: to, Known: arrives || listened && pinged, Arrives: arrives, RTT: there.rtt, Status: there.status,
+				From: from, To: to, Known: arrives || listened && pinged || packets.Sent > 0, Arrives: arrives, RTT: there.rtt, Status: there.status,
+				Sent: int(there.counts.GetSent()), Answered: int(there.counts.GetAnswered()), Packets: packets,
+				Best:  time.Duration(there.counts.GetBestMicros()) * time.Microsecond,
+				Worst: time.Duration(there.counts.GetWorstMicros()) * time.Microsecond,
 			})
 		}
 	}

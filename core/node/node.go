@@ -93,6 +93,7 @@ type parts struct {
 	locks      *lock.Machine
 	rolling    *rolling.Machine
 	runner     *runner.Machine
+	prober     prober
 	routes     *route.Machine
 	monitor    *health.Monitor
 
@@ -257,6 +258,7 @@ func (n *Node) makeParts(from Restored) {
 	n.runner = runner.New(runner.Options{
 		Boot: n.opts.Boot, Node: n.self.id, Instance: n.self.instance, Slots: n.opts.Slots, Has: n.opts.Offer.GetHas(), Doubtful: n.journalTrusted(from),
 	}, from.Journal)
+	n.makeProber()
 	n.memberships = stepper[membership.Event, membership.Effect]{step: n.membership.Step, carry: n.carryView}
 	n.discovers = stepper[discover.Event, discover.Effect]{step: n.discovery.Step, carry: n.carryDiscover}
 	n.replogs = stepper[replog.Event, replog.Effect]{step: n.replog.Step, carry: n.carryLog}

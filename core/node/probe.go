@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/linkprobe"
 	"hb/core/membership"
 	"hb/core/wire"
 )
@@ -13,19 +14,23 @@ import (
 const (
 	// probeHelpers is how many other members are asked to probe, too.
 	probeHelpers = 3
-	// probeLimit is how long a stream may take to answer; datagrams have a
-	// limit of their own.
+	// probeLimit is how long a helper may take to answer, and a stream on a fast link.
 	probeLimit = 2 * time.Second
+	// streamTrips is how many round trips a stream gets in addition: each side may have to
+	// open a connection. On a lossy link it gets maxStreamLimit, for retransmissions.
+	streamTrips    = 7
+	maxStreamLimit = 7 * time.Second
 )
 
 // probing is one client's probe under way.
 type probing struct {
 	pending
 	ticket  uint64
+	target  core.NodeID // zero: whoever is at addr
 	addr    netip.AddrPort
 	view    ProbeView
 	sent    core.Instant
-	waiting int // ways not answered yet: the direct datagram, each helper, the stream
+	waiting int // ways not answered yet: the direct datagrams, each helper, the stream
 	stream  bool
 }
 
@@ -40,7 +45,7 @@ func (n *Node) probe(id uint64, q Probe) {
 		}
 	}
 	n.clients.tickets++
-	p := &probing{pending: pending{id}, ticket: n.clients.tickets, addr: addr, sent: n.now, waiting: 2, stream: true}
+	p := &probing{pending: pending{id}, ticket: n.clients.tickets, target: q.Node, addr: addr, sent: n.now, waiting: 2, stream: true}
 	p.view.Target = addr.String()
 	if q.Node != 0 {
 		p.view.Target = n.nameOf(q.Node)
@@ -48,7 +53,19 @@ func (n *Node) probe(id uint64, q Probe) {
 	}
 	n.wait(p)
 	n.envelope(SendFrame{To: addr, Stranger: true}, &wire.Envelope{ReplyTo: n.opts.Addr.String(), Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: p.ticket}}})
-	n.memberships.do(n.now, membership.Reach{Ticket: p.ticket, Target: q.Node, Addr: addr, Helpers: probeHelpers})
+	n.memberships.do(n.now, membership.Reach{Ticket: p.ticket, Target: q.Node, Addr: addr, Helpers: probeHelpers, Wait: probeLimit})
+	peer := n.linkPeer(q.Node, addr)
+	p.view.Mode = peer.Mode
+	n.prober.do(n.now, linkprobe.Start{Ticket: p.ticket, Peers: []linkprobe.Peer{peer}, Helpers: n.linkHelpers(), Links: q.Among})
+}
+
+// measured takes the result of the direct datagrams.
+func (p *probing) measured(n *Node, r linkprobe.Result) {
+	p.view.Link, p.view.UDP = r, Reach{OK: true, RTT: r.Mean}
+	if r.Mean < 0 {
+		p.view.UDP = Reach{Error: "no answer"}
+	}
+	n.probeWay(p)
 }
 
 // helpersFor counts the members that can probe another one for this node.
@@ -65,24 +82,20 @@ func (n *Node) helpersFor(target core.NodeID) int {
 	return min(count, probeHelpers)
 }
 
-// reached is the answer of one way by datagrams.
+// reached is the answer of a helper.
 func (n *Node) reached(f membership.Reached) {
 	if n.filterHeard(f) {
 		return
 	}
 	p := n.probing(f.Ticket)
-	if p == nil {
+	if p == nil || f.Via == 0 {
 		return
 	}
 	r := Reach{OK: f.OK, RTT: f.RTT, Node: n.nameOf(f.Via)}
 	if !f.OK {
 		r.Error = "no answer"
 	}
-	if f.Via == 0 {
-		p.view.UDP = r
-	} else {
-		p.view.Via = append(p.view.Via, r)
-	}
+	p.view.Via = append(p.view.Via, r)
 	n.probeWay(p)
 }
 
@@ -95,7 +108,13 @@ func (n *Node) echo(e *wire.Envelope, m *wire.Echo) {
 		}
 		return
 	}
-	if p := n.probing(m.Nonce); p != nil && p.stream {
+	p, from := n.probing(m.Nonce), core.NodeID(e.From)
+	switch {
+	case p == nil || !p.stream:
+	case p.target != 0 && from != p.target:
+		p.view.AnsweredBy = n.nameOf(from)
+		n.streamFailed(p, p.view.AnsweredBy+" answers at its address")
+	default:
 		p.stream = false
 		p.view.TCP = Reach{OK: true, RTT: n.now.Sub(p.sent)}
 		n.probeWay(p)
@@ -124,13 +143,30 @@ func (n *Node) streamFailed(p *probing, why string) {
 // serve ends the stream's part when it takes too long. The datagrams' have a limit of
 // their own.
 func (p *probing) serve(n *Node) core.Instant {
-	if limit := p.sent.Add(probeLimit); p.stream && n.now < limit {
-		return limit
+	if !p.stream || p.waiting > 1 { // the datagrams tell what the stream may take
+		return core.Never
 	}
-	if p.stream {
-		n.streamFailed(p, fmt.Sprintf("no answer within %v", probeLimit))
+	limit := p.streamLimit()
+	if end := p.sent.Add(limit); n.now < end {
+		return end
 	}
+	n.streamFailed(p, fmt.Sprintf("no answer within %v", limit))
 	return core.Never
+}
+
+// streamLimit returns how long the stream may take on a link like the measured one.
+func (p *probing) streamLimit() time.Duration {
+	link := p.view.Link
+	if link.Answered > 0 && link.Answered < link.Sent {
+		return maxStreamLimit
+	}
+	trip := max(link.Mean, 0)
+	for _, via := range p.view.Via {
+		if via.OK && link.Mean < 0 {
+			trip = max(trip, via.RTT)
+		}
+	}
+	return min(probeLimit+streamTrips*trip, maxStreamLimit).Round(time.Second)
 }
 
 // probeWay counts one way as answered; the last one answers the client.

@@ -1,18 +1,37 @@
 package node
 
 import (
+	"net/netip"
 	"time"
 
 	"hb/core"
+	"hb/core/linkprobe"
 )
 
-// The answers of Probe and ProbeMesh.
+// Probe and ProbeMesh, and their answers.
 type (
+	// Probe is answered by a ProbeView. A zero Node probes the bare address.
+	Probe struct {
+		Node core.NodeID
+		Addr netip.AddrPort
+		// Among is how many targets the client probes at the same time.
+		Among int
+	}
+
+	// ProbeMesh is answered by a MeshView: all of the members named (none: all
+	// that are neither dead nor gone) ping each other at once.
+	ProbeMesh struct{ Members []core.NodeID }
+
 	// ProbeView is how a node could be reached.
 	ProbeView struct {
 		Target   string
 		UDP, TCP Reach
 		Via      []Reach
+		// Link is what the datagrams on the direct link showed, and Mode which kind they were.
+		Link linkprobe.Result
+		Mode linkprobe.Mode
+		// AnsweredBy names the node that answered at the target's address, if it is another one.
+		AnsweredBy string
 	}
 
 	// Reach is one way to a node.
@@ -34,6 +53,8 @@ type (
 		ID             core.NodeID
 		Name           string
 		Self, Answered bool
+		// Old reports that the member's hb is too old to count packets by direction.
+		Old bool
 	}
 
 	// MeshPair is what became of packets in one direction.
@@ -46,5 +67,11 @@ type (
 		RTT time.Duration
 		// Status is what From believes of To; 0: it has not told.
 		Status core.Status
+		// Sent counts From's pings, Answered those that To answered; Best and Worst are
+		// round-trip times like RTT. Sent is zero if From has reported no counts.
+		Sent, Answered int
+		Best, Worst    time.Duration
+		// Packets is what both members found out about this direction.
+		Packets linkprobe.Direction
 	}
 )

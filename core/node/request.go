@@ -125,16 +125,6 @@ type (
 	// Await is answered by an empty Last once all conditions hold at once.
 	Await struct{ Conditions []Condition }
 
-	// Probe is answered by a ProbeView. A zero Node probes the bare address.
-	Probe struct {
-		Node core.NodeID
-		Addr netip.AddrPort
-	}
-
-	// ProbeMesh is answered by a MeshView: all of the members named (none: all
-	// that are neither dead nor gone) ping each other at once.
-	ProbeMesh struct{ Members []core.NodeID }
-
 	// TransferLeader is answered by a LeaderView of the new leader. A zero
 	// node lets the leader choose.
 	TransferLeader struct{ To core.NodeID }
@@ -309,6 +299,8 @@ type (
 		Taken []*wire.Amount
 		// Blame says who suspects it and why, when somebody does.
 		Blame string
+		// LastContact is when a datagram last came from it, in Unix nanoseconds; 0: never.
+		LastContact int64
 	}
 
 	// BlobsView has the IDs of all that open tasks and schedules bring along.

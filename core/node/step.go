@@ -184,6 +184,7 @@ func (n *Node) tickParts() {
 	if n.now >= n.membership.Next() {
 		n.memberships.do(n.now, membership.Tick{})
 	}
+	n.tickProber()
 	if n.now >= n.discovery.Next() {
 		n.discover(discover.Tick{})
 	}
@@ -217,7 +218,7 @@ func (n *Node) Next() core.Instant {
 	}
 	next := core.Never
 	for _, t := range [...]core.Instant{
-		n.membership.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
+		n.membership.Next(), n.prober.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
 		n.nextRead(), n.proposals.look, n.clients.due, n.nextLife(), n.nextAgree(), n.nextLoad(),
 		n.nextStepAside(), n.nextOffer(), n.nextWards(), n.nextKeys(), n.nextAdmission(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
 	} {

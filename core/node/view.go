@@ -43,6 +43,9 @@ func (n *Node) datagram(ev Datagram) {
 		if n.self.joined && p.Cluster == n.tag() && n.fromEarlierStart(p.From, p.Instance, ev.From) {
 			return
 		}
+		if n.linkPacket(p) {
+			return
+		}
 		if p.Kind == wire.KindEngineBeat || p.Kind == wire.KindEngineAnswer {
 			n.beatCame(ev.From, p)
 			return
@@ -60,6 +63,7 @@ func (n *Node) datagram(ev Datagram) {
 func (n *Node) carryView(f membership.Effect) {
 	switch f := f.(type) {
 	case membership.Send:
+		n.notePing(f.ID, f.Data)
 		n.sendDatagram(f.To, f.ID, false, f.Data)
 	case membership.Cast:
 		n.cast(f.Data)
@@ -81,8 +85,6 @@ func (n *Node) carryView(f membership.Effect) {
 		n.loadDatagramCame(f.Node)
 	case membership.Reached:
 		n.reached(f)
-	case membership.MeshProbed:
-		n.meshProbed(f)
 	case membership.Rolled:
 		n.rolled()
 	case membership.Note:

@@ -33,7 +33,8 @@ import (
 // A ping is a header of kind 1 with target, log and view: 75 bytes. Its ack is
 // of kind 3 with the same nonce, log, view and load: 97 bytes. Nothing follows
 // the last part, except that a beacon or a census is filled up with zeros to
-// BeaconSize, so that no answer to one is longer than it.
+// BeaconSize, so that no answer to one is longer than it, and that a probe and
+// its reply end with a LinkProbe (probe.go).
 //
 // There is no length field and no checksum: UDP has both. Sealing (core/seal),
 // where a cluster has credentials, goes around the whole.
@@ -113,6 +114,9 @@ const (
 	// KindConnect asks for a stream to the sender, which cannot open one itself: for frames or,
 	// with a nonce, for the call that this names.
 	KindConnect
+	// KindProbe measures the link to Target, KindProbeReply answers it.
+	KindProbe
+	KindProbeReply
 	kindEnd
 )
 
@@ -122,7 +126,7 @@ var kindNames = [...]string{
 	KindBeaconAnswer: "beacon answer", KindEcho: "echo", KindEchoReply: "echo reply", KindHeartbeat: "heartbeat",
 	KindCensus: "census", KindCensusAnswer: "census answer",
 	KindEngineBeat: "engine heartbeat", KindEngineAnswer: "engine answer",
-	KindConnect: "connect",
+	KindConnect: "connect", KindProbe: "probe", KindProbeReply: "probe reply",
 }
 
 // String gives the kind's name.
@@ -189,6 +193,8 @@ type Packet struct {
 	Beats []Beat
 	// Engine is a message of the consensus engine.
 	Engine EngineBeat
+	// Probe is the rest of a probe, or of its reply.
+	Probe LinkProbe
 }
 
 // AppendPacket appends the datagram to dst and returns it. It panics when the
@@ -230,10 +236,13 @@ func AppendPacket(dst []byte, p *Packet) []byte {
 	if parts&partEngine != 0 {
 		dst = appendEngineBeat(dst, &p.Engine)
 	}
+	if p.Kind.probes() {
+		dst = appendLinkProbe(dst, start, &p.Probe)
+	}
 	for p.Kind.padded() && len(dst)-start < BeaconSize {
 		dst = append(dst, 0)
 	}
-	if n := len(dst) - start; n > PlainPacket || p.Kind.bounded() && n > BeaconSize {
+	if n := len(dst) - start; n > p.Kind.most(PlainPacket) || p.Kind.bounded() && n > BeaconSize {
 		panic(fmt.Sprintf("wire: %s of %d bytes is too long for a datagram", p.Kind, n))
 	}
 	return dst
@@ -268,6 +277,9 @@ func (p *Packet) Size() int {
 	}
 	if parts&partEngine != 0 {
 		n += engineBeatSize
+	}
+	if p.Kind.probes() {
+		n = max(n+linkProbeSize, int(p.Probe.Size))
 	}
 	if p.Kind.padded() {
 		n = max(n, BeaconSize)
@@ -324,8 +336,11 @@ func DecodePacket(p *Packet, b []byte) error {
 	p.Instance = core.Instance(r.u32())
 	p.Nonce = r.u64()
 	p.decodeParts(&r, r.u8())
-	if p.Kind == 0 || p.Kind >= kindEnd || p.From == 0 || len(b) > MaxPacket {
+	if p.Kind == 0 || p.Kind >= kindEnd || p.From == 0 || len(b) > p.Kind.most(MaxPacket) {
 		r.bad = true
+	}
+	if p.Kind.probes() {
+		p.Probe = r.linkProbe(len(b))
 	}
 	if p.Kind.padded() {
 		r.bad = r.bad || len(b) != BeaconSize

@@ -45,6 +45,8 @@ func samplePackets() []Packet {
 		{Kind: KindEngineBeat, Cluster: Tag{1}, From: 4, Instance: 9, Engine: EngineBeat{From: 14, To: 15, Term: 3, Commit: 99, Context: 7}},
 		{Kind: KindEngineAnswer, Cluster: Tag{1}, From: 5, Instance: 9, Engine: EngineBeat{From: 15, To: 14, Term: 3, Context: 7}},
 		{Kind: KindConnect, Cluster: Tag{1}, From: 5, Instance: 9},
+		{Kind: KindProbe, Cluster: Tag{1}, From: 5, Nonce: 65, Target: 4, Probe: LinkProbe{Origin: 5, ReplySize: MaxProbe}},
+		{Kind: KindProbeReply, Cluster: Tag{1}, From: 4, Nonce: 65, Target: 5, Probe: LinkProbe{Received: 2, Replied: 3, Size: 100}},
 	}
 }
 
@@ -263,7 +265,7 @@ func FuzzDecodePacket(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if len(b) > PlainPacket || p.Kind == KindBeaconAnswer && len(b) > BeaconSize {
+		if len(b) > p.Kind.most(PlainPacket) || p.Kind == KindBeaconAnswer && len(b) > BeaconSize {
 			return // longer than this program would send
 		}
 		again := AppendPacket(nil, &p)
