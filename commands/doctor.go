@@ -26,17 +26,18 @@ func doctorCommand() *cli.Command {
 		Description: `Checks everything that a node needs: configuration, data directory and disk,
 credentials, socket, interfaces, ports, addresses, this machine's firewall and
 the local network. If a node runs, it also checks the cluster: the leader, the
-members, and whether each answers over UDP and TCP. For each problem it says why
-it matters and what to do.
+members, and whether each answers over UDP and TCP. Of a link that does not work
+it tells packet loss, a small MTU, a cut of one direction, a duplicate address
+and a firewall apart. For each problem it says why it matters and what to do.
 
 hb doctor changes nothing and works without a node, so you can use it before a
 machine joins, or when hb join has failed: with HOST[:PORT] it contacts that
 member as hb join would, and with --token it asks there whether the token is
 valid.
 
-Run it as root to see more: firewalls, and files and processes of other users.
-If another user runs the node, hb doctor checks that node, and says what it may
-not see.
+Run it as root to see more: firewalls, other machines with a member's IPv4
+address, and files and processes of other users. If another user runs the node,
+hb doctor checks that node, and says what it may not see.
 
 Each finding is ok, warn or bad. The exit code is 0 if all are ok, else 1. With
 -o plain each line has an ID, the severity, the problem, why it matters and what

@@ -84,6 +84,7 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	together(
 		g.tryInbound,
 		g.callLAN,
+		g.askARP,
 		func() { g.probeMembers(ctx) },
 		func() { g.facts.Doors = g.tryConnections(ctx, doors) },
 	)

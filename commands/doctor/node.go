@@ -21,7 +21,7 @@ const (
 	// nodeLimit is how long a node may take to say how it is, probeLimit all probes
 	// together.
 	nodeLimit  = 4 * time.Second
-	probeLimit = 6 * time.Second
+	probeLimit = 16 * time.Second
 	// mostDoors is how many members are asked for their clocks.
 	mostDoors = 8
 	// mostProbed is of how many members it is tried whether they answer.
@@ -179,7 +179,7 @@ func (g *gathering) port() uint16 {
 }
 
 // probeMembers has the node ask all others by UDP and TCP, and, where somebody does
-// not answer by UDP, who hears whom.
+// not answer by UDP and the direction is unknown, who hears whom.
 func (g *gathering) probeMembers(ctx context.Context) {
 	others := append(g.others(), Sample(g.dead(), mostDoors)...)
 	if len(others) == 0 {
@@ -200,7 +200,7 @@ func (g *gathering) probeMembers(ctx context.Context) {
 	probes := map[string]control.Probe{}
 	for _, p := range got.Results {
 		probes[p.Target] = p
-		if p.TCP.OK && !p.UDP.OK {
+		if p.TCP.OK && !p.UDP.OK && !p.Heard && p.Out == nil {
 			deaf = append(deaf, p.Target)
 		}
 	}

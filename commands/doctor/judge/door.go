@@ -97,7 +97,7 @@ func describe(nodes []Neighbour) string {
 }
 
 // seeds judges the members that the call and the configuration name, but for seeds
-// that the node calls dead, which is told of the member.
+// that the node calls dead or whose link is faulty, which is told of the member.
 func (f *Facts) seeds() (found []Finding) {
 	successor := f.successor()
 	if successor != nil {
@@ -106,7 +106,7 @@ func (f *Facts) seeds() (found []Finding) {
 			mend("hb token create, on "+callName(*successor), "here: systemctl stop hb.service, then hb join TOKEN; the machine stays the same member"))
 	}
 	for _, d := range f.Doors {
-		if d.Named || d.Seed && !(d.Seen == nil && f.knownDead(d.Addr)) {
+		if d.Named || d.Seed && !(d.Seen == nil && (f.knownDead(d.Addr) || f.knownFaulty(d.Addr))) {
 			if successor == nil || d.Seen == nil || !d.Seen.Foreign {
 				found = append(found, f.door(d))
 			}

@@ -43,6 +43,8 @@ type Facts struct {
 	Doors      []Door
 	Token      *Token
 	Node       *Node
+	// ARP has the hardware addresses of the other machines that answer for members' addresses.
+	ARP map[netip.Addr][]string
 	// Unable are tasks that the configuration has, and that no user is there for.
 	Unable  []control.Unable
 	Sharing Sharing

@@ -81,7 +81,7 @@ func Judge(f *Facts) (all []Finding) {
 		(*Facts).config, (*Facts).data, (*Facts).disk, (*Facts).credentials, (*Facts).orphans, (*Facts).socket, (*Facts).limits, (*Facts).cgroups, (*Facts).controllers, (*Facts).memory,
 		(*Facts).links, (*Facts).ports, (*Facts).advertise, (*Facts).inbound, (*Facts).lost, (*Facts).conntrack,
 		(*Facts).unable, (*Facts).risks, (*Facts).sentFiles, (*Facts).owners, (*Facts).lan, (*Facts).seeds, (*Facts).token, (*Facts).clock,
-		(*Facts).health, (*Facts).members, (*Facts).reach, (*Facts).versions, (*Facts).schedules,
+		(*Facts).health, (*Facts).members, (*Facts).duplicates, (*Facts).reach, (*Facts).versions, (*Facts).schedules,
 	} {
 		for _, finding := range check(f) {
 			if finding.Severity != OK && len(finding.Remedy) == 0 {

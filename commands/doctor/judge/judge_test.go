@@ -258,6 +258,38 @@ var wrong = []row{
 		f.probed(true, false)
 		f.Node.Probes["3"] = f.Node.Probes["2"]
 	}, false},
+	{"loss", Warn, "link to b: 30% on the way there, 0% on the way back", "--mesh", func(f *Facts) {
+		f.measured(true, func(p *control.Probe) { p.Out.Received, p.Pings.Answered = 14, 14 })
+	}, false},
+	{"loss", Warn, "30% of round trips fail, in a direction that cannot be measured", "--mesh", func(f *Facts) {
+		f.measured(true, func(p *control.Probe) { p.Out, p.Back, p.Pings.Answered = nil, nil, 14 })
+	}, false},
+	{"mtu", Bad, "large packets from b are lost", "ip link", func(f *Facts) {
+		f.measured(true, func(p *control.Probe) { p.Back.Dropped = new(1280) })
+	}, false},
+	{"one-way", Bad, "packets from b arrive here", "ip route get 10.0.0.2", func(f *Facts) {
+		f.measured(false, func(p *control.Probe) { p.Out.Received, p.Pings.Answered, p.Heard = 0, 0, true })
+	}, false},
+	{"one-way", Bad, "this node's packets arrive at b", "nft insert", func(f *Facts) {
+		f.measured(false, func(p *control.Probe) { p.Back.Received, p.Pings.Answered = 0, 0 })
+		f.Doors[0].Seed, f.Doors[0].TCP, f.Doors[0].Seen = true, "filtered", nil
+	}, false},
+	{"address-shared", Bad, "a, b advertise the same address, 10.0.0.1:7117, which is this node's", "advertise", func(f *Facts) {
+		f.Node.Members.Members[1].Address = new("10.0.0.1:7117")
+		f.measured(false, func(p *control.Probe) { p.AnsweredBy = new("a") })
+	}, false},
+	{"address-taken", Bad, "x answers at the address of b", "advertise", func(f *Facts) {
+		f.measured(false, func(p *control.Probe) { p.Out, p.Back, p.Pings.Answered, p.AnsweredBy = nil, nil, 0, new("x") })
+	}, false},
+	{"address-duplicate", Bad, "same address as this node, 10.0.0.1: 02:01", "ip link", func(f *Facts) {
+		f.ARP = map[netip.Addr][]string{ // 02:ff is a proxy, and b has two interfaces
+			netip.MustParseAddr("10.0.0.1"): {"02:ff", "02:01"}, netip.MustParseAddr("10.0.0.2"): {"02:ff", "02:02", "02:03"},
+		}
+	}, false},
+	{"address-duplicate", Bad, "2 machines have the same address as b", "ip link", func(f *Facts) {
+		f.probed(false, false)
+		f.ARP = map[netip.Addr][]string{netip.MustParseAddr("10.0.0.2"): {"02:02", "02:03"}}
+	}, false},
 	{"cut", Bad, "but answers other members", "--mesh", func(f *Facts) { f.probed(false, false); f.via(true) }, false},
 	{"silent", Warn, "no other member reaches it", "ping 10.0.0.2", func(f *Facts) { f.probed(false, false) }, false},
 	{"tasks-user", Warn, "this machine has no user hb, and so cannot run any command, backup", "useradd --system hb", func(f *Facts) {
@@ -281,6 +313,16 @@ func (f *Facts) probed(udp, tcp bool) {
 	f.Node.Probes["2"] = p
 	yes, also := true, true
 	f.Node.Mesh.Pairs[0].Arrives, f.Node.Mesh.Pairs[1].Arrives = &yes, &also
+}
+
+// measured gives b a link without loss on which TCP fails, and then changes it.
+func (f *Facts) measured(udp bool, change func(*control.Probe)) {
+	p := control.Probe{
+		UDP: control.Reach{OK: udp}, Pings: &control.Pings{Sent: 20, Answered: 20},
+		Out: &control.Direction{Sent: 20, Received: 20}, Back: &control.Direction{Sent: 20, Received: 20},
+	}
+	change(&p)
+	f.Node.Probes["2"] = p
 }
 
 func (f *Facts) via(ok bool) {

@@ -11,15 +11,22 @@ import (
 
 // reach judges by probes how the others answer.
 func (f *Facts) reach() (found []Finding) {
-	if f.cut() || f.Node.Members == nil || len(f.Node.Probes) == 0 {
+	if !f.answers() || f.Node.Members == nil || len(f.Node.Probes) == 0 {
 		return nil
 	}
+	sharers := f.sharers()
 	well, others, asked, streamless := 0, 0, 0, f.streamless()
 	var names []string // whom the findings are about
 	for _, m := range f.Node.Members.Members {
 		p, probed := f.Node.Probes[m.ID]
+		faults := f.linkFaults(m, p)
 		switch {
-		case m.Self || m.Status == "left":
+		case m.Self || m.Status == "left" || f.explained(m, sharers):
+			continue
+		case len(faults) > 0:
+			found, names = append(found, faults...), append(names, slices.Repeat([]string{m.Name}, len(faults))...)
+			continue
+		case f.cut():
 			continue
 		case m.Status == "dead":
 			if f.runs(m) {
@@ -41,7 +48,7 @@ func (f *Facts) reach() (found []Finding) {
 		}
 	}
 	found = alike(found, names)
-	if len(streamless) > 0 {
+	if len(streamless) > 0 && !f.cut() {
 		found = slices.Insert(found, 0, f.noStreams(streamless))
 	}
 	switch {
@@ -63,11 +70,15 @@ func (f *Facts) runs(m control.Member) bool {
 // unreached tells of a member that does not answer as it should.
 func (f *Facts) unreached(m control.Member, p control.Probe) Finding {
 	switch {
+	case p.AnsweredBy != nil:
+		return bad("address-taken", "%s answers at the address of %s, %s", *p.AnsweredBy, m.Name, value(m.Address)).
+			because("%s has moved or is gone, or both have the same address", m.Name).
+			mend("on " + m.Name + ": hb doctor; check advertise under [node] in its hb.toml")
 	case p.TCP.OK:
 		return f.udpLost(m)
 	case p.UDP.OK:
 		finding := bad("tcp", "%s answers by UDP, but not by TCP: %s", m.Name, value(p.TCP.Error)).
-			because("members send the log and tasks by TCP").mend(there(m.Name, "TCP "+port(value(m.Address))))
+			because("a firewall probably blocks TCP, by which members send the log and tasks").mend(there(m.Name, "TCP "+port(value(m.Address))))
 		if len(f.Node.Probes) == 1 { // nobody else could tell on which side it is lost
 			finding = finding.mend(f.Firewall.let()...)
 		}
@@ -109,7 +120,7 @@ func (f *Facts) streamless() (names []string) {
 		case !probed || m.Self || m.Status == "dead" || m.Status == "left":
 		case p.TCP.OK:
 			return nil
-		case p.UDP.OK:
+		case p.UDP.OK && len(f.linkFaults(m, p)) == 0 && p.AnsweredBy == nil:
 			names = append(names, m.Name)
 		}
 	}
@@ -126,9 +137,9 @@ func (f *Facts) noStreams(names []string) Finding {
 	finding := bad("tcp-all", "members answer by UDP, but none by TCP: %s", hostlist.Some(names))
 	open := slices.ContainsFunc(f.Doors, func(d Door) bool { return d.TCP == "open" })
 	if open {
-		finding = finding.because("connections from this machine arrive there, but theirs do not arrive here; members send the log and tasks by TCP")
+		finding = finding.because("connections from this machine arrive there, but theirs do not arrive here, probably because of a firewall; members send the log and tasks by TCP")
 	} else {
-		finding = finding.because("members send the log and tasks by TCP; since all of them fail, the fault is probably on this machine")
+		finding = finding.because("members send the log and tasks by TCP; since all of them fail, it is probably the firewall of this machine")
 	}
 	return finding.mend(f.Firewall.let()...).mend("if nothing drops TCP here: allow TCP 7117, both ways, wherever packets are filtered in between")
 }
@@ -138,18 +149,24 @@ func (f *Facts) noStreams(names []string) Finding {
 func (f *Facts) udpLost(m control.Member) Finding {
 	out, in := f.arrives(m)
 	finding := bad("udp", "%s answers by TCP, but not by UDP", m.Name)
+	const cause = "the usual cause is a firewall that lets TCP pass and blocks UDP"
 	switch {
 	case out != nil && *out && (in == nil || !*in):
-		return finding.because("this node's packets arrive there, but the answers do not arrive here").mend(f.Firewall.let()...)
+		return finding.because("this node's packets arrive there, but the answers do not arrive here").mend(f.Firewall.let()...).mend(cause)
 	case in != nil && *in && (out == nil || !*out):
-		return finding.because("its packets arrive here, but this node's do not arrive there").mend(there(m.Name, "UDP "+port(value(m.Address))))
+		return finding.because("its packets arrive here, but this node's do not arrive there").mend(there(m.Name, "UDP "+port(value(m.Address))), cause)
 	}
 	lines := append([]string{there(m.Name, "UDP "+port(value(m.Address)))}, f.Firewall.let()...)
-	return finding.because("the cluster may take it for dead although it runs").mend(lines...)
+	return finding.because("the cluster may take it for dead although it runs").mend(lines...).mend(cause)
 }
 
 // arrives says whether datagrams get through in each direction; nil: unknown.
 func (f *Facts) arrives(m control.Member) (out, in *bool) {
+	if p := f.Node.Probes[m.ID]; p.Heard {
+		return new(false), new(true)
+	} else if p.Out != nil {
+		return new(!p.Out.Cut()), new(false)
+	}
 	if f.Node.Mesh == nil {
 		return nil, nil
 	}

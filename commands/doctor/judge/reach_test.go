@@ -14,7 +14,7 @@ func (f *Facts) silence(count int) {
 	for i := range count {
 		id := fmt.Sprint(100 + i)
 		more := f.Node.Members.Members[2]
-		more.ID, more.Name = id, "m"+id
+		more.ID, more.Name, more.Address = id, "m"+id, new("10.0.1.1:"+id)
 		f.Node.Members.Members = append(f.Node.Members.Members, more)
 		f.Node.Probes[id] = control.Probe{}
 	}
