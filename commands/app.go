@@ -12,6 +12,7 @@ import (
 
 	"hb/commands/doctor"
 	"hb/core"
+	"hb/core/proc"
 	"hb/core/runnerd"
 )
 
@@ -137,6 +138,9 @@ func asUsage(_ *cli.Context, err error, _ bool) error { return usage("%v", err) 
 func Main(version string, args []string) int {
 	if len(args) > 1 && args[1] == runnerd.Word { // a node starts that, people don't
 		return runnerd.Main(args[2:])
+	}
+	if len(args) > 1 && args[1] == proc.Word { // hb lock and the runner do
+		return proc.Main(args[2:])
 	}
 	if len(args) == 3 && args[1] == doctor.CanaryWord { // hb doctor does
 		doctor.Canary(args[2])

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/runnerd"
+	"hb/core/proc"
 )
 
 // childGroup is a running command, with what it has started in its process group.
@@ -212,7 +212,7 @@ func (c *childGroup) clear() (ended int) {
 	}
 	patience := time.Now().Add(leaveTime)
 	for _, pid := range c.members() {
-		runnerd.AwaitEnd(pid, max(0, time.Until(patience)))
+		proc.AwaitEnd(pid, max(0, time.Until(patience)))
 	}
 	for range 10 { // they may fork meanwhile
 		left := c.members()
@@ -220,7 +220,7 @@ func (c *childGroup) clear() (ended int) {
 			syscall.Kill(pid, syscall.SIGKILL)
 		}
 		for _, pid := range left {
-			runnerd.AwaitEnd(pid, time.Second)
+			proc.AwaitEnd(pid, time.Second)
 		}
 		if ended += len(left); len(left) == 0 {
 			break

@@ -42,6 +42,7 @@
 //	          dispatch    which member gets which task
 //	          timetable   which schedules are due
 //	          lock        the leases of locks, at the clients' end and at the leader's
+//	          hold        when the work under a lock starts and stops
 //	          rolling     whose turn is next, of the members that a task goes over
 //	          runner      the life of the tasks on this machine
 //	          supervise   how long their processes may run, with or without a daemon
@@ -53,8 +54,10 @@
 //	          pki         who may be in: the cluster's authority, nodes' credentials, join tokens
 //	          enroll      how a machine gets credentials: founding, and being let in
 //	          blobs       the files of tasks, by their contents, on members' disks
+//	          proc        finds and ends process trees; the watchdog
 //	          runnerd     the runner process: forks tasks, keeps their output, outlives the daemon
 //	floor 4   daemon      the driver for real machines
+//	          holdd       the driver of hold, for real processes and addresses
 //	          sim         the driver for virtual ones, and what must always hold; sim/lab
 //	                      drives the weak view alone, to measure detectors, sim/balance
 //	                      the dispatcher and its ledger, to measure the choice
@@ -83,6 +86,7 @@
 //	timetable    → ledger    it reads the schedules and proposes what to do next
 //	lock         → ledger    it reads who has a lock, and proposes the end of who fell silent
 //	rolling      → ledger    it reads the tasks in turns, and proposes whose is next
+//	runnerd      → proc      it ends what tasks have started
 //	recovery     → store     it works on the data directories of nodes that do not run
 //	enroll       → pki, store, config    what is founded or let in is kept on disk, under a
 //	               name that hb.toml would take

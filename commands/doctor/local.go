@@ -23,6 +23,7 @@ import (
 	"hb/core/config"
 	"hb/core/control"
 	"hb/core/pki"
+	"hb/core/proc"
 	"hb/core/runnerd"
 	"hb/netutil"
 )
@@ -246,7 +247,7 @@ func tasksOf(data string) (n int) {
 		runners[p.PID] = err == nil && len(words) > 3 && words[1] == runnerd.Word && slices.Contains(words, data)
 	}
 	for _, p := range all {
-		if s, err := p.Stat(); err == nil && runners[s.PPID] && s.State != "Z" {
+		if s, err := p.Stat(); err == nil && runners[s.PPID] && s.State != "Z" && s.Comm != proc.Name {
 			n++
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
+	"hb/core/proc"
 	"hb/core/runnerd"
 )
 
@@ -24,6 +25,9 @@ const patience = 20 * time.Second
 // TestMain lets the test binary be a runner process, or another user's client,
 // when it is called so.
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == proc.Word {
+		os.Exit(proc.Main(os.Args[2:]))
+	}
 	if len(os.Args) > 1 && os.Args[1] == runnerd.Word {
 		os.Exit(runnerd.Main(os.Args[2:]))
 	}
@@ -246,7 +250,7 @@ func TestAnOrderlyEndLeavesNoProcessBehind(t *testing.T) {
 		t.Fatal("the task did not start")
 	}
 	n.end()
-	if !runnerd.AwaitEnd(pid, patience) {
+	if !proc.AwaitEnd(pid, patience) {
 		t.Fatalf("process %d lives on", pid)
 	}
 	if _, err := os.Stat(n.o.Config.Node.Socket); err == nil {

@@ -137,6 +137,8 @@ func (s *State) deed(o *Outcome) (subject, text string) {
 		return hex.EncodeToString(b.RevokeToken.Id), "token revoked"
 	case *wire.Command_RotateKey:
 		return s.name, fmt.Sprintf("key %d made", b.RotateKey.Generation)
+	case *wire.Command_MoveLock:
+		return b.MoveLock.Name, s.moveText(b.MoveLock)
 	case *wire.Command_Deed:
 		return b.Deed.Subject, b.Deed.Text
 	}

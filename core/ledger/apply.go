@@ -82,6 +82,10 @@ func (s *State) apply(o *Outcome) {
 		s.acquireLock(o, b.AcquireLock)
 	case *wire.Command_ReleaseLock:
 		s.releaseLock(o, b.ReleaseLock)
+	case *wire.Command_SetLockReady:
+		s.setLockReady(o, b.SetLockReady)
+	case *wire.Command_MoveLock:
+		s.moveLock(o, b.MoveLock)
 	case *wire.Command_SetValue:
 		if o.By != "" {
 			b.SetValue.By = o.By

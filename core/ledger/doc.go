@@ -85,6 +85,10 @@
 // whoever proposes it (core/lock). When a member goes down its clients cease to
 // wait, and keep what they have.
 //
+// A lock with a succession goes only to a member that was ready when the last tenure
+// ended, or else to its last holder, and is remembered while nobody holds it
+// (succession.go).
+//
 // # What tasks take
 //
 // A member says what it has that tasks can need (Offer.has): bytes of memory, thousandths of

@@ -21,7 +21,7 @@ const (
 // LockSession names a client that has a lock or waits for it.
 type LockSession [16]byte
 
-// Locks are all that somebody has, by name.
+// Locks are all that somebody has, or that are kept for a successor, by name.
 func (s *State) Locks() []*wire.Lock { return slices.Clone(s.locks) }
 
 // Lock finds the lock that a session is in, and the session in it.
@@ -54,6 +54,9 @@ func (s *State) acquireLock(o *Outcome, c *wire.AcquireLock) {
 		o.Verdict = refuse(core.CodeBadInput, "a lease of %v: must be from %v to %v", lease, core.LeaseShortest, core.Lease)
 		return
 	}
+	if o.Verdict = judgeService(c); o.Verdict != nil {
+		return
+	}
 	id := LockSession(c.Session)
 	if l, x, known := s.Lock(id); known {
 		switch {
@@ -72,15 +75,28 @@ func (s *State) acquireLock(o *Outcome, c *wire.AcquireLock) {
 	if s.features >= core.FeaturesOwners {
 		x.User = o.Command.GetUser()
 	}
+	if s.features >= core.FeaturesServices {
+		x.Service = c.Service
+	}
+	if x.Service.GetNeedsReady() && l.Succession == nil {
+		l.Succession = &wire.Succession{Last: Holder(l).GetNode()}
+	}
+	held, admitted := Holder(l) != nil, admits(l, x)
+	l.Sessions = append(l.Sessions, x)
 	switch {
-	case !c.Wait && !admits(l, x):
+	case !c.Wait && held && !admitted:
 		o.Verdict = refuse(core.CodeNo, "lock %q is held, behind %s", c.Name, s.nameOf(core.NodeID(l.Sessions[0].Node)))
+		return
+	case !c.Wait && !held && successor(l) < 0:
+		o.Verdict = refuse(core.CodeNo, "lock %q is reserved: %s", c.Name, s.Reserved(l))
 		return
 	case len(s.sessions) >= MaxLockSessions:
 		o.Verdict = refuse(core.CodeBusy, "%d clients hold locks or wait for one, the most that a cluster can have", len(s.sessions))
 		return
+	case l.Succession != nil && l.Succession.Last == 0 && len(s.locks) >= MaxLockSessions:
+		o.Verdict = refuse(core.CodeBusy, "the cluster remembers %d locks, the most that it can", len(s.locks))
+		return
 	}
-	l.Sessions = append(l.Sessions, x)
 	s.sessions[id] = c.Name
 	s.keepLock(o, l)
 }
@@ -94,7 +110,15 @@ func (s *State) releaseLock(o *Outcome, c *wire.ReleaseLock) {
 	}
 	if l, x, known := s.Lock(LockSession(c.Session)); known && (c.Lost || x.Node == c.Node) {
 		l = proto.CloneOf(l)
+		if x.Fence != 0 {
+			s.tenureEnded(o, l, x, c)
+		} else if l.Succession != nil && Holder(l) != nil && !c.Lost {
+			dropReady(l, x.Node) // it follows the holder no more
+		}
 		s.endSessions(o, l, func(x *wire.LockSession) bool { return string(x.Session) == string(c.Session) })
+		if x.Fence != 0 && l.Succession != nil && Holder(l) == nil {
+			o.Events = append(o.Events, Event{LockBlocked, l.Name, s.Reserved(l)})
+		}
 	}
 }
 
@@ -125,21 +149,27 @@ func (s *State) endSessions(o *Outcome, l *wire.Lock, gone func(*wire.LockSessio
 // and puts the record in its place. The command's position is the fence of
 // whoever gets it: more than one do so only as they share it.
 func (s *State) keepLock(o *Outcome, l *wire.Lock) {
+	if l.Move != nil && (!waitsOn(l, l.Move.Node) || !movesTo(l, l.Move.Node)) {
+		l.Move = nil
+	}
+	if Holder(l) == nil {
+		s.passOn(o, l)
+	}
 	for i, x := range l.Sessions {
 		if x.Fence != 0 {
 			continue
 		}
-		if !admits(&wire.Lock{Sessions: l.Sessions[:i]}, x) {
+		if i == 0 || !admits(&wire.Lock{Sessions: l.Sessions[:i]}, x) {
 			break
 		}
 		x.Fence, x.SinceNanos = uint64(o.Fence), s.wall
 	}
 	o.Locked = true
 	i, known := s.findLock(l.Name)
-	switch {
-	case len(l.Sessions) == 0 && known:
+	switch unused := len(l.Sessions) == 0 && l.Succession == nil; {
+	case unused && known:
 		s.locks = slices.Delete(slices.Clone(s.locks), i, i+1)
-	case len(l.Sessions) == 0:
+	case unused:
 	case known:
 		s.locks[i] = l
 	default:
@@ -176,7 +206,7 @@ func (s *State) loadLock(l *wire.Lock) error {
 func (s *State) checkLocks() error {
 	sessions := 0
 	for i, l := range s.locks {
-		if len(l.Sessions) == 0 || l.Name == "" || i > 0 && s.locks[i-1].Name >= l.Name {
+		if Holder(l) == nil && (l.Succession == nil || successor(l) >= 0) || l.Name == "" || i > 0 && s.locks[i-1].Name >= l.Name {
 			return fmt.Errorf("lock %q is held by nobody, or out of order", l.Name)
 		}
 		for k, x := range l.Sessions {
@@ -185,7 +215,7 @@ func (s *State) checkLocks() error {
 			switch {
 			case x.Node == 0 || s.sessions[LockSession(x.Session)] != l.Name:
 				return fmt.Errorf("lock %q has a session %x that the index does not know", l.Name, x.Session)
-			case (x.Fence != 0) != admits(ahead, x):
+			case (x.Fence != 0) != (Holder(l) != nil && admits(ahead, x)):
 				return fmt.Errorf("lock %q: session %x has fence %d behind %d others", l.Name, x.Session, x.Fence, k)
 			case core.Fence(x.Fence).Index() > s.applied:
 				return fmt.Errorf("lock %q speaks of index %d, applied is %d", l.Name, core.Fence(x.Fence).Index(), s.applied)

@@ -16,6 +16,8 @@ type client struct {
 	wait    bool
 	leader  bool
 	lease   time.Duration // 0: core.Lease
+	service *wire.LockService
+	pulse   pulse
 
 	// asked is when its wish went to the log last; 0: not yet, as the node does
 	// not lead. accepted is where the log has it; 0: not answered yet.
@@ -30,10 +32,45 @@ type client struct {
 	returned bool
 }
 
+// pulse is what a client says by its renewals.
+type pulse struct {
+	remote bool         // only renewals show that it is alive
+	heard  core.Instant // when it renewed or connected last
+	ready  bool
+}
+
+// silentAt returns when the client's last renewal expires.
+func (c *client) silentAt() core.Instant { return c.pulse.heard.Add(core.Scaled(core.Lease, c.lease)) }
+
+// heard takes a client's renewal.
+func (m *Machine) heard(now core.Instant, ev Heard) {
+	if c := m.behind(ev.Session); c != nil {
+		if ev.Ready && !c.pulse.ready {
+			m.leases.Due = now
+		}
+		c.pulse.heard, c.pulse.ready = now, ev.Ready
+	}
+}
+
+// Lease returns until when the lease of a session lasts, and whether a client has it open.
+func (m *Machine) Lease(id Session) (until core.Instant, open bool) {
+	if c := m.behind(id); c != nil {
+		return c.until, true
+	}
+	return 0, false
+}
+
+// Told reports whether the client of a session was told that it holds its lock.
+func (m *Machine) Told(id Session) bool {
+	c := m.behind(id)
+	return c != nil && c.told != 0
+}
+
 // open takes in a client. One that comes back takes the place of the one that
 // had its session before.
 func (m *Machine) open(now core.Instant, ev Open) {
 	c := &client{id: ev.Client, session: ev.Session, name: ev.Name, wait: ev.Wait, leader: ev.Leader, lease: ev.Lease}
+	c.service, c.pulse = ev.Service, pulse{remote: ev.Remote, heard: now}
 	_, _, known := m.opt.Ledger().Lock(c.session)
 	c.returned = known || now < m.started.Add(core.Lease) // the ledger of a new run may lag
 	delete(m.strays, c.session)
@@ -59,16 +96,19 @@ func (m *Machine) acquire(now core.Instant, c *client) {
 	c.asked = now
 	m.put(Acquire{Session: c.session, Command: &wire.Command{Body: &wire.Command_AcquireLock{AcquireLock: &wire.AcquireLock{
 		Name: c.name, Session: c.session[:], Node: uint64(m.opt.Self), Wait: c.wait || c.leader, Shared: c.leader,
-		LeaseNanos: int64(c.lease),
+		LeaseNanos: int64(c.lease), Service: c.service,
 	}}}})
 }
 
-// close ends the session of a client that has gone.
-func (m *Machine) close(id uint64) {
+// close ends the session of a client that has gone. A remote one may only have lost its
+// connection, and works on until its lease ends.
+func (m *Machine) close(now core.Instant, id uint64) {
 	if i := slices.IndexFunc(m.clients, func(c *client) bool { return c.id == id }); i >= 0 {
 		c := m.clients[i]
 		m.forget(c)
-		if c.asked != 0 {
+		if c.pulse.remote && (c.told != 0 || c.returned) {
+			m.strays[c.session] = now
+		} else if c.asked != 0 {
 			m.put(End{Command: Release(c.session, m.opt.Self)})
 		}
 	}
@@ -110,12 +150,20 @@ func (m *Machine) answered(now core.Instant, ev Answered) {
 		c.accepted = ev.Fence
 	case c.wait && (ev.Fault.Code == core.CodeNoQuorum || ev.Fault.Code == core.CodeTimeout):
 		m.acquire(now, c) // the same session twice is one: wait for whoever leads next
+	case c.returned && m.holds(c) && (ev.Fault.Code == core.CodeNoQuorum || ev.Fault.Code == core.CodeTimeout):
+		m.acquire(now, c) // it waits for nobody
 	case c.returned:
 		m.abandon(now, c, ev.Fault)
 	default:
 		m.lose(c, ev.Fault)
 		m.put(End{Command: Release(c.session, m.opt.Self)})
 	}
+}
+
+// holds reports whether the ledger has a client as a holder.
+func (m *Machine) holds(c *client) bool {
+	_, x, known := m.opt.Ledger().Lock(c.session)
+	return known && x.Fence != 0
 }
 
 // abandon tells a client that it has lost its lock, but leaves the release to the client, whose
@@ -163,6 +211,9 @@ func (m *Machine) look(now core.Instant) {
 		case c.told != 0 && now >= c.until:
 			m.lose(c, core.Faultf(core.CodeTaskLost, "the lease of lock %q was not renewed in time", c.name))
 			m.put(End{Command: Release(c.session, m.opt.Self)})
+		case c.pulse.remote && now >= c.silentAt():
+			m.lose(c, core.Faultf(core.CodeTaskLost, "the client did not renew lock %q in time", c.name))
+			m.put(End{Command: Release(c.session, m.opt.Self)})
 		case known && x.Fence != 0:
 			m.tell(now, c, core.Fence(x.Fence))
 		case known && !c.queued:
@@ -185,7 +236,11 @@ func (m *Machine) tell(now core.Instant, c *client, fence core.Fence) {
 		}
 	default:
 		c.told = c.until
-		m.put(Held{Client: c.id, Fence: fence, Until: c.until})
+		until := c.until
+		if c.pulse.remote {
+			until = min(until, c.silentAt())
+		}
+		m.put(Held{Client: c.id, Fence: fence, Until: until})
 	}
 }
 

@@ -13,13 +13,11 @@
 // leases of all sessions of this node, those that wait included. A yes counts
 // for core.Lease from the moment of the question, however late the answer
 // comes. The client is told until when it may go on (Held) each time that this
-// gets later; the instant is the machine's own (CLOCK_BOOTTIME), so that the
-// client, a process of the same machine, can end its child in time by itself if
-// the node is paused or gone; should the client be stopped, too, a timer of the
-// kernel's on that clock ends it. What it does after that instant it does
-// without a lock, and is told so (Lost).
+// gets later, and can ask at any time how much is left (Lease). core/hold counts
+// that on its own clock, and ends its work in time even if the node is paused or
+// gone. A remote client must renew (Heard): its connection proves nothing.
 //
-// When a client goes away (Close) its session is ended at once. A session of
+// When a local client goes (Close) its session is ended at once. A session of
 // this node in the ledger that no client is behind, after a restart or because
 // a message was lost, is ended after strayAfter: a client that is still there
 // comes back to its session within that time.
@@ -30,6 +28,9 @@
 // later than the question, that it leads. It ends a session that was not renewed
 // for core.Lease and core.LeaseGrace. A new leader does not know what its
 // predecessor renewed; that was before it led, so it counts from then.
+//
+// The leader also keeps the ledger's list of the waiters that are ready to take a
+// lock over (ready.go).
 //
 // # What this promises, and what not
 //

@@ -25,17 +25,20 @@ func (m *Machine) askLease(now core.Instant) {
 	if now < q.Due {
 		return
 	}
-	var sessions [][]byte
+	var sessions, ready [][]byte
 	for _, c := range m.clients {
 		if c.asked != 0 {
 			sessions = append(sessions, c.session[:])
+		}
+		if c.asked != 0 && c.pulse.ready && now < c.silentAt() {
+			ready = append(ready, c.session[:])
 		}
 	}
 	if len(sessions) == 0 {
 		q.WaitFrom(now)
 		return
 	}
-	m.put(AskLease{ID: q.Ask(now), Sessions: sessions})
+	m.put(AskLease{ID: q.Ask(now), Sessions: sessions, Ready: ready})
 }
 
 // leased takes the leader's answer.
@@ -58,13 +61,14 @@ func (m *Machine) leased(ev Leased) {
 type keeper struct {
 	renewed map[Session]core.Instant // or when this leader saw it first
 	ending  map[Session]core.Instant // when its end was proposed: there is no way back
+	ready   map[standby]readiness
 	next    core.Instant
 }
 
 func newKeeper() keeper { return keeper{next: core.Never} }
 
 func (k *keeper) begin(now core.Instant) {
-	*k = keeper{renewed: map[Session]core.Instant{}, ending: map[Session]core.Instant{}, next: now}
+	*k = keeper{renewed: map[Session]core.Instant{}, ending: map[Session]core.Instant{}, ready: map[standby]readiness{}, next: now}
 }
 
 func (k *keeper) end() { *k = newKeeper() }

@@ -63,6 +63,14 @@ type (
 		Wait    bool
 		Leader  bool
 		Lease   time.Duration // 0: core.Lease
+		Remote  bool          // the client must renew, and may outlive its connection
+		Service *wire.LockService
+	}
+
+	// Heard says that a client has renewed, and whether it is ready to take over.
+	Heard struct {
+		Session Session
+		Ready   bool
 	}
 
 	// Close says that a client has gone away.
@@ -91,6 +99,7 @@ func (Led) event()      {}
 func (Deposed) event()  {}
 func (Changed) event()  {}
 func (Open) event()     {}
+func (Heard) event()    {}
 func (Close) event()    {}
 func (Ended) event()    {}
 func (Answered) event() {}
@@ -109,10 +118,10 @@ type (
 	// End is to be put in the log; nobody waits for an answer.
 	End struct{ Command *wire.Command }
 
-	// AskLease asks the leader to renew.
+	// AskLease asks the leader to renew. Ready are those of the sessions that could take over.
 	AskLease struct {
-		ID       uint64
-		Sessions [][]byte
+		ID              uint64
+		Sessions, Ready [][]byte
 	}
 
 	// Held tells a client that it has its lock until an instant, under a fence.
@@ -176,7 +185,9 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Open:
 		m.open(now, ev)
 	case Close:
-		m.close(ev.Client)
+		m.close(now, ev.Client)
+	case Heard:
+		m.heard(now, ev)
 	case Ended:
 		m.ended(ev.Session)
 	case Answered:
@@ -187,6 +198,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	m.look(now)
 	if m.leading {
 		m.endSilent(now)
+		m.keepReadiness(now)
 	}
 	m.askLease(now)
 	return m.out
@@ -198,6 +210,9 @@ func (m *Machine) Next() core.Instant {
 	for _, c := range m.clients {
 		if c.told != 0 {
 			next = core.Earlier(next, c.until)
+		}
+		if c.pulse.remote {
+			next = core.Earlier(next, c.silentAt())
 		}
 	}
 	for _, since := range m.strays {

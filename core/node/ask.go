@@ -118,6 +118,10 @@ func (n *Node) askedOfQuorum(ev Asked) {
 		n.askPositions(ev.ID)
 	case HoldLock:
 		n.holdLock(ev.ID, q)
+	case RenewLock:
+		n.renewLock(ev.ID, q)
+	case MoveLock:
+		n.moveLock(ev.ID, q)
 	case EndLock:
 		n.endLock(ev.ID, q)
 	case GetValues:

@@ -1,6 +1,9 @@
 package node
 
 import (
+	"bytes"
+	"slices"
+
 	"hb/core"
 	"hb/core/lock"
 	"hb/core/runner"
@@ -28,6 +31,9 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 		for _, id := range ask.Locks {
 			if n.locks.Renew(n.now, from, id) {
 				given.Locks = append(given.Locks, id)
+				if slices.ContainsFunc(ask.Ready, func(ready []byte) bool { return bytes.Equal(ready, id) }) {
+					n.locks.ReportReady(n.now, id)
+				}
 			}
 		}
 		if from == n.self.id {

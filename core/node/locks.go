@@ -28,7 +28,7 @@ func (n *Node) carryLock(f lock.Effect) {
 	case lock.End:
 		n.propose(f.Command, func(answer) {}) // what the log does not take ends with its lease
 	case lock.AskLease:
-		ask := &wire.LeaseAsk{Id: f.ID, Locks: f.Sessions}
+		ask := &wire.LeaseAsk{Id: f.ID, Locks: f.Sessions, Ready: f.Ready}
 		n.toLeader(&wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}}, func() { n.leaseAsked(n.self.id, ask) })
 	case lock.Waiting:
 		n.reply(f.Client, LockView{}, false)
@@ -61,7 +61,10 @@ func (n *Node) holdLock(id uint64, q HoldLock) {
 		return
 	}
 	n.wait(&locking{pending{id}, q.Session})
-	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease}
+	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease, Remote: q.Remote}
+	if n.ledger.Features() >= core.FeaturesServices {
+		open.Service = q.Service
+	}
 	if n.ledger.Features() < core.FeaturesShortLease {
 		open.Lease = 0 // members that lead next know no other
 	}
@@ -84,6 +87,8 @@ func (n *Node) mayLock(q HoldLock) *core.Fault {
 		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet")
 	case len(n.ledger.Members()) > 0 && n.ledger.Features() < core.FeaturesLocks:
 		return core.Faultf(core.CodeBusy, "not every member's hb supports locks yet").WithHint("hb status names the members that run an older hb")
+	case q.Service.GetNeedsReady() && n.ledger.Features() < core.FeaturesServices:
+		return olderMembers("a lock for ready waiters only")
 	case !q.Leader && strings.HasPrefix(q.Name, lock.Reserved):
 		return core.Faultf(core.CodeUsage, "lock %q: names that begin with %s are reserved for hb", q.Name, lock.Reserved)
 	case q.Leader && !q.Wait && n.leader().id == 0: // it is not so that another leads
@@ -96,7 +101,11 @@ func (n *Node) mayLock(q HoldLock) *core.Fault {
 // that it has the lock.
 func (n *Node) endLock(id uint64, q EndLock) {
 	n.lockStep(lock.Ended{Session: q.Session})
-	n.propose(lock.Release(q.Session, n.self.id), func(a answer) { // also when the client has gone
+	release := lock.Release(q.Session, n.self.id)
+	if n.ledger.Features() >= core.FeaturesServices {
+		release.GetReleaseLock().Reason = q.Reason
+	}
+	n.propose(release, func(a answer) { // also when the client has gone
 		if f := answerFault(a); f != nil {
 			n.reply(id, f, true)
 			return
@@ -110,6 +119,13 @@ func (n *Node) lockText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_AcquireLock:
 		return fmt.Sprintf("lock %s for session %x, behind %s", b.AcquireLock.Name, b.AcquireLock.Session, n.nameOf(core.NodeID(b.AcquireLock.Node)))
+	case *wire.Command_SetLockReady:
+		return fmt.Sprintf("lock %s: %s is ready: %v", b.SetLockReady.Name, n.nameOf(core.NodeID(b.SetLockReady.Node)), b.SetLockReady.Ready)
+	case *wire.Command_MoveLock:
+		if b.MoveLock.Forget {
+			return "forget lock " + b.MoveLock.Name
+		}
+		return fmt.Sprintf("move lock %s to %s", b.MoveLock.Name, n.nameOf(core.NodeID(b.MoveLock.Node)))
 	case *wire.Command_ReleaseLock:
 		if b.ReleaseLock.Lost {
 			return fmt.Sprintf("unlock session %x, whose lease is over", b.ReleaseLock.Session)

@@ -170,7 +170,10 @@ type (
 	// the lock, else they make it CodeNo. With Leader it is not about a named lock:
 	// it is held while this node leads. The same session again is the same wish. Lease is
 	// how long the lock outlives this machine; 0: core.Lease.
+	// A Remote client must send RenewLock. Service is nil for a plain command.
 	HoldLock struct {
+		Service *wire.LockService
+		Remote  bool
 		Lease   time.Duration
 		Session ledger.LockSession
 		Name    string
@@ -179,7 +182,10 @@ type (
 	}
 
 	// EndLock is answered by an empty Last once the session has ended for all.
-	EndLock struct{ Session ledger.LockSession }
+	EndLock struct {
+		Session ledger.LockSession
+		Reason  string // for the events
+	}
 
 	// ListLocks is answered by a LocksView of what this node has applied.
 	ListLocks struct{}
@@ -422,6 +428,7 @@ type (
 		Fence core.Fence
 		Until core.Instant
 		Left  time.Duration // until Until, when this was said
+		Yield string        // why the holder is asked to release the lock; only for RenewLock
 	}
 
 	// LocksView is all locks that somebody has, by name.

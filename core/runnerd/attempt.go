@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/proc"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -20,10 +21,12 @@ type attempt struct {
 	cgroup *cgroup
 	*surroundings
 
-	mu     sync.Mutex
-	pid    int  // 0 before it is a process
-	wished bool // its end: it was sent a signal
-	reaped bool
+	mu      sync.Mutex
+	pid     int  // 0 before it is a process
+	wished  bool // its end: it was sent a signal
+	reaped  bool
+	guard   *proc.Watchdog // nil: it has no lease
+	renewed core.Instant   // the end of its lease; 0: as in exec
 }
 
 // surroundings are what all attempts share.
@@ -123,15 +126,21 @@ func (a *attempt) start(stdout, stderr int) (*process, *refusal) {
 		a.cgroup = a.cgroups.take()
 	}
 	p, bad := a.family.born(a, func() (*process, *refusal) {
+		if bad := a.startGuard(); bad != nil {
+			return nil, bad
+		}
 		p, bad := a.command(stdout, stderr)
 		if p != nil {
 			a.mu.Lock()
-			a.pid = p.pid
+			if a.pid = p.pid; a.guard != nil {
+				a.guard.SetSession(p.pid)
+			}
 			a.mu.Unlock()
 		}
 		return p, bad
 	})
 	if bad != nil {
+		a.dismissGuard()
 		a.cgroups.give(a.cgroup)
 	}
 	return p, bad
@@ -152,6 +161,10 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 			result.EndedChildren = uint32(left)
 		}
 	}
+	expired := a.dismissGuard()
+	if expired && a.cgroup != nil {
+		a.cgroup.killed.Store(true)
+	}
 	a.mu.Lock()
 	a.reaped = true
 	a.mu.Unlock()
@@ -166,6 +179,10 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 	a.family.strays() // reaps them: whoever hears of the end finds no process of the attempt
 	if err != nil {
 		return &refusal{core.CodeTaskLost, "waiting for the process: " + err.Error()}
+	}
+	if expired && status.Signaled() {
+		result.Lost, result.Error = true, "the task's lease expired while its runner process was stopped"
+		return nil
 	}
 	account(result, status, &usage)
 	return nil

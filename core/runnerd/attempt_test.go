@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/core/proc"
 	"hb/core/wire"
 )
 
@@ -150,7 +151,7 @@ func TestTheLeaseEndsATask(t *testing.T) {
 // awaitGone waits until a process is gone, or a zombie that nobody reaps.
 func awaitGone(t *testing.T, pid int) {
 	t.Helper()
-	if !AwaitEnd(pid, patience) {
+	if !proc.AwaitEnd(pid, patience) {
 		t.Fatalf("process %d lives on", pid)
 	}
 }

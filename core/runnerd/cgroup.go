@@ -11,13 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"hb/core/proc"
 )
 
 // cgroups are the places for attempts in the unified hierarchy, below the cgroup
@@ -71,7 +72,7 @@ func removeTrials(own string) {
 	all, _ := filepath.Glob(filepath.Join(own, trial+"-*"))
 	for _, root := range all {
 		if info, err := os.Stat(root); err == nil && time.Since(info.ModTime()) > trialLimit {
-			remove(root)
+			proc.Cgroup(root).Remove()
 		}
 	}
 }
@@ -90,7 +91,7 @@ func openCgroups(dataDir string) *cgroups {
 }
 
 func makeCgroups(dataDir, prefix string) (*cgroups, error) {
-	own, err := ownCgroup()
+	own, err := proc.OwnCgroup()
 	if err != nil {
 		return &cgroups{}, err
 	}
@@ -148,46 +149,9 @@ func nodeName(dataDir string) (string, error) {
 	return fmt.Sprintf("%x-%x", file.Dev, file.Ino), nil
 }
 
-// ownCgroup is the directory of this process's cgroup.
-func ownCgroup() (string, error) {
-	path, err := cgroupPath()
-	if err != nil {
-		return "", err
-	}
-	mounts, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
-		return "", err
-	}
-	for mount := range strings.Lines(string(mounts)) {
-		before, after, _ := strings.Cut(mount, " - ")
-		fields := strings.Fields(before)
-		if len(fields) > 4 && strings.HasPrefix(after, "cgroup2 ") && fields[3] == "/" {
-			return filepath.Join(fields[4], path), nil
-		}
-	}
-	return "", errUnseen
-}
-
-// errUnseen says that there is no unified hierarchy, or only a part of it.
-var errUnseen = errors.New("cgroup v2 is not completely visible here")
-
-// cgroupPath is this process's place in the unified hierarchy.
-func cgroupPath() (string, error) {
-	mine, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return "", err
-	}
-	for line := range strings.Lines(string(mine)) {
-		if path, is := strings.CutPrefix(strings.TrimSpace(line), "0::"); is {
-			return path, nil
-		}
-	}
-	return "", errUnseen
-}
-
 // clear ends every process below the root, and waits for that.
 func (c *cgroups) clear() {
-	_ = os.WriteFile(filepath.Join(c.root, "cgroup.kill"), []byte("1"), 0)
+	proc.Cgroup(c.root).Kill()
 	for deadline := time.Now().Add(reapPatience); c.populated() && time.Now().Before(deadline); {
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -207,17 +171,8 @@ func (c *cgroups) close() {
 		g.close()
 	}
 	c.free = nil
-	remove(c.root)
-	remove(c.keep())
-}
-
-// remove removes a cgroup and those in it, as far as they are empty.
-func remove(root string) {
-	dirs, _ := filepath.Glob(filepath.Join(root, "[0-9]*"))
-	for _, dir := range dirs {
-		_ = unix.Rmdir(dir)
-	}
-	_ = unix.Rmdir(root)
+	proc.Cgroup(c.root).Remove()
+	proc.Cgroup(c.keep()).Remove()
 }
 
 // keep is the cgroup for attempts whose children may outlive them. Nobody clears it.
@@ -312,11 +267,11 @@ func (c *cgroups) give(g *cgroup) {
 	switch {
 	case g == nil:
 		return
-	case g.killed.Load(), g.narrow, g.apart:
+	case g.killed.Load(), g.narrow, g.apart, len(g.path().Nested()) > 0:
 		// Linux kills what is cloned into a cgroup that was ever killed from
 		// one that was not.
 		g.close()
-		_ = unix.Rmdir(g.dir.Name())
+		g.path().Remove()
 		return
 	}
 	c.mu.Lock()
@@ -342,18 +297,30 @@ func (g *cgroup) enter(attr *syscall.SysProcAttr) {
 	}
 }
 
-// pids are the processes in it; none once its place was given up.
+// path returns the cgroup's directory; empty for none.
+func (g *cgroup) path() proc.Cgroup {
+	if g == nil {
+		return ""
+	}
+	return proc.Cgroup(g.dir.Name())
+}
+
+// pids are the processes in it and in cgroups nested in it; none once its place was given up.
 func (g *cgroup) pids() (pids []int) {
 	if g == nil {
 		return nil
 	}
-	return numbersIn(g.procs)
+	pids = numbersIn(g.procs)
+	for _, inner := range g.path().Nested() {
+		pids = append(pids, inner.Pids()...)
+	}
+	return pids
 }
 
 // kill ends all that is in it, however fast it forks.
 func (g *cgroup) kill() {
 	if g != nil {
 		g.killed.Store(true)
-		_ = os.WriteFile(filepath.Join(g.dir.Name(), "cgroup.kill"), []byte("1"), 0)
+		g.path().Kill()
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hb/core/proc"
 )
 
 // someCgroups are real ones, where this process can make any.
@@ -112,7 +114,7 @@ func TestWhatAKilledNodeTriedWithIsRemovedByTheNext(t *testing.T) {
 		if err := os.MkdirAll(filepath.Join(root, "1"), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		defer remove(root)
+		defer proc.Cgroup(root).Remove()
 		if err := os.Chtimes(root, c.at, c.at); err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@
 //	attempt.go  the life of one process
 //	outlet.go   what it writes
 //	family.go   everything that belongs to an attempt, however it hides
+//	guard.go    the watchdog of an attempt that has a lease
 //	cgroup.go   the same, where the kernel keeps count
 //	controllers.go  what limits there are in them
 //	scope.go    a unit of systemd for this process
@@ -68,5 +69,6 @@
 // If this process itself is killed, the kernel kills the leaders with it (their
 // parent-death signal); the next one ends the rest by its cgroups, by process
 // ID, start time and boot ID, or by HB_FENCE and HB_NODE_ID in the environment.
-// All of these tell a reused number from the real one.
+// All of these tell a reused number from the real one. An attempt with a lease cannot
+// wait for that: a watchdog of core/proc ends it when this process is killed or stopped.
 package runnerd

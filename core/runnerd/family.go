@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/proc"
 )
 
 // family knows which processes belong to which attempt.
@@ -25,11 +26,12 @@ type family struct {
 	leaders map[int]*attempt
 	unknown map[int][]*attempt // strays of whom nothing tells whose they are: who may own them
 	left    map[int]bool       // sessions of strays that go on after their attempt
+	guards  map[int]bool       // watchdogs
 }
 
 func newFamily() *family {
 	orphans, _ := os.Open(childrenPath(os.Getpid(), os.Getpid()))
-	return &family{orphans: orphans, leaders: map[int]*attempt{}, unknown: map[int][]*attempt{}, left: map[int]bool{}}
+	return &family{orphans: orphans, leaders: map[int]*attempt{}, unknown: map[int][]*attempt{}, left: map[int]bool{}, guards: map[int]bool{}}
 }
 
 // adoptOrphans makes this process the parent of those whose own has ended.
@@ -75,15 +77,15 @@ func (f *family) strays() []int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.DeleteFunc(children, func(pid int) bool {
-		if f.leaders[pid] != nil {
+		if f.leaders[pid] != nil || f.guards[pid] {
 			return true
 		}
-		s, ok := statOf(pid)
-		if ok && s.state == 'Z' && s.parent == self {
+		s, ok := proc.StatOf(pid)
+		if ok && !s.Alive() && s.Parent == self {
 			_, _ = unix.Wait4(pid, nil, unix.WNOHANG, nil)
 			delete(f.unknown, pid)
 		}
-		return !ok || s.state == 'Z' || s.parent != self
+		return !ok || !s.Alive() || s.Parent != self
 	})
 }
 
@@ -116,8 +118,8 @@ func (f *family) descendants(pid int) (pids []int) {
 // owns says whether a stray is an attempt's: by its session, by what is in its
 // environment, or because nobody else is left who may have made it.
 func (f *family) owns(a *attempt, pid int) bool {
-	s, ok := statOf(pid)
-	if !ok || s.session == a.pid {
+	s, ok := proc.StatOf(pid)
+	if !ok || s.Session == a.pid {
 		return ok
 	}
 	if fence := fenceOf(pid, f.node()); fence != "" {
@@ -125,7 +127,7 @@ func (f *family) owns(a *attempt, pid int) bool {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.leaders[s.session] != nil || f.left[s.session] {
+	if f.leaders[s.Session] != nil || f.left[s.Session] {
 		return false // another's, who runs, or has left it
 	}
 	if _, seen := f.unknown[pid]; !seen {
@@ -145,7 +147,7 @@ func (f *family) signal(a *attempt, sig syscall.Signal) {
 		a.cgroup.kill()
 	}
 	for _, pid := range f.of(a) {
-		if s, ok := statOf(pid); ok && s.group != a.pid {
+		if s, ok := proc.StatOf(pid); ok && s.Group != a.pid {
 			_ = unix.Kill(pid, sig)
 		}
 	}
@@ -153,7 +155,7 @@ func (f *family) signal(a *attempt, sig syscall.Signal) {
 
 // living are the processes of an attempt that have not ended, beside its leader.
 func (f *family) living(a *attempt) []int {
-	return slices.DeleteFunc(f.of(a), func(pid int) bool { s, ok := statOf(pid); return !ok || s.state == 'Z' })
+	return slices.DeleteFunc(f.of(a), func(pid int) bool { s, ok := proc.StatOf(pid); return !ok || !s.Alive() })
 }
 
 // end ends what an attempt has left behind and does not end by itself in time, and waits
@@ -163,7 +165,7 @@ func (f *family) end(a *attempt, inTime time.Time) (ended int, empty bool) {
 	left := f.living(a)
 	if len(left) > 0 {
 		for _, pid := range left {
-			AwaitEnd(pid, max(0, time.Until(inTime)))
+			proc.AwaitEnd(pid, max(0, time.Until(inTime)))
 		}
 		left = f.living(a)
 		ended = len(left)
@@ -181,7 +183,7 @@ func (f *family) end(a *attempt, inTime time.Time) (ended int, empty bool) {
 			_ = unix.Kill(pid, unix.SIGKILL)
 		}
 		for _, pid := range left {
-			AwaitEnd(pid, reapPatience)
+			proc.AwaitEnd(pid, reapPatience)
 		}
 	}
 }
@@ -194,13 +196,13 @@ func (f *family) leave(a *attempt) {
 	before := f.left
 	f.left = map[int]bool{}
 	for _, pid := range others {
-		if s, ok := statOf(pid); ok && before[s.session] {
-			f.left[s.session] = true
+		if s, ok := proc.StatOf(pid); ok && before[s.Session] {
+			f.left[s.Session] = true
 		}
 	}
 	for _, pid := range left {
-		if s, ok := statOf(pid); ok {
-			f.left[s.session] = true
+		if s, ok := proc.StatOf(pid); ok {
+			f.left[s.Session] = true
 		}
 	}
 }

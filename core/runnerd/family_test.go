@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/proc"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -62,8 +63,8 @@ func (w *workshop) child(f core.Fence) (pid int) {
 }
 
 func runs(pid int) bool {
-	s, ok := statOf(pid)
-	return ok && s.state != 'Z'
+	s, ok := proc.StatOf(pid)
+	return ok && s.Alive()
 }
 
 func TestWhatATaskLeavesBehindMayEndByItself(t *testing.T) {

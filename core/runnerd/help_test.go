@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/proc"
 	"hb/core/wire"
 )
 
@@ -17,6 +18,9 @@ const patience = 30 * time.Second
 
 // TestMain lets the test binary be a runner process when it is called so.
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == proc.Word {
+		os.Exit(proc.Main(os.Args[2:]))
+	}
 	if len(os.Args) > 1 && os.Args[1] == Word {
 		os.Exit(Main(os.Args[2:]))
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/proc"
 	"hb/core/wire"
 )
 
@@ -28,14 +29,6 @@ func FenceVariable(f core.Fence) string { return "HB_FENCE=" + f.String() }
 
 // NodeVariable is for a node what FenceVariable is for an attempt.
 func NodeVariable(id core.NodeID) string { return "HB_NODE_ID=" + id.String() }
-
-// stat is what /proc/PID/stat says of a process, as far as it matters here.
-type stat struct {
-	state          byte
-	parent         int
-	group, session int
-	start          uint64 // in the kernel's ticks since boot
-}
 
 // readShort reads the beginning of a file of the kernel's, with no more calls
 // than that takes.
@@ -52,32 +45,11 @@ func readShort(path string, room []byte) ([]byte, error) {
 	return room[:n], nil
 }
 
-// statOf reads it; false when there is no such process.
-func statOf(pid int) (s stat, ok bool) {
-	var room [1024]byte
-	b, err := readShort("/proc/"+strconv.Itoa(pid)+"/stat", room[:])
-	if err != nil {
-		return s, false
-	}
-	// The name, in parentheses, may hold anything but the last one of them.
-	f := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-	if len(f) < 20 {
-		return s, false
-	}
-	number := func(i int) int {
-		n, _ := strconv.Atoi(f[i])
-		return n
-	}
-	s = stat{state: f[0][0], parent: number(1), group: number(2), session: number(3)}
-	s.start, err = strconv.ParseUint(f[19], 10, 64)
-	return s, err == nil
-}
-
 // startTicks is when a process started; with its ID and the boot's it names the
 // process for all time. Zero: it is gone.
 func startTicks(pid int) uint64 {
-	s, _ := statOf(pid)
-	return s.start
+	s, _ := proc.StatOf(pid)
+	return s.Start
 }
 
 // Children are the direct children that one thread of a process has made or
@@ -140,21 +112,6 @@ func numbers(path string, read func(room []byte) (int, error)) (pids []int) {
 	return pids
 }
 
-// carries says whether a process has all of these in its environment.
-func carries(pid int, variables ...string) bool {
-	b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/environ")
-	if err != nil || len(b) == 0 {
-		return false
-	}
-	env := strings.Split(string(b), "\x00")
-	for _, v := range variables {
-		if !slices.Contains(env, v) {
-			return false
-		}
-	}
-	return true
-}
-
 // fenceOf is the fence of the attempt of a node that a process belongs to by its
 // environment; empty: that does not say so.
 func fenceOf(pid int, node core.NodeID) (fence string) {
@@ -184,58 +141,17 @@ func reap(s *wire.Started, id core.NodeID, boot string) string {
 	var ended []int
 	if s.Pid != 0 && s.StartTicks != 0 && startTicks(int(s.Pid)) == s.StartTicks {
 		_ = unix.Kill(-int(s.Pid), unix.SIGKILL)
-		AwaitEnd(int(s.Pid), reapPatience)
+		proc.AwaitEnd(int(s.Pid), reapPatience)
 		ended = append(ended, int(s.Pid))
 	}
 	// Its children may live on, and the leader may never have been noted.
-	for range 10 { // they may fork meanwhile
-		left := carriers(FenceVariable(core.Fence(s.Fence)), NodeVariable(id))
-		if len(left) == 0 {
-			break
-		}
-		for _, pid := range left {
-			_ = unix.Kill(pid, unix.SIGKILL)
-		}
-		for _, pid := range left {
-			AwaitEnd(pid, reapPatience)
-		}
+	tree := proc.Tree{Env: []string{FenceVariable(core.Fence(s.Fence)), NodeVariable(id)}}
+	if left := tree.Pids(); len(left) > 0 {
+		tree.Kill(reapPatience)
 		ended = append(ended, left...)
 	}
 	if len(ended) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("ended processes %v, which an earlier run had left", ended)
-}
-
-// carriers are the processes that carry variables in their environment.
-func carriers(variables ...string) (pids []int) {
-	dirs, err := os.ReadDir("/proc")
-	if err != nil {
-		return nil
-	}
-	for _, d := range dirs {
-		pid, err := strconv.Atoi(d.Name())
-		if err != nil || pid == os.Getpid() || !carries(pid, variables...) {
-			continue
-		}
-		pids = append(pids, pid)
-	}
-	return pids
-}
-
-// AwaitEnd waits, so long at most, until a process has ended; it may be a zombie
-// then.
-func AwaitEnd(pid int, most time.Duration) bool {
-	fd, err := unix.PidfdOpen(pid, 0)
-	if err != nil {
-		return true
-	}
-	defer unix.Close(fd)
-	ended := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
-	for {
-		n, err := unix.Poll(ended, int(most/time.Millisecond))
-		if err != unix.EINTR {
-			return n == 1
-		}
-	}
 }

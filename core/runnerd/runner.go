@@ -288,6 +288,11 @@ func (r *runner) asked(o wire.RunnerOrder) {
 	case *wire.ToRunner_Drop:
 		delete(r.silent, core.Fence(o.Drop))
 		go r.drop(core.Fence(o.Drop))
+	case *wire.ToRunner_Renew:
+		if a := r.attempts[core.Fence(o.Renew.GetFence())]; a != nil {
+			a.renew(core.Instant(o.Renew.GetUntil()))
+		}
+		r.step(supervise.Order{Body: o})
 	case *wire.ToRunner_Adopt:
 		r.node.Store(o.Adopt.GetNode())
 		r.step(supervise.Order{Body: o})

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+
+	"hb/core/proc"
 )
 
 // scope is a transient unit for a runner process that a service of systemd starts.
@@ -30,7 +32,7 @@ func ownScope(args []string) *scope {
 	if _, err := exec.LookPath("systemd-run"); err != nil {
 		return nil
 	}
-	path, err := cgroupPath()
+	path, err := proc.CgroupPath()
 	if err != nil {
 		return nil
 	}

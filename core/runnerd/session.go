@@ -4,6 +4,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"hb/core/proc"
 )
 
 // maxAncestors bounds the search of InSession, in case process IDs are reused while it runs.
@@ -13,19 +15,19 @@ const maxAncestors = 256
 // leads. A process cannot join another's session, or choose its parent.
 func InSession(pid, leader int) bool {
 	for range maxAncestors {
-		s, ok := statOf(pid)
-		if !ok || s.session == leader {
+		s, ok := proc.StatOf(pid)
+		if !ok || s.Session == leader {
 			return ok
 		}
-		pid = s.parent
+		pid = s.Parent
 	}
 	return false
 }
 
 // Session returns the ID of the process that leads a process's session, or 0.
 func Session(pid int) int {
-	s, _ := statOf(pid)
-	return s.session
+	s, _ := proc.StatOf(pid)
+	return s.Session
 }
 
 // Getenv returns a variable of another process's initial environment, or "".

@@ -6,34 +6,30 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/hold"
 	"hb/core/ledger"
 	"hb/core/node"
 )
 
-// lockers are clients that work during Run as `hb lock` and `hb leader run` do:
-// each asks for a lock behind one host, does something while it has it, and lets
-// go, goes away, or finds that it has it no more.
+const (
+	// serviceLock is the lock of the simulated service, which has a shared address.
+	serviceLock = "service"
+	// serviceWithin is how long a fit machine whose lease is renewed may wait while no fit
+	// machine has the address. It allows for a holder that is slow to stop, a new leader, a
+	// lease that expires, and an address that does.
+	serviceWithin = 30 * time.Second
+)
+
+// lockers are the clients that run hb lock and hb leader run during Run.
 type lockers struct {
 	w      *World
 	luck   *rand.Rand
 	minted uint64
 	closed bool // nothing new is begun
-	had    int  // how often somebody had a lock
-}
 
-// locker is one wish of one client.
-type locker struct {
-	all     *lockers
-	host    int
-	ask     node.HoldLock
-	call    *Call
-	until   moment // it knows that it has the lock; 0: it has not
-	work    bool   // it has begun what it wanted the lock for
-	ended   bool
-	forsake bool // goes away without a word instead of letting go
-	asked   moment
-	since   moment // that it has the lock
-	tenure  Tenure
+	working   []*holder      // whose command runs, or whose address is in use
+	addresses map[int]moment // by host: until when its kernel has the shared address
+	served    moment         // when a fit machine last had the address
 }
 
 // Tenure is how somebody had a lock, as Seen.Answer of the node.HoldLock by which he got it.
@@ -44,69 +40,142 @@ type Tenure struct {
 	Ended, Freed time.Duration
 }
 
-func newLockers(w *World) *lockers { return &lockers{w: w, luck: w.chance("lockers")} }
+func newLockers(w *World) *lockers {
+	return &lockers{w: w, luck: w.chance("lockers"), addresses: map[int]moment{}}
+}
 
+// enter starts n clients that come and go, and with them a service on two or three hosts.
 func (l *lockers) enter(n int) {
 	for range n {
 		l.next()
 	}
+	if n == 0 {
+		return
+	}
+	lease, needsReady := []time.Duration{2500 * time.Millisecond, 5 * time.Second, 0}[l.luck.IntN(3)], l.luck.IntN(3) == 0
+	for _, host := range l.luck.Perm(len(l.w.hosts))[:min(len(l.w.hosts), 2+l.luck.IntN(2))] {
+		l.serve(host, lease, needsReady)
+	}
+	if needsReady {
+		l.forget()
+	}
+}
+
+// forget has an administrator drop the record of the service's lock once the service has
+// ended for good.
+func (l *lockers) forget() {
+	l.w.after(time.Second, func() {
+		if !l.closed {
+			l.forget()
+			return
+		}
+		l.w.ask(l.w.hosts[l.luck.IntN(len(l.w.hosts))], node.MoveLock{Name: serviceLock, Forget: true}, func(c *Call) {
+			if f := c.Fault(); f == nil || f.Code != core.CodeUnheard {
+				l.forget()
+			}
+		})
+	})
+}
+
+// about draws a time with a mean.
+func (l *lockers) about(mean time.Duration) time.Duration {
+	return time.Duration(l.luck.ExpFloat64() * float64(mean))
 }
 
 func (l *lockers) next() {
-	l.w.after(time.Duration(l.luck.ExpFloat64()*float64(think)), func() {
+	l.w.after(l.about(think), func() {
 		if !l.closed {
 			l.begin()
 		}
 	})
 }
 
-// begin asks for one of two locks, or for leadership.
+// begin runs a command under one of two locks, or under leadership.
 func (l *lockers) begin() {
-	l.minted++
-	k := &locker{all: l, host: l.luck.IntN(len(l.w.hosts)), forsake: l.luck.IntN(3) == 0}
-	k.ask = node.HoldLock{Session: ledger.LockSession{15: byte(l.minted), 14: byte(l.minted >> 8)}, Wait: l.luck.IntN(4) > 0}
-	if l.luck.IntN(4) == 0 {
-		k.ask.Leader = true
-	} else {
-		k.ask.Name = fmt.Sprintf("lock-%d", l.luck.IntN(2))
+	o := hold.Options{Command: "job", Wait: l.luck.IntN(4) > 0, WaitLimit: 1 + l.about(5*time.Second), Remote: l.luck.IntN(3) == 0}
+	ask := node.HoldLock{Wait: o.Wait, Remote: o.Remote, Leader: l.luck.IntN(4) == 0}
+	if !ask.Leader {
+		ask.Name = fmt.Sprintf("lock-%d", l.luck.IntN(2))
 	}
-	k.dial()
-	l.w.after(time.Duration(l.luck.ExpFloat64()*float64(5*time.Second)), k.tire)
+	k := l.newHolder(l.luck.IntN(len(l.w.hosts)), ask, o, l.next)
+	k.mishap(l.about(10 * time.Second))
 }
 
-// dial asks the node, which may not be there.
-func (k *locker) dial() {
-	w := k.all.w
-	if k.call == nil {
-		k.asked = w.now
+// serve runs the service on a host, and again whenever it has ended.
+func (l *lockers) serve(host int, lease time.Duration, needsReady bool) {
+	if l.closed {
+		return
 	}
-	k.call = w.ask(w.hosts[k.host], k.ask, k.hungUp)
-	if !k.call.Done {
-		k.call.each = k.told
+	o := hold.Options{Command: "service", Standby: "standby", Address: "address", Lease: lease, Wait: true, Service: true}
+	if o.Checks = (hold.Checks{Health: "check", Every: 2 * time.Second}); needsReady {
+		o.Checks.Ready = "ready"
 	}
+	k := l.newHolder(host, serviceRequest(lease, needsReady), o, func() {
+		l.w.after(3*time.Second, func() { l.serve(host, lease, needsReady) })
+	})
+	k.mishap(l.about(40 * time.Second))
+	k.watchService(0)
 }
 
-// told is what the node says.
-func (k *locker) told(body any) {
-	v, is := body.(node.LockView)
-	if !is || !v.Held || k.ended {
+// watchService checks, each second, that a fit machine has the address soon. That is
+// promised only while the cluster works, which a fit waiter can tell by its lease.
+func (k *holder) watchService(waitsSince moment) {
+	l, w := k.all, k.all.w
+	switch {
+	case k.gone:
+		return
+	case l.closed:
+		k.stop()
+	case k.fit() && k.hasAddress && l.addresses[k.host] > w.now:
+		l.served = w.now
+	}
+	if waitsSince != 0 && k.options.Checks.Ready == "" && w.now-max(waitsSince, l.served) > serviceWithin {
+		w.fail("a fit machine has the address soon", "n%d is fit and has waited since %v, and no fit machine has had the address since %v", k.host+1, waitsSince, l.served)
 		return
 	}
-	w := k.all.w
-	h := w.hosts[k.host]
-	until := w.now + v.Until.Sub(h.clock())
-	if until <= w.now {
-		return
+	var call *Call
+	if k.session != nil && k.fit() && !k.frozen {
+		call = w.ask(w.hosts[k.host], node.RenewLock{Session: k.session.ask.Session, Ready: k.session.ready}, nil)
 	}
-	if !k.work {
-		k.work, k.since, k.tenure.Fence = true, w.now, v.Fence
-		k.all.had++
-		w.after(time.Duration(k.all.luck.ExpFloat64()*float64(3*time.Second)), k.done)
+	w.after(time.Second, func() {
+		if call == nil {
+			k.watchService(0)
+		} else if v, is := call.Answer().(node.LockView); !is || v.Left <= 0 {
+			k.watchService(0)
+		} else if waitsSince == 0 {
+			k.watchService(w.now)
+		} else {
+			k.watchService(waitsSince)
+		}
+	})
+}
+
+// startsWork checks that nobody else works under the lock under which a holder begins to.
+func (l *lockers) startsWork(k *holder) {
+	for _, other := range l.working {
+		if other != k && lockName(other.ask) == lockName(k.ask) && (!k.ask.Leader || other.host != k.host) {
+			l.w.fail("at most one holder works", "%s: a client of n%d begins while one of n%d still works", lockName(k.ask), k.host+1, other.host+1)
+		}
 	}
-	k.until = max(k.until, until)
-	w.referee.check("no two have one lock", w.referee.locks.hold(w.now, lockHolder{
-		name: lockName(k.ask), session: k.ask.Session, host: k.host, shared: k.ask.Leader, fence: v.Fence, until: k.until,
-	}))
+	l.working = append(l.working, k)
+}
+
+// setAddress checks that no other machine has the address that a host's kernel is given.
+func (l *lockers) setAddress(host int, until moment) {
+	if other := l.addressElsewhere(host); other >= 0 {
+		l.w.fail("an address is on one machine", "n%d adds it while n%d has it until %v", host+1, other+1, l.addresses[other])
+	}
+	l.addresses[host] = until
+}
+
+// addressElsewhere returns another host that has the address, or -1.
+func (l *lockers) addressElsewhere(host int) int {
+	for other := range l.w.hosts {
+		if other != host && l.addresses[other] > l.w.now {
+			return other
+		}
+	}
+	return -1
 }
 
 func lockName(q node.HoldLock) string {
@@ -114,76 +183,6 @@ func lockName(q node.HoldLock) string {
 		return "leadership"
 	}
 	return q.Name
-}
-
-// hungUp is the end of a call: the node went away, or it is over.
-func (k *locker) hungUp(c *Call) {
-	w := k.all.w
-	if k.ended || c != k.call {
-		return
-	}
-	if f := c.Fault(); f != nil && !c.Lost {
-		switch f.Code {
-		case core.CodeNo, core.CodeNoQuorum, core.CodeTimeout, core.CodeBusy, core.CodeTaskLost:
-		default:
-			w.fail("clients get sensible answers", "%T: %d %s", c.Body, f.Code, f)
-		}
-		// Its command may take until the end of the lease to stop.
-		w.after(max(0, k.until-w.now), k.done)
-		return
-	}
-	if w.now >= k.until && k.work {
-		k.end()
-		return
-	}
-	w.after(200*time.Millisecond, func() { // it comes back to its session
-		if !k.ended {
-			k.dial()
-		}
-	})
-}
-
-// done is the end of what it wanted the lock for.
-func (k *locker) done() {
-	if !k.ended {
-		k.end()
-	}
-}
-
-// tire gives up waiting.
-func (k *locker) tire() {
-	if !k.ended && !k.work {
-		k.end()
-	}
-}
-
-// end lets go, or goes away.
-func (k *locker) end() {
-	w := k.all.w
-	k.ended = true
-	w.referee.locks.release(k.ask.Session)
-	call := k.call
-	k.tenure.Ended = min(w.now, k.until)
-	if k.forsake {
-		w.leave(call)
-		k.tell()
-	} else {
-		w.ask(w.hosts[k.host], node.EndLock{Session: k.ask.Session}, func(c *Call) {
-			if !c.Lost && c.Fault() == nil {
-				k.tenure.Freed = w.now
-			}
-			k.tell()
-		})
-		w.after(time.Second, func() { w.leave(call) })
-	}
-	k.all.next()
-}
-
-// tell shows how it had the lock, if it had.
-func (k *locker) tell() {
-	if watch := k.all.w.options.Watch; watch != nil && k.work {
-		watch(Seen{Asked: k.asked, Answered: k.since, Body: k.ask, Answer: k.tenure})
-	}
 }
 
 // lockHolder is a client that was told that it has a lock.

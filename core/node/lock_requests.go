@@ -1,0 +1,74 @@
+package node
+
+import (
+	"hb/core"
+	"hb/core/ledger"
+	"hb/core/lock"
+	"hb/core/wire"
+)
+
+type (
+	// RenewLock says that the client of a session is alive, and whether it is ready to
+	// take over. It is answered by a LockView.
+	RenewLock struct {
+		Session ledger.LockSession
+		Ready   bool
+	}
+
+	// MoveLock makes a member, by name or ID, the next holder of a lock: with Force
+	// even if it is not ready. With Forget it drops what the log remembers of a lock that
+	// is not in use. It is answered by an empty Last once the log has that.
+	MoveLock struct {
+		Name, To      string
+		Force, Forget bool
+	}
+)
+
+func (RenewLock) request() {}
+func (MoveLock) request()  {}
+
+func (n *Node) renewLock(id uint64, q RenewLock) {
+	n.lockStep(lock.Heard{Session: q.Session, Ready: q.Ready})
+	until, open := n.locks.Lease(q.Session)
+	if !open {
+		n.reply(id, core.Faultf(core.CodeUnheard, "no client of this node has the session %x open", q.Session), true)
+		return
+	}
+	v := LockView{Until: until, Left: until.Sub(n.now)}
+	if l, x, known := n.ledger.Lock(q.Session); known && n.locks.Told(q.Session) {
+		if v.Held, v.Fence = true, core.Fence(x.Fence); l.Move != nil {
+			v.Yield = "an administrator moves the lock to " + n.nameOf(core.NodeID(l.Move.Node))
+		}
+	}
+	n.reply(id, v, true)
+}
+
+func (n *Node) moveLock(id uint64, q MoveLock) {
+	n.readFor(id, func() {
+		if n.ledger.Features() < core.FeaturesServices {
+			n.reply(id, olderMembers("moving a lock"), true)
+			return
+		}
+		move := &wire.MoveLock{Name: q.Name, Force: q.Force, Forget: q.Forget}
+		for _, m := range n.ledger.Members() {
+			if m.State != ledger.Left && (m.Row.Name == q.To || core.NodeID(m.Row.Id).String() == q.To) {
+				move.Node = m.Row.Id
+			}
+		}
+		if move.Node == 0 && !q.Forget {
+			n.reply(id, core.Faultf(core.CodeUnheard, "there is no member %q", q.To).WithHint("hb members lists them"), true)
+			return
+		}
+		n.propose(n.signed(id, &wire.Command{Body: &wire.Command_MoveLock{MoveLock: move}}), func(a answer) {
+			if f := answerFault(a); f != nil {
+				n.reply(id, f, true)
+				return
+			}
+			n.reply(id, nil, true)
+		})
+	})
+}
+
+func olderMembers(what string) *core.Fault {
+	return core.Faultf(core.CodeBusy, "%s needs hb 0.3 on every member", what).WithHint("hb status names the members that run an older hb")
+}

@@ -1,0 +1,212 @@
+package proc
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"hb/core"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == Word {
+		os.Exit(Main(os.Args[2:]))
+	}
+	os.Exit(m.Run())
+}
+
+// scatter starts three processes that ignore SIGTERM and write their IDs to the file $0:
+// one in its group, one in another group, and a daemon in a session of its own, without
+// its environment.
+const scatter = `stay='trap "" TERM; echo $$ >>"$0"; exec sleep 600'
+sh -c "$stay" "$0" &
+timeout 600 sh -c "$stay" "$0" &
+(setsid $HIDE sh -c "$stay" "$0" &)
+until [ "$(wc -l <"$0")" = 3 ]; do sleep 0.01; done
+`
+
+func await(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	for late := time.Now().Add(30 * time.Second); !is(); <-time.After(5 * time.Millisecond) {
+		if time.Now().After(late) {
+			t.Fatalf("not in time: %s", what)
+		}
+	}
+}
+
+// awaitPids returns the processes of scatter once they run.
+func awaitPids(t *testing.T, file string) (pids []int) {
+	t.Helper()
+	await(t, "the processes start", func() bool {
+		b, err := os.ReadFile(file)
+		pids = nil
+		for word := range strings.FieldsSeq(string(b)) {
+			if pid, err := strconv.Atoi(word); err == nil {
+				pids = append(pids, pid)
+			}
+		}
+		return err == nil && len(pids) == 3
+	})
+	return pids
+}
+
+func living(pids []int) (alive []int) {
+	for _, pid := range pids {
+		if s, ok := StatOf(pid); ok && s.Alive() {
+			alive = append(alive, pid)
+		}
+	}
+	return alive
+}
+
+func emptyFile(t *testing.T) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "pids")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func startScattered(t *testing.T, c Command, hide, then string) (*Watchdog, []int) {
+	t.Helper()
+	file := emptyFile(t)
+	c.Path, c.Args, c.Env = "/bin/sh", []string{"sh", "-c", scatter + then, file}, append(os.Environ(), "HIDE="+hide)
+	c.Stdio, c.OwnGroup = [3]int{0, 1, 2}, true
+	w, err := Start(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w, awaitPids(t, file)
+}
+
+func soon() core.Instant { return now().Add(200 * time.Millisecond) }
+
+func TestTheWholeTreeEnds(t *testing.T) {
+	for name, end := range map[string]func(*Watchdog){
+		"terminated": func(w *Watchdog) { w.Signal(syscall.SIGTERM) },
+		"killed":     (*Watchdog).Kill,
+		"deadline":   func(w *Watchdog) { w.SetDeadline(soon()) },
+		"owner dies": func(w *Watchdog) { _ = w.channel.CloseWrite() },
+		"watchdog stopped": func(w *Watchdog) {
+			w.SetDeadline(now().Add(2 * time.Second))
+			for armed := false; !armed; <-time.After(5 * time.Millisecond) {
+				timers, err := os.ReadFile(fmt.Sprintf("/proc/%d/timers", w.pid))
+				armed = err != nil || len(timers) > 0
+			}
+			<-time.After(100 * time.Millisecond) // from timer_create to timer_settime
+			send(w.pid, syscall.SIGSTOP)
+		},
+		"watchdog killed": func(w *Watchdog) { send(w.pid, syscall.SIGKILL) },
+	} {
+		for _, bare := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/without cgroup %v", name, bare), func(t *testing.T) {
+				t.Parallel()
+				hide := "env -i"
+				if name == "watchdog killed" {
+					hide = "" // only a cgroup finds that, and there may be none
+				}
+				w, pids := startScattered(t, Command{noCgroup: bare}, hide, "wait")
+				end(w)
+				r := w.Wait(func(Report) {})
+				if left := living(pids); len(left) > 0 || !r.Status.Signaled() || r.Unguarded != (name == "watchdog killed") {
+					t.Errorf("%+v, and %v of %v live on", r, left, pids)
+				}
+				if _, err := os.Stat(string(w.tree.Cgroup)); err == nil {
+					t.Errorf("the cgroup %s is left", w.tree.Cgroup)
+				}
+			})
+		}
+	}
+}
+
+func TestACommandThatEndsByItselfMayLeaveADaemon(t *testing.T) {
+	w, pids := startScattered(t, Command{}, "", "exit 3")
+	r := w.Wait(func(Report) {})
+	left := living(pids)
+	Tree{Env: w.tree.Env}.Kill(time.Minute)
+	if r.Status.ExitStatus() != 3 || r.Cleared != 1 || len(left) != 2 {
+		t.Errorf("%+v, and %v of %v live on", r, left, pids)
+	}
+	if _, err := os.Stat(string(w.tree.Cgroup)); err == nil {
+		t.Errorf("the cgroup %s is left", w.tree.Cgroup)
+	}
+}
+
+func TestASuspendedTreeIsFrozenAtItsDeadline(t *testing.T) {
+	w, pids := startScattered(t, Command{noCgroup: true}, "", "wait")
+	stopped := func() (n int) {
+		for _, pid := range pids {
+			if s, _ := StatOf(pid); s.State == 'T' {
+				n++
+			}
+		}
+		return n
+	}
+	w.Suspend()
+	w.SetDeadline(soon())
+	await(t, "all stop", func() bool { return stopped() == len(pids) })
+	w.SetDeadline(0)
+	w.Continue()
+	await(t, "all continue", func() bool { return stopped() == 0 && len(living(pids)) == len(pids) })
+	w.Kill()
+	w.Wait(func(Report) {})
+}
+
+func TestACommandThatCannotStartGivesItsErrno(t *testing.T) {
+	for want, c := range map[syscall.Errno]Command{
+		syscall.ENOENT: {Path: "/no/such"},
+		syscall.ETIME:  {Path: "/bin/sh", Args: []string{"sh", "-c", ":"}, Deadline: 1},
+	} {
+		c.Stdio = [3]int{0, 1, 2}
+		if _, err := Start(c); !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", c.Path, err, want)
+		}
+	}
+}
+
+func TestACommandInheritsDescriptorsAndLongArguments(t *testing.T) {
+	file := emptyFile(t)
+	fd, err := syscall.Open(file, syscall.O_WRONLY, 0) // without O_CLOEXEC
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeFD(fd)
+	long := strings.Repeat("\xff", 100_000)
+	script := fmt.Sprintf(`printf %%s "$0$1$2" >/proc/self/fd/%d`, fd)
+	w, err := Start(Command{Path: "/bin/sh", Args: []string{"sh", "-c", script, long, long, long}, Stdio: [3]int{0, 1, 2}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := w.Wait(func(Report) {})
+	if got, err := os.ReadFile(file); err != nil || r.Status != 0 || string(got) != long+long+long {
+		t.Errorf("%+v, %d bytes, %v", r, len(got), err)
+	}
+}
+
+func TestAGuardEndsATreeThatItDidNotStart(t *testing.T) {
+	file := emptyFile(t)
+	tree := Tree{Env: []string{"GUARDED=" + file}}
+	w, err := Guard(tree, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command("sh", "-c", scatter, file)
+	cmd.Env = append(os.Environ(), tree.Env...)
+	if err := cmd.Run(); err != nil {
+		t.Fatal(err)
+	}
+	pids := awaitPids(t, file)
+	w.SetDeadline(soon())
+	await(t, "all end", func() bool { return len(living(pids)) == 0 })
+	if !w.Dismiss() {
+		t.Error("the guard does not say that it has killed them")
+	}
+}
