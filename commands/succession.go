@@ -2,10 +2,12 @@ package commands
 
 import (
 	"crypto/rand"
+	"fmt"
 	"os"
 	"strings"
 	"time"
 
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/enroll"
 	"hb/core/ledger"
@@ -19,11 +21,16 @@ func (c *call) succession(dir string, began *bool) recovery.Authority {
 		f := enroll.Succession{Node: node, Anew: c.Bool("new-authority"), Founding: enroll.Founding{
 			Data: dir, Name: c.ownName(s, node), Cluster: s.Name(), Random: rand.Reader, Now: time.Now(),
 		}}
+		secrets := s.Secrets()
 		founded, err := f.Succeed(s)
 		if err != nil || founded == nil {
 			return node, err
 		}
 		*began = true
+		if len(secrets) > 0 && !s.HasSecrets() {
+			fmt.Fprintf(c.stderr, "hb: warning: these secrets are lost, because only the old members could decrypt them: %s\n", render.Safe(strings.Join(secrets, ", ")))
+			fmt.Fprintln(c.stderr, "hint: once the node runs, set each again: hb set --secret KEY -")
+		}
 		return founded.Credentials.Identity.Node, nil
 	}
 }

@@ -33,7 +33,7 @@ func valueBy(user, key string, value []byte) *wire.Command {
 
 func TestNamedTasksTakeOnlyTheirStartersAndSenders(t *testing.T) {
 	b := sharedBook(t)
-	offer := &wire.Offer{Node: 1, Free: true, Tasks: []*wire.Definition{
+	offer := &wire.Offer{Node: 1, Free: true, UnknownUsers: []string{"rita"}, Tasks: []*wire.Definition{
 		{Name: "report", Args: true, AdminFiles: true}, {Name: "build", AcceptFiles: true}, {Name: "backup", Who: []string{"sue", "@ops"}},
 	}}
 	b.yes(&wire.Command{Proposer: 1, Body: &wire.Command_Offer{Offer: offer}})
@@ -42,7 +42,8 @@ func TestNamedTasksTakeOnlyTheirStartersAndSenders(t *testing.T) {
 		spec *wire.Spec
 		hint string
 	}{
-		{&wire.Spec{Name: "report", By: "sam"}, ""},
+		{&wire.Spec{Argv: []string{"id"}, By: "rita"}, "create the user rita"},
+		{&wire.Spec{Name: "report", By: "rita"}, ""},
 		{&wire.Spec{Name: "report", By: "sam", Files: files}, "accept_files = true"},
 		{&wire.Spec{Name: "report", By: "ada", Admin: true, Files: files}, ""},
 		{&wire.Spec{Name: "report", By: "root", Files: files}, ""},
@@ -64,6 +65,22 @@ func TestNamedTasksTakeOnlyTheirStartersAndSenders(t *testing.T) {
 		if d.AcceptFiles || d.AdminFiles || d.Who != nil {
 			t.Errorf("older members would get %v", d)
 		}
+	}
+}
+
+func TestANewMachineRestoresALedgerWithoutItsSecrets(t *testing.T) {
+	b := pair(t)
+	b.yes(rotation(1, wrapped(1, 2)))
+	b.yes(valued(&wire.SetValue{Key: "pw", Value: []byte("sealed"), Generation: 1}))
+	b.yes(valued(set("plain", "kept")))
+	holder := &wire.Credential{Node: 3, Name: "c", SignKey: key(3), WrapKey: key(103), Certificate: []byte("cert"), Authority: []byte("sealed")}
+	b.Succeed([]byte("another ca"), holder, b.Tokens()[0])
+	restored, err := Decode(b.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if values := restored.Values(); len(values) != 1 || values[0].Key != "plain" {
+		t.Errorf("the values are %v", values)
 	}
 }
 

@@ -218,6 +218,9 @@ func remedy(spec *wire.Spec, near int) string {
 	if spec.GetTurns().GetReboot() && near == unrebooted {
 		return `in each member's hb.toml, under [node]: reboot = ["systemctl", "reboot"]` + thenReload
 	}
+	if near == userless {
+		return fmt.Sprintf(`its hb.toml has run_as = "submitter": create the user %s there; the member notices that within seconds`, spec.By)
+	}
 	if near == incapable {
 		return "correct that; the member notices it within seconds, without a reload"
 	}
@@ -227,9 +230,6 @@ func remedy(spec *wire.Spec, near int) string {
 			words[i] = strconv.Quote(w)
 		}
 		return fmt.Sprintf("to allow any command on a member, set allow_exec = true under [node] in its hb.toml; to allow only this one, add [tasks.NAME] with command = [%s]", strings.Join(words, ", ")) + thenReload
-	}
-	if near == userless {
-		return fmt.Sprintf(`its hb.toml has run_as = "submitter": create the user %s there; the member notices that within seconds`, spec.By)
 	}
 	if near == excluded {
 		return fmt.Sprintf("in a member's hb.toml, who under [tasks.%s] lists the users and groups that may", spec.Name)

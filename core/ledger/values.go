@@ -87,6 +87,27 @@ const (
 // HasSecrets reports whether a secret is among the values.
 func (s *State) HasSecrets() bool { return slices.ContainsFunc(s.values.list, isSecret) }
 
+// Secrets returns the keys of the values that are secrets.
+func (s *State) Secrets() (keys []string) {
+	for _, v := range s.values.list {
+		if isSecret(v) {
+			keys = append(keys, v.Key)
+		}
+	}
+	return keys
+}
+
+// dropSecrets deletes all secrets, when the keys that they are sealed with are lost.
+func (s *State) dropSecrets() {
+	for _, v := range s.values.list {
+		if isSecret(v) {
+			s.values.bytes -= sizeOfValue(v)
+			s.values.changed = s.applied
+		}
+	}
+	s.values.list = slices.DeleteFunc(s.Values(), isSecret)
+}
+
 func isSecret(v *wire.Value) bool { return v.GetGeneration() != 0 }
 
 func sizeOfValue(v *wire.Value) int { return len(v.Key) + len(v.Value) }
