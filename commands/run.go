@@ -49,8 +49,9 @@ Resources: --need reserves memory, processors and whatever else members declare
 in hb.toml, like has = {gpu = 2} under [node]. The task waits until one member
 has all of it free. It cannot use more memory and processors than it has
 reserved. HB_GPU (like 0,1), HB_MEM (in bytes) and HB_CPUS tell the task what it
-has reserved; for GPUs, CUDA_VISIBLE_DEVICES does too. --at-most db=5 runs at
-most five tasks with the key db at once in the cluster:
+has reserved; for GPUs, CUDA_VISIBLE_DEVICES does too, and in a task without a
+GPU it leaves out those that are reserved when the task starts. --at-most db=5
+runs at most five tasks with the key db at once in the cluster:
 
     hb run --need gpu=1,mem=16G -- train
     hb run --at-most db=5 -- import

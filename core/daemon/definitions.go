@@ -322,6 +322,10 @@ func (t *tasks) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
 		return
 	}
 	env := environment(grant, spec.GetEnv(), as.env, t.name, t.id)
+	for _, kv := range o.Exec.Env { // what core/runner adds
+		key, _, _ := strings.Cut(string(kv), "=")
+		env = set(env, key, string(kv))
+	}
 	if keys := t.may.secretsOf(spec); len(keys) > 0 {
 		dir, fault := t.secrets.give(core.Fence(o.Exec.Fence), keys, o.Exec.User)
 		if fault != nil {

@@ -242,7 +242,7 @@ func (c census) occupied() int { return c[handed] + c[starting] + c[running] + c
 // start hands an attempt to the runner process.
 func (m *Machine) start(a *attempt, to phase) {
 	m.move(a, to)
-	e := &wire.RunnerExec{Fence: uint64(a.fence), LimitNanos: a.spec.GetTimeLimitNanos(), Until: int64(a.lease)}
+	e := &wire.RunnerExec{Fence: uint64(a.fence), LimitNanos: a.spec.GetTimeLimitNanos(), Until: int64(a.lease), Env: m.hideGPUs(a)}
 	if to == handed {
 		e.Abreast = uint32(m.opt.Slots)
 	}
