@@ -106,6 +106,17 @@ func (s *Store) Hold(id ID) (release func()) {
 // or -1; what the disk has no room for is refused before it is read. An error of r's comes
 // back as it is.
 func (s *Store) Put(r io.Reader, expected int64) (id ID, size int64, err error) {
+	return s.put(r, expected, 1)
+}
+
+// PutInReserve is Put for a user who holds little: it may also use half of the space that Put
+// leaves free for the log.
+func (s *Store) PutInReserve(r io.Reader, expected int64) (id ID, size int64, err error) {
+	return s.put(r, expected, 2)
+}
+
+// put is Put, leaving the usual free space divided by divisor.
+func (s *Store) put(r io.Reader, expected, divisor int64) (id ID, size int64, err error) {
 	if expected > MaxSize {
 		return ID{}, 0, errTooBig
 	}
@@ -121,7 +132,7 @@ func (s *Store) Put(r io.Reader, expected int64) (id ID, size int64, err error) 
 	piece := make([]byte, PieceSize)
 	for n := 0; ; n++ {
 		if n%roomEvery == 0 {
-			if err := s.Room(max(0, expected-all.size)); err != nil {
+			if err := s.room(max(0, expected-all.size), divisor); err != nil {
 				return ID{}, 0, err
 			}
 		}
@@ -231,7 +242,9 @@ func (s *Store) name(id ID, sums, contents string) error {
 }
 
 // Room returns an error if the disk has no room for so many more bytes.
-func (s *Store) Room(more int64) error {
+func (s *Store) Room(more int64) error { return s.room(more, 1) }
+
+func (s *Store) room(more, divisor int64) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return diskFault(err)
 	}
@@ -239,7 +252,7 @@ func (s *Store) Room(more int64) error {
 	if err != nil {
 		return diskFault(err)
 	}
-	if keep := min(leastFree, size/leastFreeShare); free-more < keep {
+	if keep := min(leastFree, size/leastFreeShare) / divisor; free-more < keep {
 		return core.Faultf(core.CodeBusy, "the disk of %s has no room for it: %d MiB are free, of which %d are reserved for the log", s.dir, free>>20, keep>>20).
 			WithHint("free some space, or try again when other tasks have ended")
 	}

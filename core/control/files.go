@@ -31,6 +31,12 @@ type Files interface {
 	Items(ctx context.Context, blob *wire.Blob) (*items.List, error)
 }
 
+// Reserves is a Files that has room for some callers when its disk is full.
+type Reserves interface {
+	// KeepFor is Keep for a caller.
+	KeepFor(c Caller, r io.Reader, size int64) (*wire.Blob, error)
+}
+
 // filesPath takes bodies of any length.
 const filesPath = "/v1/files"
 
@@ -44,7 +50,13 @@ func (s server) keepFile(w http.ResponseWriter, r *http.Request) {
 		refuse(w, errKeepsNone)
 		return
 	}
-	b, err := f.Keep(&patient{from: r.Body, control: http.NewResponseController(w)}, r.ContentLength)
+	keep := f.Keep
+	if shared, is := f.(Reserves); is {
+		keep = func(body io.Reader, size int64) (*wire.Blob, error) {
+			return shared.KeepFor(callerOf(r.Context()), body, size)
+		}
+	}
+	b, err := keep(&patient{from: r.Body, control: http.NewResponseController(w)}, r.ContentLength)
 	if err != nil {
 		refuse(w, err)
 		return
