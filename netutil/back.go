@@ -22,6 +22,7 @@ type back struct {
 	place     *seat        // knows when it has spoken
 	waiting   atomic.Int64 // bytes of answers that are to be written
 	worn      atomic.Bool  // nothing can be written any more
+	watch     atomic.Pointer[stallWatch]
 
 	mu   sync.Mutex // held while an answer is written
 	over bool       // an answer may have left in part
@@ -96,6 +97,7 @@ func (p *Pool) Answer(on, to netip.AddrPort, key PeerKey, frame []byte) {
 	b.waiting.Add(size)
 	p.wg.Go(func() {
 		defer b.waiting.Add(-size)
+		p.watchBack(b, to)
 		if !b.write(p.ctx, [][]byte{frame}) {
 			p.Queue(to, key, frame)
 			p.Flush()

@@ -258,6 +258,7 @@ func (p *Pool) deliver(o *outgoing, s *stream, batch []parcel) (written bool) {
 	}
 	own, err := p.reach(o, s, batch[0].key)
 	if own != nil {
+		p.watchBack(own, o.to)
 		if written = own.write(p.ctx, framesOf(batch)); !written {
 			p.lost(o.to, false)
 		}

@@ -2,6 +2,7 @@ package netutil
 
 import (
 	"net"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -29,7 +30,7 @@ type stallWatch struct {
 
 // arm has the connection watched until all that was written is acknowledged.
 func (w *stallWatch) arm() {
-	if w != nil && w.armed.CompareAndSwap(false, true) {
+	if w != nil && w.tcp != nil && w.armed.CompareAndSwap(false, true) {
 		time.AfterFunc(stallFirst, w.check)
 	}
 }
@@ -57,4 +58,16 @@ func (w *stallWatch) check() {
 	if w.armed.CompareAndSwap(false, true) {
 		time.AfterFunc(next, w.check)
 	}
+}
+
+// watchBack watches what is about to be written on a stream that the peer at an
+// address has dialled.
+func (p *Pool) watchBack(b *back, to netip.AddrPort) {
+	if p.stalled == nil {
+		return
+	}
+	if b.watch.Load() == nil {
+		b.watch.CompareAndSwap(nil, &stallWatch{tcp: socketOf(b.tcp), stalled: func() { p.stalled(to) }})
+	}
+	b.watch.Load().arm()
 }

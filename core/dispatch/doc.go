@@ -137,6 +137,13 @@
 // how they ended. Any other grant of a member that is agreed down is taken back
 // at once.
 //
+// # Members that do not start tasks
+//
+// A grant that has not started startLimit after its slot came free is asked back
+// (start.go), and core/health keeps new work from its member (Impaired). If the member
+// neither starts nor refuses it, the grant is taken anyway, and a task that may not run
+// again ends as unknown.
+//
 // # Exclusive tasks
 //
 // The grant of a task with an exclusive key is not taken back from a lost member

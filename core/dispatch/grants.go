@@ -31,7 +31,7 @@ type grant struct {
 	once      bool         // it may not run again
 	renewed   core.Instant // when its lease was last renewed
 	started   bool         // its runner has said that it runs, or how it ended
-	late      core.Instant // since when it should have started; 0: not yet
+	excused   core.Instant // when it last had a reason not to have started
 	recalled  bool         // its runner was asked to give it back
 	abandoned bool         // it is being taken back without its runner's word
 	spec      *wire.Spec

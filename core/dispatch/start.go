@@ -54,14 +54,11 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	// Files take as long as they take, and a slot may never come free.
 	due := g.begun && !(g.held && fetches(g.spec))
 	if g.started || !due && h.impaired == "" && h.slots() > 0 {
-		g.late = 0
+		g.excused = now
 		return
 	}
-	if g.late == 0 {
-		g.late = now.Add(-startEvery)
-	}
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
-	waited := now.Sub(max(g.late, g.since, h.arrived))
+	waited := now.Sub(max(g.excused, g.since, h.arrived))
 	if !open || waited < startLimit {
 		return
 	}

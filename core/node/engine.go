@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -19,6 +20,9 @@ import (
 // Everything else goes over streams. Path probes keep those open (core/route): their
 // end is how voters learn at once that the leader's process has died.
 
+// beatsWithoutPath is how long heartbeats go on as datagrams to a voter that no stream reaches.
+const beatsWithoutPath = 2 * time.Second
+
 // sendRaft sends an engine's message to the node that owns the raft ID.
 func (n *Node) sendRaft(f replog.Send) {
 	id, known := n.nodeOf(f.To)
@@ -29,6 +33,8 @@ func (n *Node) sendRaft(f replog.Send) {
 	// A heartbeat takes both ways while datagrams go unanswered, and is answered the way it came.
 	overdue := ok && kind == wire.KindEngineBeat && n.routes.ExpectDatagram(n.now, id)
 	streamed := kind == wire.KindEngineAnswer && n.questions.now.IsValid()
+	// Datagrams alone must not keep a leader in office that can send no entries.
+	streamed = streamed || kind == wire.KindEngineBeat && n.routes.Unreachable(n.now, id) >= beatsWithoutPath
 	if ok && !streamed && n.sendBeat(id, wire.Packet{Kind: kind, Engine: beat}) && !overdue {
 		return
 	}

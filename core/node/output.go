@@ -30,6 +30,8 @@ const (
 	// outputUnreachable is how long there may be no path to the member of an attempt
 	// that has ended before the rest of its output is given up.
 	outputUnreachable = 4 * time.Second
+	// outputRepeats is after how many repeats a runner process may count as stuck.
+	outputRepeats = 3
 	// outputPause is the wait before asking again for a spool that is not
 	// there yet.
 	outputPause = 50 * time.Millisecond
@@ -74,13 +76,13 @@ type outputAsk struct {
 // serve repeats what went unanswered, and gives up on a runner that is gone once the
 // log says that its attempt is over.
 func (f *follower) serve(n *Node) core.Instant {
-	if f.pull != 0 && n.now >= f.again {
+	if f.pull != 0 && (n.now >= f.again || f.repeats >= outputRepeats) {
 		switch t, ok := n.ledger.Task(f.task); {
 		case !ok || f.pull == pausedPull || f.attempt >= len(t.Attempts):
 			f.pull = 0
-		case n.unreachableRunner(t.Attempts[f.attempt]):
-			f.pull, f.attempt, f.from = 0, f.attempt+1, 0
-		default: // under the same ID, so that a late answer counts
+		case n.unreachableRunner(t.Attempts[f.attempt]), f.repeats >= outputRepeats && n.stuckRunner(t.Attempts[f.attempt]):
+			f.pull, f.repeats, f.attempt, f.from = 0, 0, f.attempt+1, 0
+		case n.now >= f.again: // under the same ID, so that a late answer counts
 			f.repeats++
 			n.sendPull(f, t.Attempts[f.attempt])
 		}
@@ -253,4 +255,14 @@ func (n *Node) unreachableRunner(a *wire.Attempt) bool {
 	}
 	m, ok := n.ledger.Member(core.NodeID(a.Node))
 	return !ok || m.State != ledger.Up || n.routes.Unreachable(n.now, core.NodeID(a.Node)) >= outputUnreachable
+}
+
+// stuckRunner reports whether there is no use in waiting longer for the output of a closed
+// attempt: it was taken back without a result, or its member cannot run anything.
+func (n *Node) stuckRunner(a *wire.Attempt) bool {
+	p := n.peers[core.NodeID(a.Node)]
+	if core.NodeID(a.Node) == n.self.id {
+		p = peer{load: n.load, loaded: true}
+	}
+	return a.Outcome != "" && (a.Result == nil || p.loaded && p.load.Slots == 0)
 }

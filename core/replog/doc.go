@@ -62,7 +62,7 @@
 // Everything counts ticks of 130 ms, at a random phase, and sleeps through a
 // suspend: time that passed unseen is no evidence against a leader. The engine
 // draws its election jitter (five to nine ticks) from crypto/rand.Reader, which the
-// simulator replaces.
+// simulator replaces. On long links ticks grow with the round trip to a quorum (distance.go).
 //
 // # Limits, admitted
 //

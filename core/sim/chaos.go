@@ -31,7 +31,7 @@ func newChaos(w *World, f Faults, end moment) *chaos {
 		{f.Partition, c.partition}, {f.OneWay, c.oneWay}, {f.Loss, c.loss},
 		{f.SlowDisk, c.slowDisk}, {f.Clock, c.clock}, {f.Stop, c.stop},
 		{f.Rot, c.rot}, {f.Wipe, c.wipe}, {f.FailSync, c.failSync}, {f.Full, c.full},
-		{f.Sever, c.sever}, {f.Move, c.move}, {f.Removal, c.removal}, {f.Reload, c.reload}, {f.Firewall, c.firewall}, {f.Link, c.link},
+		{f.Sever, c.sever}, {f.Move, c.move}, {f.Removal, c.removal}, {f.Reload, c.reload}, {f.Firewall, c.firewall}, {f.Link, c.link}, {f.Stall, c.stall},
 	} {
 		for range kind.weight {
 			c.kinds = append(c.kinds, kind.strike)
@@ -80,6 +80,8 @@ func (c *chaos) kill() {
 	c.w.Kill(i)
 	c.w.after(c.lasting(), func() { c.w.Restart(i) })
 }
+
+func (c *chaos) stall() { c.w.StallRunner(c.victim(), min(5*c.lasting(), c.end-c.w.now)) }
 
 // runner ends a runner process, alone or with its node.
 func (c *chaos) runner() {

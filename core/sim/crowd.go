@@ -21,15 +21,16 @@ const (
 // crowd is the clients that work during Run. Each does one thing after the
 // other, and repeats what was not answered, at another node, until it is.
 type crowd struct {
-	w       *World
-	luck    *rand.Rand
-	closed  bool // nothing new is begun
-	calm    bool // no member is drained any more
-	doing   map[int]string
-	tasks   []core.TaskID // submitted and acknowledged
-	notes   int
-	values  valuers
-	counted struct{ asked, answered, lost, refused int }
+	w        *World
+	luck     *rand.Rand
+	closed   bool // nothing new is begun
+	resuming bool // resumeAll is going to run again
+	calm     bool // no member is drained any more
+	doing    map[int]string
+	tasks    []core.TaskID // submitted and acknowledged
+	notes    int
+	values   valuers
+	counted  struct{ asked, answered, lost, refused int }
 }
 
 func newCrowd(w *World) *crowd {
@@ -69,6 +70,9 @@ func (c *crowd) choose() node.Request {
 	dice := c.luck.IntN(100)
 	if c.luck.IntN(10) == 0 {
 		return c.values.choose(c.luck)
+	}
+	if q := c.longWork(); q != nil {
+		return q
 	}
 	if dice < 55 || len(c.tasks) == 0 && dice >= 80 {
 		return node.SubmitTask{Task: c.w.mintTask(), Spec: c.spec()}
@@ -113,14 +117,21 @@ func (c *crowd) drain() node.Request {
 // the log or never will be.
 const drainsEnd = 6 * time.Second
 
-// resumeAll ends all drains, so that every task can end.
+// resumeAll ends all drains and schedules from now on, so that every task can end.
 func (c *crowd) resumeAll() {
 	if c.w.referee.ledger == nil {
 		return // nobody has founded a cluster
 	}
+	if !c.resuming {
+		c.resuming = true
+		c.w.after(resumeEvery, func() {
+			c.resuming = false
+			c.resumeAll()
+		})
+	}
+	c.dropSchedules()
 	for i, m := range c.w.referee.ledger.Members() {
-		if m.Drained {
-			client := c.w.options.Clients + i
+		if client := c.w.options.Clients + i; m.Drained && !c.inTurn(m) && c.doing[client] == "" {
 			c.doing[client] = "resume"
 			c.insist(client, node.DrainNode{Node: core.NodeID(m.Row.Id), KillAfter: -1})
 		}
@@ -131,7 +142,7 @@ func (c *crowd) resumeAll() {
 func (c *crowd) insist(client int, body node.Request) {
 	w := c.w
 	w.ask(w.hosts[c.luck.IntN(len(w.hosts))], body, func(call *Call) {
-		if call.Lost || call.Fault() != nil {
+		if call.Lost || call.Fault() != nil && call.Fault().Code != core.CodeUnheard {
 			w.after(think, func() { c.insist(client, body) })
 			return
 		}

@@ -131,17 +131,22 @@ func (l *lasting) judgeAndRepair() {
 	} else if w.Until(w.idle, patience+runTrips*w.network.longestTrip()) != nil {
 		w.eachEnded()
 	}
+	stalled := l.outcast < 0 && w.network.longestTrip() == 0 && !w.network.lossy() && l.luck.IntN(3) == 0
+	if stalled {
+		w.StallRunner(l.luck.IntN(len(w.hosts)), runLimit)
+	}
 	w.CheckLiveness()
 	for a := range w.hosts {
 		for b := range w.hosts {
 			w.network.links[a][b] = Link{}
 		}
 	}
-	w.For(repairedAfter)
-	w.crowd.resumeAll()
+	if w.For(repairedAfter); stalled {
+		w.For(runLimit)
+	}
 }
 
-// CheckLiveness checks a cluster whose only faults are those of its links, and in
+// CheckLiveness checks a cluster whose only faults are those of its links and runners, and in
 // which some member reaches a majority of the voters:
 //
 //   - there is one leader, and it stays;

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
@@ -246,6 +247,60 @@ func TestTasksLeaveAMemberThatOnlyGossipReaches(t *testing.T) {
 	}
 	setBoth(w, 3, 1, Link{})
 	if err := w.Until(func() bool { return member().State == ledger.Up }, runLimit); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Heartbeats are datagrams; entries are not.
+func TestALeaderWhoseStreamsAllFailGivesWay(t *testing.T) {
+	w := whole(t, 7, 3, 3)
+	setBoth(w, 0, 1, Link{NoTCP: true})
+	setBoth(w, 0, 2, Link{NoTCP: true})
+	passes(t, w, runLimit)
+	if w.CheckLiveness(); w.Err() != nil || w.Leader() == 0 {
+		t.Fatalf("host %d leads: %v", w.Leader(), w.Err())
+	}
+}
+
+func TestTasksLeaveAMemberThatStartsNone(t *testing.T) {
+	w := whole(t, 9, 3, 3)
+	w.StallRunner(2, time.Hour)
+	var ids []core.TaskID
+	for range 6 {
+		id, _ := w.Submit(1, Work, "1s")
+		ids = append(ids, id)
+	}
+	done := func() bool {
+		return !slices.ContainsFunc(ids, func(id core.TaskID) bool { return w.Task(id).GetStatus() != ledger.Succeeded })
+	}
+	if err := w.Until(done, runLimit); err != nil {
+		t.Fatal(err)
+	}
+	if s := statusOn(t, w, 1); s.Health != "degraded" || len(s.Faults.Impaired) != 1 {
+		t.Errorf("another member says %s, %v", s.Health, s.Faults.Impaired)
+	}
+	for _, id := range ids {
+		output := w.Ask(0, node.FollowOutput{Task: id, Follow: true})
+		if err := w.Until(func() bool { return output.Done }, runLimit); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestARollingRunSparesTheOnlyRelayBetweenVoters(t *testing.T) {
+	w := whole(t, 11, 3, 3)
+	setBoth(w, 0, 2, cutLink)
+	passes(t, w, 12*time.Second)
+	id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "100ms"}, All: true, Once: true, Parallel: 1, Turns: &wire.Turns{}})
+	drained := func() bool {
+		m, _ := w.referee.ledger.Member(w.hosts[1].identity())
+		return m.Drained
+	}
+	if w.Until(drained, 30*time.Second) == nil {
+		t.Fatal("the relay has its turn")
+	}
+	setBoth(w, 0, 2, Link{})
+	if err := w.Until(func() bool { return w.Task(id).Status == ledger.Succeeded }, 30*time.Second); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -120,6 +120,8 @@ type Faults struct {
 	Ambush float64
 	// Reload takes from a member, for a while, some of what tasks can need.
 	Reload int
+	// Stall has a runner process start nothing for a while.
+	Stall int
 	// Link breaks some links for a while, in one of the ways of Link.
 	Link int
 }
@@ -131,7 +133,7 @@ func AllFaults() Faults {
 		Pause: 3, Kill: 4, Runner: 2, Power: 3, Blackout: 1, Partition: 4, OneWay: 2,
 		Loss: 2, SlowDisk: 2, Clock: 1, Stop: 1, Ambush: 10,
 		Rot: 2, Wipe: 1, FailSync: 1, Full: 2, Sever: 1, Move: 1, Removal: 1, Reload: 2, Firewall: 3,
-		Link: 2,
+		Link: 2, Stall: 1,
 	}
 }
 

@@ -26,6 +26,35 @@ type runner struct {
 	grants  map[uint64]*wire.Grant // of what is not forked yet, by fence
 	session *session               // the node that is connected; nil: none
 	tickAt  moment
+	deaf    bool // it reads no orders for now
+	unread  []func()
+}
+
+// whenAwake has the runner process do something now, or when it reads orders again.
+func (r *runner) whenAwake(do func()) {
+	if r.deaf {
+		r.unread = append(r.unread, do)
+		return
+	}
+	do()
+}
+
+// StallRunner has a host's runner process read no orders for a while, so that the node
+// takes grants and starts none.
+func (w *World) StallRunner(i int, d time.Duration) {
+	r := w.hosts[i].children.runner
+	if r == nil || r.deaf {
+		return
+	}
+	w.trace.note(w.hosts[i], "the runner process reads nothing for %s", d)
+	r.deaf = true
+	w.after(d, func() {
+		unread := r.unread
+		r.deaf, r.unread = false, nil
+		for _, do := range unread {
+			do()
+		}
+	})
 }
 
 // session is the connection of one process of a node to a runner process.
@@ -79,9 +108,11 @@ func (s *session) send(do func(*runner)) {
 		s.waiting = append(s.waiting, do)
 	default:
 		s.c.h.w.after(socketDelay, func() {
-			if !s.closed && s.c.runner == s.runner {
-				do(s.runner)
-			}
+			s.runner.whenAwake(func() {
+				if !s.closed && s.c.runner == s.runner {
+					do(s.runner)
+				}
+			})
 		})
 	}
 }

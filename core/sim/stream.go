@@ -45,7 +45,8 @@ type stream struct {
 // lane is one direction of a stream. Back go answers, and what is for a host that cannot be dialled.
 type lane struct {
 	frames []parcel
-	moving bool // the first frame is under way
+	moving bool   // the first frame is under way
+	stuck  moment // since when it does not get through; 0: it does
 }
 
 // parcel is a frame, and for whom it is; 0: for whoever is there.
@@ -228,7 +229,7 @@ func (n *network) moves(s *stream, l *lane) bool {
 	switch {
 	case !lost && n.connects(s.from, s.to) && !n.tooLarge(s, l):
 		if s.to.up() && s.to.life == s.life[1] {
-			s.made, s.stalled = true, never
+			s.made, s.stalled, l.stuck = true, never, 0
 			delete(n.behind, [2]int{s.from.i, s.to.i})
 			return true
 		}
@@ -244,8 +245,12 @@ func (n *network) moves(s *stream, l *lane) bool {
 		return false
 	}
 	rtt := n.roundTrip(s.from, s.to)
-	if s.made && l == &s.there && n.w.now-s.stalled >= stallAfter+3*rtt {
+	switch l.stuck = or(l.stuck, n.w.now); {
+	case !s.made || n.w.now-l.stuck < stallAfter+3*rtt:
+	case l == &s.there:
 		s.from.deliver(s.life[0], node.Stalled{To: s.to.addr})
+	default:
+		s.to.deliver(s.life[1], node.Stalled{To: s.from.addr})
 	}
 	n.w.after(min(max(resend+rtt, n.w.now-s.stalled), resendMost), func() { n.arrive(s, l) })
 	return false

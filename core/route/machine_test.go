@@ -1,0 +1,165 @@
+package route
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"hb/core"
+)
+
+const peer core.NodeID = 9
+
+// rig runs a machine against a network on which the paths in open answer at once.
+type rig struct {
+	*testing.T
+	m      *Machine
+	now    core.Instant
+	open   []core.NodeID // relays that work; 0: the direct link
+	alive  bool
+	probes int
+	backs  int
+}
+
+func newRig(t *testing.T, open ...core.NodeID) *rig {
+	r := &rig{T: t, now: core.Instant(time.Hour), open: open, alive: true}
+	r.m = New(Options{
+		Relays: func(core.NodeID) []core.NodeID { return []core.NodeID{1, 2, 3, 4, 5, 6, 7} },
+		Alive:  func(core.NodeID) bool { return r.alive },
+		Needed: func(core.NodeID) bool { return false },
+		RTT:    func(core.NodeID) time.Duration { return 0 },
+	})
+	return r
+}
+
+func (r *rig) step(ev Event) {
+	for _, f := range slices.Clone(r.m.Step(r.now, ev)) {
+		switch f := f.(type) {
+		case Probe:
+			if r.probes++; slices.Contains(r.open, f.Via) {
+				r.step(Answered{Peer: f.Peer, Nonce: f.Nonce})
+			}
+		case DialBack:
+			r.backs++
+		}
+	}
+}
+
+// pass lets time pass; with use, a frame is sent now and then.
+func (r *rig) pass(d time.Duration, use bool) {
+	end := r.now.Add(d)
+	for r.m.Next() <= end {
+		if r.now = max(r.now, r.m.Next()); use {
+			r.m.Use(r.now, peer)
+		}
+		r.step(Tick{})
+	}
+	r.now = end
+}
+
+func (r *rig) breakLink() {
+	r.m.Use(r.now, peer)
+	r.step(Trouble{Peer: peer})
+}
+
+func (r *rig) want(links ...Link) {
+	r.Helper()
+	if got := r.m.Broken(); !slices.Equal(got, links) {
+		r.Fatalf("broken links are %+v, want %+v", got, links)
+	}
+}
+
+func TestALinkWithoutTroubleIsNotProbed(t *testing.T) {
+	r := newRig(t, 0)
+	r.m.Use(r.now, peer)
+	if r.pass(time.Hour, true); r.probes != 0 || r.m.Next() != core.Never {
+		t.Errorf("%d probes, next tick at %v", r.probes, r.m.Next())
+	}
+}
+
+func TestTroubleOnALinkThatAnswersCostsOneProbe(t *testing.T) {
+	r := newRig(t, 0, 1)
+	r.breakLink()
+	if r.pass(time.Minute, true); r.probes != 1 || r.m.Via(peer) != 0 {
+		t.Errorf("%d probes, via %v", r.probes, r.m.Via(peer))
+	}
+	r.want()
+}
+
+func TestTroubleWithAPeerThatIsNotInUseIsIgnored(t *testing.T) {
+	r := newRig(t, 1)
+	r.step(Undialled{Peer: peer, Call: 5})
+	if r.pass(time.Minute, false); r.probes != 0 || r.backs != 1 {
+		t.Errorf("%d probes, %d requests to dial back", r.probes, r.backs)
+	}
+}
+
+func TestEveryRelayIsTriedInTurn(t *testing.T) {
+	r := newRig(t, 7)
+	r.breakLink()
+	r.pass(3*time.Second, true)
+	r.want(Link{Peer: peer, Via: 7})
+}
+
+func TestABrokenRelayIsReplacedAndTheDirectLinkPreferred(t *testing.T) {
+	r := newRig(t, 2)
+	r.breakLink()
+	r.pass(time.Second, true)
+	r.want(Link{Peer: peer, Via: 2})
+	r.open = []core.NodeID{3}
+	r.pass(10*time.Second, true)
+	r.want(Link{Peer: peer, Via: 3})
+	r.open = []core.NodeID{0, 3}
+	r.pass(relayedEvery, true)
+	r.want(Link{Peer: peer, Via: 3}) // one answer is not enough
+	r.pass(relayedEvery, true)
+	r.want()
+}
+
+func TestASearchWithoutResultIsReportedAndEndsWithItsUse(t *testing.T) {
+	r := newRig(t)
+	r.breakLink()
+	r.pass(4*time.Second, true)
+	r.want(Link{Peer: peer})
+	if got := r.m.Unreachable(r.now, peer); got != 4*time.Second {
+		t.Errorf("unreachable for %v", got)
+	}
+	r.pass(2*keepUnused, false)
+	if r.want(); r.m.Next() != core.Never {
+		t.Errorf("next tick at %v", r.m.Next())
+	}
+}
+
+func TestTheSearchForADeadPeerSlowsDown(t *testing.T) {
+	r := newRig(t)
+	r.alive = false
+	r.breakLink()
+	r.pass(time.Minute, true)
+	r.probes = 0
+	if r.pass(time.Minute, true); r.probes > 6*(1+relaysAtOnce) {
+		t.Errorf("%d probes in a minute", r.probes)
+	}
+}
+
+func TestAnAnswerToAProbeFromBeforeTheTroubleProvesNothing(t *testing.T) {
+	r := newRig(t)
+	old := r.m.Step(r.now, Recheck{Peer: peer})[0].(Probe)
+	r.pass(time.Second, false)
+	r.breakLink()
+	if r.step(Answered{Peer: peer, Nonce: old.Nonce}); r.m.Unreachable(r.now, peer) == 0 {
+		t.Error("the search has ended")
+	}
+}
+
+func TestALinkThatPassesOnlyStreamsIsReportedUntilADatagramComes(t *testing.T) {
+	r := newRig(t, 0)
+	for range 6 {
+		r.m.Use(r.now, peer)
+		r.m.ExpectDatagram(r.now, peer)
+		r.pass(time.Second, true)
+	}
+	r.want(Link{Peer: peer, UDPOnly: true})
+	r.m.GotDatagram(r.now, peer)
+	r.pass(0, true)
+	r.want()
+}
