@@ -50,6 +50,11 @@ warns or is critical:
     overlapping     schedules that are skipped because their last task still runs
     drained         members that get no new tasks
     unfit           members that cannot start tasks, as when their disk is full
+    links           broken links between living members, bypassed or not
+    impaired        members that are up, but do not start their tasks or do not
+                    keep up with the log
+    rtt             milliseconds of a round trip to the leader, or to a majority
+                    of the voters; hb is made for up to 600
     certificate     days until this node's certificate expires
     disk            MiB free for the data directory, if hb check can see it
 

@@ -152,7 +152,7 @@ func (v *vitals) describe() string {
 // figureNames are all figures, in their order.
 func figureNames() []string {
 	return []string{"alive", "dead", "suspect", "unreachable", "spare", "stress", "lag", "queued", "unable", "certificate", "disk",
-		"drained", "unplaced", "failed", "overlapping", "unfit"}
+		"drained", "unplaced", "failed", "overlapping", "unfit", "links", "impaired", "rtt"}
 }
 
 // figures are those that are known.
@@ -196,7 +196,7 @@ func (v *vitals) figures() []reading {
 		r.unit, r.base, r.factor = "MB", "disk_bytes", 1<<20
 		list = append(list, r)
 	}
-	return append(list, v.workReadings()...)
+	return append(append(list, v.workReadings()...), networkReadings(s)...)
 }
 
 // workReadings are what keeps the cluster's work from being done.
@@ -305,6 +305,7 @@ func defaultLimits() map[string]limit {
 	return map[string]limit{
 		"dead": {warning: none}, "unreachable": {warning: none}, "unable": {warning: none},
 		"unplaced": {warning: none}, "failed": {warning: none}, "overlapping": {warning: none}, "unfit": {warning: none},
+		"links": {warning: none}, "impaired": {warning: none}, "rtt": {warning: &span{most: roundTripWarn}},
 		"certificate": {atLeast(judge.EndsWarn.Hours() / 24), atLeast(judge.EndsBad.Hours() / 24)},
 		"disk":        {atLeast(judge.RoomWarn >> 20), atLeast(judge.RoomBad >> 20)},
 	}

@@ -30,6 +30,10 @@ Kinds of events:
                       what this node sees of a member
     agreed-up, agreed-down
                       a member is up or down, as the majority agrees
+    link-down, link-up
+                      the direct link between two members is broken, or no longer
+    member-impaired, member-working
+                      a member that is up gets no tasks, or gets some again
     drained, resumed  a member gets no new tasks from now on, or gets some again
     leader, voters    the leader, or the voters, have changed
     task-submitted, task-assigned, task-done
@@ -42,6 +46,7 @@ Kinds of events:
                       time; no flag hides it
 
 The detail of agreed-down is the reason: crash (the member does not answer),
+unreachable (it lives, but the leader has no path to it, not even by a relay),
 unsteady (it was suspected repeatedly), shutdown (it was stopped), restart (it
 will be back in a moment, as in an upgrade), overdue (it was not back within
 five minutes), left or forgotten.
@@ -186,5 +191,6 @@ func eventDetail(e *control.Event) string {
 
 // memberKinds are the kinds of events about members.
 func memberKinds() []string {
-	return []string{"member-alive", "member-suspect", "member-dead", "member-left", "member-unreachable", "agreed-up", "agreed-down", ledger.Drained, ledger.Resumed}
+	return []string{"member-alive", "member-suspect", "member-dead", "member-left", "member-unreachable", "agreed-up", "agreed-down", ledger.Drained, ledger.Resumed,
+		ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}
 }

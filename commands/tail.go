@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,6 +96,8 @@ func (t *tails) warn(ctx context.Context, c *call, client *control.Client, task 
 	why := whyMissing(task, time.Now())
 	if name := awayWith(ctx, client, task); name != "" {
 		why = fmt.Sprintf("it is on %s, which is down: try again when that member is back", name)
+	} else if link := brokenLinkTo(ctx, client, task); link != "" {
+		why = link + ": try again on another member"
 	}
 	fmt.Fprintf(c.stderr, "hb: the end of the output of task %s is missing: %s\nhint: hb task show %s has the last lines\n", task.ID, render.Safe(why), task.ID)
 }
@@ -114,6 +117,25 @@ func awayWith(ctx context.Context, client *control.Client, task *control.Task) s
 	for _, m := range members.Members {
 		if m.Name == name && (m.Status == "dead" || m.Status == "unreachable") {
 			return name
+		}
+	}
+	return ""
+}
+
+// brokenLinkTo describes the link to the member that ran a task last, if no path leads there.
+func brokenLinkTo(ctx context.Context, client *control.Client, task *control.Task) string {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	s, err := client.Status(ctx)
+	if err != nil || len(task.Attempts) == 0 {
+		return ""
+	}
+	for _, l := range s.Links {
+		ends := func(name string) bool {
+			return slices.ContainsFunc(l.Between, func(end control.Named) bool { return orEmpty(end.Name) == name })
+		}
+		if ran := task.Attempts[len(task.Attempts)-1].Node; ran != s.Name && l.Via == nil && !l.UDPOnly && ends(s.Name) && ends(ran) {
+			return l.Text
 		}
 	}
 	return ""

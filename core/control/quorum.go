@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"net/http"
-	"slices"
 
 	"hb/core"
 	"hb/core/ledger"
@@ -111,24 +110,4 @@ func (c *Client) Forget(ctx context.Context, who string, force bool) error {
 // Positions says how far everybody's log is.
 func (c *Client) Positions(ctx context.Context) (*Positions, error) {
 	return get[Positions](ctx, c, "/v1/log/positions")
-}
-
-// VotersToSpare is how many voters may still be lost; below 0 too many are.
-func (s *Status) VotersToSpare(members []Member) int {
-	return s.VotersFit(members) - (len(s.Voters)/2 + 1)
-}
-
-// VotersFit is how many voters can write what the log is given: they are believed to
-// live, and say that they take tasks, which a member does not whose disk is full,
-// read-only or hangs. Without a majority of them nothing is agreed on. An isolated node
-// judges nobody, and can rely on itself alone.
-func (s *Status) VotersFit(members []Member) (fit int) {
-	for _, m := range members {
-		lives := (m.Status == "alive" || m.Status == "suspect") && (m.Self || s.Health != "isolated")
-		votes := slices.ContainsFunc(s.Voters, func(v Named) bool { return v.ID != nil && *v.ID == m.ID })
-		if lives && votes && (m.Tasks.Slots == nil || *m.Tasks.Slots > 0) {
-			fit++
-		}
-	}
-	return fit
 }

@@ -157,7 +157,8 @@ func statusOf(v node.StatusView, members node.MembersView) Status {
 	for _, id := range v.Voters {
 		out.Voters = append(out.Voters, Named{ID: known(id.String(), true), Name: text(who[id])})
 	}
-	out.Survives = survives(v.Voters, members)
+	out.RoundTrip = v.RoundTrip.Seconds()
+	out.setFaults(v.Faults, members)
 	return out
 }
 
@@ -171,7 +172,7 @@ func workOf(v node.WorkView) Work {
 }
 
 // survives is how many of some voters may still be lost.
-func survives(voters []core.NodeID, members node.MembersView) int {
+func survives(voters []core.NodeID, faults node.FaultsView, members node.MembersView) int {
 	s := Status{}
 	for _, id := range voters {
 		s.Voters = append(s.Voters, Named{ID: text(id.String())})
@@ -179,7 +180,8 @@ func survives(voters []core.NodeID, members node.MembersView) int {
 	if members.Isolated {
 		s.Health = "isolated"
 	}
-	return max(0, s.VotersToSpare(membersOf(members).Members))
+	s.setFaults(faults, members)
+	return s.Survives
 }
 
 func votersOf(v node.VotersView, members node.MembersView) Voters {
@@ -198,7 +200,7 @@ func votersOf(v node.VotersView, members node.MembersView) Voters {
 			voting = append(voting, m.ID)
 		}
 	}
-	out.Survives = survives(voting, members)
+	out.Survives = survives(voting, v.Faults, members)
 	return out
 }
 

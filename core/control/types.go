@@ -111,6 +111,13 @@ type Status struct {
 	RunOnce *string `json:"run_once"`
 	// Files is how much space the files of tasks take on this node's disk; null: none.
 	Files *Stored `json:"files"`
+	// Links are the broken links between living members, as far as they have been used
+	// or lie between voters.
+	Links []BrokenLink `json:"broken_links"`
+	// Impaired are the members that are up but get no tasks.
+	Impaired []Impaired `json:"impaired"`
+	// RoundTrip is that to the leader or to a majority of the voters, whichever is longer.
+	RoundTrip float64 `json:"round_trip_seconds"`
 }
 
 // Stored is how many bytes of tasks' files a node stores, and how many files are arriving.
