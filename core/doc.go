@@ -41,6 +41,7 @@
 //	          ledger      what the log means: directory, tasks; snapshots
 //	          dispatch    which member gets which task
 //	          timetable   which schedules are due
+//	          clocks      whose wall clock disagrees with most voters
 //	          lock        the leases of locks, at the clients' end and at the leader's
 //	          hold        when the work under a lock starts and stops
 //	          rolling     whose turn is next, of the members that a task goes over

@@ -297,7 +297,9 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		id, sc.LastNanos = made[:], c.AtNanos
 		sc.Skipped += c.Passed
 	}
-	if s.lookup(id) != nil {
+	if e := s.lookup(id); e != nil && sc.RewoundNanos >= c.AtNanos {
+		why = "it has run for this time already, when a clock was ahead"
+	} else if e != nil {
 		why = "somebody has submitted a task under the ID of its own"
 	}
 	if why != "" {

@@ -260,7 +260,7 @@ func (n *Node) certifyPending() {
 		if len(c.Certificate) > 0 {
 			continue
 		}
-		certificate, until, err := n.opts.Notary.Certify(c, n.wall())
+		certificate, until, err := n.opts.Notary.Certify(c, n.clusterWall())
 		if err != nil {
 			n.complainOfNotary("this node cannot make a certificate for "+c.Name, err)
 			continue

@@ -225,7 +225,7 @@ const overdueAfter = 5 * time.Minute
 func (n *Node) overdue() *wire.MemberDown {
 	late := &wire.MemberDown{Reason: ledger.Overdue}
 	for _, m := range n.ledger.Members() {
-		if m.State == ledger.Down && m.Reason == reasonRestart && n.wall() >= m.SinceNanos+int64(overdueAfter) {
+		if m.State == ledger.Down && m.Reason == reasonRestart && !n.clockPending() && n.clusterWall() >= m.SinceNanos+int64(overdueAfter) {
 			late.Ids, late.Instances = append(late.Ids, m.Row.Id), append(late.Instances, m.Row.Instance)
 		}
 	}

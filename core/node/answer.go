@@ -97,7 +97,7 @@ func (n *Node) statusView() StatusView {
 	v.Work = WorkView{Queued: n.ledger.Waiting(), Held: n.ledger.Held(), Granted: n.ledger.Granted(), Ended: maps.Clone(n.counted.ended)}
 	v.Unable, v.Unconfined, v.Unlimited = n.opts.Offer.GetUnable(), n.opts.Unconfined, n.opts.Unlimited
 	v.Plight, v.ToDo = n.plight()
-	v.OnceBy = n.ledger.OnceBy(nil)
+	v.OnceBy, v.Paused = n.ledger.OnceBy(nil), n.ledger.Paused()
 	v.CertifiedUntil = n.admission.until
 	v.Members, v.MembersAlive = n.counts()
 	return v

@@ -88,6 +88,8 @@ func (n *Node) askedOfNode(ev Asked) {
 		n.probeMesh(ev.ID, q)
 	case TransferLeader:
 		n.transfer(ev.ID, q.To)
+	case ResumeCluster:
+		n.resumeCluster(ev.ID, q)
 	case DrainNode:
 		n.drain(ev.ID, q)
 	case SetTags:

@@ -70,11 +70,11 @@ const stepAsideEvery = time.Second
 // mustStepAside reports whether this node leads and should not.
 func (n *Node) mustStepAside() bool {
 	m, _ := n.ledger.Member(n.self.id)
-	return n.leading && (n.life.stopping || m.GetDrained())
+	return n.leading && (n.life.stopping || m.GetDrained() || n.clockWrong())
 }
 
-// stepAside has a leader that is drained hand over to a voter that is not, and one that
-// stops to any, if all are drained.
+// stepAside has a leader that is drained, or whose clock is wrong, hand over to a successor,
+// and one that stops to any voter, if all are drained.
 func (n *Node) stepAside() {
 	if !n.mustStepAside() || n.now < n.stepping {
 		return
@@ -93,13 +93,14 @@ func (n *Node) nextStepAside() core.Instant {
 	return core.Never
 }
 
-// successor is the voter that has applied the most, of those that answer and are not drained.
+// successor is the voter that has applied the most, of those that answer, are not drained
+// and have no wrong clock.
 func (n *Node) successor(but core.NodeID) core.RaftID {
 	var best core.RaftID
 	var most uint64
 	for _, raft := range n.replog.Voters() {
 		id, ok := n.nodeOf(raft)
-		if !ok || id == but {
+		if !ok || id == but || !n.clockMayLead(id) {
 			continue
 		}
 		if m, ok := n.ledger.Member(id); ok && m.State == ledger.Up && !m.Drained && n.answers(raft) {

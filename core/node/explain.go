@@ -37,6 +37,10 @@ func (n *Node) explained(q *wire.Explain) *wire.Explained {
 	if !n.leading || q.Spec == nil {
 		return out
 	}
+	if n.ledger.Paused() {
+		out.Waits = "the cluster was restored with --paused, until hb resume --cluster"
+		return out
+	}
 	var task core.TaskID
 	copy(task[:], q.Task)
 	e := n.dispatcher.Explain(n.now, q.Spec, task)

@@ -37,11 +37,11 @@ func (n *Node) proposeAdmit(id uint64, admit *wire.Admit) {
 
 // tryEnroll judges a machine by the newest that was agreed.
 func (n *Node) tryEnroll(id uint64, q TryEnroll) {
-	if fault := n.turnedAway(q.Admit, q.Unread, n.wall); fault != nil {
+	if fault := n.turnedAway(q.Admit, q.Unread, n.clusterWall); fault != nil {
 		n.reply(id, fault, true)
 		return
 	}
-	n.confirmKnock(q.Admit, n.wall, func(refused *core.Fault) {
+	n.confirmKnock(q.Admit, n.clusterWall, func(refused *core.Fault) {
 		if refused != nil {
 			n.reply(id, refused, true)
 			return
@@ -91,7 +91,7 @@ func asFarAsKnown(v *wire.Verdict) *core.Fault {
 
 // screenKnock is the leader's part.
 func (n *Node) screenKnock(c *wire.Command) {
-	n.judgeKnock(c.GetAdmit(), n.wall, func(refused *core.Fault) {
+	n.judgeKnock(c.GetAdmit(), n.clusterWall, func(refused *core.Fault) {
 		switch {
 		case !n.replog.Leading():
 			n.answerProposer(c, answer{verdict: notLeading()})

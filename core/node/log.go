@@ -223,6 +223,7 @@ func (n *Node) deposed() {
 // confChanged hears of other voters.
 func (n *Node) confChanged() {
 	n.admission.look, n.votersMoved = n.now, true
+	n.clocks.Recheck(n.now)
 }
 
 // tellVoters tells of new voters, once a change is over and it is known who they are: the log

@@ -34,6 +34,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/clocks"
 	"hb/core/detect/kinds"
 	"hb/core/discover"
 	"hb/core/dispatch"
@@ -90,6 +91,7 @@ type parts struct {
 	ledger     *ledger.State
 	dispatcher *dispatch.Machine
 	timetable  *timetable.Machine
+	clocks     *clocks.Monitor
 	locks      *lock.Machine
 	rolling    *rolling.Machine
 	runner     *runner.Machine
@@ -250,6 +252,7 @@ func (n *Node) makeParts(from Restored) {
 		Finishing: func(f core.Fence) bool { return n.finishing[f] },
 	})
 	n.timetable = timetable.New(timetable.Options{Ledger: func() *ledger.State { return n.ledger }})
+	n.clocks = clocks.New(n.self.id)
 	n.locks = lock.New(lock.Options{Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }})
 	n.rolling = rolling.New(rolling.Options{
 		Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Voters: n.voterNodes, Quorum: n.quorumWithout,

@@ -13,6 +13,8 @@ type Part struct {
 	Doubt bool
 	// Applied is how far that is, Last the last entry on this disk.
 	Applied, Last uint64
+	// Term is the highest that it has seen.
+	Term uint64
 	// Key is the newest generation of keys that it can open datagrams with; 0:
 	// none.
 	Key uint32
@@ -27,6 +29,6 @@ func (n *Node) Part() Part {
 	return Part{
 		Key:  key,
 		Raft: n.self.raft, Voters: n.replog.Voters(), Joint: n.replog.Joint(), Doubt: n.replog.Doubts(),
-		Applied: n.ledger.Applied(), Last: n.replog.LastIndex(),
+		Applied: n.ledger.Applied(), Last: n.replog.LastIndex(), Term: n.replog.Term(),
 	}
 }

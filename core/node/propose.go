@@ -139,6 +139,9 @@ func (n *Node) screen(c *wire.Command) {
 
 // enqueue gathers a command on the leader; flush puts it in the log.
 func (n *Node) enqueue(c *wire.Command) {
+	if n.expiresTooEarly(c) {
+		return
+	}
 	n.proposals.batch = append(n.proposals.batch, c)
 	n.proposals.bytes += proto.Size(c)
 }
@@ -154,7 +157,7 @@ func (n *Node) flush() {
 	case !n.replog.Leading():
 		n.returnBatch()
 		return
-	case n.replog.Unsynced() && p.bytes < batchBytes, n.replog.HandsOver():
+	case n.replog.Unsynced() && p.bytes < batchBytes, n.replog.HandsOver(), n.clockPending():
 		return
 	}
 	batch := p.batch
@@ -201,7 +204,7 @@ func (n *Node) proposeEntries(batch []*wire.Command) {
 	var asked []*wire.Command
 	for len(batch) > 0 {
 		k := entryLength(batch)
-		e := &wire.Entry{WallNanos: n.wall(), Commands: n.withGrants(batch[:k])}
+		e := &wire.Entry{WallNanos: n.clusterWall(), Commands: n.withGrants(batch[:k])}
 		data, asked, batch = append(data, wire.EncodeEntry(e)), append(asked, e.Commands...), batch[k:]
 	}
 	n.proposals.asked = asked

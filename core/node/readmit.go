@@ -48,7 +48,7 @@ func (n *Node) readmit(id uint64, q Readmit) {
 			return
 		}
 		c, _ := n.ledger.Credential(core.NodeID(q.Admit.Node))
-		certificate, _, err := n.opts.Notary.Certify(c, n.wall())
+		certificate, _, err := n.opts.Notary.Certify(c, n.clusterWall())
 		if err != nil {
 			n.reply(id, core.Faultf(core.CodeBusy, "this member cannot make a certificate: %v", err), true)
 			return
@@ -96,7 +96,7 @@ func (n *Node) certifyItself(c *wire.Credential) bool {
 	if len(n.admission.opened) == 0 {
 		return false
 	}
-	certificate, until, err := n.opts.Notary.Certify(c, n.wall())
+	certificate, until, err := n.opts.Notary.Certify(c, n.clusterWall())
 	if err != nil {
 		n.complainOfNotary("no certificate for this node", err)
 		return false

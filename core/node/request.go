@@ -354,6 +354,7 @@ type (
 		Unconfined      string         // why what a task starts may get away from it here; empty: it cannot
 		Unlimited       []string       // the limits of tasks, by their keys in hb.toml, that do not bind here
 		CertifiedUntil  int64          // Unix time in nanoseconds; 0: no certificate
+		Paused          bool           // the cluster was restored paused
 		OnceBy          string         // the member whose hb.toml has tasks run at most once; empty: none
 		Faults          FaultsView
 		RoundTrip       time.Duration // to the leader or to a majority of the voters, whichever is longer
@@ -376,6 +377,7 @@ type (
 		Changing       bool // a change is under way
 		Settled        bool // the leader means to change nothing
 		Members        []VoterView
+		Clocks         []ClockView // those that are wrong, of the voters and this node
 		Faults         FaultsView
 	}
 

@@ -62,10 +62,26 @@ func (n *Node) continuesOwnLog(from core.NodeID, p *wire.Page) bool {
 
 var errOtherHistory = errors.New("log entries of another history than this node's")
 
+// heardLeader has a member that does not vote ask a new leader for its history if that
+// leader has committed less than the member, which would then pull nothing from anybody.
+func (n *Node) heardLeader(leader core.NodeID, term, commit uint64) {
+	own, _ := n.replog.TermAt(n.replog.Commit())
+	if term > own && commit < n.replog.Commit() && !n.votes() && n.clocks.Ask(n.now) {
+		n.askPosition(leader, 0)
+	}
+}
+
 // askPosition asks a member for the state of its log, its history and its clock.
 func (n *Node) askPosition(id core.NodeID, nonce uint64) {
 	ask := &wire.PositionAsk{Nonce: nonce, Asked: int64(n.now), Applied: n.ledger.Applied()}
 	n.sendTo(id, &wire.Envelope{Body: &wire.Envelope_PositionAsk{PositionAsk: ask}})
+}
+
+// hasLog reports whether this node has read the log as far as its own joining. Before that,
+// as after hb recover --rejoin, its ledger passes through states that are long gone.
+func (n *Node) hasLog() bool {
+	m, known := n.ledger.Member(n.self.id)
+	return known && core.RaftID(m.Row.Raft) == n.self.raft
 }
 
 // goodbyeWithin is how many entries from the end of its log a node looks for its goodbye.

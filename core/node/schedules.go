@@ -4,19 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"time"
 
 	"hb/core"
 	"hb/core/cron"
 	"hb/core/timetable"
 	"hb/core/wire"
 )
-
-// setClock takes the driver's word for the wall clock.
-func (n *Node) setClock(offset time.Duration) {
-	n.clock = offset
-	n.timetables.do(n.now, timetable.Clock{Offset: offset})
-}
 
 // carryTimetable carries out one effect of the timetable.
 func (n *Node) carryTimetable(f timetable.Effect) {
@@ -47,6 +40,9 @@ func scheduleText(c *wire.Command) string {
 		}
 		return fmt.Sprintf("schedule %s: resume", b.PauseSchedule.Name)
 	case *wire.Command_Fire:
+		if b.Fire.Rewind {
+			return fmt.Sprintf("schedule %s: rewind", b.Fire.Name)
+		}
 		if len(b.Fire.Task) > 0 {
 			return fmt.Sprintf("schedule %s: run now as %s", b.Fire.Name, taskText(b.Fire.Task))
 		}

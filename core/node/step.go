@@ -152,6 +152,7 @@ func (n *Node) outerDisk(ev Event) {
 // settle lets every machine whose time has come go on, then everybody who
 // waits for what the event brought.
 func (n *Node) settle() {
+	n.keepClocks()
 	n.tickParts()
 	n.leaderChanged()
 	n.tellVoters()
@@ -173,6 +174,7 @@ func (n *Node) settle() {
 	n.keepKeys()
 	n.advanceLife()
 	n.follow()
+	n.keepClocks() // it may have come to lead meanwhile
 	n.flush()
 	n.membership.SetLog(wire.LogHint{Commit: n.replog.Commit(), Leader: n.leader().id, Term: n.hintTerm()})
 	n.membership.SetLoad(n.load, n.ledger.Applied())
@@ -220,7 +222,7 @@ func (n *Node) Next() core.Instant {
 	for _, t := range [...]core.Instant{
 		n.membership.Next(), n.prober.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
 		n.nextRead(), n.proposals.look, n.clients.due, n.nextLife(), n.nextAgree(), n.nextLoad(),
-		n.nextStepAside(), n.nextOffer(), n.nextWards(), n.nextKeys(), n.nextAdmission(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
+		n.nextStepAside(), n.nextOffer(), n.nextWards(), n.nextKeys(), n.nextClocks(), n.nextAdmission(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
 	} {
 		next = core.Earlier(next, t)
 	}

@@ -35,7 +35,7 @@ func (n *Node) survey(id uint64, whom []core.NodeID, view func(map[core.NodeID]*
 		s.waiting = append(s.waiting, id)
 	}
 	for _, id := range s.waiting {
-		n.sendTo(id, &wire.Envelope{Body: &wire.Envelope_PositionAsk{PositionAsk: &wire.PositionAsk{Nonce: s.nonce}}})
+		n.askPosition(id, s.nonce)
 	}
 	n.wait(s)
 }
@@ -55,7 +55,7 @@ func (n *Node) position(nonce uint64) *wire.Position {
 
 // positionAsked answers another member's question.
 func (n *Node) positionAsked(from core.NodeID, m *wire.PositionAsk) {
-	n.sendTo(from, &wire.Envelope{Body: &wire.Envelope_Position{Position: n.position(m.Nonce)}})
+	n.sendTo(from, &wire.Envelope{Body: &wire.Envelope_Position{Position: n.describeSelf(n.position(m.Nonce), m)}})
 }
 
 // positionCame is a member's answer.
@@ -64,6 +64,7 @@ func (n *Node) positionCame(from core.NodeID, m *wire.Position) {
 		n.routings.do(n.now, route.Answered{Peer: from, Nonce: m.Nonce &^ pathNonce})
 		return
 	}
+	n.compareWith(from, m)
 	for s := range waitersOf[*surveying](n) {
 		if at := slices.Index(s.waiting, from); s.nonce == m.Nonce && at >= 0 {
 			s.waiting = slices.Delete(s.waiting, at, at+1)

@@ -40,7 +40,10 @@ type (
 	// (Generation) not what they are.
 	ValuesView struct {
 		Values []*wire.Value // read only
-		Age    time.Duration // how long ago they were known to be what the cluster has; 0: now
+		// Applied is how far the node has applied the log of Cluster.
+		Applied uint64
+		Cluster core.ClusterID
+		Age     time.Duration // how long ago they were known to be what the cluster has; 0: now
 	}
 )
 
@@ -49,7 +52,7 @@ func (SetValue) request()    {}
 func (WatchValues) request() {}
 
 func (n *Node) valuesView(keys []string) ValuesView {
-	v := ValuesView{Age: n.leaderView().Age}
+	v := ValuesView{Age: n.leaderView().Age, Applied: n.ledger.Applied(), Cluster: n.self.cluster}
 	if len(keys) == 0 {
 		v.Values = veiled(n.ledger.Values())
 		return v
@@ -64,7 +67,7 @@ func (n *Node) valuesView(keys []string) ValuesView {
 }
 
 func (n *Node) getValues(id uint64, q GetValues) {
-	if !q.Agreed {
+	if !q.Agreed && n.hasLog() {
 		n.reply(id, n.valuesView(q.Keys), true)
 		return
 	}
@@ -105,14 +108,14 @@ type valueWatch struct {
 
 func (n *Node) watchValues(id uint64, q WatchValues) {
 	if !q.Follow {
-		n.reply(id, n.valuesView(q.Keys), true)
+		n.getValues(id, GetValues{Keys: q.Keys})
 		return
 	}
 	n.wait(&valueWatch{pending: pending{id}, keys: q.Keys})
 }
 
 func (w *valueWatch) serve(n *Node) core.Instant {
-	if w.seen != nil && w.at == n.ledger.ValuesChanged() {
+	if w.seen == nil && !n.hasLog() || w.seen != nil && w.at == n.ledger.ValuesChanged() {
 		return core.Never
 	}
 	w.at = n.ledger.ValuesChanged()

@@ -182,6 +182,9 @@ func (n *Node) heard(f membership.Heard) {
 			n.leaderChanged()
 		}
 	}
+	if f.Node == f.Leader && n.mayBelong(f.Node) {
+		n.heardLeader(f.Leader, f.Term, f.Commit)
+	}
 	if n.mayBelong(f.Node) {
 		n.replogStep(replog.Heard{Node: f.Node, Commit: f.Commit})
 	}

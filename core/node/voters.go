@@ -28,7 +28,7 @@ func (n *Node) engines() (ids []core.NodeID) {
 
 // votersView lists the members of the directory, voters first.
 func (n *Node) votersView(answers map[core.NodeID]*wire.Position) VotersView {
-	v := VotersView{Target: n.ledger.Voters(), Changing: n.replog.Joint(), Faults: n.faultsView()}
+	v := VotersView{Target: n.ledger.Voters(), Clocks: n.wrongClocks(), Changing: n.replog.Joint(), Faults: n.faultsView()}
 	standings := map[core.RaftID]*wire.Standing{}
 	if leader := n.leader(); leader.id != 0 {
 		v.Leader, v.Known = leader.id, answers[leader.id] != nil

@@ -35,7 +35,7 @@ func requests(self core.NodeID) []Request {
 		DrainNode{Node: self, On: true, Wait: true, KillAfter: -1}, FollowOutput{Task: someTask, Follow: true},
 		AppendNote{Text: []byte("x")}, FollowLog{Follow: true}, FollowEvents{Follow: true}, Await{Conditions: []Condition{{Kind: "members", N: 99}}},
 		Probe{Node: aVoter}, Probe{Node: self}, ProbeMesh{}, TransferLeader{}, GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: ledger.VoteWanted},
-		GetPositions{}, GetKeys{}, RotateKeys{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, HoldLock{Session: ledger.LockSession{1}, Name: "a", Wait: true},
+		GetPositions{}, ResumeCluster{}, GetKeys{}, RotateKeys{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, HoldLock{Session: ledger.LockSession{1}, Name: "a", Wait: true},
 		EndLock{Session: ledger.LockSession{2}}, ListLocks{}, RenewLock{}, MoveLock{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, Leave{},
 		admitOf(42, "n2"), TryEnroll{Admit: admitOf(43, "n3").Admit}, GetTokens{},
 		Readmit{Admit: admitOf(44, "n4").Admit}, Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, GetValues{Agreed: true}, SetValue{Command: &wire.SetValue{Key: "a"}}, WatchValues{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")},

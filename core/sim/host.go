@@ -103,6 +103,7 @@ func (h *host) unix() int64 { return int64(epoch + h.w.now + h.wall) }
 
 // clockEvent tells the node its wall clock.
 func (h *host) clockEvent() node.Event {
+	h.w.referee.clocks.told(h)
 	return node.Clock{Offset: time.Duration(h.unix() - int64(h.clock()))}
 }
 

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"hb/core"
 	"hb/core/ledger"
 	"hb/core/recovery"
+	"hb/core/replog"
+	"hb/core/wire"
 )
 
 // This file is what people do to the disks of hosts whose nodes do not run.
@@ -62,7 +65,8 @@ func (r *referee) recovered(kept, begin uint64, body []byte) {
 	}
 	r.ledger, r.log = s, logBook{first: begin + 1}
 	r.leaders, r.reads = leaderBook{}, readBook{}
-	r.tasks = taskBook{}
+	r.tasks, r.order, r.fences.floor = taskBook{}, orderBook{}, r.fences.highest
+	clear(r.saved)
 	for _, t := range s.Tasks() {
 		r.check("a task has one final record, and its grants only advance", r.tasks.see(t))
 	}
@@ -92,4 +96,42 @@ func (w *World) Backup(i int) *Disk {
 // host's.
 func (w *World) PutBack(i int, disk *Disk) {
 	w.hosts[i].storage.disk = disk.Copy(w.chance(fmt.Sprintf("put back %d at %s", i, w.now)))
+}
+
+// Snapshot returns the agreed ledger as the file that hb snapshot save writes.
+func (w *World) Snapshot() []byte {
+	r := w.referee
+	return wire.EncodeSnapshot(replog.Alone(1, r.ledger.Applied(), max(1, r.log.term()), r.ledger.Encode()))
+}
+
+// Restore makes a host that is down the only voter of a new epoch that begins with a
+// snapshot, as hb snapshot restore does.
+func (w *World) Restore(i int, file []byte, paused bool) error {
+	h := w.hosts[i]
+	s, err := recovery.Inspect("the snapshot", file)
+	if err != nil {
+		return err
+	}
+	if paused {
+		s.Ledger.Pause()
+	}
+	done, err := s.Restore(h.storage.disk, time.Unix(0, h.unix()), w.chance(fmt.Sprintf("restore %d at %s", i, w.now)))
+	if err != nil {
+		return err
+	}
+	w.trace.note(h, "restored: epoch %v", done.Epoch)
+	w.referee.recovered(s.Index, done.Index, s.Ledger.Encode())
+	return nil
+}
+
+// fenceBook checks that the fences of a new epoch are above all that came before.
+type fenceBook struct{ highest, floor core.Fence }
+
+// execute is a process that began.
+func (b *fenceBook) execute(k *child) error {
+	if k.Fence <= b.floor {
+		return fmt.Errorf("task %s begins with fence %d; an earlier epoch had %d", k.Task, k.Fence, b.floor)
+	}
+	b.highest = max(b.highest, k.Fence)
+	return nil
 }

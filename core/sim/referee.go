@@ -26,6 +26,8 @@ type referee struct {
 	locks    lockBook
 	shares   shareBook
 	let      admissionBook
+	clocks   clockBook
+	fences   fenceBook
 	ledger   *ledger.State
 	// saved is the checksum of every snapshot's body, by index.
 	saved map[uint64]uint64
@@ -101,6 +103,7 @@ func (r *referee) apply(rec node.LogRecord, entry *wire.Entry) {
 			return
 		}
 		entry = copied
+		r.check("nothing is done by a wrong clock", r.clocks.see(r.w, rec.Wall))
 	}
 	for _, o := range r.ledger.Apply(rec.Index, entry) {
 		for _, t := range o.Also {
@@ -150,6 +153,7 @@ func (r *referee) task(id core.TaskID) *wire.Task {
 // executed is a process that began.
 func (r *referee) executed(k *child) {
 	r.check("a grant is executed at most once", r.runs.execute(k))
+	r.check("fences rise from epoch to epoch", r.fences.execute(k))
 	r.order.execute(k)
 	if k.alive {
 		r.check("nothing is taken beyond what there is", r.shares.execute(k))

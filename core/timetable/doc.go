@@ -9,8 +9,9 @@
 // and made anew by whoever leads next.
 //
 // What is due is counted from the last time that the ledger knows, never from
-// now. A leader whose clock is fast fires early, but only once; the next one, whose
-// clock is right, waits for the time after.
+// now. The node passes the clock of the majority (core/clocks). If a clock that was
+// ahead has fired a schedule all the same, the next leader waits for the time after, or
+// rewinds the schedule if that is more than OnTime away.
 //
 // # Catching up
 //

@@ -50,7 +50,13 @@ type (
 	Changed struct{}
 
 	// Clock tells the wall clock: Unix time minus the Instant of Step.
-	Clock struct{ Offset time.Duration }
+	Clock struct {
+		Offset time.Duration
+		// Pending says that the clock is being checked: nothing is due meanwhile.
+		Pending bool
+		// Confirmed says that a majority of the voters agrees with it.
+		Confirmed bool
+	}
 )
 
 func (Tick) event()    {}
@@ -68,13 +74,15 @@ type Effect struct {
 
 // Machine knows what is due. It is idle until Led.
 type Machine struct {
-	opt     Options
-	leading bool
-	clock   time.Duration
-	next    core.Instant // when something is due, at the latest
-	lines   map[string]line
-	flying  map[string]flight       // by name: what was proposed
-	late    map[string]core.Instant // by name: when what is made good may begin
+	opt       Options
+	leading   bool
+	clock     time.Duration
+	pending   bool         // as in Clock
+	confirmed bool         // likewise
+	next      core.Instant // when something is due, at the latest
+	lines     map[string]line
+	flying    map[string]flight       // by name: what was proposed
+	late      map[string]core.Instant // by name: when what is made good may begin
 	// releasing is the Release on its way through the log, for the time of NextDue.
 	releasing flight
 	effects   []Effect
@@ -109,13 +117,15 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Deposed:
 		m.leading, m.next, m.lines, m.flying, m.late = false, core.Never, nil, nil, nil
 	case Clock:
-		m.clock = ev.Offset
+		m.clock, m.pending, m.confirmed = ev.Offset, ev.Pending, ev.Confirmed
 	case Tick:
 		if now < m.next {
 			return nil
 		}
 	}
-	if m.leading {
+	if m.pending {
+		m.next = core.Never
+	} else if m.leading {
 		m.look(now)
 	}
 	return m.effects
@@ -134,6 +144,10 @@ func (m *Machine) look(now core.Instant) {
 		l := m.line(sc)
 		if l.bad || sc.Paused {
 			delete(m.late, sc.Name)
+			continue
+		}
+		if m.mustRewind(now, sc) {
+			m.next = core.Earlier(m.next, m.propose(now, sc, &wire.Fire{Rewind: true}))
 			continue
 		}
 		begins, waits := m.late[sc.Name]
@@ -221,14 +235,25 @@ func (m *Machine) consider(now core.Instant, d dueTime) core.Instant {
 		}
 		return core.Instant(next - int64(m.clock))
 	}
+	return m.propose(now, sc, &wire.Fire{AtNanos: d.at, Passed: uint64(d.passed)})
+}
+
+// mustRewind reports whether a schedule's last time lies so far in the future that it was
+// fired by a wrong clock. Only a clock that a majority confirms may say so.
+func (m *Machine) mustRewind(now core.Instant, sc *wire.Schedule) bool {
+	return m.confirmed && m.opt.Ledger().Features() >= core.FeaturesRewind && sc.LastNanos > int64(now.Add(m.clock+OnTime))
+}
+
+// propose proposes a Fire for a schedule unless one is on its way, and returns when to
+// propose it again.
+func (m *Machine) propose(now core.Instant, sc *wire.Schedule, fire *wire.Fire) core.Instant {
 	if f, under := m.flying[sc.Name]; under && f.since == sc.LastNanos && now < f.again {
 		return f.again
 	}
 	again := now.Add(fireAgain)
 	m.flying[sc.Name] = flight{since: sc.LastNanos, again: again}
-	m.effects = append(m.effects, Effect{Propose: &wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{
-		Name: sc.Name, Order: sc.Order, AtNanos: d.at, Passed: uint64(d.passed),
-	}}}})
+	fire.Name, fire.Order = sc.Name, sc.Order
+	m.effects = append(m.effects, Effect{Propose: &wire.Command{Body: &wire.Command_Fire{Fire: fire}}})
 	return again
 }
 
@@ -236,6 +261,10 @@ func (m *Machine) consider(now core.Instant, d dueTime) core.Instant {
 func (m *Machine) due(sc *wire.Schedule, l cron.Line, wall int64) dueTime {
 	d := dueTime{schedule: sc, line: l}
 	since := sc.LastNanos
+	if wall >= sc.RewoundNanos {
+		// If it was the clock that rewound it that was wrong, the times up to here have run.
+		since = max(since, sc.RewoundNanos)
+	}
 	if sc.CatchUp == ledger.CatchUpAll {
 		if tooLate := wall - sc.WithinNanos - 1; sc.WithinNanos > 0 && tooLate > since {
 			if _, before, any := l.Last(since, tooLate, passedMost); any {

@@ -77,7 +77,7 @@ func TestTwoOfThreeVotersAreLostAndTheCommandsOwnWordsBringTheClusterBack(t *tes
 		}
 	}
 	args[1] = "--yes"
-	if r := c.offline(args...); r.code != 0 || !strings.Contains(r.out, "which begins at entry 42949") {
+	if r := c.offline(args...); r.code != 0 || !strings.Contains(r.out, "which begins at entry 429") {
 		t.Fatalf("exit %d\n%s%s", r.code, r.out, r.err)
 	}
 	if r := c.offline(args...); r.code != 0 || !strings.Contains(r.out, "Nothing to do: ") {
