@@ -14,6 +14,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/control"
+	"hb/core/holdd"
 )
 
 // cancelTime is how long the wish to cancel may take to be heard.
@@ -68,7 +69,7 @@ func runAndWait(c *call, client *control.Client, spec control.Spec, brought *car
 func followSignals(ctx context.Context, wish chan<- struct{}, detach context.CancelCauseFunc) (end func()) {
 	signals := make(chan os.Signal, 4)
 	heed(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	if !hasTerminal() {
+	if !holdd.HasTerminal() {
 		signal.Notify(signals, syscall.SIGINT)
 	}
 	go func() {
@@ -319,4 +320,12 @@ func asCommand(words []string) string {
 		return "sh -c " + commandLine(words)
 	}
 	return commandLine(words)
+}
+
+// processes is a number of processes in words.
+func processes(n int) string {
+	if n == 1 {
+		return "a process"
+	}
+	return fmt.Sprintf("%d processes", n)
 }

@@ -104,12 +104,12 @@ func (c *call) unlessEnded(do func(context.Context) error) error {
 
 // raiseInterrupt ends this process by SIGINT, which a shell can tell from an exit
 // code: bash stops a script, or a loop, at ^C only if that has ended the command.
-func raiseInterrupt() {
-	signal.Reset(syscall.SIGINT)
-	if ignoredSignals().has(syscall.SIGINT) {
-		return
-	}
-	if syscall.Kill(os.Getpid(), syscall.SIGINT) == nil {
+func raiseInterrupt() { raise(syscall.SIGINT) }
+
+// raise ends this process by a signal, unless it is ignored.
+func raise(sig syscall.Signal) {
+	signal.Reset(sig)
+	if !ignoredSignals().has(sig) && syscall.Kill(os.Getpid(), sig) == nil {
 		<-time.After(time.Second) // it comes within that
 	}
 }

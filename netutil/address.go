@@ -1,12 +1,11 @@
 package netutil
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"time"
 
@@ -14,58 +13,101 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Shared is an address that several machines can have, one at a time. The kernel is given
-// it for some seconds only, again and again: it goes by itself where nobody renews it.
+// sharedLifetime is the most seconds for which the kernel is given a shared address.
+// It tells such an address from a machine's own, which is permanent or leased for longer.
+const sharedLifetime = 10
+
+// Shared is an address that several machines can have, one at a time. The kernel is
+// given it for a few seconds, again and again, so it expires where nobody renews it.
+// The interface is looked up by name each time, since it may be created anew.
 type Shared struct {
 	prefix netip.Prefix
-	link   netlink.Link
-	set    bool // this process has given it to the kernel
+	name   string // of the interface
+	added  bool   // Set has given it to the kernel
+	flags  int    // with which it did
 }
 
-// ErrNoInterface is that of a name which no interface has.
+// ErrNoInterface reports a name that no interface has.
 var ErrNoInterface = errors.New("there is no such interface")
 
-// OpenShared finds the interface for an address, which must be in a network that the
-// interface is in.
+// A LinkError says why an interface cannot serve a shared address at present.
+type LinkError struct{ error }
+
+// OpenShared checks that an address suits an interface: it is in one of the
+// interface's networks, or it is a single address that is routed there.
 func OpenShared(prefix netip.Prefix, name string) (*Shared, error) {
-	link, err := netlink.LinkByName(name)
-	if errors.As(err, new(netlink.LinkNotFoundError)) {
-		return nil, ErrNoInterface
-	}
+	s := &Shared{prefix: prefix, name: name}
+	v, err := s.inspect()
 	if err != nil {
 		return nil, err
 	}
-	s := &Shared{prefix: prefix, link: link}
-	addrs, err := s.addresses()
-	if err != nil {
-		return nil, err
-	}
-	var networks []string
-	for _, a := range addrs {
-		has, ok := prefixOf(a.IPNet)
-		switch {
-		case ok && has.Addr() == prefix.Addr() && a.Flags&unix.IFA_F_PERMANENT != 0:
-			return nil, fmt.Errorf("%s has the address %s permanently, from its own configuration", name, prefix.Addr())
-		case !ok || has.Addr() == prefix.Addr():
-			continue
+	for _, network := range append(v.networks, prefix) {
+		if network.Addr().Is4() && network.Bits() < 31 && network.Contains(prefix.Addr()) &&
+			(!network.Contains(prefix.Addr().Next()) || !network.Contains(prefix.Addr().Prev())) {
+			return nil, fmt.Errorf("%s is the network or broadcast address of %s", prefix.Addr(), network.Masked())
 		}
-		if has.Contains(prefix.Addr()) || prefix.Contains(has.Addr()) {
-			return s, nil
-		}
-		networks = append(networks, has.Masked().String())
 	}
-	if len(networks) == 0 {
-		return nil, fmt.Errorf("%s has no other address of that kind", name)
-	}
-	return nil, fmt.Errorf("%s does not belong to a network of %s, which is in %v", prefix.Addr(), name, networks)
+	return s, s.suits(v)
 }
 
-func (s *Shared) addresses() ([]netlink.Addr, error) {
-	family := netlink.FAMILY_V6
-	if s.prefix.Addr().Is4() {
-		family = netlink.FAMILY_V4
+// Addr returns the address.
+func (s *Shared) Addr() netip.Addr { return s.prefix.Addr() }
+
+// view is the state of the interface at one moment.
+type view struct {
+	link     netlink.Link
+	networks []netip.Prefix // of the machine's own addresses there
+	present  *netlink.Addr  // the shared address, if the kernel has it
+	others   bool           // there are secondary addresses in its network
+}
+
+func (s *Shared) inspect() (view, error) {
+	link, err := netlink.LinkByName(s.name)
+	if errors.As(err, new(netlink.LinkNotFoundError)) {
+		err = ErrNoInterface
 	}
-	return netlink.AddrList(s.link, family)
+	if err != nil {
+		return view{}, err
+	}
+	addrs, err := listAddresses(link, s.family())
+	v := view{link: link}
+	for _, a := range addrs {
+		p, ok := prefixOf(a.IPNet)
+		switch {
+		case !ok:
+		case p.Addr() == s.Addr():
+			v.present = &a
+		case !isShared(a) && !slices.Contains(v.networks, p.Masked()):
+			v.networks = append(v.networks, p.Masked())
+		}
+		v.others = v.others || a.Flags&unix.IFA_F_SECONDARY != 0 && p.Masked() == s.prefix.Masked() && p.Addr() != s.Addr()
+	}
+	return v, err
+}
+
+func (s *Shared) family() int {
+	if s.Addr().Is4() {
+		return netlink.FAMILY_V4
+	}
+	return netlink.FAMILY_V6
+}
+
+// listAddresses lists the addresses of a link, or of all with nil. A listing during which
+// any address changed may lack some. Where they change all the time no listing is
+// undisturbed, so the result is then the union of several.
+func listAddresses(link netlink.Link, family int) (all []netlink.Addr, err error) {
+	for range 4 {
+		addrs, err := netlink.AddrList(link, family)
+		if !errors.Is(err, netlink.ErrDumpInterrupted) {
+			return addrs, err
+		}
+		all = append(all, addrs...)
+	}
+	return all, nil
+}
+
+func isShared(a netlink.Addr) bool {
+	return a.Flags&unix.IFA_F_PERMANENT == 0 && uint32(a.ValidLft) <= sharedLifetime
 }
 
 func prefixOf(n *net.IPNet) (netip.Prefix, bool) {
@@ -74,196 +116,132 @@ func prefixOf(n *net.IPNet) (netip.Prefix, bool) {
 	return netip.PrefixFrom(addr.Unmap(), ones), ok
 }
 
-// has reports whether the kernel has the address already, perhaps from a process like this
-// one that was killed.
-func (s *Shared) has() (bool, error) {
-	addrs, err := s.addresses()
-	return slices.ContainsFunc(addrs, func(a netlink.Addr) bool {
-		p, ok := prefixOf(a.IPNet)
-		return ok && p.Addr() == s.prefix.Addr()
-	}), err
-}
-
-// Take gives the address to this machine for a time, unless another machine answers for
-// it, and tells the neighbours.
-func (s *Shared) Take(valid time.Duration) error {
-	has, err := s.has()
+// suits returns an error unless the interface's own addresses allow the shared one.
+func (s *Shared) suits(v view) error {
 	switch {
-	case err != nil:
-		return err
-	case !has && s.prefix.Addr().Is4():
-		if who, taken := s.answers(); taken {
-			return fmt.Errorf("%s is in use: %s answers for it", s.prefix.Addr(), who)
-		}
-	}
-	if err := s.Renew(valid); err != nil {
-		return err
-	}
-	if !has && !s.prefix.Addr().Is4() { // the kernel asks the neighbours itself (RFC 4862)
-		if err := s.unique(); err != nil {
-			s.Drop()
-			return err
-		}
-	}
-	return s.Announce()
-}
-
-// Renew lets the address be there for a time from now. The kernel counts whole seconds,
-// and takes up to a third of one longer.
-func (s *Shared) Renew(valid time.Duration) error {
-	seconds := int((valid - 300*time.Millisecond) / time.Second)
-	if seconds < 1 {
-		return s.Drop()
-	}
-	addr := s.addr()
-	addr.ValidLft = seconds
-	if s.prefix.Addr().Is4() { // of IPv6 ones a machine sends from those that it prefers
-		addr.PreferedLft = seconds
-	}
-	if err := netlink.AddrReplace(s.link, addr); err != nil {
-		return fmt.Errorf("cannot give the address %s to %s: %w", s.prefix, s.link.Attrs().Name, err)
-	}
-	s.set = true
-	return nil
-}
-
-func (s *Shared) addr() *netlink.Addr {
-	return &netlink.Addr{IPNet: &net.IPNet{
-		IP: s.prefix.Addr().AsSlice(), Mask: net.CIDRMask(s.prefix.Bits(), s.prefix.Addr().BitLen()),
-	}}
-}
-
-// Drop takes the address from this machine, if Renew gave it.
-func (s *Shared) Drop() error {
-	if !s.set {
+	case v.present != nil && v.present.Flags&unix.IFA_F_PERMANENT != 0:
+		return fmt.Errorf("%s has the address %s permanently, from its own configuration", s.name, s.Addr())
+	case v.present != nil && !isShared(*v.present):
+		return fmt.Errorf("%s has the address %s from another source, such as DHCP", s.name, s.Addr())
+	case s.prefix.IsSingleIP(), slices.ContainsFunc(v.networks, s.prefix.Overlaps):
 		return nil
+	case len(v.networks) == 0:
+		return fmt.Errorf("%s has no other address of that kind", s.name)
 	}
-	s.set = false
-	err := netlink.AddrDel(s.link, s.addr())
-	if errors.Is(err, unix.EADDRNOTAVAIL) { // its time was over
-		return nil
-	}
+	return fmt.Errorf("%s does not belong to a network of %s, which is in %v", s.Addr(), s.name, v.networks)
+}
+
+// Check returns a LinkError unless the interface exists, is up, has a carrier, and has
+// the machine's own address.
+func (s *Shared) Check() error {
+	_, err := s.check()
 	return err
 }
 
-// unique waits until the kernel knows whether a neighbour has the address.
-func (s *Shared) unique() error {
-	for range 50 {
-		addrs, err := s.addresses()
+func (s *Shared) check() (view, error) {
+	v, err := s.inspect()
+	switch {
+	case err != nil:
+		err = fmt.Errorf("%s: %w", s.name, err)
+	case v.link.Attrs().RawFlags&unix.IFF_UP == 0:
+		err = fmt.Errorf("%s is down", s.name)
+	case v.link.Attrs().RawFlags&unix.IFF_LOWER_UP == 0:
+		err = fmt.Errorf("%s has no carrier", s.name)
+	default:
+		err = s.suits(v)
+	}
+	if err != nil {
+		return v, LinkError{err}
+	}
+	return v, nil
+}
+
+// Set gives the address to the kernel for at most a time, and reports whether programs can
+// use it. An IPv6 address is usable only after duplicate address detection (RFC 4862),
+// which Set begins anew if it has failed.
+func (s *Shared) Set(valid time.Duration) (usable bool, err error) {
+	v, err := s.check()
+	if err != nil {
+		return false, err
+	}
+	if v.present != nil && v.present.Flags&unix.IFA_F_DADFAILED != 0 {
+		if err := s.Remove(); err != nil {
+			return false, err
+		}
+	}
+	usable = v.present != nil && v.present.Flags&(unix.IFA_F_TENTATIVE|unix.IFA_F_DADFAILED) == 0
+	// The kernel counts whole seconds, and is usually up to a third of one late.
+	seconds := min(int((valid-300*time.Millisecond)/time.Second), sharedLifetime)
+	if seconds < 1 {
+		return usable, nil
+	}
+	if !s.added {
+		s.flags = s.routeFlags(v)
+	}
+	addr := s.addr()
+	addr.ValidLft, addr.Flags = seconds, s.flags
+	if s.Addr().Is4() { // an IPv6 address stays deprecated, so that the machine does not send from it
+		addr.PreferedLft, usable = seconds, true
+	}
+	if err := netlink.AddrReplace(v.link, addr); err != nil {
+		return false, fmt.Errorf("cannot give the address %s to %s: %w", s.prefix, s.name, err)
+	}
+	s.added = true
+	return usable, nil
+}
+
+// routeFlags keeps an IPv6 address away from a route to its network that the machine
+// has already. The route would get the address's lifetime, and be removed with it.
+func (s *Shared) routeFlags(v view) int {
+	if s.Addr().Is4() {
+		return 0
+	}
+	routes, err := netlink.RouteList(v.link, netlink.FAMILY_V6)
+	exists := slices.ContainsFunc(routes, func(r netlink.Route) bool {
+		return r.Dst != nil && r.Dst.String() == s.prefix.Masked().String()
+	})
+	if exists || err != nil {
+		return unix.IFA_F_NOPREFIXROUTE
+	}
+	return 0
+}
+
+func (s *Shared) addr() *netlink.Addr {
+	return &netlink.Addr{IPNet: &net.IPNet{IP: s.Addr().AsSlice(), Mask: net.CIDRMask(s.prefix.Bits(), s.Addr().BitLen())}}
+}
+
+// Remove removes the address if Set has added it, and no other.
+func (s *Shared) Remove() (err error) {
+	if !s.added {
+		return nil
+	}
+	s.added = false
+	v, err := s.inspect()
+	switch {
+	case errors.Is(err, ErrNoInterface):
+		return nil
+	case err != nil:
+		return fmt.Errorf("cannot remove the address %s from %s: %w", s.prefix, s.name, err)
+	case v.present == nil || !isShared(*v.present):
+		return nil
+	case s.Addr().Is4() && v.others && v.present.Flags&unix.IFA_F_SECONDARY == 0:
+		// The kernel removes the secondary addresses with a primary one, unless it promotes them.
+		setting := "/proc/sys/net/ipv4/conf/" + s.name + "/promote_secondaries"
+		before, err := os.ReadFile(setting)
+		if err == nil {
+			err = os.WriteFile(setting, []byte("1"), 0)
+		}
 		if err != nil {
-			return err
+			return errors.Join(s.delete(v), fmt.Errorf("other addresses of %s may be gone with %s: %w", s.name, s.Addr(), err))
 		}
-		at := slices.IndexFunc(addrs, func(a netlink.Addr) bool { return a.IP.Equal(s.prefix.Addr().AsSlice()) })
-		switch {
-		case at < 0, addrs[at].Flags&unix.IFA_F_DADFAILED != 0: // the kernel drops what is there for a time only
-			return fmt.Errorf("%s is in use: a neighbour answers for it", s.prefix.Addr())
-		case addrs[at].Flags&unix.IFA_F_TENTATIVE == 0:
-			return nil
-		}
-		time.Sleep(50 * time.Millisecond)
+		return errors.Join(s.delete(v), os.WriteFile(setting, before, 0))
 	}
-	return fmt.Errorf("%s: the kernel does not say whether another machine has this address", s.prefix.Addr())
+	return s.delete(v)
 }
 
-// Announce tells the neighbours that the address is here now: by a gratuitous ARP (RFC
-// 5944, 4.6) or an unsolicited neighbour advertisement (RFC 4861, 7.2.6).
-func (s *Shared) Announce() error {
-	if len(s.link.Attrs().HardwareAddr) == 0 {
-		return nil // loopback, or a tunnel: nobody asks
+func (s *Shared) delete(v view) error {
+	if err := netlink.AddrDel(v.link, s.addr()); err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) {
+		return fmt.Errorf("cannot remove the address %s from %s: %w", s.prefix, s.name, err)
 	}
-	if !s.prefix.Addr().Is4() {
-		return s.advertise()
-	}
-	fd, err := s.arpSocket()
-	if err != nil {
-		return err
-	}
-	defer unix.Close(fd)
-	return s.sendARP(fd, s.prefix.Addr())
-}
-
-const (
-	arpRequest = 1
-	arpLength  = 28
-)
-
-func (s *Shared) arpSocket() (int, error) {
-	protocol := binary.BigEndian.Uint16(binary.NativeEndian.AppendUint16(nil, unix.ETH_P_ARP))
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, int(protocol))
-	if err != nil {
-		return -1, fmt.Errorf("no socket for ARP: %w", err)
-	}
-	if err := unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: protocol, Ifindex: s.link.Attrs().Index}); err != nil {
-		unix.Close(fd)
-		return -1, fmt.Errorf("no socket for ARP on %s: %w", s.link.Attrs().Name, err)
-	}
-	return fd, nil
-}
-
-// sendARP asks all who has the address. From the address itself that is a gratuitous ARP;
-// from 0.0.0.0 a probe (RFC 5227), which changes nobody's table.
-func (s *Shared) sendARP(fd int, from netip.Addr) error {
-	mac := s.link.Attrs().HardwareAddr
-	packet := make([]byte, 0, arpLength)
-	packet = binary.BigEndian.AppendUint16(packet, unix.ARPHRD_ETHER)
-	packet = binary.BigEndian.AppendUint16(packet, unix.ETH_P_IP)
-	packet = append(packet, byte(len(mac)), 4)
-	packet = binary.BigEndian.AppendUint16(packet, arpRequest)
-	packet = append(append(packet, mac...), from.AsSlice()...)
-	packet = append(append(packet, make([]byte, len(mac))...), s.prefix.Addr().AsSlice()...)
-	to := &unix.SockaddrLinklayer{Ifindex: s.link.Attrs().Index, Halen: uint8(len(mac)), Protocol: binary.BigEndian.Uint16(binary.NativeEndian.AppendUint16(nil, unix.ETH_P_ARP))}
-	copy(to.Addr[:], bytes.Repeat([]byte{0xff}, len(mac)))
-	return unix.Sendto(fd, packet, 0, to)
-}
-
-// answers asks the neighbours three times within a sixth of a second whether one of them
-// has the address. Where that cannot be asked nobody answers.
-func (s *Shared) answers() (who net.HardwareAddr, taken bool) {
-	mac := s.link.Attrs().HardwareAddr
-	if len(mac) != 6 {
-		return nil, false
-	}
-	fd, err := s.arpSocket()
-	if err != nil {
-		return nil, false
-	}
-	defer unix.Close(fd)
-	wait := unix.NsecToTimeval((20 * time.Millisecond).Nanoseconds())
-	if unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &wait) != nil {
-		return nil, false
-	}
-	buffer := make([]byte, 64)
-	for range 3 {
-		if s.sendARP(fd, netip.IPv4Unspecified()) != nil {
-			return nil, false
-		}
-		for until := time.Now().Add(50 * time.Millisecond); time.Now().Before(until); {
-			n, _, err := unix.Recvfrom(fd, buffer, 0)
-			// The sender's hardware address stands at 8, its own at 14.
-			if err == nil && n >= arpLength && bytes.Equal(buffer[14:18], s.prefix.Addr().AsSlice()) && !bytes.Equal(buffer[8:14], mac) {
-				return slices.Clone(buffer[8:14]), true
-			}
-		}
-	}
-	return nil, false
-}
-
-func (s *Shared) advertise() error {
-	fd, err := unix.Socket(unix.AF_INET6, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_ICMPV6)
-	if err != nil {
-		return fmt.Errorf("no socket for ICMPv6: %w", err)
-	}
-	defer unix.Close(fd)
-	index := s.link.Attrs().Index
-	for option, value := range map[int]int{unix.IPV6_MULTICAST_HOPS: 255, unix.IPV6_MULTICAST_IF: index} {
-		if err := unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, option, value); err != nil {
-			return err
-		}
-	}
-	const override, targetLinkAddress = 0x20, 2
-	packet := []byte{136, 0, 0, 0, override, 0, 0, 0} // the kernel fills in the checksum
-	packet = append(packet, s.prefix.Addr().AsSlice()...)
-	packet = append(packet, targetLinkAddress, 1)
-	packet = append(packet, s.link.Attrs().HardwareAddr...)
-	return unix.Sendto(fd, packet, 0, &unix.SockaddrInet6{ZoneId: uint32(index), Addr: netip.MustParseAddr("ff02::1").As16()})
+	return nil
 }

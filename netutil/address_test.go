@@ -1,10 +1,13 @@
 package netutil
 
 import (
+	"errors"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestASharedAddressIsNotTakenFromANeighbour(t *testing.T) {
@@ -18,26 +21,60 @@ func TestASharedAddressIsNotTakenFromANeighbour(t *testing.T) {
 		prefix := netip.MustParsePrefix(text)
 		first, second := a.shared(t, prefix), b.shared(t, prefix)
 		a.do(func() {
-			if err := first.Take(time.Minute); err != nil {
-				t.Errorf("%s: %v", text, err)
-			}
+			awaitTrue(t, text+" is usable", func() bool { return set(t, first, time.Minute) })
 		})
 		b.do(func() {
-			if err := second.Take(time.Minute); err == nil || !strings.Contains(err.Error(), "is in use") {
-				t.Errorf("%s was taken from a neighbour: %v", text, err)
+			if prefix.Addr().Is4() {
+				if err := second.Probe(); err == nil || !strings.Contains(err.Error(), "is in use") {
+					t.Errorf("the probe for %s found no neighbour: %v", text, err)
+				}
+				return
 			}
-			if has, _ := second.has(); has {
-				t.Errorf("%s is on both machines", text)
+			set(t, second, time.Minute)
+			awaitTrue(t, "duplicate address detection fails", func() bool {
+				v, err := second.inspect()
+				return err == nil && (v.present == nil || v.present.Flags&unix.IFA_F_DADFAILED != 0)
+			})
+			if set(t, second, time.Minute) {
+				t.Errorf("%s is usable on both machines", text)
 			}
 		})
 		a.do(func() {
-			if err := first.Drop(); err != nil {
-				t.Errorf("%s: %v", text, err)
-			}
-			if has, _ := first.has(); has {
-				t.Errorf("%s was not dropped", text)
+			if err := first.Remove(); err != nil || present(t, first) {
+				t.Errorf("%s was not removed: %v", text, err)
 			}
 		})
+		b.do(func() {
+			awaitTrue(t, "the successor has "+text, func() bool { return second.Probe() == nil && set(t, second, time.Minute) })
+		})
+	}
+}
+
+func set(t *testing.T, s *Shared, valid time.Duration) (usable bool) {
+	t.Helper()
+	usable, err := s.Set(valid)
+	if err != nil {
+		t.Error(err)
+	}
+	return usable
+}
+
+func present(t *testing.T, s *Shared) bool {
+	t.Helper()
+	v, err := s.inspect()
+	if err != nil {
+		t.Error(err)
+	}
+	return v.present != nil
+}
+
+func awaitTrue(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	for late := time.Now().Add(patience); !is(); <-time.After(20 * time.Millisecond) {
+		if time.Now().After(late) {
+			t.Errorf("not in time: %s", what)
+			return
+		}
 	}
 }
 
@@ -47,7 +84,7 @@ func hear(t *testing.T, a, b *namespace) {
 	other := a.shared(t, netip.MustParsePrefix("10.0.0.2/24"))
 	for late := time.Now().Add(patience); time.Now().Before(late); {
 		answered := false
-		a.do(func() { _, answered = other.answers() })
+		a.do(func() { answered = other.Probe() != nil })
 		if answered {
 			return
 		}
@@ -70,36 +107,70 @@ func TestASharedAddressGoesByItself(t *testing.T) {
 	cable(a, b, "eth0", "10.0.0.1/24", "10.0.0.2/24")
 	s := a.shared(t, netip.MustParsePrefix("10.0.0.9/24"))
 	a.do(func() {
-		if err := s.Renew(1500 * time.Millisecond); err != nil {
-			t.Fatal(err)
+		if set(t, s, 1500*time.Millisecond); !present(t, s) {
+			t.Error("the address was not added")
 		}
-	})
-	for late := time.Now().Add(patience); ; {
-		has, err := false, error(nil)
-		a.do(func() { has, err = s.has() })
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !has {
-			break
-		}
-		if time.Now().After(late) {
-			t.Fatal("the address stays though nobody renews it")
-		}
-	}
-	a.do(func() {
-		if err := s.Drop(); err != nil { // as if it were still there
+		awaitTrue(t, "the address expires", func() bool { return !present(t, s) })
+		if err := s.Remove(); err != nil { // as if it were still there
 			t.Error(err)
 		}
 	})
 }
 
+func TestASharedAddressNeedsAWorkingLink(t *testing.T) {
+	a, b := newNamespace(t), newNamespace(t)
+	cable(a, b, "eth0", "10.0.0.1/24", "10.0.0.2/24")
+	s := a.shared(t, netip.MustParsePrefix("10.0.0.9/24"))
+	for _, step := range []struct {
+		do   func()
+		want string
+	}{
+		{func() { b.ip("link set eth0 down") }, "eth0 has no carrier"},
+		{func() { b.ip("link set eth0 up") }, ""},
+		{func() { a.ip("addr del 10.0.0.1/24 dev eth0") }, "eth0 has no other address of that kind"},
+		{func() { a.ip("link set eth0 down") }, "eth0 is down"},
+		{func() { a.ip("link del eth0") }, "eth0: there is no such interface"},
+		{func() { cable(a, b, "eth0", "10.0.0.1/24", "10.0.0.2/24") }, ""},
+	} {
+		step.do()
+		a.do(func() {
+			usable, err := s.Set(time.Minute)
+			if step.want == "" && !usable || step.want != "" && (!errors.As(err, new(LinkError)) || err.Error() != step.want) {
+				t.Errorf("usable %v, %v; want the error %q", usable, err, step.want)
+			}
+		})
+	}
+}
+
+func TestRemovingASharedAddressLeavesTheMachinesOwnAlone(t *testing.T) {
+	a, b := newNamespace(t), newNamespace(t)
+	cable(a, b, "eth0", "10.0.0.1/24", "10.0.0.2/24")
+	a.ip("addr add fd00::1/64 dev eth0 valid_lft 86400 preferred_lft 14400 nodad")
+	v4, v6 := a.shared(t, netip.MustParsePrefix("10.0.0.9/16")), a.shared(t, netip.MustParsePrefix("fd00::9/64"))
+	a.do(func() { set(t, v4, time.Minute); set(t, v6, 1500*time.Millisecond) })
+	a.ip("addr add 10.0.0.5/16 dev eth0") // a secondary of the shared address
+	a.do(func() {
+		awaitTrue(t, "the IPv6 address expires", func() bool { return !present(t, v6) })
+		if err := errors.Join(v4.Remove(), v6.Remove()); err != nil {
+			t.Error(err)
+		}
+		if !present(t, &Shared{prefix: netip.MustParsePrefix("10.0.0.5/16"), name: "eth0"}) {
+			t.Error("10.0.0.5 is gone")
+		}
+	})
+	a.ip("-6 route get fd00::2")
+}
+
 func TestASharedAddressMustFitItsInterface(t *testing.T) {
 	a, b := newNamespace(t), newNamespace(t)
 	cable(a, b, "eth0", "10.0.0.1/24", "10.0.0.2/24")
+	a.ip("addr add 10.0.0.7/24 dev eth0 valid_lft 3600 preferred_lft 3600")
+	a.shared(t, netip.MustParsePrefix("192.168.0.9/32")) // routed
 	for what, want := range map[string]string{
 		"192.168.0.9/24 eth0": "192.168.0.9 does not belong to a network of eth0, which is in [10.0.0.0/24]",
 		"fd00::9/64 lo":       "lo has no other address of that kind",
+		"10.0.0.255/24 eth0":  "10.0.0.255 is the network or broadcast address of 10.0.0.0/24",
+		"10.0.0.7/24 eth0":    "eth0 has the address 10.0.0.7 from another source, such as DHCP",
 		"10.0.0.9/24 eth7":    ErrNoInterface.Error(),
 		"10.0.0.1/24 eth0":    "eth0 has the address 10.0.0.1 permanently, from its own configuration",
 	} {

@@ -127,7 +127,7 @@ func pick(words []string, chosen []Interface, preferred netip.Addr) (best netip.
 // others: IPv6 ones that change each day for privacy (RFC 8981), and those that were given to
 // an interface beside its own, as a shared one is (hb lock --address, keepalived).
 func lasting(words []string) []string {
-	addrs, err := netlink.AddrList(nil, netlink.FAMILY_ALL)
+	addrs, err := listAddresses(nil, netlink.FAMILY_ALL)
 	if err != nil {
 		return words
 	}
@@ -135,7 +135,7 @@ func lasting(words []string) []string {
 	for _, a := range addrs {
 		const passing = unix.IFA_F_SECONDARY | unix.IFA_F_TEMPORARY | unix.IFA_F_DEPRECATED | unix.IFA_F_DADFAILED
 		p, ok := prefixOf(a.IPNet)
-		if ok && (a.Flags&passing != 0 || p.Addr().Is4() && p.IsSingleIP()) {
+		if ok && (a.Flags&passing != 0 || isShared(a) || p.Addr().Is4() && p.IsSingleIP()) {
 			passes[p.Addr().String()] = 1
 		}
 	}

@@ -25,7 +25,7 @@ func ARPOwners(name string, addrs []netip.Addr) (owners map[netip.Addr][]string,
 	if at < 0 || len(links[at].Attrs().HardwareAddr) != 6 {
 		return nil, fmt.Errorf("%s is no Ethernet interface", name)
 	}
-	asker := &Shared{link: links[at]}
+	asker := neighbours{link: links[at].Attrs()}
 	fd, err := asker.arpSocket()
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func ARPOwners(name string, addrs []netip.Addr) (owners map[netip.Addr][]string,
 	packet := make([]byte, 64)
 	for range 3 {
 		for _, addr := range addrs {
-			asker.prefix = netip.PrefixFrom(addr, 32)
+			asker.addr = addr
 			if err := asker.sendARP(fd, netip.IPv4Unspecified()); err != nil {
 				return nil, err
 			}

@@ -129,6 +129,8 @@ func example(r node.Request) []node.Reply {
 			{Session: make([]byte, 16), Node: 1, Fence: 7 << 20, SinceNanos: noon},
 			{Session: bytes.Repeat([]byte{0xab}, 16), Node: 2, SinceNanos: noon + 1e9},
 		}}}})
+	case node.RenewLock:
+		return last(node.LockView{Held: true, Fence: 7 << 20, Until: 1e12, Left: 9500 * time.Millisecond})
 	case node.HoldLock:
 		return []node.Reply{
 			{Body: node.LockView{}},

@@ -5,8 +5,10 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -23,9 +25,12 @@ type Lock struct {
 	Fence *string `json:"fence"`
 	// Until is when the lock ends unless a later line extends it, in nanoseconds of this
 	// machine's CLOCK_BOOTTIME, so that a delay between node and client does no harm. Left
-	// is how many seconds were left when the node wrote the line.
+	// is how many seconds were left when the node wrote the line. A client with another
+	// clock counts Left from the moment at which it sent its request.
 	Until *string  `json:"until_boottime_nanoseconds"`
 	Left  *float64 `json:"left_seconds"`
+	// Yield, in the answer to a renewal, is why the holder is asked to release the lock.
+	Yield string `json:"yield,omitempty"`
 }
 
 // Instant is Until as a time.
@@ -50,7 +55,11 @@ type Locks struct {
 // LockRecord is a lock that a client holds.
 type LockRecord struct {
 	Name     string        `json:"name"`
-	Sessions []LockSession `json:"sessions"` // in the order in which they asked
+	Sessions []LockSession `json:"sessions"` // the holder first, then in the order in which they asked
+	// LastHolder and Ready are the members that may hold the lock next, if it goes to ready
+	// waiters only. Such a lock is listed even while nobody holds it.
+	LastHolder string   `json:"last_holder,omitempty"`
+	Ready      []string `json:"ready,omitempty"`
 }
 
 // LockSession is a client that holds a lock or waits for it.
@@ -60,6 +69,13 @@ type LockSession struct {
 	Held    bool      `json:"held"`
 	Fence   *string   `json:"fence"`
 	Since   time.Time `json:"since"`
+	User    string    `json:"user,omitempty"`
+	// Addresses are those that the client takes with the lock, as ADDRESS/BITS@INTERFACE.
+	Addresses []string `json:"addresses,omitempty"`
+	// Ready says whether a waiter may take over, if the lock goes to ready waiters only.
+	Ready *bool `json:"ready,omitempty"`
+	// Moved says that an administrator has moved the lock to this client.
+	Moved bool `json:"moved,omitempty"`
 }
 
 // NewLock is the body of POST /v1/locks and, without a name, of POST /v1/leader/run.
@@ -72,8 +88,30 @@ type NewLock struct {
 	// Lease is for how many seconds the lock stays taken if this machine fails; 0: the usual
 	// time.
 	Lease float64 `json:"lease_seconds"`
+	// ClientRenews is for a client on another machine. It keeps the lock as long as it calls
+	// POST /v1/locks/renew within each lease, and a closed connection releases nothing.
+	ClientRenews bool `json:"client_renews,omitempty"`
+	// Service puts each change of the lock's holder among the events.
+	Service bool `json:"service,omitempty"`
+	// Addresses are shown in the list of locks.
+	Addresses []string `json:"addresses,omitempty"`
+	// NeedsReady has the lock go only to a waiter whose renewals say that it is ready, or
+	// else to its last holder.
+	NeedsReady bool `json:"needs_ready,omitempty"`
 	// Patient has Client.Lock wait for a node, too, where none has answered yet.
 	Patient bool `json:"-"`
+}
+
+// ForOlderNode returns the request without the fields that hb 0.2 does not know.
+func (l NewLock) ForOlderNode() NewLock {
+	return NewLock{Name: l.Name, Session: l.Session, Wait: l.Wait, Lease: l.Lease, Patient: l.Patient}
+}
+
+// LockRenewal is the body of POST /v1/locks/renew.
+type LockRenewal struct {
+	Session string `json:"session"`
+	// Ready says that a waiter could take over now.
+	Ready bool `json:"ready"`
 }
 
 // MintSession draws the name of a client's session.
@@ -127,6 +165,9 @@ func hold(want NewLock, leader bool) (node.Request, func(any) any, error) {
 		return nil
 	}
 	ask := node.HoldLock{Session: id, Name: want.Name, Wait: want.Wait, Leader: leader, Lease: time.Duration(want.Lease * float64(time.Second))}
+	if ask.Remote = want.ClientRenews; want.Service || want.NeedsReady || len(want.Addresses) > 0 {
+		ask.Service = &wire.LockService{Addresses: want.Addresses, NeedsReady: want.NeedsReady}
+	}
 	if err := wire.CheckText(&wire.Lock{Name: want.Name}); err != nil {
 		return nil, nil, core.Faultf(core.CodeUsage, "the lock's %v", err)
 	}
@@ -134,7 +175,7 @@ func hold(want NewLock, leader bool) (node.Request, func(any) any, error) {
 }
 
 func lockOf(v node.LockView) Lock {
-	l := Lock{Schema: "hb.lock/1", Held: v.Held}
+	l := Lock{Schema: "hb.lock/1", Held: v.Held, Yield: v.Yield}
 	if v.Held {
 		left := v.Left.Seconds()
 		l.Fence, l.Until, l.Left = known(number(uint64(v.Fence)), true), known(strconv.FormatInt(int64(v.Until), 10), true), &left
@@ -145,6 +186,8 @@ func lockOf(v node.LockView) Lock {
 // sessionBody is the body of POST /v1/locks/release.
 type sessionBody struct {
 	Session string `json:"session"`
+	// Reason is why the holder of a service's lock gives it up, for the events.
+	Reason string `json:"reason,omitempty"`
 }
 
 func (s server) releaseLock(r *http.Request) (any, error) {
@@ -156,7 +199,7 @@ func (s server) releaseLock(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return one[empty](r.Context(), s, node.EndLock{Session: id})
+	return one[empty](r.Context(), s, node.EndLock{Session: id, Reason: strings.ToValidUTF8(want.Reason[:min(len(want.Reason), ledger.MaxLockReason)], "")})
 }
 
 func (s server) locks(r *http.Request) (any, error) {
@@ -167,11 +210,18 @@ func (s server) locks(r *http.Request) (any, error) {
 	who := s.names(r.Context())
 	out := Locks{Schema: "hb.locks/1", Locks: []LockRecord{}}
 	for _, l := range v.Locks {
-		rec := LockRecord{Name: l.Name}
+		rec := LockRecord{Name: l.Name, Sessions: []LockSession{}}
+		if l.Succession != nil {
+			rec.LastHolder = who.of(core.NodeID(l.Succession.Last))
+			for _, id := range l.Succession.Ready {
+				rec.Ready = append(rec.Ready, who.of(core.NodeID(id)))
+			}
+		}
 		for _, x := range l.Sessions {
 			rec.Sessions = append(rec.Sessions, LockSession{
 				Session: hex.EncodeToString(x.Session), Node: who.of(core.NodeID(x.Node)), Held: x.Fence != 0,
 				Fence: known(number(x.Fence), x.Fence != 0), Since: time.Unix(0, x.SinceNanos).UTC(),
+				User: x.User, Addresses: x.Service.GetAddresses(), Ready: isReady(l, x), Moved: x.Moved,
 			})
 		}
 		out.Locks = append(out.Locks, rec)
@@ -215,8 +265,23 @@ func (c *Client) Lock(ctx context.Context, want NewLock, each func(*Lock) error)
 // ReleaseLock lets go of a lock, and returns when nobody thinks any more that
 // this client has it.
 func (c *Client) ReleaseLock(ctx context.Context, session string) error {
-	_, err := persist(ctx, c, func() (*empty, error) {
-		return post[empty](ctx, c, "/v1/locks/release", map[string]string{"session": session})
-	})
+	return c.ReleaseLockFor(ctx, session, "")
+}
+
+// ReleaseLockFor is ReleaseLock with a reason for the cluster's events.
+func (c *Client) ReleaseLockFor(ctx context.Context, session, reason string) error {
+	body := sessionBody{Session: session, Reason: strings.ToValidUTF8(reason, "?")}
+	_, err := persist(ctx, c, func() (*empty, error) { return post[empty](ctx, c, "/v1/locks/release", body) })
 	return err
+}
+
+// RenewLock tells the node that a client is alive, and returns how it stands to its lock.
+func (c *Client) RenewLock(ctx context.Context, r LockRenewal) (*Lock, error) {
+	return post[Lock](ctx, c, "/v1/locks/renew", r)
+}
+
+// IsOlder reports whether a request has failed because the node runs an older hb.
+func IsOlder(err error) bool {
+	var f *core.Fault
+	return errors.As(err, &f) && strings.HasPrefix(f.Message, "the node runs an older hb")
 }

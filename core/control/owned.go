@@ -156,7 +156,11 @@ func valueInBody(s server, r *http.Request) (*resource, error) {
 
 // lockInBody finds the lock of a session. Sessions have no owner below feature level 6.
 func lockInBody(s server, r *http.Request) (*resource, error) {
-	var want NewLock
+	var want struct { // any of the bodies that name a session
+		NewLock
+		Ready  bool   `json:"ready"`
+		Reason string `json:"reason"`
+	}
 	if err := peek(r, &want); err != nil {
 		return nil, err
 	}

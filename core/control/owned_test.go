@@ -49,6 +49,8 @@ var access = map[string]struct {
 	"GET /v1/locks":          {Read, anybodys},
 	"POST /v1/locks":         {Submit, ownersAlways},
 	"POST /v1/locks/release": {Submit, ownersAlways},
+	"POST /v1/locks/renew":   {Submit, withOwnersOnly},
+	"POST /v1/locks/move":    {Admin, anybodys},
 	"POST /v1/leader/run":    {Submit, ownersAlways},
 
 	"GET /v1/values": {Read, anybodys}, "GET /v1/values/watch": {Read, anybodys},
@@ -114,6 +116,7 @@ func callRoute(b Backend, c Caller, pattern string) *httptest.ResponseRecorder {
 	method, path, _ := strings.Cut(pattern, " ")
 	body := map[string]string{
 		"/v1/locks": `{"name":"x",` + session + `}`, "/v1/locks/release": `{` + session + `}`, "/v1/leader/run": `{` + session + `}`,
+		"/v1/locks/renew": `{` + session + `}`, "/v1/locks/move": `{"name":"x","to":"a"}`,
 		"/v1/values": `{"key":"x","secret":true}`, "/v1/values/unset": `{"key":"x"}`,
 		"/v1/schedules":       `{"name":"x","cron":"@daily","spec":{"argv":["true"]}}`,
 		"/v1/schedules/check": `{"name":"x","cron":"@daily","spec":{"argv":["true"]}}`,

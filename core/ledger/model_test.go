@@ -192,6 +192,13 @@ func drawOfLock(rt *rapid.T, session byte, node uint64) *wire.Command {
 	}
 	c := acquire(rapid.SampledFrom([]string{"a", "b"}).Draw(rt, "lock"), session, node, rapid.Bool().Draw(rt, "wait"))
 	c.GetAcquireLock().Shared = rapid.Bool().Draw(rt, "shared")
+	switch rapid.IntRange(0, 5).Draw(rt, "service") {
+	case 0, 1:
+		c.GetAcquireLock().Service = &wire.LockService{NeedsReady: rapid.Bool().Draw(rt, "needs ready")}
+	case 2:
+		move := &wire.MoveLock{Name: c.GetAcquireLock().Name, Node: node, Force: rapid.Bool().Draw(rt, "force"), Forget: rapid.Bool().Draw(rt, "forget")}
+		return &wire.Command{Body: &wire.Command_MoveLock{MoveLock: move}}
+	}
 	return c
 }
 

@@ -79,6 +79,9 @@ func (l *lab) do(i int, ev Event) {
 			for _, id := range f.Sessions {
 				if l.nodes[l.leader].Renew(l.now, core.NodeID(i+1), id) {
 					given = append(given, id)
+					if slices.ContainsFunc(f.Ready, func(ready []byte) bool { return slices.Equal(ready, id) }) {
+						l.nodes[l.leader].ReportReady(l.now, id)
+					}
 				}
 			}
 			l.do(i, Leased{ID: f.ID, Sessions: given})

@@ -1,0 +1,202 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/control"
+	"hb/core/hold"
+)
+
+const (
+	// moveWithin is how long hb waits for a lock to move: its holder may take 30 seconds to stop.
+	moveWithin = 45 * time.Second
+	// confirmWithin is how long hb lock --list waits for a quorum to confirm the list.
+	confirmWithin = 3 * time.Second
+)
+
+func listLocks(c *call) error {
+	if len(c.words)+len(c.behind) > 0 {
+		return usage("--list takes no further argument")
+	}
+	ctx, client, done, err := c.asking()
+	if err != nil {
+		return err
+	}
+	defer done()
+	brief, cancel := context.WithTimeout(ctx, confirmWithin)
+	defer cancel()
+	_, unconfirmed := client.Agreed(brief) // afterwards the node has applied all that was committed
+	list, err := client.Locks(ctx)
+	if err != nil {
+		return err
+	}
+	if unconfirmed != nil {
+		c.holdNote(hold.Note{Warn: true, Text: "no quorum confirms this list, so it may be stale; without a quorum, holders stop within their lease"})
+	}
+	t := &render.Table{Header: []string{"NAME", "HELD BEHIND", "FENCE", "SINCE", "WAITING", "ADDRESS", "USER", "WAITERS"}, Drop: []int{6, 2}}
+	records := []any{}
+	for i := range list.Locks {
+		records = append(records, &list.Locks[i])
+		t.Rows = append(t.Rows, lockRows(c, &list.Locks[i])...)
+		if l := &list.Locks[i]; holderOf(l) == nil {
+			c.holdNote(hold.Note{Warn: true, Text: reservedText(l)})
+		}
+	}
+	return c.print(list, records, t)
+}
+
+// lockRows returns a row for each session that holds the lock, or one if none does.
+func lockRows(c *call, l *control.LockRecord) (rows [][]string) {
+	var waiters []string
+	for _, x := range l.Sessions {
+		switch {
+		case x.Held:
+		case x.Ready == nil:
+			waiters = append(waiters, x.Node)
+		case *x.Ready:
+			waiters = append(waiters, x.Node+"(ready)")
+		default:
+			waiters = append(waiters, x.Node+"(not ready)")
+		}
+	}
+	count, names := fmt.Sprint(len(waiters)), strings.Join(waiters, ",")
+	for _, x := range l.Sessions {
+		if x.Held {
+			rows = append(rows, []string{l.Name, x.Node, orEmpty(x.Fence), c.when(&x.Since), count, strings.Join(x.Addresses, ","), x.User, names})
+		}
+	}
+	if len(rows) == 0 {
+		return [][]string{{l.Name, "", "", "", count, "", "", names}}
+	}
+	return rows
+}
+
+// holderOf returns the first session that holds a lock, or nil.
+func holderOf(l *control.LockRecord) *control.LockSession {
+	if l == nil || len(l.Sessions) == 0 || !l.Sessions[0].Held {
+		return nil
+	}
+	return &l.Sessions[0]
+}
+
+// findLock returns the lock of a name, or nil.
+func findLock(locks []control.LockRecord, name string) *control.LockRecord {
+	if i := slices.IndexFunc(locks, func(l control.LockRecord) bool { return l.Name == name }); i >= 0 {
+		return &locks[i]
+	}
+	return nil
+}
+
+// reservedText says why nobody holds a lock that goes to ready waiters only.
+func reservedText(l *control.LockRecord) string {
+	heirs := append(slices.DeleteFunc(slices.Clone(l.Ready), func(n string) bool { return n == l.LastHolder }), l.LastHolder)
+	return fmt.Sprintf("nobody holds the lock %s: only %s may hold it next", l.Name, strings.Join(heirs, " or "))
+}
+
+// moveLock is hb lock NAME --move and --forget.
+func moveLock(c *call) error {
+	move := control.LockMove{Name: c.words[0], To: c.String("move"), Force: c.Bool("force"), Forget: c.Bool("forget")}
+	switch {
+	case len(c.behind) > 0 || c.IsSet("address"):
+		return usage("--move and --forget run no command, and take no address")
+	case move.Forget == (move.To != ""):
+		return usage("either --move NODE or --forget is needed")
+	}
+	ctx, client, done, err := c.askingWithin(moveWithin)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := client.MoveLock(ctx, move); err != nil || move.Forget {
+		return err
+	}
+	before, err := client.Agreed(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range before.Members {
+		if m.ID == move.To {
+			move.To = m.Name
+		}
+	}
+	for {
+		list, err := client.Locks(ctx)
+		if isTimeout(err) {
+			return core.Faultf(core.CodeTimeout, "the lock %s has not moved to %s yet", move.Name, move.To).
+				WithHint("a holder that is not hb lock 0.3 or later moves only when it is stopped; hb lock --list shows the holder")
+		}
+		if err != nil {
+			return err
+		}
+		l := findLock(list.Locks, move.Name)
+		switch {
+		case holderOf(l) != nil && holderOf(l).Node == move.To:
+			return nil
+		case l == nil || !slices.ContainsFunc(l.Sessions, func(x control.LockSession) bool {
+			return x.Node == move.To && (move.Force || x.Ready == nil || *x.Ready)
+		}):
+			return core.Faultf(core.CodeNo, "the lock %s has not moved: %s no longer waits for it, or is not ready", move.Name, move.To)
+		}
+		<-after(100 * time.Millisecond)
+	}
+}
+
+// lockProblems adds what hb check says about locks: about all that are blocked, and
+// about those that were named.
+func lockProblems(locks []control.LockRecord, named []string, add func(state, string)) {
+	for i := range locks {
+		if holderOf(&locks[i]) == nil {
+			add(critical, reservedText(&locks[i]))
+		}
+	}
+	for _, name := range named {
+		l := findLock(locks, name)
+		switch holder := holderOf(l); {
+		case l == nil:
+			add(critical, "nobody holds the lock "+name)
+		case holder == nil:
+		case !slices.ContainsFunc(l.Sessions, func(x control.LockSession) bool {
+			return !x.Held && x.Node != holder.Node && (x.Ready == nil || *x.Ready)
+		}):
+			add(warning, fmt.Sprintf("the lock %s is held on %s, but no standby is ready", name, holder.Node))
+		}
+	}
+}
+
+// noteLocksOn names the locks that stay on a member which was drained; "" is this one.
+func (c *call) noteLocksOn(client *control.Client, member string) {
+	ctx, cancel := context.WithTimeout(c.Context.Context, confirmWithin)
+	defer cancel()
+	list, err := client.Locks(ctx)
+	if err != nil || len(list.Locks) == 0 {
+		return
+	}
+	members, err := client.Members(ctx)
+	if err != nil {
+		return
+	}
+	for _, m := range members.Members {
+		if m.ID == member || member == "" && m.Self {
+			member = m.Name
+		}
+	}
+	for i := range list.Locks {
+		if l := &list.Locks[i]; holderOf(l) != nil && holderOf(l).Node == member && !strings.HasPrefix(l.Name, "hb:") {
+			c.holdNote(hold.Note{Text: fmt.Sprintf("%s still holds the lock %s; hb lock %[2]s --move NODE moves it", member, l.Name)})
+		}
+	}
+}
+
+// after returns a channel that says when a time is over; for 0, never.
+func after(d time.Duration) <-chan time.Time {
+	if d <= 0 {
+		return nil
+	}
+	return time.After(d)
+}

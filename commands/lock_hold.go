@@ -1,0 +1,196 @@
+package commands
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/control"
+	"hb/core/hold"
+	"hb/core/holdd"
+	"hb/netutil"
+)
+
+// holdConfig returns what hb lock and hb leader run have in common.
+func (c *call) holdConfig(want control.NewLock) (cfg holdd.Config, err error) {
+	cfg = holdd.Config{Request: want, Notify: heed, Note: c.holdNote, Impatient: func(holders []string) { c.sayWaits(want.Name, holders) }}
+	cfg.Options = hold.Options{
+		Lease: time.Duration(want.Lease * float64(time.Second)), Wait: want.Wait, Timeout: c.Duration("timeout"), Patience: c.lockPatience(want.Name),
+	}
+	if len(c.behind) > 0 {
+		cfg.Options.Command = c.behind[0]
+	}
+	cfg.Programs[hold.Command], err = findProgram(c.behind)
+	return cfg, err
+}
+
+// addService adds the flags of hb lock that describe a service.
+func (c *call) addService(cfg *holdd.Config) (err error) {
+	o := &cfg.Options
+	o.Standby, o.Prefer = strings.TrimSpace(c.String("standby")), c.String("prefer")
+	o.Checks = hold.Checks{
+		Health: strings.TrimSpace(c.String("check")), Ready: strings.TrimSpace(c.String("ready")),
+		Every: c.Duration("check-interval"), Limit: c.Duration("check-timeout"),
+	}
+	for _, name := range []string{"check-interval", "check-timeout"} {
+		switch {
+		case !c.IsSet(name):
+		case c.Duration(name) < 100*time.Millisecond:
+			return usage("--%s must be at least 100ms, like 2s", name)
+		case o.Checks.Health == "" && o.Checks.Ready == "":
+			return usage("--%s needs --check or --ready", name)
+		}
+	}
+	if c.IsSet("ready") && o.Checks.Ready == "" {
+		return usage("--ready needs a command")
+	}
+	for i, argv := range [hold.Roles][]string{hold.Standby: strings.Fields(o.Standby), hold.Check: checkWords(o.Checks.Health), hold.Ready: checkWords(o.Checks.Ready)} {
+		if len(argv) == 0 {
+			continue
+		}
+		if cfg.Programs[i], err = findProgram(argv); err != nil {
+			return err
+		}
+		if argv[0] == "pgrep" && slices.Contains(argv, "-f") {
+			c.holdNote(hold.Note{Warn: true, Text: "pgrep -f also finds its pattern in the command line of hb lock, and then always passes; use pgrep -x"})
+		}
+	}
+	if err := c.addAddresses(cfg); err != nil {
+		return err
+	}
+	o.Service = o.Address != "" || o.Prefer != "" || o.Checks.Health != "" || o.Checks.Ready != ""
+	cfg.Request.Service, cfg.Request.NeedsReady = o.Service || o.Standby != "", o.Checks.Ready != ""
+	cfg.Request.Patient = o.Service && o.Wait
+	return nil
+}
+
+func (c *call) addAddresses(cfg *holdd.Config) error {
+	var names []string
+	for _, word := range c.StringSlice("address") {
+		text, device, found := strings.Cut(word, "@")
+		prefix, err := netip.ParsePrefix(text)
+		addr := prefix.Addr()
+		if !found || err != nil || device == "" || addr.Is4In6() || addr.IsMulticast() || addr.IsUnspecified() {
+			return usage("--address %s: must be ADDRESS/BITS@INTERFACE, like 10.0.0.9/24@eth0", word)
+		}
+		if slices.Contains(names, addr.String()) {
+			return usage("--address %s is given twice", addr)
+		}
+		shared, err := netutil.OpenShared(prefix, device)
+		if err != nil {
+			return usage("--address %s: %v", word, err).WithHint("ip addr shows the interfaces and their networks; a routed address ends in /32 or /128")
+		}
+		names, cfg.Addresses = append(names, addr.String()), append(cfg.Addresses, shared)
+		cfg.Request.Addresses = append(cfg.Request.Addresses, prefix.String()+"@"+device)
+	}
+	cfg.Options.Address = strings.Join(names, ", ")
+	return nil
+}
+
+// hold runs the work under a lock, and returns how hb is to exit: with conflict if the
+// lock was not free.
+func (c *call) hold(cfg holdd.Config, conflict exit) (err error) {
+	if cfg.Client, err = c.client(); err != nil {
+		return err
+	}
+	cfg.Options.Remote = cfg.Client.Dial != nil
+	cfg.Request.ClientRenews = cfg.Options.Remote
+	if cfg.Options.Prefer != "" {
+		c.warnOfUnknownMember(cfg.Client, cfg.Options.Prefer)
+	}
+	surviveReaders()
+	r := holdd.Run(c.Context.Context, cfg)
+	switch {
+	case r.Cause == hold.Conflict:
+		return conflict
+	case r.Cause == hold.Failed:
+		return r.Fault
+	case r.Cause == hold.Stopped:
+		err = endedBy(r.Signal)
+	case r.StartError != nil:
+		return startFault(c.behind[0], r.StartError)
+	case r.Status.Signaled():
+		err = endedBy(r.Status.Signal())
+	case r.Status.ExitStatus() != 0:
+		err = exit(r.Status.ExitStatus())
+	}
+	isUnit := cfg.Request.Service || cfg.Options.Service || os.Getenv("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid())
+	if isUnit && r.Signal == syscall.SIGTERM && errors.Is(err, endedBy(syscall.SIGTERM)) {
+		raise(syscall.SIGTERM) // a shell sees 143 either way, but to systemd only this is a clean stop
+	}
+	return err
+}
+
+func startFault(name string, err error) error {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return core.Faultf(core.CodeNotFound, "%s: %v", name, err)
+	case errors.As(err, new(syscall.Errno)) && !errors.Is(err, syscall.ETIME):
+		return core.Faultf(core.CodeNotExec, "%s: %v", name, err)
+	}
+	return core.Faultf(core.CodeTaskLost, "%s was not run: %v", name, err)
+}
+
+// warnOfUnknownMember warns, if the node answers, that --prefer names no member. That
+// is no error, since the member may join later.
+func (c *call) warnOfUnknownMember(client *control.Client, name string) {
+	ctx, cancel, err := c.answerContext()
+	if err != nil {
+		return
+	}
+	defer cancel()
+	list, err := client.Members(ctx)
+	if err == nil && !slices.ContainsFunc(list.Members, func(m control.Member) bool { return m.Name == name }) {
+		c.holdNote(hold.Note{Warn: true, Text: "--prefer " + name + ": no member has this name"})
+	}
+}
+
+func (c *call) holdNote(n hold.Note) {
+	switch {
+	case c.quiet:
+	case n.Warn:
+		report(c.stderr, core.Faultf(core.CodeTaskLost, "%s", n.Text), false)
+	default:
+		fmt.Fprintf(c.stderr, "hb: %s\n", render.Safe(n.Text))
+	}
+}
+
+// lockPatience returns how long hb waits for a lock before it says so; 0: for ever.
+// Without a terminal the line ends up in a journal or a mail of cron's, so only a long
+// wait is worth it.
+func (c *call) lockPatience(name string) time.Duration {
+	switch {
+	case c.isTerminal() || runsUnder(name):
+		return firstLook
+	case name == "": // members that do not lead are meant to wait
+		return 0
+	}
+	return waitsLong
+}
+
+// runsUnder reports whether this process runs under the lock of that name.
+func runsUnder(name string) bool { return name != "" && os.Getenv("HB_LOCK") == name }
+
+func (c *call) sayWaits(name string, holders []string) {
+	text := "waiting for the lock " + name
+	switch {
+	case name == "":
+		text = "waiting until this node leads"
+	case runsUnder(name):
+		text += ", under which this command runs itself"
+	case len(holders) > 0:
+		text += ", which is held on " + strings.Join(holders, ", ")
+	default:
+		text += "; hb lock --list says who has it"
+	}
+	c.holdNote(hold.Note{Text: text})
+}
