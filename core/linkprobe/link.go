@@ -20,7 +20,7 @@ const (
 
 const (
 	minInterval   = 25 * time.Millisecond
-	linkInterval  = time.Millisecond // for each link that is measured at the same time
+	linkInterval  = 2 * time.Millisecond // for each link that is measured at the same time
 	trainTime     = 1500 * time.Millisecond
 	queryInterval = 100 * time.Millisecond
 )

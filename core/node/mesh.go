@@ -20,6 +20,9 @@ const (
 	meshRelays = 2
 	// MaxMesh is how many members one mesh may have: each pings every other.
 	MaxMesh = 128
+	// calmMesh is the size above which the probes of a mesh can overflow the receive buffer of
+	// a busy member. Links that lose packets are then measured again, with less traffic.
+	calmMesh = 8
 	// maxMeshParts is how many meshes a node takes part in at a time.
 	maxMeshParts = 8
 )
@@ -271,8 +274,8 @@ func (p *meshing) waits(n *Node) bool {
 	return false
 }
 
-// doubts lists for each member those with which it has to try again: either of them had
-// no answer of the other. Who is dead to the cluster and not heard either is not tried.
+// doubts lists for each member those with which it has to try again: either of them
+// missed answers of the other. Who is dead to the cluster and not heard either is not tried.
 func (p *meshing) doubts(n *Node) map[core.NodeID][]core.NodeID {
 	gone := map[core.NodeID]bool{}
 	for _, m := range p.whom {
@@ -281,12 +284,18 @@ func (p *meshing) doubts(n *Node) map[core.NodeID][]core.NodeID {
 	doubts := map[core.NodeID][]core.NodeID{}
 	for _, a := range p.whom {
 		for _, b := range p.whom {
-			if a != b && !gone[a] && !gone[b] && !(p.reaches(a, b) && p.reaches(b, a)) {
+			if a != b && !gone[a] && !gone[b] && (p.doubtful(a, b) || p.doubtful(b, a)) {
 				doubts[a] = append(doubts[a], b)
 			}
 		}
 	}
 	return doubts
+}
+
+// doubtful reports whether a member had no answer of another, or in a large mesh not all.
+func (p *meshing) doubtful(from, to core.NodeID) bool {
+	counts := p.seen[[2]core.NodeID{from, to}].counts
+	return !p.reaches(from, to) || len(p.whom) > calmMesh && counts.GetAnswered() < counts.GetSent()
 }
 
 // meshView puts the members' views together. What arrives is said by whoever

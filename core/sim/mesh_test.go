@@ -150,3 +150,27 @@ func TestMembersShowsNoStaleRoundTripTime(t *testing.T) {
 		t.Errorf("contact goes on across a cut: %v", err)
 	}
 }
+
+func TestALargeMeshReportsOnlyLossThatLasts(t *testing.T) {
+	w := cluster(t, 414, 10)
+	ordinary, lossy := w.network.is, w.network.is
+	lossy.Loss = 0.1
+	lost := func(c *Call) (n int) {
+		for _, p := range answer[node.MeshView](t, w, c).Pairs {
+			n += p.Packets.Sent - p.Packets.Received
+		}
+		return n
+	}
+	w.SetNetwork(lossy)
+	if n := lost(w.Ask(0, node.ProbeMesh{})); n < 200 {
+		t.Errorf("at 10 %% loss %d packets are lost", n)
+	}
+	c := w.Ask(0, node.ProbeMesh{})
+	if err := w.For(200 * time.Millisecond); err != nil {
+		t.Fatal(err)
+	}
+	w.SetNetwork(ordinary)
+	if n := lost(c); n > 0 {
+		t.Errorf("%d packets count as lost after the loss has ended", n)
+	}
+}
