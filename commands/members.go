@@ -234,11 +234,6 @@ func membersTable(c *call, list *control.Members) *render.Table {
 	if equipped { // else all that there is to need is in use by nobody
 		t.Header, t.Shrink, t.Drop = append(t.Header, "HAS"), append(t.Shrink, 11), append(t.Drop, 11)
 	}
-	forPeople := c.form != "plain" // scripts find HAS, which may be missing, in the last column
-	if forPeople {
-		t.Drop = slices.Insert(t.Drop, 3, len(t.Header))
-		t.Header = append(t.Header, "CONTACT")
-	}
 	for _, m := range list.Members {
 		status := m.Status
 		if c.Bool("agreed") {
@@ -251,12 +246,26 @@ func membersTable(c *call, list *control.Members) *render.Table {
 		if equipped {
 			row = append(row, thingsText(m.Has))
 		}
-		if forPeople {
-			row = append(row, contactAge(m.LastContact, time.Now()))
-		}
 		t.Rows = append(t.Rows, row)
 	}
+	if c.form != "plain" { // scripts count its columns
+		addContacts(t, list.Members, time.Now())
+	}
 	return t
+}
+
+// addContacts inserts the column CONTACT before TAGS.
+func addContacts(t *render.Table, members []control.Member, now time.Time) {
+	at := slices.Index(t.Header, "TAGS")
+	for _, columns := range [][]int{t.Shrink, t.Drop} {
+		for i, column := range columns {
+			columns[i] += count(column >= at)
+		}
+	}
+	t.Header, t.Drop = slices.Insert(t.Header, at, "CONTACT"), slices.Insert(t.Drop, 3, at)
+	for i, m := range members {
+		t.Rows[i] = slices.Insert(t.Rows[i], at, contactAge(m.LastContact, now))
+	}
 }
 
 // contactAge shows how long ago a member was heard; empty if never.
