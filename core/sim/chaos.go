@@ -31,6 +31,7 @@ func newChaos(w *World, f Faults, end moment) *chaos {
 		{f.Partition, c.partition}, {f.OneWay, c.oneWay}, {f.Loss, c.loss},
 		{f.SlowDisk, c.slowDisk}, {f.Clock, c.clock}, {f.Stop, c.stop},
 		{f.Rot, c.rot}, {f.Wipe, c.wipe}, {f.FailSync, c.failSync}, {f.Full, c.full},
+		{f.WrongClock, c.wrongClock}, {f.RollBack, c.rollBack},
 		{f.Sever, c.sever}, {f.Move, c.move}, {f.Removal, c.removal}, {f.Reload, c.reload}, {f.Firewall, c.firewall}, {f.Link, c.link}, {f.Stall, c.stall},
 	} {
 		for range kind.weight {

@@ -35,7 +35,8 @@
 // until the quiet end. Blind chance hardly ever hits the short moments that
 // matter, so ambush.go also looks at the frames and strikes at some votes and
 // grants while they travel. Every second seed shortens the nodes' logs, so that
-// snapshots are made, sent and installed.
+// snapshots are made, sent and installed. Some runs end with the loss of all hosts,
+// and go on from a backup (disaster.go).
 //
 // A scenario of one's own is a few lines of script.go:
 //
@@ -61,6 +62,8 @@
 //     member disowned never runs, and a --once task runs once;
 //   - a recorded result is how that process ended, after it ended;
 //   - a confirmed reading of the leader, or of a task, is linearizable;
+//   - no entry is dated by a clock that most voters contradict;
+//   - no watcher goes back, and fences rise over a restore or a recovery;
 //   - no Step does unbounded work, and no node asks for the same instant for ever.
 //
 // Run ends with a healed, quiet period; then every acknowledged task must have

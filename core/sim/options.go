@@ -100,6 +100,13 @@ type Faults struct {
 	SlowDisk int
 	// Clock makes one wall clock jump.
 	Clock int
+	// WrongClock sets one wall clock days ahead or behind, and often leaves it so.
+	WrongClock int
+	// RollBack puts one disk back to a copy of some seconds before.
+	RollBack int
+	// Disaster is, in percent, how many runs end with the loss of all hosts, and go on from
+	// a snapshot or an old disk (disaster.go).
+	Disaster int
 	// Stop is an orderly end (SIGTERM) and a later start, or an orderly restart.
 	Stop int
 	// Rot ends a host and turns bits of its disk over before it comes back; Wipe
@@ -132,6 +139,7 @@ func AllFaults() Faults {
 		Every: 1500 * time.Millisecond,
 		Pause: 3, Kill: 4, Runner: 2, Power: 3, Blackout: 1, Partition: 4, OneWay: 2,
 		Loss: 2, SlowDisk: 2, Clock: 1, Stop: 1, Ambush: 10,
+		WrongClock: 2, RollBack: 2, Disaster: 25,
 		Rot: 2, Wipe: 1, FailSync: 1, Full: 2, Sever: 1, Move: 1, Removal: 1, Reload: 2, Firewall: 3,
 		Link: 2, Stall: 1,
 	}

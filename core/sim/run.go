@@ -50,6 +50,7 @@ func (w *World) run() (Report, error) {
 	}
 	w.crowd = newCrowd(w)
 	w.after(time.Second, func() { w.crowd.enter(o.Clients) })
+	watchers, disaster := w.watchEverywhere(), w.planDisaster()
 	w.lockers = newLockers(w)
 	w.after(time.Second, func() { w.lockers.enter(o.Clients / 2) })
 	w.after(2*time.Second, func() { w.chaos = newChaos(w, o.Faults, quiet) })
@@ -62,7 +63,11 @@ func (w *World) run() (Report, error) {
 	}
 	lasting.judgeAndRepair()
 	w.finish()
-	return w.report(), w.Err()
+	w.checkWatchers(watchers)
+	report := w.report()
+	disaster.strike()
+	report.Hash = w.Hash()
+	return report, w.Err()
 }
 
 // calm ends what may still go wrong.

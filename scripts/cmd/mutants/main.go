@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -38,7 +39,7 @@ func run(only string, seeds int) (survived int, err error) {
 	if err := copyModule(dir); err != nil {
 		return 0, err
 	}
-	for _, m := range mutants {
+	for _, m := range planted() {
 		if !strings.Contains(m.name, only) {
 			continue
 		}
@@ -48,7 +49,7 @@ func run(only string, seeds int) (survived int, err error) {
 		}
 		if found == "" {
 			survived++
-			found = fmt.Sprintf("SURVIVED %d seeds", seeds)
+			found = "SURVIVED " + cmp.Or(m.test, fmt.Sprintf("%d seeds", seeds))
 		}
 		fmt.Printf("%-45s %s\n", m.name, found)
 	}
@@ -79,7 +80,7 @@ type change struct{ file, is, becomes string }
 
 // hunt plants the bug, runs seeds until one fails, and takes the bug out again.
 // It says what failed; nothing when all seeds were well.
-func (m mutant) hunt(dir string, seeds int) (string, error) {
+func (m bug) hunt(dir string, seeds int) (string, error) {
 	for _, c := range m.changes {
 		path := filepath.Join(dir, c.file)
 		before, err := os.ReadFile(path)
@@ -93,6 +94,9 @@ func (m mutant) hunt(dir string, seeds int) (string, error) {
 			return "", err
 		}
 		defer os.WriteFile(path, before, 0o644)
+	}
+	if m.test != "" {
+		return runTest(dir, m.test)
 	}
 	bin := filepath.Join(dir, "seeds.bin")
 	build := exec.Command("go", "build", "-o", bin, "./scripts/cmd/seeds")

@@ -10,7 +10,7 @@ import (
 // Sources change; a bug whose place is gone proves nothing.
 func TestEveryBugStillHasItsPlace(t *testing.T) {
 	names := map[string]bool{}
-	for _, m := range mutants {
+	for _, m := range planted() {
 		if names[m.name] || len(m.changes) == 0 {
 			t.Errorf("%q is there twice, or changes nothing", m.name)
 		}

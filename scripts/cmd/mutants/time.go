@@ -1,0 +1,60 @@
+package main
+
+// timeMutants are the planted bugs about wrong clocks and state that jumps back.
+var timeMutants = []mutant{
+	{"a leader goes by its own wrong clock", []change{{
+		"core/clocks/clocks.go",
+		"	j.Offset = median.offset\n",
+		"	j.Offset = m.own.offset\n",
+	}}},
+	{"a new leader does not wait for the voters' clocks", []change{{
+		"core/clocks/clocks.go",
+		"	case m.awaitsAnswers(now, voters):\n",
+		"	case false:\n",
+	}}},
+	{"a restore starts --once tasks again", []change{{
+		"core/ledger/restore.go",
+		"	doubtful := s.MayHaveRun(now)\n",
+		"	doubtful := s.MayHaveRun(now)[:0]\n",
+	}}},
+	{"a restore takes no fences from the clock", []change{{
+		"core/recovery/fence.go",
+		"	return last + uint64(min(elapsed, mostElapsed)/perEntry)\n",
+		"	return last\n",
+	}}},
+	{"a disk that was put back vouches for its journal", []change{{
+		"core/node/rollback.go",
+		"	return from.Instance\n",
+		"	return n.self.journalSince\n",
+	}}},
+	{"a watcher takes older values", []change{{
+		"core/watermark.go",
+		"	if index < w.keys[key] {\n",
+		"	if false {\n",
+	}}},
+}
+
+// scriptedBugs are those that show only when a majority's clocks are wrong, or Raft has lost
+// what it had committed.
+var scriptedBugs = []bug{
+	{mutant{"a voter overlooks that its leader contradicts it", []change{{
+		"core/replog/diverged.go",
+		"	if m.GetType() != raftpb.MsgApp || m.GetTerm() < l.Term() {\n",
+		"	if true {\n",
+	}}}, "TestMembersWithAnotherHistoryStop"},
+	{mutant{"a member overlooks another digest", []change{{
+		"core/node/rollback.go",
+		" && ours.Sum != theirs.Sum\n",
+		" && false\n",
+	}}}, "TestMembersWithAnotherHistoryStop"},
+	{mutant{"a node shows values while it copies the log", []change{{
+		"core/node/rollback.go",
+		"	return known && core.RaftID(m.Row.Raft) == n.self.raft\n",
+		"	return known && m != nil\n",
+	}}}, "TestANodeThatJoinsAgainShowsNoOldValues"},
+	{mutant{"a schedule in the future is not rewound", []change{{
+		"core/timetable/machine.go",
+		"		if m.mustRewind(now, sc) {\n",
+		"		if false {\n",
+	}}}, "TestAScheduleWhoseLastRunLiesInTheFutureRecovers"},
+}
