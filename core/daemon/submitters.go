@@ -20,6 +20,11 @@ const (
 	firstUserID = 1000
 	// accountLasts is how long an account is used before it is looked up again.
 	accountLasts = 10 * time.Second
+	// lookUpWait is how long the loop waits for a directory server, once for each user.
+	lookUpWait = 100 * time.Millisecond
+	// offerWait is how long an attempt of a missing user is kept, so that the leader learns why
+	// before it gets the attempt back.
+	offerWait = 500 * time.Millisecond
 	// maxUnknownUsers bounds the list of missing users that the cluster is told.
 	maxUnknownUsers = 256
 )
@@ -28,8 +33,8 @@ const (
 var errNoSubmitter = errors.New(`runs commands as their submitter (run_as = "submitter")`)
 
 // submitters finds the accounts that commands run as under run_as = "submitter". The loop calls
-// it, so only /etc/passwd is read at once: a directory server may take seconds, and is asked in
-// the background.
+// it, so it waits only for /etc/passwd, and briefly for a directory server, which may take
+// seconds.
 type submitters struct {
 	isLocal func(name string) bool
 	lookUp  func(name string) (as account, system bool)
@@ -45,6 +50,7 @@ type submitterAccount struct {
 	as     account
 	system bool          // its commands run as the shared user
 	at     time.Time     // of the result; zero before the first
+	asked  time.Time     // when the user was first asked for
 	done   chan struct{} // closed when the lookup in progress has ended; nil if there is none
 }
 
@@ -82,8 +88,13 @@ func (s *submitters) account(name string, shared account) account {
 		switch {
 		case s.isLocal(name):
 			<-done
-			last = s.last(name)
-		case last.at.IsZero():
+		case last.at.IsZero() && time.Since(last.asked) < lookUpWait:
+			select {
+			case <-done:
+			case <-time.After(lookUpWait):
+			}
+		}
+		if last = s.last(name); last.at.IsZero() {
 			return account{bad: fmt.Errorf("is still looking up the user %s", name), pending: func() account {
 				<-done
 				return s.account(name, shared)
@@ -100,7 +111,7 @@ func (s *submitters) last(name string) submitterAccount {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.byName[name] == nil {
-		s.byName[name] = &submitterAccount{}
+		s.byName[name] = &submitterAccount{asked: time.Now()}
 	}
 	return *s.byName[name]
 }
@@ -152,7 +163,13 @@ func (s *submitters) unknown() []string {
 func (t *tasks) giveBack(fence uint64, as account) {
 	t.spawn(func() {
 		if as.pending != nil {
-			as.pending()
+			as = as.pending()
+		}
+		if as.bad != nil {
+			select {
+			case <-time.After(offerWait):
+			case <-t.quit:
+			}
 		}
 		t.tell(node.RunnerAnswer{Body: &wire.FromRunner_Unbegun{Unbegun: fence}})
 	})
