@@ -144,13 +144,13 @@ func (t *tunnel) open() (*yamux.Session, error) {
 	if err != nil {
 		return nil, core.Faultf(core.CodeNotFound, "--via needs ssh: %v", err)
 	}
-	options := []string{"-o", fmt.Sprintf("ConnectTimeout=%d", max(1, int(t.limit.Seconds())))}
+	options := append(likeScp(), "-o", fmt.Sprintf("ConnectTimeout=%d", max(1, int(t.limit.Seconds()))))
 	shared, old, err := t.share(program, options)
 	if err != nil {
 		return nil, err
 	}
 	if old {
-		session, err := t.relay(program, shared, min(staleAfter, t.limit))
+		session, err := t.relay(program, append(likeScp(), shared...), min(staleAfter, t.limit))
 		if !errors.Is(err, errSilent) {
 			return session, err
 		}
@@ -165,6 +165,16 @@ func (t *tunnel) open() (*yamux.Session, error) {
 		err = core.Faultf(core.CodeTimeout, "%s: ssh has connected, but hb relay did not answer there within %v", t.host, t.limit)
 	}
 	return session, err
+}
+
+// likeScp returns the options that switch off what ssh_config means for logins, as
+// scp does. ssh also finds a dead link itself: unlike a ping in the tunnel, it takes
+// any packet for an answer, so a slow upload is not mistaken for one.
+func likeScp() []string {
+	return []string{
+		"-x", "-o", "RemoteCommand=none", "-o", "RequestTTY=no", "-o", "ClearAllForwardings=yes", "-o", "PermitLocalCommand=no",
+		"-o", "ForwardAgent=no", "-o", "ServerAliveInterval=15",
+	}
 }
 
 // errSilent is of a connection through which hb relay does not greet in time.
@@ -237,6 +247,9 @@ func (t *tunnel) share(program string, options []string) (shared []string, old b
 		there.Close()
 		return shared, true, nil
 	}
+	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) { // left by an ssh that was killed
+		return nil, false, nil
+	}
 	words, err := os.CreateTemp(dir, "hb-via-")
 	if err != nil {
 		return nil, false, nil
@@ -289,7 +302,7 @@ func (t *tunnel) refused(err error, said string) error {
 		}
 		fault := core.Faultf(core.CodeNoNode, "ssh %s: %s", t.host, last)
 		if len(lines) > 1 { // such as that the key of the host has changed, and what to do then
-			fault = fault.WithHint("ssh %s true shows all that ssh has to say", t.host)
+			fault = fault.WithHint("ssh %s true shows all that ssh has to say", commandLine([]string{t.host}))
 		}
 		return fault
 	}
@@ -300,7 +313,8 @@ func (t *tunnel) refused(err error, said string) error {
 func relayOptions() *yamux.Config {
 	o := yamux.DefaultConfig()
 	o.LogOutput = io.Discard
-	o.MaxStreamWindowSize = 8 << 20 // for files over a long way
+	o.EnableKeepAlive, o.ConnectionWriteTimeout, o.StreamOpenTimeout, o.StreamCloseTimeout = false, time.Hour, 0, 0 // see likeScp
+	o.MaxStreamWindowSize = 8 << 20                                                                                 // for files over a long way
 	return o
 }
 
@@ -309,7 +323,7 @@ func greeting(conn net.Conn) (io.ReadWriteCloser, error) {
 	in := bufio.NewReader(io.LimitReader(conn, 1<<20))
 	for {
 		line, err := in.ReadString('\n')
-		if strings.TrimRight(line, "\r\n") == relayGreeting {
+		if strings.HasSuffix(strings.TrimRight(line, "\r\n"), relayGreeting) { // what a shell printed may lack its line break
 			rest, _ := in.Peek(in.Buffered())
 			return relayed{io.MultiReader(bytes.NewReader(rest), conn), conn}, nil
 		}
