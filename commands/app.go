@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/doctor"
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/proc"
 	"hb/core/runnerd"
@@ -169,6 +171,11 @@ func run(app *cli.App, args []string) int {
 		return int(core.CodeUsage)
 	default:
 		quiet = isQuiet(line.args)
+		for _, warning := range line.warnings {
+			if !quiet {
+				fmt.Fprintln(app.ErrWriter, "hb:", render.Safe(warning))
+			}
+		}
 		err = app.RunContext(context.Background(), line.args)
 	}
 	code := checkCode(line, app.Writer, err, report(app.ErrWriter, err, quiet))

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +21,8 @@ type arranged struct {
 	path []*cli.Command
 	// help and version say that only these were asked for.
 	help, version bool
+	// warnings say what of the line is not used.
+	warnings []string
 }
 
 // arranger takes a command line apart.
@@ -28,14 +31,15 @@ type arranger struct {
 	out            arranged
 	global, local  []string
 	words          []string
-	commandsClosed bool     // no further word can name a command
-	left           []string // of the line, from the word on that is looked at
+	commandsClosed bool                // no further word can name a command
+	given          map[cli.Flag]string // the last value of each flag that takes one
+	left           []string            // of the line, from the word on that is looked at
 }
 
 // arrange brings the flags of a command line, wherever they stand, in front of
 // its arguments; nothing behind "--" is touched. Its error is a usage fault.
 func arrange(app *cli.App, args []string) (arranged, error) {
-	a := arranger{app: app}
+	a := arranger{app: app, given: map[cli.Flag]string{}}
 	rest := args[1:]
 	for len(rest) > 0 {
 		word := rest[0]
@@ -72,13 +76,16 @@ func (a *arranger) word(word string) error {
 	if word == "" {
 		return a.emptyWord()
 	}
+	if _, err := core.ParseTaskID(word); err == nil && withTask[a.name()] != "" && len(a.words) == 0 {
+		return usage("hb %s is not about one task", a.name()).WithHint("hb %s %s", withTask[a.name()], word)
+	}
 	if !a.commandsClosed {
 		known := a.app.Commands
 		if n := len(a.out.path); n > 0 {
 			known = a.out.path[n-1].Subcommands
 		}
 		for _, c := range known {
-			if c.HasName(word) {
+			if c.HasName(word) || len(a.out.path) > 0 && slices.Contains(synonyms[word], c.Name) {
 				a.out.path = append(a.out.path, c)
 				return nil
 			}
@@ -102,6 +109,9 @@ func (a *arranger) emptyWord() *core.Fault {
 	return fault.WithHint("leave it out, or give it a value")
 }
 
+// synonyms are the subcommands that also go by the names that other programs have for them.
+var synonyms = map[string][]string{"ls": {"list"}, "rm": {"remove", "revoke"}}
+
 // elsewhere is what does the work of commands that people look for, and that hb leaves to
 // whatever runs the node.
 var elsewhere = map[string]string{
@@ -115,7 +125,22 @@ var elsewhere = map[string]string{
 	"ps":      "hb tasks lists the tasks, hb members the machines",
 	"jobs":    "hb tasks lists the tasks",
 	"ssh":     "hb run --on NODE -- CMD runs a command on a member",
+
+	"cancel":     "hb task cancel ID ends a task",
+	"cron":       "hb schedule runs tasks at the times of a cron line",
+	"nodes":      "hb members lists the machines",
+	"undrain":    "hb resume NODE gives a drained member tasks again",
+	"ping":       "hb probe NODE measures the link to a member",
+	"cp":         "hb copy sends files to members",
+	"kv":         "hb set, hb get and hb unset work with shared values",
+	"ls":         "hb tasks lists the tasks, hb members the machines",
+	"tasks stop": "hb task cancel ID ends a task",
+	"tasks kill": "hb task cancel ID ends a task",
+	"tasks rm":   "hb task cancel ID ends a task; its record expires by itself",
 }
+
+// withTask is what takes the ID of a task, by the command that people try with one.
+var withTask = map[string]string{"log": "logs", "wait": "task wait", "status": "task show"}
 
 // otherwise is what flags are called elsewhere that hb has by another name.
 var otherwise = map[string]string{
@@ -224,8 +249,20 @@ func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]s
 	if err := checkValue(f, shown, value); err != nil {
 		return nil, err
 	}
+	a.noteValue(f, shown, value)
 	*into = append(*into, "--"+f.Names()[0]+"="+plainValue(f, value))
 	return rest, nil
+}
+
+// noteValue warns if a flag that takes one value had another before.
+func (a *arranger) noteValue(f cli.Flag, shown, value string) {
+	if many, is := f.(cli.DocGenerationSliceFlag); is && many.IsSliceFlag() {
+		return
+	}
+	if before, again := a.given[f]; again && plainValue(f, before) != plainValue(f, value) {
+		a.out.warnings = append(a.out.warnings, fmt.Sprintf("%s is given twice: %s counts, and %s does not", shown, commandLine([]string{value}), commandLine([]string{before})))
+	}
+	a.given[f] = value
 }
 
 // find looks a flag up, first among those of the command.

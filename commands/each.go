@@ -45,6 +45,7 @@ func newEachLine(c *call, spec *control.Spec, common []bundle.Item) (*eachLine, 
 	if !c.Bool("null") && !c.quiet {
 		c.tellReturns(lines)
 	}
+	c.warnOfParallelHabits(spec)
 	e := &eachLine{lines: lines}
 	for _, word := range c.StringSlice("send") {
 		if !items.Marked(word) {

@@ -276,7 +276,7 @@ func (o *elements) stream(n int) io.Writer {
 	if n == 1 {
 		return checked{o.c.stderr}
 	}
-	return o.c.stdout
+	return o.c.verbatim()
 }
 
 // write prints whole lines, or keeps them.
@@ -319,7 +319,7 @@ func (o *elements) printFolded() error {
 		texts := map[string]string{}
 		for _, e := range o.all {
 			if e.kept[stream].Len() > 0 {
-				texts[e.label] = e.kept[stream].String()
+				texts[e.label] += e.kept[stream].String() // the steps of a turn share a label
 			}
 		}
 		for _, g := range foldTexts(texts, o.c.width()) {

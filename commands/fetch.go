@@ -266,7 +266,7 @@ func fetchOne(ctx context.Context, c *call, client *control.Client, id, path str
 	}
 	defer body.Close()
 	if to.out {
-		return bundle.Contents(c.stdout, shown.from(body))
+		return bundle.Contents(c.verbatim(), shown.from(body))
 	}
 	beside, err := os.MkdirTemp(existing(to.parent()), ".hb-fetch-")
 	if err != nil {

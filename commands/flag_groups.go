@@ -19,7 +19,7 @@ func taskFlagGroups() [][2]string {
 		{"Input, files and environment", "env cwd script stdin send fetch"},
 		{"Many members, elements or lines", "each all array parallel max-failures null keep-order fold drain reboot check"},
 		{"What hb does", "wait dry-run explain"},
-		{"Seldom needed", "prefer weight keep no-queue block rerun skip-down last-attempt no-truncate"},
+		{"Seldom needed", "name prefer weight keep no-queue block rerun skip-down last-attempt no-truncate"},
 	}
 }
 

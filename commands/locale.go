@@ -33,6 +33,14 @@ func (a asciiCuts) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// verbatim returns the standard output for what is not hb's own text.
+func (c *call) verbatim() io.Writer {
+	if cuts, ok := c.stdout.(asciiCuts); ok {
+		return cuts.w
+	}
+	return c.stdout
+}
+
 // cutsFor are the lines of a screen as the locale can show them.
 func cutsFor(lines []string) []string {
 	if isUTF8() {

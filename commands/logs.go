@@ -1,8 +1,10 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -40,6 +42,7 @@ Examples:
     hb logs -f $id`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing until the task has ended"},
+			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr"},
 			&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
 		},
 		Action: plainWords(1, runLogs),
@@ -47,6 +50,20 @@ Examples:
 }
 
 func runLogs(c *call) error {
+	if !c.IsSet("tail") {
+		return printAllLogs(c)
+	}
+	if c.Bool("follow") {
+		return usage("--tail and --follow exclude each other")
+	}
+	stdout := &lastLinesWriter{out: c.verbatim(), most: int(min(c.Uint("tail"), math.MaxInt32))}
+	stderr := &lastLinesWriter{out: c.stderr, most: stdout.most}
+	c.stdout, c.stderr = stdout, stderr
+	err := printAllLogs(c)
+	return cmp.Or(stdout.flush(), stderr.flush(), err)
+}
+
+func printAllLogs(c *call) error {
 	id, err := taskWord(c)
 	if err != nil {
 		return err

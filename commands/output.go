@@ -124,7 +124,7 @@ func (c *call) copyOutput(piece *control.Output) error {
 	if c.isJSON() {
 		return render.JSON(c.stdout, piece)
 	}
-	into := c.stdout
+	into := c.verbatim()
 	if piece.Stream == "stderr" {
 		if into = io.Writer(checked{c.stderr}); c.quiet {
 			into = io.Discard

@@ -164,6 +164,7 @@ func runScheduleAdd(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.warnOfUnrunnableHook(client, want.Spec.OnFailure)
 	if err := cargo.load(c, client, &want.Spec, false); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ each change:
 
 If FILE has an error, hb changes nothing and exits 65. The keys of a schedule
 are the flags of hb schedule add. command is a list of words, or a line for
-/bin/sh:
+/bin/sh, in which with each the shell gets {} as data, never as code:
 
     group = "nightly"
 

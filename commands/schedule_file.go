@@ -233,6 +233,10 @@ func (l *scheduleLine) command(named bool) error {
 		if l.behind = []string{"/bin/sh", "-c", line, l.name}; line == "" {
 			return l.fault("command", "is empty")
 		}
+		if l.keys["each"] != nil {
+			code, marks := items.ShellArguments(line)
+			l.behind = append([]string{"/bin/sh", "-c", code, l.name}, marks...)
+		}
 		l.called = cmp.Or(l.called, l.name)
 		return nil
 	}

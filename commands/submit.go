@@ -47,6 +47,7 @@ Examples:
 // waitingFlags are those of commands that may wait for the task that they submit.
 func waitingFlags() []cli.Flag {
 	return grouped(append(slices.Concat(taskFlags(), eachFlags(), orderFlags(), needFlags()), fetchFlag(),
+		&cli.StringFlag{Name: "name", Usage: "call it `NAME` in lists and events, instead of by its program"},
 		&cli.BoolFlag{Name: "last-attempt", Usage: "print on stdout only what the last attempt printed there, when it ends"},
 		&cli.BoolFlag{Name: "no-truncate", Usage: "lose no output: if the member's disk has no room for more, pause the task until you have read it"}))
 }
@@ -68,7 +69,7 @@ func taskFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "keep", Usage: "keep its record and its --key for `DURATION` after its end, if there is room"},
 		&cli.BoolFlag{Name: "no-queue", Usage: "refuse it if all members that may run it are down"},
 		&cli.BoolFlag{Name: "block", Usage: "if the cluster has no room for more tasks now, wait until it has"},
-		&cli.BoolFlag{Name: "dry-run", Usage: "print which member would run it and why, and submit nothing"},
+		&cli.BoolFlag{Name: "dry-run", Usage: "print which member would run it and why, and submit nothing; with --each also each command, on stderr"},
 		&cli.BoolFlag{Name: "explain", Usage: "print on stderr which members may run it, and why"},
 		&cli.BoolFlag{Name: "all", Usage: "run on each member that is up now; implies --once"},
 		&cli.StringFlag{Name: "array", Usage: "run `1-N` elements, each with its number in HB_ARRAY_INDEX"},
@@ -100,7 +101,9 @@ func runSubmit(c *call, wait bool) error {
 	if err != nil {
 		return err
 	}
+	c.warnOfUnrunnableHook(client, spec.OnFailure)
 	if c.Bool("dry-run") {
+		c.printFilled(spec, cargo.each)
 		return dryRun(c, client, *spec)
 	}
 	if c.Bool("explain") {
@@ -114,6 +117,7 @@ func runSubmit(c *call, wait bool) error {
 	if err := cargo.load(c, client, spec, wait); err != nil {
 		return err
 	}
+	defer c.warnOfUnreadInput() // by then a slow writer has written
 	id := control.MintTask().String()
 	spec.Task = &id
 	if wait {
@@ -212,6 +216,11 @@ func taskSpec(c *call) (*control.Spec, *cargo, error) {
 		return nil, nil, usage("nothing to run").WithHint("the command stands behind --: %s -- CMD...", c.name())
 	default:
 		spec.Argv = c.behind
+	}
+	if c.IsSet("name") && len(spec.Argv) == 0 {
+		return nil, nil, usage("--name is for a command or a script: a task that hb.toml defines has its name")
+	} else if c.IsSet("name") {
+		spec.Name = c.String("name")
 	}
 	if c.Bool("stdin") {
 		if err := cargo.readStdin(c, spec); err != nil {

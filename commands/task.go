@@ -15,25 +15,34 @@ import (
 	"hb/core/runnerd"
 )
 
-// taskWord is the ID that most subcommands of task need.
-func taskWord(c *call) (string, error) {
-	if len(c.words) == 0 {
-		return "", usage("%s needs the ID of a task", c.name()).WithHint("hb tasks lists them")
-	}
-	return c.words[0], nil
-}
-
+// runTaskWait waits for each task, and exits with the code of the first that did not succeed.
 func runTaskWait(c *call) error {
-	id, err := taskWord(c)
-	if err != nil {
-		return err
-	}
-	client, err := c.client()
-	if err != nil {
+	if len(c.words) == 0 {
+		_, err := taskWord(c)
 		return err
 	}
 	ctx, cancel := c.waitContext()
 	defer cancel()
+	var first error
+	for _, word := range c.words {
+		id, err := c.wholeID(word)
+		if err == nil {
+			err = waitForTask(ctx, c, id)
+		}
+		if first == nil {
+			first = err
+		} else if err != nil && ctx.Err() == nil {
+			report(c.stderr, err, c.quiet)
+		}
+	}
+	return first
+}
+
+func waitForTask(ctx context.Context, c *call, id string) error {
+	client, err := c.client()
+	if err != nil {
+		return err
+	}
 	said := c.sayWhyQueued(ctx, client, id)
 	task, err := client.WaitTaken(ctx, id)
 	said()
@@ -63,11 +72,17 @@ func runTaskCancel(c *call) error {
 	if c.IsSet("by") {
 		return cancelByUser(c, c.String("by"))
 	}
-	_, failed := taskWord(c)
-	for i, id := range c.words {
-		err := aboutTask(c, id, func(ctx context.Context, client *control.Client, id string) (*control.Task, error) {
-			return client.Cancel(ctx, id)
-		})
+	var failed error
+	if len(c.words) == 0 {
+		_, failed = taskWord(c)
+	}
+	for i, word := range c.words {
+		id, err := c.wholeID(word)
+		if err == nil {
+			err = aboutTask(c, id, func(ctx context.Context, client *control.Client, id string) (*control.Task, error) {
+				return client.Cancel(ctx, id)
+			})
+		}
 		if err == nil {
 			continue
 		}

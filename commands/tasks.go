@@ -19,7 +19,8 @@ func tasksCommand() *cli.Command {
 		Usage:   "list, inspect and cancel tasks",
 		Description: listWords + `
 
-hb tasks is the same as hb tasks list; hb task works too.
+hb tasks is the same as hb tasks list; hb task works too. Where a subcommand
+takes an ID, six or more of its first characters do, if no other ID has them.
 
 Examples:
 
@@ -41,10 +42,12 @@ Examples:
 
     hb tasks show $id`},
 			logsCommand(),
-			{Name: "wait", Usage: "wait for a task, and exit with its exit code", ArgsUsage: "ID", Action: plainWords(1, runTaskWait),
+			{Name: "wait", Usage: "wait for tasks, and exit with their exit code", ArgsUsage: "ID...", Action: plainWords(-1, runTaskWait),
 				Description: `Waits until the task has ended, and exits with the same code as hb run would. It
 exits 125 if hb does not know the result, or if --timeout ends first. While the
 cluster has no leader, it waits for one. ^C ends the waiting, never the task.
+Of several tasks it waits for all, and exits with the code of the first that did
+not succeed.
 
 Examples:
 

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,8 +37,8 @@ func runTurns(ctx context.Context, c *call, client *control.Client, spec control
 	out := newElements(c, task)
 	if !c.quiet {
 		out.read(ctx, client, out.runStep)
-		if out.failed != nil {
-			return waitFault(ctx, got.Task, out.failed)
+		if err := errors.Join(out.failed, out.printFolded()); err != nil {
+			return waitFault(ctx, got.Task, err)
 		}
 	}
 	if task, err = client.WaitTaken(ctx, got.Task); err != nil {

@@ -23,6 +23,11 @@ func checkValue(f cli.Flag, shown, value string) error {
 		if d < 0 {
 			return usage("%s %s: must be positive, like 30s", shown, value)
 		}
+	case *cli.StringSliceFlag:
+		isList := slices.Contains([]string{"after", "after-ended", "status", "kind", "need"}, f.Names()[0])
+		if isList && slices.ContainsFunc(strings.Split(value, ","), func(s string) bool { return strings.TrimSpace(s) == "" }) {
+			return usage("%s %s: a member of the list is empty", shown, value).WithHint("is a variable empty?")
+		}
 	case *cli.IntFlag:
 		if _, err := strconv.Atoi(value); err != nil {
 			return usage("%s %s: must be a whole number", shown, value)

@@ -1,7 +1,6 @@
 package items
 
 import (
-	"path"
 	"strconv"
 	"strings"
 )
@@ -71,11 +70,25 @@ func (i Item) part(mark string) string {
 	case mark == "{/}":
 		return last
 	case mark == "{//}":
-		return path.Dir(line)
+		return dirname(line)
 	case mark == "{/.}":
 		return bare(last)
 	}
 	return ""
+}
+
+// dirname returns what dirname(1) prints. Unlike path.Dir it cleans nothing, so
+// that a URL stays one.
+func dirname(line string) string {
+	name := strings.TrimRight(line, "/")
+	dir := strings.TrimRight(name[:strings.LastIndexByte(name, '/')+1], "/")
+	switch {
+	case dir != "":
+		return dir
+	case strings.HasPrefix(line, "/"):
+		return "/"
+	}
+	return "."
 }
 
 // bare is a path without its extension.

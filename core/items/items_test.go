@@ -55,6 +55,9 @@ func TestALineGetsIntoWordsAsParallelPutsIt(t *testing.T) {
 		{"v1.2/file", "{.}", "v1.2/file"},
 		{"file", "{.} {//}", "file ."},
 		{"/file", "{//}", "/"},
+		{"s3://bucket/a/b.gz", "{//}", "s3://bucket/a"},
+		{"runs/7/", "{//}", "runs"},
+		{"./x//y", "{//}", "./x"},
 		{".profile", "{.}", ""},
 		{"{.}", "{}{}", "{.}{.}"}, // it is not looked at again
 		{"$(rm) 'x'", "'{}'", "'$(rm) 'x''"},

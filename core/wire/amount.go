@@ -129,20 +129,31 @@ func checkThing(name string) error {
 	return nil
 }
 
-// ParseBytes reads a number with a unit of 1024: 512M.
+// ParseBytes reads a number with a unit of 1024: 512M, 1.5G, 2g, 4GB or 4GiB. It rounds
+// a fraction up to a whole K.
 func ParseBytes(s string) (n uint64, ok bool) {
-	if s == "" {
-		return 0, false
-	}
+	number := strings.TrimRight(s, "KMGTkmgtiBb")
 	unit := uint64(1)
-	if at := strings.IndexByte(units, s[len(s)-1]); at >= 0 {
-		unit, s = 1<<(10*(at+1)), s[:len(s)-1]
+	if suffix := strings.ToUpper(s[len(number):]); suffix != "" {
+		at := strings.IndexByte(units, suffix[0])
+		if at < 0 || !slices.Contains([]string{"", "B", "IB"}, suffix[1:]) {
+			return 0, false
+		}
+		unit = 1 << (10 * (at + 1))
 	}
-	n, err := strconv.ParseUint(s, 10, 63)
-	if err != nil || !onlyDigits(s) || n < 1 || n > (1<<63-1)/unit {
+	whole, _, fraction := strings.Cut(number, ".")
+	n, err := strconv.ParseUint(whole, 10, 63)
+	if err != nil || !onlyDigits(whole) || n > (1<<63-1)/unit-1 {
 		return 0, false
 	}
-	return n * unit, true
+	if n *= unit; fraction {
+		part, ok := parseThousandths("0" + number[len(whole):])
+		if !ok || unit == 1 {
+			return 0, false
+		}
+		n += (part*(unit>>10) + 999) / 1000 << 10
+	}
+	return n, n > 0
 }
 
 const units = "KMGT"

@@ -1,0 +1,120 @@
+package commands
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"hb/commands/render"
+	"hb/core/control"
+	"hb/core/items"
+)
+
+// This file warns of what people type out of habit, and hb would otherwise take
+// in another sense without a word.
+
+// warn prints a warning and a hint on stderr.
+func (c *call) warn(message, hint string) {
+	if !c.quiet {
+		fmt.Fprintf(c.stderr, "hb: %s\nhint: %s\n", render.Safe(message), render.Safe(hint))
+	}
+}
+
+// shellCode returns the index of the word that a shell runs as code, as in
+// sh -c CODE, or -1.
+func shellCode(argv []string) int {
+	for i, word := range argv {
+		if !slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh"}, path.Base(word)) {
+			continue
+		}
+		for j := i + 1; j+1 < len(argv); j++ {
+			if option := argv[j]; strings.HasPrefix(option, "-") && !strings.HasPrefix(option, "--") && strings.Contains(option, "c") {
+				return j + 1
+			}
+		}
+	}
+	return -1
+}
+
+// warnOfParallelHabits warns of words that mean something else to GNU parallel.
+// It is called before hb adds {} to a command that has no place for the line.
+func (c *call) warnOfParallelHabits(spec *control.Spec) {
+	words := slices.Concat(spec.Argv, spec.Args)
+	if c.IsSet("script") {
+		words = c.behind
+	}
+	// Not ${1}, and not a repetition in a regular expression, as in a{2} or [0-9]{3}.
+	foreign := regexp.MustCompile(`(?:^|[\s'"=/:])(\{(?:[0-9]+(?:\.|/|//|/\.)?|%|=.*=)\})`)
+	for _, word := range words {
+		if m := foreign.FindStringSubmatch(word); m != nil {
+			c.warn(m[1]+" stays as it is", "hb fills in only {}, {.}, {/}, {//}, {/.} and {#}")
+			break
+		}
+	}
+	code := shellCode(words)
+	switch {
+	case code < 0:
+	case items.Marked(strings.ReplaceAll(words[code], "{#}", "")):
+		c.warn("the shell reads each line as code: a space, a quote or a ; in a line changes the command", `pass the line as an argument: sh -c 'COMMAND "$1"' sh {}`)
+	case code == len(words)-1 && !slices.ContainsFunc(words, items.Marked) && regexp.MustCompile(`\$\{?[1@*]`).MatchString(words[code]):
+		c.warn("the shell gets the line as $0, and $1 is empty", "give the shell a name first: sh -c 'COMMAND' sh {}")
+	}
+}
+
+// warnOfUnreadInput warns if data waits in a pipe on stdin that the task did not get.
+func (c *call) warnOfUnreadInput() {
+	in, ok := c.App.Reader.(*os.File)
+	if !ok || c.Bool("stdin") || c.String("each") == "-" || c.String("script") == "-" {
+		return
+	}
+	if info, err := in.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
+		return
+	}
+	if waiting, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCINQ); err == nil && waiting > 0 {
+		c.warn("the task did not get the data on hb's standard input", "--stdin gives it to the task; </dev/null says that it is not meant for it")
+	}
+}
+
+// warnOfUnrunnableHook warns if no member may run an --on-failure command now.
+func (c *call) warnOfUnrunnableHook(client *control.Client, command string) {
+	if command == "" || c.quiet {
+		return
+	}
+	ctx, cancel, err := c.answerContext()
+	if err != nil {
+		return // the request that follows reports it
+	}
+	defer cancel()
+	list, err := client.Defined(ctx)
+	takesArgs := func(d control.Definition) bool { return d.Name == command && d.Args }
+	switch {
+	case err != nil:
+	case list.Has(command) && !slices.ContainsFunc(list.Tasks, takesArgs):
+		c.warn(fmt.Sprintf("no member may run --on-failure %s, so it would wait for ever: it gets three arguments", command),
+			fmt.Sprintf("set args = true under [tasks.%s] in hb.toml", command))
+	case !list.Has(command) && len(list.Free) == 0:
+		c.warn(fmt.Sprintf("no member may run --on-failure %s, so it would wait for ever: none defines it, or runs any command", command),
+			"define it under [tasks.NAME] in hb.toml, with args = true, or set allow_exec = true under [node]")
+	}
+}
+
+// printFilled prints on stderr the command that each line would run.
+func (c *call) printFilled(spec *control.Spec, each *eachLine) {
+	for n := range each.count() {
+		if c.quiet {
+			return
+		}
+		item, argv, args := each.item(uint32(n+1)), slices.Clone(spec.Argv), slices.Clone(spec.Args)
+		for _, words := range [][]string{argv, args} {
+			for i := range words {
+				words[i] = item.Fill(words[i])
+			}
+		}
+		fmt.Fprintln(c.stderr, render.Safe(commandOf(spec.Name, argv, args)))
+	}
+}

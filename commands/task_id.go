@@ -1,0 +1,73 @@
+package commands
+
+import (
+	"encoding/binary"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/control"
+)
+
+const (
+	// taskIDLength is the length of a whole ID, and prefixLeast that of the shortest prefix.
+	taskIDLength = 26
+	prefixLeast  = 6
+	// mintSlack is how much a client's clock may have been ahead of the leader's when it made an ID.
+	mintSlack = 24 * time.Hour
+)
+
+// taskWord returns the task that the first argument names.
+func taskWord(c *call) (string, error) {
+	if len(c.words) == 0 {
+		return "", usage("%s needs the ID of a task", c.name()).WithHint("hb tasks lists them")
+	}
+	return c.wholeID(c.words[0])
+}
+
+// wholeID completes an unambiguous prefix of a task's ID, with or without the
+// number of an element. It returns any other word as it is.
+func (c *call) wholeID(word string) (string, error) {
+	prefix, element, hasElement := strings.Cut(strings.ToLower(word), ".")
+	if len(prefix) < prefixLeast || len(prefix) >= taskIDLength || prefix[0] != '0' {
+		return word, nil
+	}
+	least, err := core.ParseTaskID(prefix + strings.Repeat("0", taskIDLength-len(prefix)))
+	if err != nil {
+		return word, nil
+	}
+	ctx, client, done, err := c.asking()
+	if err != nil {
+		return "", err
+	}
+	defer done()
+	found := ""
+	// An ID begins with the time at which it was made, so older tasks need not be read.
+	minted := int64(binary.BigEndian.Uint64(least[:]) >> 16)
+	q := control.TaskQuery{Since: time.UnixMilli(minted).Add(-mintSlack)}
+	for {
+		page, err := client.TaskPage(ctx, q)
+		if err != nil {
+			return "", err
+		}
+		for _, t := range page.Tasks {
+			if !strings.HasPrefix(t.ID, prefix) {
+				continue
+			}
+			if found != "" {
+				return "", usage("%s is the beginning of several IDs, such as %s and %s", prefix, found, t.ID).WithHint("give more of it")
+			}
+			found = t.ID
+		}
+		if q.After = orEmpty(page.Next); q.After == "" {
+			break
+		}
+	}
+	switch {
+	case found == "":
+		return word, nil
+	case hasElement:
+		return found + "." + element, nil
+	}
+	return found, nil
+}

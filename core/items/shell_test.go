@@ -1,0 +1,36 @@
+package items
+
+import (
+	"os/exec"
+	"testing"
+)
+
+func TestAShellNeverReadsALineAsCode(t *testing.T) {
+	const line = `d/Tom; echo 'Jerry' "$(id)" *.txt`
+	item := Item{N: 3, Line: []byte(line)}
+	for code, want := range map[string]string{
+		`printf [%s] {}`:              "[" + line + "]",
+		`printf [%s] "a {} b" {#}`:    "[a " + line + " b][3]",
+		`printf [%s] 'a {//} b' {}`:   "[a d b][" + line + "]",
+		`printf [%s] \'{//} "\"{//}"`: `['d]["d]`,
+		`printf [%s] "it's" {//}`:     "[it's][d]",
+	} {
+		rewritten, marks := ShellArguments(code)
+		args := []string{"-c", item.Fill(rewritten), "name"}
+		for _, mark := range marks {
+			args = append(args, item.Fill(mark))
+		}
+		if got, err := exec.Command("sh", args...).Output(); err != nil || string(got) != want {
+			t.Errorf("%s, as %s, printed %s, want %s: %v", code, rewritten, got, want, err)
+		}
+	}
+}
+
+func FuzzShellArgumentsLeaveNoMark(f *testing.F) {
+	f.Add(`a {} "{.}" '{/}' \{#} {{}}`)
+	f.Fuzz(func(t *testing.T, code string) {
+		if rewritten, marks := ShellArguments(code); Marked(rewritten) || Marked(code) != (len(marks) > 0) {
+			t.Errorf("%q became %q with %q", code, rewritten, marks)
+		}
+	})
+}
