@@ -28,10 +28,15 @@ The value is the one that this node knows. It may be some milliseconds old; if
 the node is cut off it may be older, and stderr says how old. --agreed asks a
 majority.
 
-With --watch it prints the value again each time it is set. --exec instead runs
-COMMAND in a shell, now and at each change, with the value on stdin and the key
-in HB_KEY. If COMMAND fails, it runs again until it succeeds. Run this as a
-service to keep a setting where a program reads it:
+A node that has no copy of the log yet, as after hb recover --rejoin, always
+asks a majority, and hb get exits 106 if there is none.
+
+With --watch it prints the value again when it is set; of values that are set in
+quick succession it may print only the newest. It never goes back to an older
+one: if the cluster does, after a restore, hb says so on stderr and waits for
+the next. --exec instead runs COMMAND in a shell, now and at each change, with
+the value on stdin and the key in HB_KEY. If COMMAND fails, it runs again until
+it succeeds. Run this as a service to keep a setting where a program reads it:
 
     hb get --watch app/motd --exec 'cat >/etc/motd'
 
@@ -139,6 +144,9 @@ func (c *call) watchValues() error {
 	seen := map[string]string{}
 	return c.runStream(s, func(ctx context.Context) error {
 		return s.client.WatchValues(ctx, c.words, func(values *control.Values) error {
+			for _, key := range values.Reverted {
+				fmt.Fprintf(c.stderr, "hb: %s is back at an older value, because the cluster was restored; waiting until it is set again\n", render.Safe(key))
+			}
 			for i := range values.Values {
 				v := &values.Values[i]
 				if seen[v.Key] == v.Index {

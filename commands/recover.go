@@ -45,6 +45,8 @@ Tasks that have not ended in that log may have run. Those with --once end as
 unknown, unless their time is still to come, and schedules with --once skip the
 times that they have missed. hb recover lists them, and what will run again.
 
+` + pausedWords + `
+
 The cluster keeps its identity and starts a new epoch. Its log skips an entry
 for each millisecond since the last one, and more, so that fencing tokens keep
 rising; set this machine's clock first. It refuses the other members of the old
@@ -71,6 +73,7 @@ Stop all other members first. Forgotten members stay out.`,
 			&cli.BoolFlag{Name: "dry-run", Usage: "print what would be done, and change nothing"},
 			&cli.BoolFlag{Name: "rejoin", Usage: "move the old log aside, so that this node can join the recovered cluster"},
 			&cli.BoolFlag{Name: "new-authority", Usage: "create a new certificate authority: every other machine joins again with a token"},
+			pausedFlag(),
 			&cli.BoolFlag{Name: "force", Usage: "recover even if the directories of a majority of the voters are given"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
 		},
@@ -118,6 +121,9 @@ func runRecover(c *call) error {
 	}
 	began, review := false, plan.Review()
 	plan.Authority = c.succession(dir, &began)
+	if c.Bool("paused") {
+		plan.From.Ledger.Pause()
+	}
 	kept, err := plan.Carry(files, r)
 	if err != nil {
 		return err
@@ -146,6 +152,9 @@ func lookAll(dirs []string) ([]*recovery.Survivor, error) {
 }
 
 func runRejoin(c *call, dir string) error {
+	if c.Bool("paused") {
+		return usage("--paused is for the node that is to lead, not for --rejoin")
+	}
 	if len(c.words) > 0 {
 		return usage("hb recover --rejoin takes no further directory: %q", c.words[0])
 	}
@@ -217,6 +226,9 @@ func survivorOf(s, furthest *recovery.Survivor) survivorDoc {
 // printPlan tells what was compared and, for people, what follows from it.
 func printPlan(c *call, p *recovery.Plan, all []*recovery.Survivor) error {
 	words := p.Words(time.Now())
+	if p.Needless == "" {
+		words = append(words, c.pausedParagraph()...)
+	}
 	if c.isJSON() {
 		doc := struct {
 			Schema    string        `json:"schema"`

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/urfave/cli/v2"
+
 	"hb/commands/render"
 	"hb/core/ledger"
 	"hb/core/recovery"
@@ -42,4 +44,20 @@ func printParagraphs(w io.Writer, paragraphs []string) error {
 		}
 	}
 	return nil
+}
+
+func pausedFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "paused", Usage: "start no task and fire no schedule until hb resume --cluster"}
+}
+
+const pausedWords = `With --paused the cluster starts no task, takes no new one and fires no schedule
+until hb resume --cluster. Meanwhile you can cancel tasks and pause schedules.
+All members then need hb 0.3 or later.`
+
+// pausedParagraph reminds of the pause, if it was asked for.
+func (c *call) pausedParagraph() []string {
+	if !c.Bool("paused") {
+		return nil
+	}
+	return []string{"Paused: no task starts and no schedule fires until hb resume --cluster."}
 }

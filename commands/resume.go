@@ -1,6 +1,12 @@
 package commands
 
-import "github.com/urfave/cli/v2"
+import (
+	"context"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/core/control"
+)
 
 func resumeCommand() *cli.Command {
 	return &cli.Command{
@@ -10,14 +16,26 @@ func resumeCommand() *cli.Command {
 		Description: `Ends what hb drain began: the member NODE, or without NODE this node, gets new
 tasks again. A member that is not drained does not change.
 
+With --cluster it ends the pause that hb snapshot restore --paused or hb recover
+--paused began: tasks start and schedules fire again. Drained members stay so.
+
 Examples:
 
     hb resume web2`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "cluster", Usage: "let a cluster that was restored with --paused run tasks and schedules"},
+		},
 		Action: plainWords(1, runResume),
 	}
 }
 
 func runResume(c *call) error {
+	if c.Bool("cluster") {
+		if len(c.words) > 0 {
+			return usage("--cluster takes no member: %q", c.words[0])
+		}
+		return c.withNode(func(ctx context.Context, client *control.Client) error { return client.ResumeCluster(ctx) })
+	}
 	if err := c.needsName(); err != nil {
 		return err
 	}

@@ -59,6 +59,7 @@ Examples:
 			{Name: "restore", Usage: "start a lost cluster again from a snapshot", ArgsUsage: "FILE", Action: plainWords(1, runSnapshotRestore),
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "data", Usage: "restore into the data directory `DIR` (default: the one in hb.toml)"},
+					pausedFlag(),
 					&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
 				},
 				Description: restoreWords + `
@@ -83,6 +84,8 @@ Tasks that had not ended in the snapshot may have run since. hb lists them on
 stderr before it asks. Those with --once end as unknown, unless their time is
 still to come; hb task retry runs one again. All others run again. Schedules
 catch up on the times since the snapshot, except those with --once.
+
+` + pausedWords + `
 
 If the data directory holds older data of the same cluster, hb keeps that in
 before-N there; it refuses the directory of another cluster (exit code 65). The
@@ -261,7 +264,7 @@ func runSnapshotRestore(c *call) error {
 	}
 	now := time.Now()
 	review := s.Review(now)
-	if err := printParagraphs(c.stderr, s.Words(now)); err != nil {
+	if err := printParagraphs(c.stderr, append(s.Words(now), c.pausedParagraph()...)); err != nil {
 		return err
 	}
 	what := fmt.Sprintf("%s becomes the only voter's directory of cluster %s, as of entry %d: everything after it is gone.", dir, s.Ledger.Name(), s.Index)
@@ -274,6 +277,9 @@ func runSnapshotRestore(c *call) error {
 	}
 	began := false
 	s.Authority = c.succession(dir, &began)
+	if c.Bool("paused") {
+		s.Ledger.Pause()
+	}
 	done, err := s.Restore(files, now, newRand())
 	if err != nil {
 		return err

@@ -17,6 +17,9 @@ type drainBody struct {
 	Wait bool `json:"wait"`
 	// KillAfter is after how many seconds tasks that still run there are ended; null: never.
 	KillAfter *float64 `json:"kill_after_seconds"`
+	// Cluster is for /v1/resume only, without a node: it ends the pause of a cluster that was
+	// restored with --paused.
+	Cluster bool `json:"cluster,omitempty"`
 }
 
 func (s server) drain(r *http.Request) (any, error)  { return s.drainNode(r, true) }
@@ -26,6 +29,12 @@ func (s server) drainNode(r *http.Request, on bool) (any, error) {
 	var want drainBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
+	}
+	if want.Cluster {
+		if on || want.Node != "" {
+			return nil, core.Faultf(core.CodeUsage, "cluster is for /v1/resume, without a node")
+		}
+		return one[empty](r.Context(), s, node.ResumeCluster{})
 	}
 	q := node.DrainNode{On: on, Wait: want.Wait, KillAfter: -1}
 	if want.KillAfter != nil {
@@ -63,6 +72,12 @@ func (c *Client) Drain(ctx context.Context, member string, wait bool, killAfter 
 // Resume lets new work come to a member again.
 func (c *Client) Resume(ctx context.Context, member string) error {
 	_, err := post[empty](ctx, c, "/v1/resume", drainBody{Node: member})
+	return err
+}
+
+// ResumeCluster lets a cluster that was restored with --paused start tasks and fire schedules.
+func (c *Client) ResumeCluster(ctx context.Context) error {
+	_, err := post[empty](ctx, c, "/v1/resume", drainBody{Cluster: true})
 	return err
 }
 

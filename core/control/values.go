@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -22,6 +21,11 @@ type Values struct {
 	// Age is how many seconds ago this node last knew that these were the cluster's values.
 	Age    float64 `json:"age_seconds"`
 	Values []Value `json:"values"`
+	// Cluster is the cluster's ID, and Applied the last log entry that this node has applied.
+	Cluster *string `json:"cluster"`
+	Applied *string `json:"applied"`
+	// Reverted is set by WatchValues: the keys that the cluster has put back to an older value.
+	Reverted []string `json:"-"`
 }
 
 // Value is one shared value.
@@ -135,6 +139,7 @@ func valuesOf(v node.ValuesView, err error) (any, error) {
 		return nil, err
 	}
 	out := Values{Schema: "hb.values/1", Age: v.Age.Seconds(), Values: []Value{}}
+	out.Cluster, out.Applied = known(v.Cluster.String(), !v.Cluster.IsZero()), position(v.Applied)
 	for _, w := range v.Values {
 		value := Value{Key: w.Key, Index: number(w.Index), Set: time.Unix(0, w.SetNanos).UTC(), By: known(w.By, w.By != ""), Secret: w.Generation != 0}
 		switch {
@@ -169,18 +174,4 @@ func (c *Client) SetValue(ctx context.Context, v NewValue, unset bool) (*Values,
 		path += "/unset"
 	}
 	return post[Values](ctx, c, path, v)
-}
-
-// WatchValues hands on what some keys have each time that one changes, over restarts of the
-// node, until the context ends.
-func (c *Client) WatchValues(ctx context.Context, keys []string, each func(*Values) error) error {
-	path := "/v1/values/watch?follow=true&" + keyWords(keys, false)
-	f := follower{client: c, method: http.MethodGet, path: func() string { return path }}
-	return f.run(ctx, func(line []byte) error {
-		var v Values
-		if err := json.Unmarshal(line, &v); err != nil {
-			return err
-		}
-		return each(&v)
-	})
 }

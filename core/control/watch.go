@@ -1,0 +1,67 @@
+package control
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"strconv"
+
+	"hb/core"
+)
+
+// WatchValues calls each with the values of some keys whenever one of them changes, over
+// restarts of the node, until the context ends. It never passes a value that is older than
+// one it has passed: if a restore brings one back, each gets the newer one again, and the
+// key in Reverted.
+func (c *Client) WatchValues(ctx context.Context, keys []string, each func(*Values) error) error {
+	path := "/v1/values/watch?follow=true&" + keyWords(keys, false)
+	f := follower{client: c, method: http.MethodGet, path: func() string { return path }}
+	w := valueWatcher{newest: map[string]Value{}, reverted: map[string]string{}}
+	return f.run(ctx, func(line []byte) error {
+		var v Values
+		if err := json.Unmarshal(line, &v); err != nil {
+			return err
+		}
+		if fresh, err := w.take(&v); err != nil || !fresh {
+			return err
+		}
+		return each(&v)
+	})
+}
+
+// valueWatcher is what WatchValues remembers.
+type valueWatcher struct {
+	mark     core.Watermark
+	newest   map[string]Value
+	reverted map[string]string // by key, the index of the older value that was reported
+}
+
+// take replaces older values in v, and reports whether v is to be passed on.
+func (w *valueWatcher) take(v *Values) (fresh bool, err error) {
+	cluster, applied := "", uint64(0)
+	if v.Cluster != nil && v.Applied != nil {
+		cluster = *v.Cluster
+		if applied, err = strconv.ParseUint(*v.Applied, 10, 64); err != nil {
+			return false, err
+		}
+	}
+	if !w.mark.View(cluster, applied) {
+		return false, nil
+	}
+	for i, value := range v.Values {
+		index, err := strconv.ParseUint(value.Index, 10, 64)
+		if err != nil {
+			return false, err
+		}
+		if w.mark.Value(value.Key, index) {
+			w.newest[value.Key] = value
+			continue
+		}
+		v.Values[i] = w.newest[value.Key]
+		if cluster != "" && w.reverted[value.Key] != value.Index { // an older node may only be catching up
+			w.reverted[value.Key] = value.Index
+			v.Reverted = append(v.Reverted, value.Key)
+		}
+	}
+	return true, nil
+}
