@@ -50,7 +50,8 @@ type checker struct {
 func (m *Machine) checksMachine() bool { return m.opt.Checks.Health != "" && m.opt.Command == "" }
 
 func (m *Machine) runChecks() {
-	runs := m.phase == holding && m.procs[Command].running && !m.lease.suspended
+	// A command that the user is stopping would fail its check, and get a second SIGTERM.
+	runs := m.phase == holding && m.procs[Command].running && !m.lease.suspended && !m.quit
 	m.runCheck(Check, &m.check, m.opt.Checks.Health != "" && (runs || m.checksMachine() && m.phase < stopping))
 	m.runCheck(Ready, &m.ready, m.opt.Checks.Ready != "" && m.phase == waiting)
 }

@@ -219,3 +219,13 @@ func TestASuspendedCommandContinuesOnlyWithALease(t *testing.T) {
 		b.want(want)
 	}
 }
+
+func TestACommandThatTheUserStopsMayTakeItsTime(t *testing.T) {
+	b := newBench(t, Options{Command: "db", Wait: true, Service: true, Checks: Checks{Health: "check"}})
+	b.renew()
+	b.step(Stop{})
+	b.keep(time.Minute)
+	b.step(Exited{Role: Command})
+	b.step(Released{})
+	b.want("Acquire@0s StartCommand@0s Release@1m0s ExitFinished@1m0s")
+}

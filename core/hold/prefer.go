@@ -51,7 +51,7 @@ func (m *Machine) watchPreferred() {
 }
 
 func (m *Machine) preferredWaits() {
-	if m.phase == holding && m.round.worked {
+	if m.phase == holding && m.round.worked && !m.quit {
 		m.prefer.handedOver = m.now
 		m.giveUp(m.opt.Prefer + " is preferred, and asks for it")
 	}

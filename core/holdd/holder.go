@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -77,7 +76,6 @@ func Run(ctx context.Context, c Config) Result {
 	h.processes = processes{last: proc.Timer{Signal: syscall.SIGKILL}, jobControl: make(chan os.Signal, 16)}
 	h.node.brief = control.NewClient()
 	h.node.brief.Dial, h.node.brief.NoReconnect = c.Client.Connect, true
-	c.Client.Dialed = func(conn net.Conn) { h.post(func() { h.connected(conn) }) }
 
 	signals := make(chan os.Signal, 16)
 	c.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http/httptrace"
 	"strconv"
 	"syscall"
 	"time"
@@ -49,6 +50,9 @@ func (h *holder) acquire() {
 	}
 	ctx, hangUp := context.WithCancel(h.ctx)
 	n.session, n.hangUp, n.fence = want.Session, hangUp, 0
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		h.inSession(want.Session, func() { h.connected(got.Conn) })
+	}})
 	go func() {
 		err := h.Client.Lock(ctx, want, func(l *control.Lock) error {
 			received := now()

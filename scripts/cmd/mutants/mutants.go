@@ -57,6 +57,46 @@ var mutants = []mutant{
 		"	strayAfter = core.Lease\n",
 		"	strayAfter = core.Lease / 2\n",
 	}}},
+	{"holder: a deposed node releases at once", []change{{
+		"core/lock/client.go",
+		"	m.lose(c, why)\n	m.strays[c.session] = now\n",
+		"	m.lose(c, why)\n	m.strays[c.session] = now.Add(-strayAfter)\n",
+	}}},
+	{"holder: a broken connection releases a remote lock", []change{{
+		"core/lock/client.go",
+		"		if c.pulse.remote && (c.told != 0 || c.returned) {\n",
+		"		if c.pulse.remote && c.told == 0 && c.returned {\n",
+	}}},
+	{"holder: it releases before its command has ended", []change{{
+		"core/hold/machine.go",
+		"	if m.procs[Command].running {\n		m.terminate(Command)\n",
+		"	if m.terminate(Command); m.procs[Command].running && m.lease.expired {\n",
+	}}},
+	{"holder: the lease counts from the answer", []change{{
+		"core/hold/lease.go",
+		"	m.extend(ev.Fence, ev.Sent.Add(ev.Left))\n",
+		"	m.extend(ev.Fence, m.now.Add(ev.Left))\n",
+	}}},
+	{"holder: the watchdog is not armed", []change{{
+		"core/hold/lease.go",
+		"		m.put(Deadline{Kill: l.until.Add(-m.scaled(killBefore)), Last: l.until.Add(-m.scaled(lastBefore))})\n",
+		"		m.put(Deadline{})\n",
+	}}},
+	{"holder: the command starts beside the standby", []change{{
+		"core/hold/machine.go",
+		"		m.terminate(Standby)\n		return\n",
+		"		m.terminate(Standby)\n",
+	}}},
+	{"holder: it takes an address that is in use", []change{{
+		"core/hold/address.go",
+		"	case conflict == \"\":\n",
+		"	case a.conflict == \"\":\n",
+	}}},
+	{"holder: it keeps the lock without a carrier", []change{{
+		"core/hold/address.go",
+		"		m.giveUp(problem)\n		m.removeAddress()\n",
+		"		m.removeAddress()\n",
+	}}},
 	{"a read is answered without a quorum", []change{{
 		"core/node/read.go",
 		"		n.replogStep(replog.Read{Ticket: r.ticket})\n",
