@@ -34,6 +34,8 @@ or hears no other member, or no quorum confirms a leader. It is UNKNOWN if hb
 check could not look: a flag is wrong, or this user may not use the socket. Many
 monitoring systems end a plugin after ten seconds; --timeout changes the five.
 
+It is also CRITICAL if a lock with --ready has no holder: see hb help lock.
+
 In addition, each of these figures can have a range outside of which hb check
 warns or is critical:
 
@@ -78,6 +80,7 @@ Examples:
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "also print each problem and each figure on a line of its own"},
 			&cli.StringSliceFlag{Name: "warning", Aliases: []string{"w"}, Usage: "warn if a figure is outside this range: `FIGURE=RANGE`, like queued=100; may be repeated"},
 			&cli.StringSliceFlag{Name: "critical", Aliases: []string{"c"}, Usage: "be critical if a figure is outside this range: `FIGURE=RANGE`, like spare=1:; may be repeated"},
+			&cli.StringSliceFlag{Name: "lock", Usage: "be critical unless the lock `NAME` is held, and warn unless a standby is ready; may be repeated"},
 			&cli.BoolFlag{Name: "prometheus", Usage: "print metrics for the textfile collector of node_exporter"},
 		},
 		Action: plainWords(0, runCheck),
@@ -98,6 +101,11 @@ func runCheck(c *call) error {
 		return err
 	}
 	s := v.judge(limits)
+	if v.led {
+		if err := c.checkLocks(s); err != nil {
+			return err
+		}
+	}
 	switch {
 	case c.Bool("prometheus"):
 		_, err = c.stdout.Write(s.prometheus())

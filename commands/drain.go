@@ -64,6 +64,9 @@ func runDrain(c *call) error {
 		return core.Faultf(core.CodeTimeout, "gave up waiting; the tasks there continue, and the member gets no new ones if the order is in the log already").
 			WithHint("hb drain waits again; hb resume gives the member new tasks again")
 	}
+	if err == nil {
+		c.noteLocksOn(client, first(c.words))
+	}
 	return err
 }
 

@@ -39,6 +39,10 @@ Kinds of events:
     task-submitted, task-assigned, task-done
     schedule-fired, schedule-skipped
     value-set, value-unset
+    lock-acquired, lock-released
+                      a service has got its lock, or has given it up, and why
+    lock-lost         the lease of a lock's holder has expired
+    lock-blocked      no waiter is ready to take a lock over
     admin             what else an administrator did, and who it was
     health            the HEALTH in hb status of this node has changed, for at
                       least two seconds
@@ -95,7 +99,8 @@ file, CMD gets one event twice.
 
 // eventKinds are all kinds of events.
 func eventKinds() []string {
-	return append(memberKinds(), "leader", "voters", "task-submitted", "task-assigned", "task-done", "schedule-fired", "schedule-skipped", "value-set", "value-unset", ledger.Administered, "health", "gap")
+	return append(memberKinds(), "leader", "voters", "task-submitted", "task-assigned", "task-done", "schedule-fired", "schedule-skipped", "value-set", "value-unset",
+		ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked, ledger.Administered, "health", "gap")
 }
 
 func runEvents(c *call) error {

@@ -147,28 +147,6 @@ func moveLock(c *call) error {
 	}
 }
 
-// lockProblems adds what hb check says about locks: about all that are blocked, and
-// about those that were named.
-func lockProblems(locks []control.LockRecord, named []string, add func(state, string)) {
-	for i := range locks {
-		if holderOf(&locks[i]) == nil {
-			add(critical, reservedText(&locks[i]))
-		}
-	}
-	for _, name := range named {
-		l := findLock(locks, name)
-		switch holder := holderOf(l); {
-		case l == nil:
-			add(critical, "nobody holds the lock "+name)
-		case holder == nil:
-		case !slices.ContainsFunc(l.Sessions, func(x control.LockSession) bool {
-			return !x.Held && x.Node != holder.Node && (x.Ready == nil || *x.Ready)
-		}):
-			add(warning, fmt.Sprintf("the lock %s is held on %s, but no standby is ready", name, holder.Node))
-		}
-	}
-}
-
 // noteLocksOn names the locks that stay on a member which was drained; "" is this one.
 func (c *call) noteLocksOn(client *control.Client, member string) {
 	ctx, cancel := context.WithTimeout(c.Context.Context, confirmWithin)

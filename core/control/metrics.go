@@ -44,6 +44,7 @@ func (s server) families(ctx context.Context) ([]metric.Family, error) {
 		return nil, err
 	}
 	families := append(clusterFigures(&v), nodeFigures(&v)...)
+	families = append(families, serviceMetrics(v.LockRecords)...)
 	if m, is := s.backend.(Meter); is {
 		families = append(families, m.Figures()...)
 	}

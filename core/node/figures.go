@@ -60,6 +60,7 @@ type FiguresView struct {
 	CertifiedUntil             int64 // Unix time in nanoseconds; 0: no certificate
 	Keys                       int   // generations of the datagrams' key
 	Locks, Schedules           int
+	LockRecords                []*wire.Lock
 }
 
 // figuresView gathers them.
@@ -68,7 +69,12 @@ func (n *Node) figuresView() FiguresView {
 		Status: n.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
 		Isolated: n.membership.Isolated(), Proposals: len(n.proposals.open), Reads: len(n.reads.waiting) + len(n.reads.asked) + len(n.reads.lagging), Requests: len(n.clients.open),
 		Leaders: n.counted.leaders, Led: n.counted.led, Refused: maps.Clone(n.counted.refused), Stalled: n.disk.stalled(n.now),
-		CertifiedUntil: n.admission.until, Keys: len(n.ledger.DatagramKeys()), Locks: len(n.ledger.Locks()), Schedules: len(n.ledger.Schedules()),
+		CertifiedUntil: n.admission.until, Keys: len(n.ledger.DatagramKeys()), LockRecords: n.ledger.Locks(), Schedules: len(n.ledger.Schedules()),
+	}
+	for _, l := range v.LockRecords {
+		if ledger.Holder(l) != nil {
+			v.Locks++
+		}
 	}
 	n.membership.Table().Each(func(r member.Row) bool {
 		if _, was := n.ledger.Forgotten(r.ID); !was {

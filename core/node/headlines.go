@@ -32,7 +32,8 @@ type headlines struct {
 // weighty reports whether an event is one to log: not those of tasks and values, nor what only
 // this node believes of a member.
 func weighty(rec Record) bool {
-	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
+	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}, rec.Kind) ||
+		slices.Contains([]string{ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
 }
 
 // headline has an event logged soon. What the cluster's log says before it knows of this start
@@ -96,6 +97,6 @@ func inCommon(rec Record) string {
 
 // alarming reports whether an event is a failure, and nobody's wish.
 func alarming(rec Record) bool {
-	return rec.Kind == "member-unreachable" || rec.Kind == ledger.LinkDown || rec.Kind == ledger.MemberImpaired ||
+	return rec.Kind == "member-unreachable" || rec.Kind == ledger.LinkDown || rec.Kind == ledger.MemberImpaired || rec.Kind == ledger.LockLost || rec.Kind == ledger.LockBlocked ||
 		rec.Kind == "agreed-down" && slices.Contains([]string{ledger.Crash, ledger.Unsteady, ledger.Overdue, ledger.Unreachable}, rec.Detail)
 }

@@ -109,6 +109,20 @@ groups:
         annotations:
           summary: "Nobody knows how {{ $value }} tasks ended"
           action: "hb tasks --status unknown: a member was lost that ran a task with --once. Look what it did before it is run again: hb task retry."
+      - alert: HbLockNotHeld
+        expr: max by (name) (max_over_time(hb_lock_held{job="hb"}[1h])) unless max by (name) (hb_lock_held{job="hb"}) == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Nobody holds the lock {{ $labels.name }}: its service runs nowhere"
+          action: "hb events --since 1h says why the last holder stopped; hb lock --list shows who waits, and who is ready."
+      - alert: HbLockNoStandby
+        expr: max by (name) (hb_lock_standbys{job="hb"}) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No machine is ready to take over the lock {{ $labels.name }}"
+          action: "hb lock --list shows who waits; the journal of the service on a standby says why it is not ready."
       - alert: HbStrangers
         expr: sum by (instance) (rate(hb_refused_total{job="hb",reason=~"unsealed|forged|malformed"}[10m])) > 1
         for: 10m

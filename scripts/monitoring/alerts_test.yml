@@ -82,3 +82,16 @@ tests:
               summary: "The disk of a takes 506.9ms for a write"
               action: "Every entry of the log waits for the disks of a majority: move the voter (hb voters demote), or the directory."
       - {eval_time: 30m, alertname: HbTasksLost}
+  - name: a service whose last holder has gone
+    interval: 15s
+    input_series:
+      - {series: 'hb_lock_held{job="hb",instance="a",name="web"}', values: '1x20 stale'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: HbLockNotHeld}
+      - eval_time: 8m
+        alertname: HbLockNotHeld
+        exp_alerts:
+          - exp_labels: {severity: page, name: web}
+            exp_annotations:
+              summary: "Nobody holds the lock web: its service runs nowhere"
+              action: "hb events --since 1h says why the last holder stopped; hb lock --list shows who waits, and who is ready."
