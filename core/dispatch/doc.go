@@ -95,18 +95,25 @@
 // Some tasks need more than a slot (--need): memory, pieces, or several processors, which
 // take as many slots as they are worth. They go where all of it is free, by what the ledger
 // has granted and what is planned: the log refuses none for want of room. Small tasks may
-// always leave too little for a big one. Once one that came keepAfter later than the big one
-// has begun, a member is kept for that (kept.go): it begins there at the latest when all has
-// ended that ran there then.
+// always leave too little for a big one. Once the big one has waited keepAfter while other jobs
+// began, or one of its own job has begun that came keepAfter later, a member is kept for it
+// (kept.go): it begins there at the latest when all has ended that ran there then.
+//
+// # Fair share
+//
+// A free slot goes to the user who has the fewest, and of that user's jobs to the one that has
+// the fewest; among equals, to the one that was served longest ago (fair.go). A job is the
+// elements of one task, the tasks of one schedule, or all other tasks of a user. A higher priority
+// goes first regardless, until the other task has waited PriorityWorth for each step.
 //
 // # Order
 //
-// Tasks of the same placement (--on, --where), of about the same needs and of about the same
+// Tasks of one job with the same placement (--on, --where), about the same needs and the same
 // demand stand in one lane: if the first of them fits nowhere no other does. So a step costs
 // the number of lanes and of tasks it places times the members it weighs, however many
 // wait.
 //
-// Within a lane, and among the heads of lanes, a task's rank decides: the time
+// Within a lane, and among the heads of one job's lanes, a task's rank decides: the time
 // of its submit, less PriorityWorth for each step of priority, less what its
 // expected length is worth (a long task that begins last ends last: longest
 // processing time first), which grows with it but never beyond LengthMost. So

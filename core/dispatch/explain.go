@@ -115,7 +115,7 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		if m.kept.task == core.TaskID(t.Id) {
 			short += "; " + m.kept.host.name + " is kept for it, and begins nothing that would be in its way"
 		}
-		return short
+		return short + m.aheadOf(t)
 	}
 	may, free, slots, last := 0, 0, 0, ""
 	objections := map[string]bool{}
@@ -134,11 +134,11 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	case may == 0:
 		return "no member may run it now: " + strings.Join(slices.Sorted(maps.Keys(objections)), ", ")
 	case free == 0 && may == 1:
-		return last + " has no free slot"
+		return last + " has no free slot" + m.aheadOf(t)
 	case free == 0:
-		return fmt.Sprintf("all %d slots of the %d members that may run it are taken", slots, may)
+		return fmt.Sprintf("all %d slots of the %d members that may run it are taken", slots, may) + m.aheadOf(t)
 	}
-	return "others go first, or it is done sooner by waiting for a faster member"
+	return "others go first, or it is done sooner by waiting for a faster member" + m.aheadOf(t)
 }
 
 // shortOf says what a task needs, if that is taken on all members that could run it.

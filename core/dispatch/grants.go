@@ -35,6 +35,7 @@ type grant struct {
 	recalled  bool         // its runner was asked to give it back
 	abandoned bool         // it is being taken back without its runner's word
 	spec      *wire.Spec
+	job       *jobShare      // nil if its member is unknown
 	need      []*wire.Amount // what it has of its host
 	width     int            // how many slots
 	before    int            // how many runs of its name had ended when it was granted
@@ -104,6 +105,9 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	open := ledger.OpenAttempt(t)
 	if g := m.grants[id]; g != nil && (open == nil || core.Fence(open.Fence) != g.fence) {
 		delete(m.grants, id)
+		if g.job != nil {
+			m.queue.shares.add(g.job, -g.width, 0)
+		}
 		if h := m.byID[g.node]; h != nil {
 			h.open--
 			h.wide -= g.width - 1
@@ -143,8 +147,10 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 			g.expected = m.expected(h, t.Spec)
 			h.open++
 			g.need = had(open)
-			m.newest = max(m.newest, came(t))
 			g.width = h.width(g.need)
+			g.job = m.queue.shares.job(jobOf(t))
+			g.job.newest, g.job.priority = max(g.job.newest, came(t)), t.Spec.Priority
+			m.queue.shares.add(g.job, g.width, 0)
 			h.wide += g.width - 1
 			h.runs = append(h.runs, g)
 			h.begin(now)

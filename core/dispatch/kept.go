@@ -10,9 +10,12 @@ import (
 	"hb/core/wire"
 )
 
-// keepAfter is how much later than a task that waits for room another must have come, and have
-// begun all the same, for a member to be kept for the first.
-const keepAfter = time.Minute
+// A member is kept for a task that waits for room after keepAfter, or after keepAfterHigh if its
+// priority is high. See deservesRoom.
+const (
+	keepAfter     = time.Minute
+	keepAfterHigh = 10 * time.Second
+)
 
 // kept is a member that is kept for the first task of a lane, for which small ones would else never
 // leave room. What would be in its way begins there only if it should end before there is room
@@ -69,9 +72,9 @@ func (m *Machine) keepRoom(now core.Instant) {
 		return
 	}
 	var longest *lane
-	least := m.newest - int64(keepAfter)
+	least := int64(math.MaxInt64)
 	for _, l := range m.queue.order {
-		if l.tasks.len() > 0 && l.tasks.first().came <= least && m.lacksRoom(l) {
+		if l.tasks.len() > 0 && l.tasks.first().came <= least && m.needsRoom(l) && m.deservesRoom(now, l) && m.lacksRoom(l) {
 			longest, least = l, l.tasks.first().came
 		}
 	}
@@ -91,12 +94,48 @@ func (m *Machine) keepRoom(now core.Instant) {
 	m.kept.until = now.Add(inTime(soonest))
 }
 
+// deservesRoom reports whether the first task of a lane has been passed over for long enough.
+// Within its job, a task that came keepAfter later must have begun: earlier ones were in line
+// before it. Other jobs and lower priorities may go first only for so long. No member is kept for
+// a user who has more slots than another who waits.
+func (m *Machine) deservesRoom(now core.Instant, l *lane) bool {
+	first, job, shares := l.tasks.first(), l.job, &m.queue.shares
+	patience := keepAfter
+	if first.spec.Priority > 0 {
+		patience = keepAfterHigh
+	}
+	others := job.served < shares.turn || job.slots > 0 && job.priority < first.spec.Priority
+	if job.newest < first.came+int64(keepAfter) && (!others || now.Sub(first.since) < patience) {
+		return false
+	}
+	return !slices.ContainsFunc(m.queue.order, func(o *lane) bool {
+		return o.job.user.slots < job.user.slots && o.tasks.len() > 0 && m.mayRunSomewhere(o)
+	})
+}
+
+// mayRunSomewhere reports whether nothing but a lack of room keeps the first task of a lane waiting.
+func (m *Machine) mayRunSomewhere(l *lane) bool {
+	first := l.tasks.first()
+	p := newPlacement(first.spec)
+	p.target = first.target
+	only := m.only(p)
+	return !m.blocked(first.spec, first.parent) && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.against(p, h, only) == "" })
+}
+
 // lacksRoom says whether the first task of a lane waits for nothing but more than a free slot.
 func (m *Machine) lacksRoom(l *lane) bool {
 	first := l.tasks.first()
 	l.place.spec, l.place.tried, l.place.passed = first.spec, nil, nil
-	needs := func(h *host) bool { return len(ledger.NeedOn(first.spec, h.row.Offer)) > 0 }
-	return slices.ContainsFunc(m.hosts, needs) && !m.blocked(first.spec, first.parent) && !m.anywhere(l.place)
+	return !m.blocked(first.spec, first.parent) && !m.anywhere(l.place)
+}
+
+// needsRoom reports whether the first task of a lane needs more than a slot.
+func (m *Machine) needsRoom(l *lane) bool {
+	spec := l.tasks.first().spec
+	if len(spec.Need) == 0 && len(spec.Argv) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(m.hosts, func(h *host) bool { return len(ledger.NeedOn(spec, h.row.Offer)) > 0 })
 }
 
 // keepNoLonger lets the member go once the task waits no more, or could not begin there any more.

@@ -166,7 +166,6 @@ type Machine struct {
 	samples map[string]int      // plans of tasks of which nothing is known, by name
 	led     core.Instant
 	kept    kept
-	newest  int64             // when the last that came of all that have begun did
 	free    []*host           // those with a free slot, while the queue is worked through; else nil
 	largest map[string]uint64 // the most that a member has of each thing; nil: to be looked up
 
@@ -201,6 +200,7 @@ type plan struct {
 	need    []*wire.Amount // what it will have of its host
 	width   int            // how many slots
 	parent  core.TaskID    // of an element
+	job     *jobShare
 	// sampled is its name if nothing was known of that; see Machine.sampled.
 	sampled string
 	// expected is how many seconds it should take there, infinite if nobody knows.
@@ -223,7 +223,7 @@ func (m *Machine) reset() {
 	m.plans = map[core.TaskID]*plan{}
 	m.holding, m.sharing = map[string]core.TaskID{}, map[string]int{}
 	m.flying, m.samples = map[core.TaskID]int{}, map[string]int{}
-	m.queue, m.kept, m.newest = newQueue(), kept{}, 0
+	m.queue, m.kept = newQueue(), kept{}
 	m.horizons, m.watched = map[string]horizon{}, map[string]*watch{}
 }
 
@@ -369,6 +369,7 @@ func (m *Machine) dropPlan(now core.Instant, id core.TaskID) {
 		}
 	}
 	m.countSample(p, -1)
+	m.queue.shares.add(p.job, -p.width, 0)
 	delete(m.plans, id)
 	if t, ok := m.opt.Ledger().Task(id); ok && t.Status == ledger.Queued {
 		m.ready(now, t)

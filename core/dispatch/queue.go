@@ -63,7 +63,8 @@ func groupOf(w waiting) string {
 	case spec.Place != nil:
 		named = "\x04"
 	case len(spec.Argv) == 0:
-		named = fmt.Sprintf("\x02%s\x00%t\x00", spec.Name, len(spec.Args) > 0 || len(spec.Stdin) > 0 || bringsFiles(spec))
+		input := len(spec.Args) > 0 || len(spec.Stdin) > 0 || len(spec.GetInput().GetId()) > 0
+		named = fmt.Sprintf("\x02%s\x00%t %t %t %q\x00", spec.Name, input, len(spec.GetFiles().GetId()) > 0, spec.Admin, spec.Groups)
 	}
 	for _, key := range spec.AtMost {
 		named += fmt.Sprintf("%s=%d\x06", key.Name, key.Amount)
@@ -92,23 +93,25 @@ type laneKey struct {
 	group string
 	kind  int
 	needs string
+	job   jobKey
 }
 
 func (k laneKey) compare(o laneKey) int {
-	return cmp.Or(cmp.Compare(k.group, o.group), cmp.Compare(k.kind, o.kind), cmp.Compare(k.needs, o.needs))
+	return cmp.Or(cmp.Compare(k.group, o.group), cmp.Compare(k.kind, o.kind), cmp.Compare(k.needs, o.needs), k.job.compare(o.job))
 }
 
 // waiting is a task in a lane or in its back-off.
 type waiting struct {
-	id    core.TaskID
-	rank  int64 // see Machine.rank
-	order uint64
-	spec  *wire.Spec
-	until core.Instant  // of its back-off
-	since core.Instant  // when it came here
-	came  int64         // see came
-	needs string        // see Machine.needClass
-	tried []core.NodeID // see triedOf
+	id       core.TaskID
+	rank     int64 // see Machine.rank
+	order    uint64
+	spec     *wire.Spec
+	until    core.Instant  // of its back-off
+	since    core.Instant  // when it came here
+	came     int64         // see came
+	needs    string        // see Machine.needClass
+	tried    []core.NodeID // see triedOf
+	schedule string        // that made it
 
 	// Of an element: its number, its parent and its member.
 	n      uint32
@@ -116,10 +119,11 @@ type waiting struct {
 	target core.NodeID
 }
 
-// lane is the tasks of one placement and one kind, a heap by rank and order.
+// lane is the tasks of one placement, one kind and one job, a heap by rank and order.
 type lane struct {
 	key    laneKey
 	place  *placement
+	job    *jobShare
 	tasks  heaped[waiting]
 	weight float64 // of all its tasks that have one, together
 	bare   int     // how many have none
@@ -135,17 +139,19 @@ type lane struct {
 // off, aside. A task that was assigned or cancelled meanwhile is dropped when
 // its turn comes.
 type queue struct {
-	lanes map[laneKey]*lane
-	order []*lane // by key
-	aside heaped[waiting]
-	in    map[core.TaskID]bool // in a lane or aside
+	lanes  map[laneKey]*lane
+	order  []*lane // by key
+	aside  heaped[waiting]
+	in     map[core.TaskID]bool // in a lane or aside
+	shares shares
 }
 
 func newQueue() queue {
 	sooner := func(a, b waiting) bool {
 		return a.until < b.until || a.until == b.until && a.order < b.order
 	}
-	return queue{lanes: map[laneKey]*lane{}, aside: heaped[waiting]{less: sooner}, in: map[core.TaskID]bool{}}
+	return queue{lanes: map[laneKey]*lane{}, aside: heaped[waiting]{less: sooner}, in: map[core.TaskID]bool{},
+		shares: shares{users: map[string]*userShare{}, jobs: map[jobKey]*jobShare{}}}
 }
 
 func before(a, b waiting) bool {
@@ -241,16 +247,18 @@ func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool
 	}
 	m.queue.in[id] = true
 	w = waiting{id: id, since: since, rank: m.rank(t), order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), tried: triedOf(t)}
-	w.came, w.needs = came(t), m.needClass(t.Spec)
+	w.came, w.needs, w.schedule = came(t), m.needClass(t.Spec), t.Schedule
 	copy(w.parent[:], t.Parent)
 	return w, true
 }
 
 func (q *queue) push(w waiting) {
-	key := laneKey{groupOf(w), kindOf(w.spec), w.needs}
+	job := q.shares.job(jobKey{w.spec.By, w.parent, w.schedule})
+	key := laneKey{groupOf(w), kindOf(w.spec), w.needs, job.key}
 	l := q.lanes[key]
 	if l == nil {
-		l = &lane{key: key, place: newPlacement(w.spec), tasks: heaped[waiting]{less: before}}
+		q.shares.add(job, 0, 1)
+		l = &lane{key: key, job: job, place: newPlacement(w.spec), tasks: heaped[waiting]{less: before}}
 		l.place.target, l.place.group, l.place.lane = w.target, key.group, key
 		q.lanes[key] = l
 		at, _ := slices.BinarySearchFunc(q.order, key, func(l *lane, k laneKey) int { return l.key.compare(k) })
@@ -293,7 +301,7 @@ func (q *queue) next() core.Instant {
 	return q.aside.first().until
 }
 
-// fill assigns what can be, lowest rank first. A task that does better to wait
+// fill assigns what can be: by fair share among jobs, and by rank within one. A task that does better to wait
 // for a member without a free slot lets the next one go ahead.
 func (m *Machine) fill(now core.Instant) {
 	m.again = core.Never
@@ -302,18 +310,21 @@ func (m *Machine) fill(now core.Instant) {
 	}
 	m.keepNoLonger(now)
 	m.free = slices.DeleteFunc(append(m.free, m.hosts...), func(h *host) bool { return !h.ready() })
-	open := heaped[*lane]{less: earlier}
+	var jobs contest
 	for _, l := range slices.Clone(m.queue.order) {
 		if m.worthALook(l) && m.open(now, l) {
 			l.passed = 0
-			open.push(l)
+			jobs.enter(l)
 		}
 	}
 	var passed []waiting
-	for open.len() > 0 {
-		l := open.first()
+	for l := jobs.next(now); l != nil; l = jobs.next(now) {
+		open := &l.job.open
 		h, wait := m.pick(now, l.place, l.demand)
 		if h == nil && !wait {
+			if len(jobs) > 1 && !slices.ContainsFunc(m.free, (*host).ready) && !m.shortWaits() {
+				break // to ask each of many jobs in its turn would cost their number squared
+			}
 			open.pop()
 			continue
 		}
@@ -330,6 +341,7 @@ func (m *Machine) fill(now core.Instant) {
 			open.pop()
 		}
 	}
+	jobs.end()
 	for _, w := range passed {
 		m.queue.push(w)
 		m.again = now.Add(lookAgain)
@@ -370,6 +382,7 @@ func (m *Machine) live(l *lane) bool {
 	}
 	if m.queue.lanes[l.key] == l {
 		delete(m.queue.lanes, l.key)
+		m.queue.shares.add(l.job, 0, -1)
 		m.queue.order = slices.DeleteFunc(m.queue.order, func(o *lane) bool { return o == l })
 	}
 	return false
@@ -400,10 +413,15 @@ func (m *Machine) plan(now core.Instant, spec *wire.Spec, id core.TaskID, attemp
 	for _, key := range p.keys {
 		m.sharing[key.Name]++
 	}
-	if t, ok := m.opt.Ledger().Task(id); ok && t.N > 0 {
-		p.parent = core.TaskID(t.Parent)
-		m.flying[p.parent]++
+	job := jobKey{user: spec.By}
+	if t, ok := m.opt.Ledger().Task(id); ok {
+		if job = jobOf(t); t.N > 0 {
+			p.parent = core.TaskID(t.Parent)
+			m.flying[p.parent]++
+		}
 	}
+	p.job = m.queue.shares.job(job)
+	m.queue.shares.serve(p.job, p.width)
 	m.due = core.Earlier(m.due, p.until)
 	return &wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{
 		Task: id[:], Attempt: attempt, Node: uint64(h.id), Instance: uint32(h.instance), Why: why,

@@ -119,6 +119,9 @@ func (m *Machine) countRefusal(h *host, g *grant) {
 	if !g.begun || g.recalled || g.cancelled || g.taken != 0 || h.row.Drained || h.state != ledger.Up || fetches(g.spec) {
 		return
 	}
+	if ledger.Unfit(g.spec, h.row.Offer) != "" {
+		return // it has said why, such as that it lacks the submitter's account
+	}
 	if t, open := m.opt.Ledger().OpenGrant(g.fence); !open || core.Instance(ledger.OpenAttempt(t).Instance) != h.instance {
 		return
 	}
