@@ -88,6 +88,7 @@ func (v *vitals) judge(limits map[string]limit) *checkup {
 		add(faultState(v.fault), v.fault.Error())
 	} else {
 		add(critical, v.plight())
+		add(warning, v.status.QueueFull)
 		s.Figures = v.figures()
 		for i := range s.Figures {
 			f := &s.Figures[i]

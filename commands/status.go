@@ -22,10 +22,10 @@ func statusCommand() *cli.Command {
 		Usage: "show the state of this node and its cluster on one page",
 		Description: `Describes this node and what it knows of its cluster: the leader, how much of
 the replicated log it has applied, and how many voters the cluster can still
-lose. HEALTH is healthy, degraded (a member is missing, suspect or impaired, or
-a link is broken), isolated (this node hears no other member) or no-quorum.
-Broken links and impaired members are named; hb-guarantees(7) says what still
-works with them.
+lose. HEALTH is healthy, degraded (a member is missing, suspect or impaired, a
+link is broken, or the queue is full), isolated (this node hears no other
+member) or no-quorum. Broken links and impaired members are named;
+hb-guarantees(7) says what still works with them.
 
 Examples:
 
@@ -86,6 +86,9 @@ func statusPage(s *control.Status, members []control.Member) [][2]string {
 	}
 	for _, l := range s.Links {
 		page = append(page, [2]string{"link", l.Text})
+	}
+	if s.QueueFull != "" {
+		page = append(page, [2]string{"queue", s.QueueFull})
 	}
 	for _, m := range s.Impaired {
 		page = append(page, [2]string{"impaired", m.Name + " " + m.Reason})

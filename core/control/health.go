@@ -31,7 +31,7 @@ func (s *Status) setFaults(v node.FaultsView, members node.MembersView) {
 	named := func(id uint64) Named {
 		return Named{ID: text(core.NodeID(id).String()), Name: text(who.of(core.NodeID(id)))}
 	}
-	s.Links, s.Impaired = []BrokenLink{}, []Impaired{}
+	s.Links, s.Impaired, s.QueueFull = []BrokenLink{}, []Impaired{}, v.QueueFull
 	for _, l := range v.Links {
 		s.Links = append(s.Links, BrokenLink{Between: []Named{named(l.A), named(l.B)}, Via: known(named(l.Via), l.Via != 0), UDPOnly: l.UdpOnly, Text: l.Text})
 	}

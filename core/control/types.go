@@ -116,6 +116,8 @@ type Status struct {
 	Links []BrokenLink `json:"broken_links"`
 	// Impaired are the members that are up but get no tasks.
 	Impaired []Impaired `json:"impaired"`
+	// QueueFull says whose tasks fill the queue; absent while it has room.
+	QueueFull string `json:"queue_full,omitempty"`
 	// RoundTrip is that to the leader or to a majority of the voters, whichever is longer.
 	RoundTrip float64 `json:"round_trip_seconds"`
 }

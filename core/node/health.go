@@ -53,7 +53,7 @@ func (n *Node) health() string {
 		return "isolated"
 	case n.leader().id == 0:
 		return "no-quorum"
-	case n.disk.stalled(n.now) || n.troubled():
+	case n.disk.stalled(n.now) || n.troubled() || n.ledger.QueueFull():
 		return "degraded"
 	}
 	return "healthy"
@@ -277,6 +277,8 @@ func (n *Node) healthReport() *wire.Health {
 type FaultsView struct {
 	Links    []LinkView
 	Impaired []*wire.Impaired
+	// QueueFull says whose tasks fill the queue; empty while it has room.
+	QueueFull string
 }
 
 // LinkView is a broken link and a sentence that describes it.
@@ -288,6 +290,12 @@ type LinkView struct {
 func (n *Node) faultsView() FaultsView {
 	report := n.healthReport()
 	v := FaultsView{Impaired: report.Members}
+	if n.ledger.QueueFull() {
+		v.QueueFull = fmt.Sprintf("the queue is full with %d open tasks", n.ledger.Open())
+		if user, open := n.ledger.Busiest(); user != "" {
+			v.QueueFull += fmt.Sprintf(", %d of them submitted by %s", open, user)
+		}
+	}
 	for _, l := range report.Links {
 		v.Links = append(v.Links, LinkView{l, n.ledger.LinkText(l)})
 	}

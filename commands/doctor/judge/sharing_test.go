@@ -35,6 +35,7 @@ func TestSharingIsJudged(t *testing.T) {
 func init() {
 	wrong = append(wrong,
 		row{"config-risk", Warn, "may write", "chmod", func(f *Facts) { f.Sharing.Risks = [][2]string{{"all may write", "chmod o-w"}} }, false},
+		row{"queue-full", Warn, "sam", "cancel --by", func(f *Facts) { f.Node.Status.QueueFull = "full, by sam" }, false},
 		row{"sent-files", Warn, "report", "accept_files", func(f *Facts) { f.Sharing.OpenByDefault = []string{"report"} }, false},
 		row{"owners-only", Warn, "sue", "owners_only = true", func(f *Facts) { f.Sharing.Submitters = []string{"sam", "sue"} }, false},
 	)
