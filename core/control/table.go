@@ -56,7 +56,7 @@ func (s server) routes() map[string]route {
 		"POST /v1/locks/move":    {Admin, handler(s.moveLock)},
 		"POST /v1/leader/run":    {Submit, s.stream(s.ownSession(s.leaderRun))},
 
-		"GET /v1/values":        {Read, handler(s.values)},
+		"GET /v1/values":        {Read, lister(s.values)},
 		"GET /v1/values/watch":  {Read, s.stream(s.watchValues)},
 		"POST /v1/values":       {Submit, s.owned(valueInBody, unaudited, s.setValue)},
 		"POST /v1/values/unset": {Submit, s.owned(valueInBody, "deleted", s.unsetValue)},

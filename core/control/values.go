@@ -117,41 +117,46 @@ func (s server) unsetValue(r *http.Request) (any, error) {
 	return s.changeValue(r, c, false)
 }
 
-func (s server) values(r *http.Request) (any, error) {
+func (s server) values(r *http.Request) (*longList, error) {
 	q := r.URL.Query()
-	return valuesOf(one[node.ValuesView](r.Context(), s, node.GetValues{Keys: q["key"], Agreed: q.Get("agreed") == "true"}))
+	v, err := one[node.ValuesView](r.Context(), s, node.GetValues{Keys: q["key"], Agreed: q.Get("agreed") == "true"})
+	return listOf(noValues(v), "values", v.Values, valueOf), err
 }
 
 // watchValues streams what some keys have, each time that one of them changes.
 func (s server) watchValues(r *http.Request) (node.Request, func(any) any, error) {
 	q := r.URL.Query()
 	return node.WatchValues{Keys: q["key"], Follow: q.Get("follow") == "true"}, func(body any) any {
-		v, err := valuesOf(body.(node.ValuesView), nil)
-		if err != nil {
-			return nil
-		}
-		return v
+		v := body.(node.ValuesView)
+		return listOf(noValues(v), "values", v.Values, valueOf)
 	}, nil
 }
 
-func valuesOf(v node.ValuesView, err error) (any, error) {
-	if err != nil {
-		return nil, err
-	}
-	out := Values{Schema: "hb.values/1", Age: v.Age.Seconds(), Values: []Value{}}
+// noValues returns the document of a view without its values.
+func noValues(v node.ValuesView) *Values {
+	out := &Values{Schema: "hb.values/1", Age: v.Age.Seconds(), Values: []Value{}}
 	out.Cluster, out.Applied = known(v.Cluster.String(), !v.Cluster.IsZero()), position(v.Applied)
+	return out
+}
+
+func valuesOf(v node.ValuesView, err error) (any, error) {
+	out := noValues(v)
 	for _, w := range v.Values {
-		value := Value{Key: w.Key, Index: number(w.Index), Set: time.Unix(0, w.SetNanos).UTC(), By: known(w.By, w.By != ""), Secret: w.Generation != 0}
-		switch {
-		case value.Secret:
-		case utf8.Valid(w.Value):
-			value.Value = known(string(w.Value), true)
-		default:
-			value.Base64 = known(base64.StdEncoding.EncodeToString(w.Value), true)
-		}
-		out.Values = append(out.Values, value)
+		out.Values = append(out.Values, valueOf(w))
 	}
-	return out, nil
+	return out, err
+}
+
+func valueOf(w *wire.Value) Value {
+	value := Value{Key: w.Key, Index: number(w.Index), Set: time.Unix(0, w.SetNanos).UTC(), By: known(w.By, w.By != ""), Secret: w.Generation != 0}
+	switch {
+	case value.Secret:
+	case utf8.Valid(w.Value):
+		value.Value = known(string(w.Value), true)
+	default:
+		value.Base64 = known(base64.StdEncoding.EncodeToString(w.Value), true)
+	}
+	return value
 }
 
 // Values gives those of some keys, or all; agreed asks a quorum.
