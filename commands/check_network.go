@@ -29,13 +29,15 @@ func networkReadings(s *control.Status) []reading {
 	for _, m := range s.Impaired {
 		impaired = append(impaired, m.Name+" "+m.Reason)
 	}
+	of := func(name string, value float64, what, help string) reading {
+		return reading{Name: name, Value: value, what: what, help: help}
+	}
+	rtt := of("rtt", math.Floor(s.RoundTrip*1000), "round trip "+roundTripText(s), "Round trip to the leader, or to a majority of the voters.")
+	rtt.unit, rtt.base, rtt.factor = "ms", "rtt_seconds", 0.001
 	return []reading{
-		{Name: "links", Value: float64(len(s.Links)), what: strings.Join(links, "; "), help: "Broken links between living members, bypassed or not."},
-		{Name: "impaired", Value: float64(len(impaired)), what: strings.Join(impaired, "; "), help: "Members that are up, but do not start their tasks or do not keep up with the log."},
-		{
-			Name: "rtt", Value: math.Floor(s.RoundTrip * 1000), what: "round trip " + roundTripText(s), unit: "ms", base: "rtt_seconds", factor: 0.001,
-			help: "Round trip to the leader, or to a majority of the voters.",
-		},
+		of("links", float64(len(s.Links)), strings.Join(links, "; "), "Broken links between living members, bypassed or not."),
+		of("impaired", float64(len(impaired)), strings.Join(impaired, "; "), "Members that are up, but do not start their tasks or do not keep up with the log."),
+		rtt,
 	}
 }
 

@@ -38,6 +38,9 @@
 // snapshots are made, sent and installed. Some runs end with the loss of all hosts,
 // and go on from a backup (disaster.go).
 //
+// In some runs broken, lossy or long links (link.go) stay when the other faults end.
+// Work must finish while they last, and one leader must stay (liveness.go).
+//
 // A scenario of one's own is a few lines of script.go:
 //
 //	w := sim.New(sim.Options{Seed: 1, Nodes: 3})

@@ -17,10 +17,10 @@ type bug struct {
 
 // planted returns all bugs.
 func planted() (all []bug) {
-	for _, m := range slices.Concat(mutants, timeMutants) {
+	for _, m := range slices.Concat(mutants, timeMutants, networkMutants) {
 		all = append(all, bug{mutant: m})
 	}
-	return append(all, scriptedBugs...)
+	return slices.Concat(all, scriptedBugs, probeBugs)
 }
 
 // runTest runs one test of the simulator in the module at dir. It returns "" if the test passes.

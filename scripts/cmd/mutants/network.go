@@ -1,0 +1,43 @@
+package main
+
+// networkMutants break what hb promises on half-broken networks.
+var networkMutants = []mutant{
+	{"no relay is tried", []change{{
+		"core/route/path.go",
+		"	if alive || p.rounds > 0 {\n",
+		"	if alive && p.rounds < 0 {\n",
+	}}},
+	{"timeouts ignore the round trip", []change{{
+		"core/node/read.go",
+		"n.now.Add(readAgain+2*n.condition.roundTrip)",
+		"n.now.Add(readAgain)",
+	}, {
+		"core/node/read.go",
+		"ticket < r.first || ticket > r.ticket",
+		"ticket != r.ticket",
+	}}},
+	{"a broken link is kept secret", []change{{
+		"core/node/health.go",
+		"len(report.Links)+len(report.Members) > 0 || ",
+		"len(report.Members) > 0 || ",
+	}}},
+	{"a task waits for a member that does not start it", []change{{
+		"core/dispatch/start.go",
+		"	if !open || waited < startLimit {\n",
+		"	if !open || waited < 100*startLimit {\n",
+	}}},
+	{"a task moves as unstarted without its member's refusal", []change{{
+		"core/dispatch/start.go",
+		"Reason: why, Abandoned: true,",
+		"Reason: why, Unstarted: true,",
+	}}},
+}
+
+// probeBugs show only in what hb probe prints.
+var probeBugs = []bug{
+	{mutant{"a probe puts loss in the wrong direction", []change{{
+		"core/linkprobe/link.go",
+		"	if r.Back.Sent == 0 { // the train",
+		"	if r.Out, r.Back = r.Back, r.Out; r.Back.Sent == 0 { // the train",
+	}}}, "TestAMeshShowsWhichDirectionIsCutWhoeverAsks"},
+}
