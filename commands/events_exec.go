@@ -30,12 +30,13 @@ func (c *call) execForEvent(ctx context.Context, command string, e *control.Even
 	}
 	// A name from elsewhere may hold a zero byte, which an environment cannot.
 	env := []string{"HB_EVENT_KIND=" + e.Kind, "HB_EVENT_SUBJECT=" + strings.ReplaceAll(e.Subject, "\x00", "")}
-	return c.execUntilDone(ctx, command, e.Kind+" "+e.Subject, event.String(), env)
+	return c.execUntilDone(ctx, command, e.Kind+" "+e.Subject, event.String(), env, func() bool { return false })
 }
 
-// execUntilDone runs a command again and again until it succeeds.
-func (c *call) execUntilDone(ctx context.Context, command, what, stdin string, env []string) error {
-	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
+// execUntilDone runs a command again and again until it succeeds, or until outdated
+// reports that it need not any more.
+func (c *call) execUntilDone(ctx context.Context, command, what, stdin string, env []string, outdated func() bool) error {
+	for pause := firstRetry; !outdated(); pause = min(2*pause, lastRetry) {
 		err := c.execOnce(ctx, command, stdin, env)
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err()
@@ -43,12 +44,15 @@ func (c *call) execUntilDone(ctx context.Context, command, what, stdin string, e
 		if !c.quiet {
 			fmt.Fprintf(c.stderr, "hb: %s, for %s: trying again in %v\n", render.Safe(err.Error()), render.Safe(what), pause)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
+		for left := pause; left > 0 && !outdated(); left -= firstRetry {
+			select {
+			case <-time.After(min(left, firstRetry)):
+			case <-ctx.Done():
+				return ctx.Err()
+			}
 		}
 	}
+	return nil
 }
 
 func (c *call) execOnce(ctx context.Context, command, stdin string, env []string) error {

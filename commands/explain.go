@@ -54,6 +54,9 @@ func dryRun(c *call, client *control.Client, spec control.Spec) error {
 	case err != nil:
 		return err
 	case spec.All:
+		if names, err := hostlist.Expand(spec.On); err == nil {
+			e.Candidates = slices.DeleteFunc(e.Candidates, func(m control.Candidate) bool { return !slices.Contains(names, m.Node) })
+		}
 		return printExplanation(c, e, everywhere(c, e))
 	}
 	return printExplanation(c, e, "")

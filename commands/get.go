@@ -36,7 +36,8 @@ quick succession it may print only the newest. It never goes back to an older
 one: if the cluster does, after a restore, hb says so on stderr and waits for
 the next. --exec instead runs COMMAND in a shell, now and at each change, with
 the value on stdin and the key in HB_KEY. If COMMAND fails, it runs again until
-it succeeds. Run this as a service to keep a setting where a program reads it:
+it succeeds or there is a newer value. Run this as a service to keep a setting
+where a program reads it:
 
     hb get --watch app/motd --exec 'cat >/etc/motd'
 
@@ -126,7 +127,7 @@ func (c *call) printValue(v *control.Value) error {
 	if (c.width() > 0 || c.Bool("watch")) && !strings.HasSuffix(string(b), "\n") {
 		b = append(b, '\n')
 	}
-	_, err := c.stdout.Write(b)
+	_, err := c.verbatim().Write(b)
 	return err
 }
 
@@ -153,7 +154,7 @@ func (c *call) watchValues() error {
 					continue
 				}
 				seen[v.Key] = v.Index
-				if err := c.takeValue(ctx, v); err != nil {
+				if err := c.takeValue(ctx, s.client, v); err != nil {
 					return err
 				}
 				if err := s.counted(); err != nil {
@@ -165,16 +166,30 @@ func (c *call) watchValues() error {
 	})
 }
 
-func (c *call) takeValue(ctx context.Context, v *control.Value) error {
+func (c *call) takeValue(ctx context.Context, client *control.Client, v *control.Value) error {
 	switch command := c.String("exec"); {
 	case v.Secret:
 		return secretValue(v.Key)
 	case command != "":
-		return c.execUntilDone(ctx, command, v.Key, string(v.Bytes()), []string{"HB_KEY=" + v.Key, "HB_INDEX=" + v.Index})
+		outdated := func() bool { return hasNewer(ctx, client, v) }
+		return c.execUntilDone(ctx, command, v.Key, string(v.Bytes()), []string{"HB_KEY=" + v.Key, "HB_INDEX=" + v.Index}, outdated)
 	case c.isJSON():
 		return render.JSON(c.stdout, v)
 	case len(c.words) == 1 && c.form == "table":
 		return c.printValue(v)
 	}
 	return (&render.Table{Rows: [][]string{{v.Key, inLine(v), fmt.Sprint(len(v.Bytes())), v.Index}}}).Plain(c.stdout)
+}
+
+// hasNewer reports whether the node has a later value for v's key, which the watch is
+// about to deliver.
+func hasNewer(ctx context.Context, client *control.Client, v *control.Value) bool {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	now, err := client.Values(ctx, []string{v.Key}, false)
+	if err != nil || len(now.Values) != 1 {
+		return false
+	}
+	index := now.Values[0].Index // decimal, without leading zeros
+	return len(index) > len(v.Index) || len(index) == len(v.Index) && index > v.Index
 }

@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/control"
+	"hb/core/hostlist"
 	"hb/core/wire"
 )
 
@@ -54,7 +55,7 @@ func waitingFlags() []cli.Flag {
 
 func taskFlags() []cli.Flag {
 	return grouped([]cli.Flag{
-		&cli.StringFlag{Name: "on", Usage: "run on `NODE` (a name, an ID, or @leader); implies --once"},
+		&cli.StringFlag{Name: "on", Usage: "run on `NODE` (a name, an ID, or @leader), or as with --all on each of a list like web[1-3],db; implies --once"},
 		&cli.StringSliceFlag{Name: "where", Usage: "run only on members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
 		&cli.BoolFlag{Name: "once", Usage: "never run it again: if its member fails, its result is unknown"},
 		&cli.UintFlag{Name: "retries", Usage: "if it fails, run it again, up to `N` times, on another member if possible"},
@@ -267,10 +268,18 @@ func elementFlags(c *call, spec *control.Spec) (err error) {
 	if err := eachConflict(c); err != nil {
 		return err
 	}
+	listed := hostlist.IsList(spec.On)
+	if _, err := hostlist.Expand(spec.On); listed && err != nil {
+		return usage("--on %s: %v", spec.On, err)
+	}
+	if listed && (c.IsSet("each") || spec.Array > 0 || c.Command.Name == "add") {
+		return usage("--on %s: a list is not for --each, --array or a schedule", spec.On).WithHint("tag those members with hb tag, and use --where")
+	}
+	spec.All = spec.All || listed
 	many := spec.All || spec.Array > 0 || c.IsSet("each")
 	waits := c.Command.Name == "run" || c.Bool("wait")
 	switch {
-	case spec.All && spec.Array > 0, spec.All && spec.On != "":
+	case spec.All && spec.Array > 0, spec.All && spec.On != "" && !listed:
 		return usage("--all, --array and --on: --all goes with neither")
 	case !many && (c.IsSet("parallel") || c.IsSet("max-failures")):
 		return usage("--parallel and --max-failures are for --each, --all and --array")

@@ -108,7 +108,7 @@ func (s server) wanted(r *http.Request) (*Spec, *wire.Spec, error) {
 	if err := decode(r, &want); err != nil {
 		return nil, nil, err
 	}
-	spec, fault := specOf(&want)
+	spec, fault := s.specAmong(r.Context(), want)
 	if fault != nil {
 		return nil, nil, fault
 	}

@@ -23,7 +23,7 @@ type Turns struct {
 }
 
 // wantedTurns reads the task in turns that a client describes.
-func wantedTurns(r *http.Request) (*Turns, *wire.Spec, error) {
+func (s server) wantedTurns(r *http.Request) (*Turns, *wire.Spec, error) {
 	var want Turns
 	if err := decode(r, &want); err != nil {
 		return nil, nil, err
@@ -33,7 +33,7 @@ func wantedTurns(r *http.Request) (*Turns, *wire.Spec, error) {
 		t.Bare, want.Spec.Name, want.Spec.Argv = true, "reboot", []string{"hb", "run", "--reboot"} // as lists show it
 	}
 	want.Spec.All, want.Spec.Parallel = true, max(1, want.Spec.Parallel)
-	spec, fault := specOf(&want.Spec)
+	spec, fault := s.specAmong(r.Context(), want.Spec)
 	if fault != nil {
 		return nil, nil, fault
 	}
@@ -43,7 +43,7 @@ func wantedTurns(r *http.Request) (*Turns, *wire.Spec, error) {
 
 // explainTurns says on which members a task in turns could run, and makes none.
 func (s server) explainTurns(r *http.Request) (any, error) {
-	_, spec, err := wantedTurns(r)
+	_, spec, err := s.wantedTurns(r)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (s server) explainTurns(r *http.Request) (any, error) {
 
 // submitTurns submits a task in turns. Who may not drain a member may not do so.
 func (s server) submitTurns(r *http.Request) (any, error) {
-	want, spec, err := wantedTurns(r)
+	want, spec, err := s.wantedTurns(r)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,42 @@
+package control
+
+import (
+	"context"
+	"slices"
+
+	"hb/core"
+	"hb/core/hostlist"
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+// specAmong is specOf for a task that is submitted now. With All, its On may be a
+// list of the members that it is for.
+func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fault) {
+	if !want.All || want.On == "" {
+		return specOf(&want)
+	}
+	names, err := hostlist.Expand(want.On)
+	if err != nil {
+		return nil, core.Faultf(core.CodeUsage, "on %.80q: %v", want.On, err)
+	}
+	want.On = ""
+	spec, fault := specOf(&want)
+	if fault != nil {
+		return nil, fault
+	}
+	view, err := one[node.MembersView](ctx, s, node.GetMembers{})
+	if err != nil {
+		return nil, core.Faultf(core.CodeBusy, "cannot list the members: %v", err)
+	}
+	for _, name := range names {
+		id, fault := view.Find(name)
+		if fault != nil {
+			return nil, fault
+		}
+		spec.Among = append(spec.Among, uint64(id))
+	}
+	slices.Sort(spec.Among)
+	spec.Among = slices.Compact(spec.Among)
+	return spec, nil
+}

@@ -1,0 +1,84 @@
+package hostlist
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// mostExpanded bounds how many names a list may stand for.
+const mostExpanded = 10_000
+
+// IsList reports whether a word is written as a list, and not as one name.
+func IsList(word string) bool { return strings.ContainsAny(word, ",[") }
+
+// Expand returns the names of a list such as web[01-03,7].lan,db1, in order and
+// each once. A range keeps the width of its first number.
+func Expand(list string) ([]string, error) {
+	var names []string
+	seen := map[string]bool{}
+	for rest, more := list, true; more; {
+		var word string
+		word, rest, more = cutWord(rest)
+		some, err := expandWord(word, mostExpanded-len(names))
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range some {
+			if !seen[name] {
+				seen[name], names = true, append(names, name)
+			}
+		}
+	}
+	return names, nil
+}
+
+// cutWord cuts a list at its first comma outside of brackets.
+func cutWord(list string) (word, rest string, more bool) {
+	open := false
+	for i := range len(list) {
+		switch list[i] {
+		case '[', ']':
+			open = list[i] == '['
+		case ',':
+			if !open {
+				return list[:i], list[i+1:], true
+			}
+		}
+	}
+	return list, "", false
+}
+
+// expandWord returns the names of one member of a list, which may be at most room.
+func expandWord(word string, room int) ([]string, error) {
+	word = strings.TrimSpace(word)
+	prefix, rest, ranged := strings.Cut(word, "[")
+	ranges, suffix, closed := strings.Cut(rest, "]")
+	switch {
+	case word == "":
+		return nil, fmt.Errorf("a member of the list is empty")
+	case ranged != closed || strings.ContainsAny(prefix+suffix, "[],"):
+		return nil, fmt.Errorf("%q: expected one pair of brackets, as in web[1-3]", word)
+	case !ranged && room > 0:
+		return []string{word}, nil
+	}
+	var names []string
+	for span := range strings.SplitSeq(ranges, ",") {
+		first, last, is := strings.Cut(span, "-")
+		if !is {
+			last = first
+		}
+		from, err := strconv.ParseUint(first, 10, 31)
+		to, err2 := strconv.ParseUint(last, 10, 31)
+		switch {
+		case room <= 0 || err == nil && err2 == nil && to >= from && int(to-from) >= room-len(names):
+			return nil, fmt.Errorf("the list has more than %d names", mostExpanded)
+		case err != nil || err2 != nil || to < from:
+			return nil, fmt.Errorf("%q: expected a number or a rising range, as in web[1-3,7]", span)
+		}
+		for n := from; n <= to; n++ {
+			names = append(names, fmt.Sprintf("%s%0*d%s", prefix, len(first), n, suffix))
+		}
+	}
+	return names, nil
+}
