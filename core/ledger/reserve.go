@@ -101,9 +101,10 @@ func (s *State) room(spec *wire.Spec, scheduled bool, elements int) *wire.Verdic
 	return v
 }
 
-// QueueFull reports whether a new task needs a reserve.
+// QueueFull reports whether the open tasks are within a hundredth of their limit, or beyond it:
+// tasks keep ending while a user's submits are refused.
 func (s *State) QueueFull() bool {
-	return s.Open() >= s.bounds.open || s.tasks.openBytes >= s.bounds.openBytes
+	return s.Open() >= s.bounds.open-s.bounds.open/100 || s.tasks.openBytes >= s.bounds.openBytes-s.bounds.openBytes/100
 }
 
 // Busiest returns the user with the most open tasks, and their number.
