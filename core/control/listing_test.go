@@ -1,10 +1,12 @@
 package control
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -39,6 +41,18 @@ func TestALongListOfTasksIsAskedForInPages(t *testing.T) {
 		}
 		if (got.Next == nil) != (want == all) || got.Next != nil && *got.Next != fmt.Sprintf("%d-0", want) {
 			t.Errorf("%q: next is %v", query, got.Next)
+		}
+	}
+}
+
+func TestValuesAreWrittenOneAtATime(t *testing.T) {
+	values := slices.Repeat([]*wire.Value{{Key: "k", Value: bytes.Repeat([]byte("x"), ledger.MaxValueBytes)}}, 100)
+	b := backend(func(node.Request) []node.Reply { return last(node.ValuesView{Values: values}) })
+	for _, path := range []string{"/v1/values", "/v1/values/watch"} {
+		writes := 0
+		adminServer(b).ServeHTTP(stalled{httptest.NewRecorder(), func() { writes++ }}, httptest.NewRequest("GET", path, nil))
+		if writes < len(values) {
+			t.Errorf("%s: %d values were written in %d pieces", path, len(values), writes)
 		}
 	}
 }

@@ -78,17 +78,34 @@ func (s server) owned(find finder, verb string, inner handler) handler {
 	}
 }
 
+// checkSession returns an error if a request names another user's session of a lock.
+func (s server) checkSession(r *http.Request) error {
+	c := callerOf(r.Context())
+	if c.Right >= Admin {
+		return nil
+	}
+	res, err := lockInBody(s, r)
+	if err != nil {
+		return err
+	}
+	return c.checkOwner(res)
+}
+
 // ownSession returns a streamer that does not continue another user's session of a lock.
 func (s server) ownSession(inner streamer) streamer {
 	return func(r *http.Request) (node.Request, func(any) any, error) {
-		if c := callerOf(r.Context()); c.Right < Admin {
-			res, err := lockInBody(s, r)
-			if err == nil {
-				err = c.checkOwner(res)
-			}
-			if err != nil {
-				return nil, nil, err
-			}
+		if err := s.checkSession(r); err != nil {
+			return nil, nil, err
+		}
+		return inner(r)
+	}
+}
+
+// inOwnSession is ownSession for a handler.
+func (s server) inOwnSession(inner handler) handler {
+	return func(r *http.Request) (any, error) {
+		if err := s.checkSession(r); err != nil {
+			return nil, err
 		}
 		return inner(r)
 	}

@@ -49,7 +49,7 @@ var access = map[string]struct {
 	"GET /v1/locks":          {Read, anybodys},
 	"POST /v1/locks":         {Submit, ownersAlways},
 	"POST /v1/locks/release": {Submit, ownersAlways},
-	"POST /v1/locks/renew":   {Submit, withOwnersOnly},
+	"POST /v1/locks/renew":   {Submit, ownersAlways},
 	"POST /v1/locks/move":    {Admin, anybodys},
 	"POST /v1/leader/run":    {Submit, ownersAlways},
 

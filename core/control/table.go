@@ -52,7 +52,7 @@ func (s server) routes() map[string]route {
 		"GET /v1/locks":          {Read, handler(s.locks)},
 		"POST /v1/locks":         {Submit, s.stream(s.ownSession(s.lock))},
 		"POST /v1/locks/release": {Submit, s.owned(lockInBody, "released", s.releaseLock)},
-		"POST /v1/locks/renew":   {Submit, s.owned(lockInBody, unaudited, s.renewLock)},
+		"POST /v1/locks/renew":   {Submit, s.inOwnSession(s.renewLock)},
 		"POST /v1/locks/move":    {Admin, handler(s.moveLock)},
 		"POST /v1/leader/run":    {Submit, s.stream(s.ownSession(s.leaderRun))},
 
