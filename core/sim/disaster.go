@@ -19,6 +19,7 @@ type disaster struct {
 	snapshot []byte
 	disk     *Disk
 	host     int
+	waiting  core.TaskID // a --once task that is in the backup, and runs after it
 }
 
 // planDisaster has a backup made at some moment of the run, if the run is to end so.
@@ -34,7 +35,14 @@ func (w *World) planDisaster() *disaster {
 // rising only if the backup is not dated in the future.
 func (d *disaster) backUp() {
 	w := d.w
-	if d.host = w.Leader(); d.host < 0 || !w.hasThreeVoters() || w.hosts[d.host].part.Last != w.referee.log.end() ||
+	if d.host = w.Leader(); d.host >= 0 && !w.Task(d.waiting).GetHeld() && w.now < w.options.Time-w.options.Quiet {
+		d.waiting = w.mintTask()
+		spec := &wire.Spec{Name: "pay", Argv: []string{Work, "10ms"}, Once: true, AtNanos: int64(epoch + w.now + 3*time.Second)}
+		w.Ask(d.host, node.SubmitTask{Task: d.waiting, Spec: spec})
+		w.after(time.Second, d.backUp)
+		return
+	}
+	if d.host < 0 || !w.hasThreeVoters() || w.hosts[d.host].part.Last != w.referee.log.end() ||
 		w.referee.ledger.Wall() > int64(epoch+w.now) {
 		w.after(time.Second, d.backUp)
 		return
