@@ -104,6 +104,9 @@ func statusPage(s *control.Status, members []control.Member) [][2]string {
 	case s.Health == "no-quorum" && s.Plight == nil: // it has just started, or nobody answers as it should
 		page = append(page, [2]string{"to do", "wait for an election; if it stays so: hb doctor says more"})
 	}
+	if s.Paused {
+		page = append(page, [2]string{"paused", pausedText(s)})
+	}
 	if s.Plight != nil {
 		page = append(page, [2]string{"no leader", *s.Plight}, [2]string{"to do", orEmpty(s.ToDo)})
 	}
@@ -168,4 +171,12 @@ func zeroed(position *string) string {
 		return "0"
 	}
 	return *position
+}
+
+// pausedText says that the cluster is paused. It returns "" if it is not.
+func pausedText(s *control.Status) string {
+	if !s.Paused {
+		return ""
+	}
+	return "no task starts since the restore, until hb resume --cluster"
 }

@@ -153,6 +153,7 @@ func statusOf(v node.StatusView, members node.MembersView) Status {
 		Unconfined:   text(v.Unconfined),
 		Unlimited:    append([]string{}, v.Unlimited...),
 		RunOnce:      text(v.OnceBy),
+		Paused:       v.Paused,
 	}
 	for _, id := range v.Voters {
 		out.Voters = append(out.Voters, Named{ID: known(id.String(), true), Name: text(who[id])})
@@ -200,6 +201,7 @@ func votersOf(v node.VotersView, members node.MembersView) Voters {
 			voting = append(voting, m.ID)
 		}
 	}
+	out.WrongClocks = wrongClocksOf(v.Clocks)
 	out.Survives = survives(voting, v.Faults, members)
 	return out
 }

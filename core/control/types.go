@@ -109,6 +109,8 @@ type Status struct {
 	// RunOnce is a member whose hb.toml has run_once = true, so that the cluster runs
 	// each task at most once; null: there is none.
 	RunOnce *string `json:"run_once"`
+	// Paused reports that the cluster was restored with --paused, and starts no tasks.
+	Paused bool `json:"paused"`
 	// Files is how much space the files of tasks take on this node's disk; null: none.
 	Files *Stored `json:"files"`
 	// Links are the broken links between living members, as far as they have been used
@@ -149,6 +151,9 @@ type Voters struct {
 	Changing bool    `json:"changing"` // a change of the voters is under way
 	Settled  *bool   `json:"settled"`  // the leader has nothing left to change
 	Members  []Voter `json:"members"`
+	// WrongClocks are those of the voters and of this node that disagree with most voters
+	// or, if no clock has a majority, with this node.
+	WrongClocks []WrongClock `json:"wrong_clocks"`
 }
 
 // Voter is one member's part in the log.
