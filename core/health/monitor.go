@@ -12,8 +12,9 @@ const (
 	// avoidAfter is how long a member may have no path before it gets no new
 	// tasks, and downAfter before it is put down. A relay is found within the
 	// first; the second outlasts a few rounds of the search.
-	avoidAfter = time.Second
-	downAfter  = 5 * time.Second
+	avoidAfter  = time.Second
+	downAfter   = 5 * time.Second
+	downPeriods = 5
 	// behindAfter is how long a member's log may stand still while it lacks
 	// entries: more than the interval of an idle member's load reports.
 	behindAfter = 15 * time.Second
@@ -72,6 +73,9 @@ type (
 	Look struct {
 		Members []Observation
 		Commit  uint64
+		// Period is the failure detector's. A member is not put down for want of a path
+		// before the detector could have found it dead.
+		Period time.Duration
 	}
 
 	// Links brings all broken links of one member, as it sees them.
@@ -193,7 +197,7 @@ func (m *Monitor) look(now core.Instant, ev Look) {
 		if s.verdict == Behind || s.verdict == NotStarting {
 			impaired = append(impaired, &wire.Impaired{Node: uint64(o.Node), Reason: s.verdict.String(), Votes: s.verdict.Votes()})
 		}
-		if o.NoPath >= downAfter {
+		if o.NoPath >= max(downAfter, downPeriods*ev.Period) {
 			down = append(down, o)
 		}
 	}

@@ -62,12 +62,14 @@ func (n *Node) agree() {
 		}
 		m, known := n.ledger.Member(row.ID)
 		stands := known && m.State != ledger.Left && core.Instance(m.Row.Instance) <= row.Instance
+		// A suspicion that nobody confirms may last for as long as a link is broken.
+		alive := row.Status == core.Alive || row.Status == core.Suspect && n.membership.Unreachable(row.ID) && n.routes.Confirmed(n.now, row.ID)
 		switch {
 		case row.Status == core.Left && stands:
 			left.Ids, left.Instances = append(left.Ids, uint64(row.ID)), append(left.Instances, m.Row.Instance)
 		case row.Status == core.Alive && n.unmet[row.ID] != nil:
 			n.greet(row)
-		case row.Status == core.Alive && (!known || n.stale(m, row)):
+		case alive && (!known || n.stale(m, row)):
 			// What would be refused, like a name that another has, is not proposed every second.
 			if r := member.ToWire(n.now, row); n.ledger.CheckRow(r) == nil {
 				up.Rows = append(up.Rows, r)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,6 +26,9 @@ const (
 	// reportOverdue is when the leader misses a member's load reports: two in a
 	// row are lost by then.
 	reportOverdue = 2*loadIdle + loadIdle/2
+	// greetPatience is for how many periods a new member may not answer the leader's
+	// datagrams before a path to it is sought.
+	greetPatience = 3
 	// longestRTT bounds the round trip that timeouts follow.
 	longestRTT = time.Second
 )
@@ -120,7 +124,7 @@ func (n *Node) observe() {
 	}
 	if n.leading {
 		n.linksCame(n.self.id, n.ownLinks())
-		n.monitors.do(n.now, health.Look{Members: n.observations(), Commit: n.replog.Commit()})
+		n.monitors.do(n.now, health.Look{Members: n.observations(), Commit: n.replog.Commit(), Period: n.opts.Period})
 		n.reportHealth()
 	}
 	if watched := n.linksToWatch(); !slices.Equal(watched, c.watched) {
@@ -131,8 +135,8 @@ func (n *Node) observe() {
 }
 
 // linksToWatch returns the members whose links this node probes while they are
-// idle. Each link between two voters has one watcher: the leader, or else the
-// lower ID.
+// idle. The leader and its voters watch each other; of two followers, the lower ID
+// watches. The leader also watches members that gossip cannot settle.
 func (n *Node) linksToWatch() (ids []core.NodeID) {
 	leader := n.leader().id
 	for _, id := range n.voterNodes() {
@@ -142,20 +146,20 @@ func (n *Node) linksToWatch() (ids []core.NodeID) {
 	}
 	if n.leading {
 		for _, m := range n.ledger.Members() {
-			if m.State == ledger.Down && (m.Reason == ledger.Unreachable || m.Reason == reasonUnsteady) {
-				ids = append(ids, core.NodeID(m.Row.Id))
+			id := core.NodeID(m.Row.Id)
+			if m.State == ledger.Down && (m.Reason == ledger.Unreachable || m.Reason == reasonUnsteady) || n.membership.Unreachable(id) {
+				ids = append(ids, id)
 			}
 		}
-	} else if leader != 0 && leader != n.self.id && (len(n.ownLinks()) > 0 || n.votes() && !n.measures(leader)) {
+		for _, id := range slices.Sorted(maps.Keys(n.unmet)) {
+			if greeted := n.unmet[id].first; greeted != 0 && n.now.Sub(greeted) >= greetPatience*n.opts.Period {
+				ids = append(ids, id)
+			}
+		}
+	} else if leader != 0 && leader != n.self.id && (len(n.ownLinks()) > 0 || n.votes()) {
 		ids = append(ids, leader)
 	}
 	return ids
-}
-
-// measures reports whether the failure detector knows the round trip to a member.
-func (n *Node) measures(id core.NodeID) bool {
-	_, known := n.membership.RTT(id)
-	return known
 }
 
 // observations returns what this leader knows of each member that is up.
@@ -170,7 +174,7 @@ func (n *Node) observations() (all []health.Observation) {
 		o := health.Observation{
 			Node: id, Instance: core.Instance(m.Row.Instance), NoSlots: p.loaded && p.load.Slots == 0, Index: p.applied, At: p.heard,
 		}
-		if row, ok := n.membership.Table().Get(id); ok && row.Status == core.Alive && row.Instance == o.Instance {
+		if row, ok := n.membership.Table().Get(id); ok && (row.Status == core.Alive || row.Living() && n.membership.Unreachable(id)) {
 			o.NoPath = n.routes.Unreachable(n.now, id) // for any other the failure detector decides
 		}
 		if index, votes := match[core.RaftID(m.Row.Raft)]; votes {

@@ -40,10 +40,8 @@ func (n *Node) newRoutes() *route.Machine {
 			return n.leader().id == id || n.leading && ok && m.State == ledger.Up
 		},
 		RTT: func(id core.NodeID) time.Duration {
-			if rtt, known := n.membership.RTT(id); known {
-				return min(rtt, longestRTT)
-			}
-			return 0
+			row, _ := n.membership.Table().Get(id)
+			return min(max(0, n.currentRTT(row)), longestRTT)
 		},
 	})
 }
@@ -125,6 +123,9 @@ func (n *Node) probeCame(from core.NodeID, p *wire.PathProbe) {
 		n.linksCame(from, p.Links)
 	}
 	if p.Reply {
+		if row, known := n.membership.Table().Get(from); known {
+			n.met(from, row.Instance)
+		}
 		n.routings.do(n.now, route.Answered{Peer: from, Nonce: p.Nonce})
 		return
 	}

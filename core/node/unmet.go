@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+
 	"hb/core"
 	"hb/core/ledger"
 	"hb/core/member"
@@ -20,6 +22,7 @@ type unmet struct {
 	instance core.Instance
 	why      string       // what its announcement will say
 	greeted  core.Instant // when the leader last asked whether it is there; 0 never
+	first    core.Instant // when it first did
 }
 
 // meetLater notes a member that nobody here has heard yet.
@@ -50,7 +53,7 @@ func (n *Node) met(id core.NodeID, instance core.Instance) {
 func (n *Node) greet(row member.Row) {
 	u := n.unmet[row.ID]
 	if u.greeted == 0 || n.now.Sub(u.greeted) >= n.opts.Period {
-		u.greeted = n.now
+		u.greeted, u.first = n.now, cmp.Or(u.first, n.now)
 		n.clients.tickets++
 		n.memberships.do(n.now, membership.Reach{Ticket: n.clients.tickets, Target: row.ID, Addr: row.Addr})
 	}

@@ -304,3 +304,27 @@ func TestARollingRunSparesTheOnlyRelayBetweenVoters(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// The leader hears of such a member only through others, also when it is new or has restarted.
+func TestAMemberThatOnlyARelayReachesIsAgreedUp(t *testing.T) {
+	w := New(Options{Seed: 13, Nodes: 4})
+	t.Cleanup(w.Close)
+	w.Start(3)
+	passes(t, w, 10*time.Second)
+	setBoth(w, 0, 3, cutLink)
+	setBoth(w, 2, 3, cutLink)
+	for life := range uint32(2) {
+		w.Kill(3)
+		w.Restart(3)
+		up := func() bool {
+			m, _ := w.referee.ledger.Member(w.hosts[3].identity())
+			return m.GetState() == ledger.Up && m.Row.Instance == life+1
+		}
+		if err := w.Until(up, 30*time.Second); err != nil {
+			t.Fatal(err)
+		}
+		if w.CheckLiveness(); w.Err() != nil {
+			t.Fatal(w.Err())
+		}
+	}
+}
