@@ -69,6 +69,7 @@ const (
 	FeaturesReserves    Features = 6 // users who hold little of a shared limit get more when it is reached
 	FeaturesDigest      Features = 6 // the ledger has a digest of the entries that led to it
 	FeaturesRewind      Features = 6 // a schedule whose last time lies in the future is rewound
+	FeaturesTurnState   Features = 6 // rolling runs remember reboots, others' drains and standbys, and repeat their checks
 	FeaturesServices    Features = 6 // locks know their services, who is ready to take over, and can be moved
 	FeaturesPause       Features = 6 // a restored cluster may be paused
 	FeaturesLinkProbes  Features = 6 // members answer datagrams that measure links

@@ -55,6 +55,8 @@ func (s *State) settleFailure(o *Outcome, e *entry, r *wire.Result) {
 	t := closeAttempt(e.task, Ended, r)
 	t.Failures++
 	switch {
+	case s.repeatsCheck(o, t, r):
+		s.queueAgain(o, e, t, "repeated after "+Ending(r))
 	case t.Failures <= t.Spec.Retries:
 		s.queueAgain(o, e, t, fmt.Sprintf("retry %d of %d after %s", t.Failures, t.Spec.Retries, Ending(r)))
 	case r.TimedOut:

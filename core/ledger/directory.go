@@ -61,6 +61,9 @@ func (s *State) rowUp(o *Outcome, row *wire.Row) {
 	m := &wire.Agreed{Row: lasting, State: Up, SinceNanos: s.wall, Index: s.applied}
 	if known && old.State != Left {
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
+		if m.TurnState = proto.CloneOf(old.TurnState); m.TurnState != nil && row.Instance > old.Row.Instance {
+			m.TurnState.Rebooting = false
+		}
 	}
 	if known && old.State == Up && old.Row.Instance == row.Instance {
 		m.SinceNanos = old.SinceNanos // a new address or tag: it was up all the time
@@ -105,6 +108,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		}
 		if state != Left {
 			m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
+			m.TurnState = old.TurnState
 		}
 		s.setMember(m)
 		o.Members = append(o.Members, m)
@@ -135,6 +139,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 		o.Verdict = refuse(core.CodeBadInput, "member %s: hb can end the tasks there only while the member is drained", old.Row.Name)
 		return
 	case old.Drained == c.On && old.Evict == c.Evict && (len(c.Turn) == 0 || bytes.Equal(c.Turn, old.Turn)):
+		s.redrain(o, old, c)
 		return
 	}
 	if len(c.Turn) > 0 {
@@ -144,8 +149,9 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 	}
 	m := &wire.Agreed{
 		Row: old.Row, State: old.State, Reason: old.Reason, SinceNanos: old.SinceNanos, Index: s.applied,
-		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn,
+		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn, TurnState: s.turnStateAfter(old, c),
 	}
+	s.expectBack(o, c)
 	if c.On && len(c.Turn) == 0 {
 		m.Turn = old.Turn
 	}

@@ -74,7 +74,9 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 			continue // what a task needs says for which members it is, too
 		}
 		why := m.State
-		if m.State == Up {
+		if s.inOtherRun(spec, m) {
+			why = Unfit(spec, m.Offer)
+		} else if m.State == Up {
 			why = Objection(spec, m)
 		}
 		if why == "" {

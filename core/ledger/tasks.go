@@ -138,6 +138,9 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 		t.Attempts = t.Attempts[len(t.Attempts)-KeepAttempts:]
 	}
 	s.replace(o, e, t)
+	if Reboots(t) {
+		s.reviseTurn(o, c.Node, func(t *wire.TurnState) { t.Rebooting = true })
+	}
 	o.Events = append(o.Events, Event{"task-assigned", Name(t), fmt.Sprintf("attempt %d on %s", c.Attempt, m.Row.Name)})
 }
 

@@ -151,6 +151,8 @@ func (s *State) AwaitsTurn(t *wire.Task) string {
 	}
 	_, at := stepOf(t)
 	switch {
+	case m.TurnState.GetCheckPaused():
+		return "the check of " + m.Row.Name + " has failed, and is repeated"
 	case at > 0 && s.stepBefore(t).status() != Succeeded:
 		return "the step before it has not ended"
 	case at == 0 && len(s.tasks.on[core.NodeID(t.Target)]) > 0:
@@ -222,8 +224,12 @@ func (s *State) Turns(task core.TaskID) (turns []Turn) {
 	return turns
 }
 
-// endTurn ends the drain of a member whose last step has succeeded.
+// endTurn ends the drain of a member whose last step has succeeded, unless somebody else
+// has drained it, too.
 func (s *State) endTurn(o *Outcome, t *wire.Task) {
+	if Reboots(t) && (t.Status == Succeeded || t.Status == Failed) {
+		s.reviseTurn(o, t.Target, func(t *wire.TurnState) { t.Rebooting = false })
+	}
 	old := s.members[core.NodeID(t.Target)]
 	if !inTurns(t) || t.Status != Succeeded || old == nil || !bytes.Equal(old.Turn, t.Parent) {
 		return
@@ -232,10 +238,11 @@ func (s *State) endTurn(o *Outcome, t *wire.Task) {
 		return
 	}
 	m := proto.CloneOf(old)
-	m.Drained, m.Evict, m.Turn, m.Index = false, false, nil, s.applied
+	keep := old.TurnState.GetKeepDrained()
+	m.Drained, m.Evict, m.Turn, m.TurnState, m.Index = keep, keep && old.Evict, nil, nil, s.applied
 	s.setMember(m)
 	o.Members = append(o.Members, m)
-	if old.Drained {
+	if old.Drained && !keep {
 		o.Events = append(o.Events, drainEvent(o, m, old.Turn))
 	}
 }

@@ -36,7 +36,8 @@ func (b *book) step(n uint32) core.TaskID { return ElementID(tid(1), n) }
 // does runs a step that is to be granted now, with an exit code.
 func (b *book) does(n uint32, node uint64, exit int32) {
 	b.Helper()
-	o := b.yes(assignTo(b.step(n), 1, node, 1))
+	e, _ := b.Task(b.step(n))
+	o := b.yes(assignTo(b.step(n), NextAttempt(e), node, 1))
 	b.yes(ended(b.step(n), core.Fence(OpenAttempt(o.Task).Fence), &wire.Result{Exit: exit}))
 }
 
@@ -91,7 +92,9 @@ func TestAStepThatFailsLeavesItsMemberDrainedAndTheOthersAlone(t *testing.T) {
 	b.yes(turn(1, 1))
 	b.does(1, 1, 0)
 	b.does(2, 1, 0)
-	b.does(3, 1, 7)
+	for b.does(3, 1, 7); b.members[1].TurnState.GetCheckPaused(); b.does(3, 1, 7) {
+		b.yes(turn(1, 1)) // the leader has the check repeated
+	}
 	p, _ := b.Task(tid(1))
 	if m, _ := b.Member(1); !m.Drained || p.Status != Failed || p.Result.Exit != 7 {
 		t.Fatalf("it ends as %s with %v, and the member is %v", p.Status, p.Result, m)

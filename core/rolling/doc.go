@@ -14,4 +14,9 @@
 // successor. Of the voters, never more are away than the others can do without: a member that
 // votes waits until enough of them are up, whatever the task says, unless it is the only
 // voter, which no time would suit better.
+//
+// One task gives turns at a time. A member that an earlier task has told to reboot counts as
+// having its turn until it is back. Of the members that run a service under one lock, one has
+// its turn at a time, and the holder only when the others could take over (services.go). A
+// task in which no member has had its turn for its time limit fails.
 package rolling

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -68,13 +69,16 @@ type Effect struct {
 
 // Machine knows which tasks go over the members. It is idle until Led.
 type Machine struct {
-	opt     Options
-	leading bool
-	next    core.Instant
-	tasks   map[core.TaskID]string       // that are under way; what keeps each from going on
-	flying  map[core.NodeID]core.Instant // whose turn was proposed; until when that counts
-	away    map[core.NodeID]core.Instant // who is down and has steps left; since when, as this leader knows
-	effects []Effect
+	opt      Options
+	leading  bool
+	next     core.Instant
+	tasks    map[core.TaskID]string       // that are under way; what keeps each from going on
+	flying   map[core.NodeID]core.Instant // whose turn was proposed; until when that counts
+	away     map[core.NodeID]core.Instant // who is down and has steps left; since when, as this leader knows
+	stalled  map[core.TaskID]core.Instant // since when no member has had its turn
+	checkAt  map[core.NodeID]core.Instant // when a failed check is repeated
+	settling map[string]core.Instant      // by session of a lock: since when it is there outside a turn
+	effects  []Effect
 }
 
 // New makes a machine that does not lead.
@@ -90,6 +94,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Led:
 		m.leading, m.tasks = true, map[core.TaskID]string{}
 		m.flying, m.away = map[core.NodeID]core.Instant{}, map[core.NodeID]core.Instant{}
+		m.stalled, m.checkAt, m.settling = map[core.TaskID]core.Instant{}, map[core.NodeID]core.Instant{}, nil
 		l := m.opt.Ledger()
 		m.note(l.QueuedTasks())
 		m.note(l.OpenGrants())
@@ -139,16 +144,31 @@ func (m *Machine) note(records []*wire.Task) {
 
 // look gives turns to members, for each task.
 func (m *Machine) look(now core.Instant) {
+	var runs []*wire.Task
 	for _, id := range slices.SortedFunc(maps.Keys(m.tasks), func(a, b core.TaskID) int { return bytes.Compare(a[:], b[:]) }) {
 		t, known := m.opt.Ledger().Task(id)
 		if !known || ledger.IsFinal(t.Status) {
 			delete(m.tasks, id)
+			delete(m.stalled, id)
 			continue
 		}
 		m.next = now.Add(again)
-		if t.Status == ledger.Running {
+		runs = append(runs, t)
+	}
+	if len(runs) == 0 {
+		m.settling = nil
+		return
+	}
+	m.watchWaiters(now)
+	current := m.current(runs)
+	for _, t := range runs {
+		switch {
+		case t.Status != ledger.Running:
+		case t == current:
 			m.giveUp(now, t)
-			m.goOn(now, id, int(t.Spec.Parallel))
+			m.goOn(now, t)
+		default:
+			m.stall(now, t, fmt.Sprintf("task %v goes over the members first", core.TaskID(current.Id)), false)
 		}
 	}
 }
@@ -178,13 +198,13 @@ func (m *Machine) giveUp(now core.Instant, t *wire.Task) {
 }
 
 // goOn gives the next members of a task their turn, if there is room.
-func (m *Machine) goOn(now core.Instant, id core.TaskID, parallel int) {
-	l := m.opt.Ledger()
+func (m *Machine) goOn(now core.Instant, t *wire.Task) {
+	l, id := m.opt.Ledger(), core.TaskID(t.Id)
 	var waiting []core.NodeID
 	busy, missed, fault := 0, "", false
 	for _, turn := range l.Turns(id) {
-		if row, known := l.Member(turn.Node); known && turn.Begun && !turn.Over && row.State != ledger.Up {
-			t, _ := l.Task(id)
+		row, known := l.Member(turn.Node)
+		if known && turn.Begun && !turn.Over && row.State != ledger.Up {
 			missed = fmt.Sprintf("%s is down, and has %v to come back", row.Row.Name, core.FormatDuration(ledger.ReturnWithin(t.Spec)))
 			fault = fault || row.Reason != ledger.Shutdown && row.Reason != ledger.Restart // a reboot is what turns are for
 		}
@@ -195,6 +215,9 @@ func (m *Machine) goOn(now core.Instant, id core.TaskID, parallel int) {
 		case turn.Begun && !turn.Given: // somebody has resumed it on the way
 			m.give(now, id, turn.Node)
 			busy++
+		case turn.Begun && row.GetTurnState().GetCheckPaused():
+			m.repeatCheck(now, id, turn.Node)
+			busy++
 		case turn.Begun:
 			busy++
 		default:
@@ -204,33 +227,45 @@ func (m *Machine) goOn(now core.Instant, id core.TaskID, parallel int) {
 	slices.SortFunc(waiting, func(a, b core.NodeID) int {
 		return cmp.Or(cmp.Compare(m.rank(a), m.rank(b)), cmp.Compare(nameOf(l, a), nameOf(l, b)))
 	})
-	why := ""
-	for _, node := range waiting {
-		row, _ := l.Member(node)
-		switch {
-		case busy >= parallel:
-			m.say(id, missed, fault)
-			return
-		case row.GetState() != ledger.Up:
-			why = cmp.Or(why, nameOf(l, node)+" is down")
-			continue
-		case node == m.opt.Self && busy > 0:
-			return
-		case !m.spared(now, node): // nor does another lead then: it would hand over in its turn
-			why = cmp.Or(why, "without "+nameOf(l, node)+" too few of the voters would be there")
-			continue
-		case node == m.opt.Self && m.opt.Heir():
-			m.effects = append(m.effects, Effect{HandOver: true})
-			return
-		}
-		m.give(now, id, node)
-		busy++
-	}
-	if busy > 0 {
+	given, why, warn := m.giveTurns(now, t, waiting, busy)
+	if busy+given > 0 {
+		delete(m.stalled, id)
 		m.say(id, missed, fault)
 	} else {
-		m.say(id, why, true)
+		m.stall(now, t, why, warn)
 	}
+}
+
+// giveTurns gives waiting members their turn, beside those that are busy with theirs. It
+// returns how many, and why not more; warn says that this is a fault.
+func (m *Machine) giveTurns(now core.Instant, t *wire.Task, waiting []core.NodeID, busy int) (given int, why string, warn bool) {
+	l, id := m.opt.Ledger(), core.TaskID(t.Id)
+	away := m.rebooting(id)
+	if busy += len(away); len(away) > 0 {
+		why, warn = strings.Join(away, ", ")+" was told to reboot, and is not back; hb resume NODE overrides that", true
+	}
+	for _, node := range waiting {
+		row, _ := l.Member(node)
+		if busy+given >= int(t.Spec.Parallel) {
+			break
+		}
+		switch needed := m.serviceObjection(now, id, node); {
+		case row.GetState() != ledger.Up || row.TurnState.GetRebooting():
+			why, warn = cmp.Or(why, nameOf(l, node)+" is down"), true
+		case node == m.opt.Self && busy+given > 0:
+		case !m.spared(now, node): // nor does another lead then: it would hand over in its turn
+			why, warn = cmp.Or(why, "without "+nameOf(l, node)+" too few of the voters would be there"), true
+		case needed != "":
+			why = cmp.Or(why, needed)
+		case node == m.opt.Self && m.opt.Heir():
+			m.effects = append(m.effects, Effect{HandOver: true})
+			return given, nameOf(l, node) + " hands the leadership over first", false
+		default:
+			m.give(now, id, node)
+			given++
+		}
+	}
+	return given, why, warn
 }
 
 func (m *Machine) give(now core.Instant, id core.TaskID, node core.NodeID) {
@@ -264,7 +299,7 @@ func (m *Machine) spared(now core.Instant, node core.NodeID) bool {
 	voters := m.opt.Voters()
 	away := func(id core.NodeID) bool {
 		row, known := m.opt.Ledger().Member(id)
-		return !known || row.State != ledger.Up || now < m.flying[id] || m.inTurn(row)
+		return !known || row.State != ledger.Up || now < m.flying[id] || m.inTurn(row) || row.TurnState.GetRebooting()
 	}
 	if len(voters) == 1 || m.opt.Quorum(func(id core.NodeID) bool { return id == node || away(id) }) {
 		return true

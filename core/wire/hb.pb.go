@@ -9831,9 +9831,11 @@ func (x *Ledger) GetHealth() *Health {
 type Lock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Sessions      []*LockSession         `protobuf:"bytes,2,rep,name=sessions,proto3" json:"sessions,omitempty"`       // in the order of asking, holders first
-	Succession    *Succession            `protobuf:"bytes,320,opt,name=succession,proto3" json:"succession,omitempty"` // if set, the record stays without sessions
-	Move          *MoveLock              `protobuf:"bytes,321,opt,name=move,proto3" json:"move,omitempty"`             // under way
+	Sessions      []*LockSession         `protobuf:"bytes,2,rep,name=sessions,proto3" json:"sessions,omitempty"`                         // in the order of asking, holders first
+	Succession    *Succession            `protobuf:"bytes,320,opt,name=succession,proto3" json:"succession,omitempty"`                   // if set, the record stays without sessions
+	Move          *MoveLock              `protobuf:"bytes,321,opt,name=move,proto3" json:"move,omitempty"`                               // under way
+	ExpectedBy    []byte                 `protobuf:"bytes,322,opt,name=expected_by,json=expectedBy,proto3" json:"expected_by,omitempty"` // a rolling run
+	Expected      []uint64               `protobuf:"fixed64,323,rep,packed,name=expected,proto3" json:"expected,omitempty"`              // the members of the lock's service that have had their turn at it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9892,6 +9894,20 @@ func (x *Lock) GetSuccession() *Succession {
 func (x *Lock) GetMove() *MoveLock {
 	if x != nil {
 		return x.Move
+	}
+	return nil
+}
+
+func (x *Lock) GetExpectedBy() []byte {
+	if x != nil {
+		return x.ExpectedBy
+	}
+	return nil
+}
+
+func (x *Lock) GetExpected() []uint64 {
+	if x != nil {
+		return x.Expected
 	}
 	return nil
 }
@@ -10136,10 +10152,11 @@ type Agreed struct {
 	SinceNanos    int64                  `protobuf:"varint,4,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"`
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
 	Drained       bool                   `protobuf:"varint,40,opt,name=drained,proto3" json:"drained,omitempty"`
-	Evict         bool                   `protobuf:"varint,41,opt,name=evict,proto3" json:"evict,omitempty"` // what runs there is to be ended
-	Vote          uint32                 `protobuf:"varint,70,opt,name=vote,proto3" json:"vote,omitempty"`   // core/ledger: Vote
-	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"` // what it runs; its node is not repeated here
-	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`    // the task for which it is drained; empty: somebody has asked for that
+	Evict         bool                   `protobuf:"varint,41,opt,name=evict,proto3" json:"evict,omitempty"`                          // what runs there is to be ended
+	Vote          uint32                 `protobuf:"varint,70,opt,name=vote,proto3" json:"vote,omitempty"`                            // core/ledger: Vote
+	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"`                          // what it runs; its node is not repeated here
+	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`                             // the task for which it is drained; empty: somebody has asked for that
+	TurnState     *TurnState             `protobuf:"bytes,320,opt,name=turn_state,json=turnState,proto3" json:"turn_state,omitempty"` // since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10244,6 +10261,82 @@ func (x *Agreed) GetTurn() []byte {
 	return nil
 }
 
+func (x *Agreed) GetTurnState() *TurnState {
+	if x != nil {
+		return x.TurnState
+	}
+	return nil
+}
+
+// TurnState is how far a drained member is with its turn at a rolling run.
+type TurnState struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	KeepDrained     bool                   `protobuf:"varint,1,opt,name=keep_drained,json=keepDrained,proto3" json:"keep_drained,omitempty"`               // somebody else has drained it, too, so the run does not resume it
+	Rebooting       bool                   `protobuf:"varint,2,opt,name=rebooting,proto3" json:"rebooting,omitempty"`                                      // it was told to reboot, and has not started anew since
+	CheckPaused     bool                   `protobuf:"varint,3,opt,name=check_paused,json=checkPaused,proto3" json:"check_paused,omitempty"`               // its check has failed, and waits to be repeated
+	CheckSinceNanos int64                  `protobuf:"varint,4,opt,name=check_since_nanos,json=checkSinceNanos,proto3" json:"check_since_nanos,omitempty"` // when that first failed
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *TurnState) Reset() {
+	*x = TurnState{}
+	mi := &file_hb_proto_msgTypes[114]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TurnState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TurnState) ProtoMessage() {}
+
+func (x *TurnState) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[114]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
+func (*TurnState) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{114}
+}
+
+func (x *TurnState) GetKeepDrained() bool {
+	if x != nil {
+		return x.KeepDrained
+	}
+	return false
+}
+
+func (x *TurnState) GetRebooting() bool {
+	if x != nil {
+		return x.Rebooting
+	}
+	return false
+}
+
+func (x *TurnState) GetCheckPaused() bool {
+	if x != nil {
+		return x.CheckPaused
+	}
+	return false
+}
+
+func (x *TurnState) GetCheckSinceNanos() int64 {
+	if x != nil {
+		return x.CheckSinceNanos
+	}
+	return 0
+}
+
 // Task is a task's record in the ledger.
 type Task struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -10280,7 +10373,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10292,7 +10385,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10305,7 +10398,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Task) GetId() []byte {
@@ -10510,7 +10603,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10522,7 +10615,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10535,7 +10628,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -10584,7 +10677,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10596,7 +10689,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10609,7 +10702,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -10701,7 +10794,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10713,7 +10806,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10726,7 +10819,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -10926,7 +11019,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10938,7 +11031,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10951,7 +11044,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -11082,7 +11175,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11094,7 +11187,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11107,7 +11200,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -11150,7 +11243,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11162,7 +11255,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11175,7 +11268,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -11213,7 +11306,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11225,7 +11318,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11238,7 +11331,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -11344,7 +11437,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11356,7 +11449,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11369,7 +11462,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -11406,7 +11499,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11418,7 +11511,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11431,7 +11524,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -11472,7 +11565,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11484,7 +11577,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11497,7 +11590,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -11525,7 +11618,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11537,7 +11630,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11550,7 +11643,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -11580,7 +11673,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11592,7 +11685,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11605,7 +11698,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -11657,7 +11750,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11669,7 +11762,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11682,7 +11775,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -11737,7 +11830,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11749,7 +11842,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11762,7 +11855,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -12635,14 +12728,17 @@ const file_hb_proto_rawDesc = "" +
 	"\x06digest\x18\xa0\x06 \x01(\x06R\x06digest\x12\x17\n" +
 	"\x06paused\x18\xa1\x06 \x01(\bR\x06paused\x12#\n" +
 	"\x06health\x18\xbc\x05 \x01(\v2\n" +
-	".hb.HealthR\x06healthJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\x9b\x01\n" +
+	".hb.HealthR\x06healthJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\xda\x01\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\bsessions\x18\x02 \x03(\v2\x0f.hb.LockSessionR\bsessions\x12/\n" +
 	"\n" +
 	"succession\x18\xc0\x02 \x01(\v2\x0e.hb.SuccessionR\n" +
 	"succession\x12!\n" +
-	"\x04move\x18\xc1\x02 \x01(\v2\f.hb.MoveLockR\x04move\"6\n" +
+	"\x04move\x18\xc1\x02 \x01(\v2\f.hb.MoveLockR\x04move\x12 \n" +
+	"\vexpected_by\x18\xc2\x02 \x01(\fR\n" +
+	"expectedBy\x12\x1b\n" +
+	"\bexpected\x18\xc3\x02 \x03(\x06R\bexpected\"6\n" +
 	"\n" +
 	"Succession\x12\x12\n" +
 	"\x04last\x18\x01 \x01(\x06R\x04last\x12\x14\n" +
@@ -12663,7 +12759,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04raft\x18\x02 \x01(\x06R\x04raft\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
-	"\x05index\x18\x04 \x01(\x04R\x05index\"\x82\x02\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\"\xb1\x02\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -12675,7 +12771,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x05evict\x18) \x01(\bR\x05evict\x12\x12\n" +
 	"\x04vote\x18F \x01(\rR\x04vote\x12 \n" +
 	"\x05offer\x18\x84\x02 \x01(\v2\t.hb.OfferR\x05offer\x12\x12\n" +
-	"\x04turn\x18* \x01(\fR\x04turn\"\xe0\x05\n" +
+	"\x04turn\x18* \x01(\fR\x04turn\x12-\n" +
+	"\n" +
+	"turn_state\x18\xc0\x02 \x01(\v2\r.hb.TurnStateR\tturnState\"\x9b\x01\n" +
+	"\tTurnState\x12!\n" +
+	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
+	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
+	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xe0\x05\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -12821,7 +12924,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 131)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
@@ -12937,23 +13040,24 @@ var file_hb_proto_goTypes = []any{
 	(*LockSession)(nil),     // 111: hb.LockSession
 	(*Tombstone)(nil),       // 112: hb.Tombstone
 	(*Agreed)(nil),          // 113: hb.Agreed
-	(*Task)(nil),            // 114: hb.Task
-	(*Missing)(nil),         // 115: hb.Missing
-	(*Attempt)(nil),         // 116: hb.Attempt
-	(*ToRunner)(nil),        // 117: hb.ToRunner
-	(*FromRunner)(nil),      // 118: hb.FromRunner
-	(*RunnerHello)(nil),     // 119: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 120: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 121: hb.RunnerExec
-	(*RunnerUser)(nil),      // 122: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 123: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 124: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 125: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 126: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 127: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 128: hb.RunnerNote
-	nil,                     // 129: hb.Row.TagsEntry
-	nil,                     // 130: hb.Identity.TagsEntry
+	(*TurnState)(nil),       // 114: hb.TurnState
+	(*Task)(nil),            // 115: hb.Task
+	(*Missing)(nil),         // 116: hb.Missing
+	(*Attempt)(nil),         // 117: hb.Attempt
+	(*ToRunner)(nil),        // 118: hb.ToRunner
+	(*FromRunner)(nil),      // 119: hb.FromRunner
+	(*RunnerHello)(nil),     // 120: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 121: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 122: hb.RunnerExec
+	(*RunnerUser)(nil),      // 123: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 124: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 125: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 126: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 127: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 128: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 129: hb.RunnerNote
+	nil,                     // 130: hb.Row.TagsEntry
+	nil,                     // 131: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -12998,7 +13102,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	129, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	130, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 43: hb.Page.digest:type_name -> hb.Digest
 	48,  // 44: hb.Propose.command:type_name -> hb.Command
 	53,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -13077,9 +13181,9 @@ var file_hb_proto_depIdxs = []int32{
 	41,  // 118: hb.Record.ended:type_name -> hb.Done
 	104, // 119: hb.Record.mark:type_name -> hb.Mark
 	30,  // 120: hb.Intent.grant:type_name -> hb.Grant
-	130, // 121: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	131, // 121: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
 	113, // 122: hb.Ledger.members:type_name -> hb.Agreed
-	114, // 123: hb.Ledger.tasks:type_name -> hb.Task
+	115, // 123: hb.Ledger.tasks:type_name -> hb.Task
 	112, // 124: hb.Ledger.tombstones:type_name -> hb.Tombstone
 	71,  // 125: hb.Ledger.schedules:type_name -> hb.Schedule
 	83,  // 126: hb.Ledger.tokens:type_name -> hb.JoinToken
@@ -13095,31 +13199,32 @@ var file_hb_proto_depIdxs = []int32{
 	61,  // 136: hb.LockSession.service:type_name -> hb.LockService
 	12,  // 137: hb.Agreed.row:type_name -> hb.Row
 	86,  // 138: hb.Agreed.offer:type_name -> hb.Offer
-	90,  // 139: hb.Task.spec:type_name -> hb.Spec
-	116, // 140: hb.Task.attempts:type_name -> hb.Attempt
-	102, // 141: hb.Task.result:type_name -> hb.Result
-	115, // 142: hb.Task.missing:type_name -> hb.Missing
-	102, // 143: hb.Attempt.result:type_name -> hb.Result
-	93,  // 144: hb.Attempt.has:type_name -> hb.Share
-	119, // 145: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	120, // 146: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	121, // 147: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	124, // 148: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	125, // 149: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	126, // 150: hb.ToRunner.read:type_name -> hb.RunnerRead
-	119, // 151: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	106, // 152: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 153: hb.FromRunner.ended:type_name -> hb.Done
-	127, // 154: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	128, // 155: hb.FromRunner.note:type_name -> hb.RunnerNote
-	106, // 156: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	122, // 157: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	123, // 158: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	159, // [159:159] is the sub-list for method output_type
-	159, // [159:159] is the sub-list for method input_type
-	159, // [159:159] is the sub-list for extension type_name
-	159, // [159:159] is the sub-list for extension extendee
-	0,   // [0:159] is the sub-list for field type_name
+	114, // 139: hb.Agreed.turn_state:type_name -> hb.TurnState
+	90,  // 140: hb.Task.spec:type_name -> hb.Spec
+	117, // 141: hb.Task.attempts:type_name -> hb.Attempt
+	102, // 142: hb.Task.result:type_name -> hb.Result
+	116, // 143: hb.Task.missing:type_name -> hb.Missing
+	102, // 144: hb.Attempt.result:type_name -> hb.Result
+	93,  // 145: hb.Attempt.has:type_name -> hb.Share
+	120, // 146: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	121, // 147: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	122, // 148: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	125, // 149: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	126, // 150: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	127, // 151: hb.ToRunner.read:type_name -> hb.RunnerRead
+	120, // 152: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	106, // 153: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 154: hb.FromRunner.ended:type_name -> hb.Done
+	128, // 155: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	129, // 156: hb.FromRunner.note:type_name -> hb.RunnerNote
+	106, // 157: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	123, // 158: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	124, // 159: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	160, // [160:160] is the sub-list for method output_type
+	160, // [160:160] is the sub-list for method input_type
+	160, // [160:160] is the sub-list for extension type_name
+	160, // [160:160] is the sub-list for extension extendee
+	0,   // [0:160] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -13211,7 +13316,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[117].OneofWrappers = []any{
+	file_hb_proto_msgTypes[118].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -13224,7 +13329,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[118].OneofWrappers = []any{
+	file_hb_proto_msgTypes[119].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -13239,7 +13344,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   131,
+			NumMessages:   132,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
