@@ -42,6 +42,7 @@ type vitals struct {
 	// unplaced are tasks that no member may run.
 	unplaced  []string
 	schedules []control.Schedule
+	clocks    []control.WrongClock
 }
 
 // checkup is the shape hb.check/1.
@@ -89,6 +90,9 @@ func (v *vitals) judge(limits map[string]limit) *checkup {
 	} else {
 		add(critical, v.plight())
 		add(warning, v.status.QueueFull)
+		add(warning, pausedText(v.status))
+		add(warning, v.wrongClocks())
+		add(warning, v.silencedSchedules())
 		s.Figures = v.figures()
 		for i := range s.Figures {
 			f := &s.Figures[i]
