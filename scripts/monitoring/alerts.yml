@@ -47,6 +47,20 @@ groups:
         annotations:
           summary: "{{ $value }} members are down"
           action: "hb members --agreed --status down names them. A machine that will not come back: hb forget."
+      - alert: HbLinkBroken
+        expr: max(hb_links_broken{job="hb"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} links between members are broken"
+          action: "hb status names them; hb doctor on either end tells a firewall from loss, MTU or a one-way cut."
+      - alert: HbMemberImpaired
+        expr: max(hb_members_impaired{job="hb"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} members are up, but get no tasks"
+          action: "hb status names them and says why. On that machine: hb doctor."
       - alert: HbNothingToSpare
         expr: max(hb_cluster_voters{job="hb"}) > 1 and max(hb_cluster_voters{job="hb"}) < 3
         for: 15m

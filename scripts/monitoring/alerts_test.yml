@@ -23,6 +23,28 @@ tests:
       - {eval_time: 90m, alertname: HbDiskSlow}
       - {eval_time: 90m, alertname: HbCertificateEnds}
       - {eval_time: 90m, alertname: HbNodeSilent}
+  - name: a link and a member fail for a minute, and later for good
+    interval: 15s
+    input_series:
+      - {series: 'hb_links_broken{job="hb",instance="a"}', values: '1x4 0x20 2x40'}
+      - {series: 'hb_members_impaired{job="hb",instance="a"}', values: '1x4 0x20 2x40'}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: HbLinkBroken}
+      - {eval_time: 6m, alertname: HbMemberImpaired}
+      - eval_time: 15m
+        alertname: HbLinkBroken
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "2 links between members are broken"
+              action: "hb status names them; hb doctor on either end tells a firewall from loss, MTU or a one-way cut."
+      - eval_time: 15m
+        alertname: HbMemberImpaired
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "2 members are up, but get no tasks"
+              action: "hb status names them and says why. On that machine: hb doctor."
   - name: one node of three knows no leader
     interval: 15s
     input_series:
