@@ -164,6 +164,8 @@ func run(app *cli.App, args []string) int {
 	switch {
 	case line.version:
 		err = printVersion(app.Writer, app.Version)
+	case line.shortHelp:
+		err = printShortHelp(checked{app.Writer}, app, line.path)
 	case line.help:
 		err = printHelp(checked{app.Writer}, app, line.path)
 	case len(line.path) == 0:

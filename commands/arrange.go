@@ -21,6 +21,8 @@ type arranged struct {
 	path []*cli.Command
 	// help and version say that only these were asked for.
 	help, version bool
+	// shortHelp says that help was asked for with -h.
+	shortHelp bool
 	// warnings say what of the line is not used.
 	warnings []string
 }
@@ -208,7 +210,7 @@ func (a *arranger) flags(word string, rest []string) ([]string, error) {
 func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]string, error) {
 	switch name {
 	case "h", "help":
-		a.out.help = true
+		a.out.help, a.out.shortHelp = true, name == "h"
 		return rest, nil
 	case "version":
 		a.out.version = true

@@ -16,8 +16,8 @@ func helpCommand() *cli.Command {
 		Name:      "help",
 		Usage:     "explain a command",
 		ArgsUsage: "[COMMAND...]",
-		Description: `Explains a command, like hb COMMAND --help. Without COMMAND it lists all
-commands.
+		Description: `Explains a command, like hb COMMAND --help; hb COMMAND -h prints a summary.
+Without COMMAND it lists all commands.
 
 Examples:
 
@@ -41,13 +41,18 @@ func printHelp(w io.Writer, app *cli.App, path []*cli.Command) error {
 	} else {
 		helpCommandPage(&b, path)
 	}
+	return printWrapped(w, app, b.String())
+}
+
+// printWrapped prints text at the width of the terminal.
+func printWrapped(w io.Writer, app *cli.App, text string) error {
 	width := 80
 	if f, is := app.Writer.(*os.File); is {
 		if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > flagColumn+20 {
 			width = columns
 		}
 	}
-	_, err := io.WriteString(w, wrap(b.String(), width))
+	_, err := io.WriteString(w, wrap(text, width))
 	return err
 }
 
@@ -63,12 +68,16 @@ func helpApp(b *strings.Builder, app *cli.App) {
 	b.WriteString("\nhb help COMMAND explains a command, with examples. Begin with hb demo.\n")
 }
 
-func helpCommandPage(b *strings.Builder, path []*cli.Command) {
-	c := path[len(path)-1]
-	fmt.Fprintf(b, "%s - %s\n\n", fullName(path), c.Usage)
+func helpUsage(b *strings.Builder, path []*cli.Command) {
+	fmt.Fprintf(b, "%s - %s\n\n", fullName(path), path[len(path)-1].Usage)
 	for i, line := range strings.Split(synopsis(path), "\n") {
 		fmt.Fprintf(b, "%s %s\n", [...]string{"Usage:", "      "}[min(i, 1)], line)
 	}
+}
+
+func helpCommandPage(b *strings.Builder, path []*cli.Command) {
+	c := path[len(path)-1]
+	helpUsage(b, path)
 	fmt.Fprintf(b, "\n%s\n", c.Description)
 	if len(c.Subcommands) > 0 {
 		b.WriteString("\nSubcommands:\n")

@@ -1,0 +1,73 @@
+package commands
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+)
+
+// shortHelpLines is the most lines that -h prints for a command: two screens
+// of 80 by 24.
+const shortHelpLines = 48
+
+// commonFlags lists the flags that -h shows for commands with too many flags
+// to show them all.
+var commonFlags = map[string][]string{
+	"hb run":              {"on", "where", "need", "after", "retries", "once", "time-limit", "env", "script", "stdin", "send", "fetch", "each", "all", "parallel", "fold", "dry-run"},
+	"hb submit":           {"on", "where", "need", "after", "at", "in", "retries", "once", "time-limit", "key", "env", "script", "each", "all", "wait"},
+	"hb schedule add":     {"tz", "event", "overlap", "replace", "on", "where", "once", "time-limit", "on-failure"},
+	"hb simulate balance": {"policy", "members", "slots", "speeds", "sizes", "estimates", "needs", "seed", "csv", "plot"},
+	"hb lock":             {"nonblock", "wait", "conflict-exit-code", "lease", "address", "check", "list"},
+}
+
+// printShortHelp prints what -h shows: the whole help if it is short, and
+// otherwise the usage, the first paragraph, examples and the common flags.
+func printShortHelp(w io.Writer, app *cli.App, path []*cli.Command) error {
+	if len(path) == 0 {
+		return printHelp(w, app, path)
+	}
+	var b strings.Builder
+	helpCommandPage(&b, path)
+	if strings.Count(wrap(b.String(), 80), "\n") > shortHelpLines {
+		b.Reset()
+		helpSummary(&b, path)
+	}
+	return printWrapped(w, app, b.String())
+}
+
+func helpSummary(b *strings.Builder, path []*cli.Command) {
+	c, name := path[len(path)-1], fullName(path)
+	helpUsage(b, path)
+	paragraphs := strings.Split(c.Description, "\n\n")
+	intro := paragraphs[0]
+	example := slices.IndexFunc(paragraphs, func(p string) bool { return strings.HasPrefix(p, "    "+name) })
+	if example == 1 {
+		fmt.Fprintf(b, "\n%s\n\n%s\n", intro, paragraphs[1])
+	} else {
+		// A colon introduces a block that the summary leaves out.
+		if s, ok := strings.CutSuffix(intro, ":"); ok {
+			intro = s + "."
+		}
+		fmt.Fprintf(b, "\n%s\n", intro)
+		if example > 0 {
+			fmt.Fprintf(b, "\nExamples:\n\n%s\n", paragraphs[example])
+		}
+	}
+	if len(c.Subcommands) > 0 {
+		b.WriteString("\nSubcommands:\n")
+		helpCommands(b, c.Subcommands)
+	}
+	title, flags := "Flags", c.Flags
+	if common, ok := commonFlags[name]; ok {
+		title = "Common flags"
+		flags = slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !slices.Contains(common, f.Names()[0]) })
+	}
+	if len(flags) > 0 {
+		fmt.Fprintf(b, "\n%s:\n", title)
+		helpFlags(b, flags)
+	}
+	fmt.Fprintf(b, "\nhb help %s has the full text and all flags.\n", strings.TrimPrefix(name, "hb "))
+}
