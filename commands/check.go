@@ -34,7 +34,8 @@ or hears no other member, or no quorum confirms a leader. It is UNKNOWN if hb
 check could not look: a flag is wrong, or this user may not use the socket. Many
 monitoring systems end a plugin after ten seconds; --timeout changes the five.
 
-It is also CRITICAL if a lock with --ready has no holder: see hb help lock.
+It is also CRITICAL if a lock with --ready has no holder: see hb help lock. It
+warns of a rolling run that has stopped half-way, until its member is resumed.
 
 In addition, each of these figures can have a range outside of which hb check
 warns or is critical:
@@ -102,6 +103,7 @@ func runCheck(c *call) error {
 	}
 	s := v.judge(limits)
 	if v.led {
+		s.addStoppedRuns(v.members.Members)
 		if err := c.checkLocks(s); err != nil {
 			return err
 		}

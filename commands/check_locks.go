@@ -47,6 +47,15 @@ func (c *call) checkLocks(s *checkup) error {
 	return nil
 }
 
+// addStoppedRuns warns of the members that a rolling run has left drained.
+func (s *checkup) addStoppedRuns(members []control.Member) {
+	for _, m := range members {
+		if m.StoppedRun != "" {
+			s.add(warning, fmt.Sprintf("the rolling run %s has stopped at %s (hb resume %[2]s)", m.StoppedRun, m.Name))
+		}
+	}
+}
+
 // add adds a problem to a finished checkup.
 func (s *checkup) add(level state, what string) {
 	worst := max(state(s.Code), level)

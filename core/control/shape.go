@@ -85,16 +85,17 @@ func memberOf(v *node.MemberView) Member {
 		tags = map[string]string{}
 	}
 	return Member{
-		ID:      v.ID.String(),
-		Name:    v.Name,
-		Address: address(v.Addr),
-		Status:  v.Status.String(),
-		Agreed:  text(v.Agreed),
-		Role:    v.Role,
-		Self:    v.Self,
-		Drained: v.Drained,
-		Stress:  known(int(v.Load.Stress), v.Loaded && (v.Status == core.Alive || v.Status == core.Suspect)),
-		RTT:     span(v.RTT),
+		ID:         v.ID.String(),
+		Name:       v.Name,
+		Address:    address(v.Addr),
+		Status:     v.Status.String(),
+		Agreed:     text(v.Agreed),
+		Role:       v.Role,
+		Self:       v.Self,
+		Drained:    v.Drained,
+		StoppedRun: v.StoppedRun,
+		Stress:     known(int(v.Load.Stress), v.Loaded && (v.Status == core.Alive || v.Status == core.Suspect)),
+		RTT:        span(v.RTT),
 		Tasks: Slots{
 			Running: known(int(v.Load.Running), v.Loaded),
 			Slots:   known(int(v.Load.Slots), v.Loaded),

@@ -20,24 +20,26 @@ type Cluster struct {
 
 // Member is one row of Members.
 type Member struct {
-	ID       string            `json:"id"`
-	Name     string            `json:"name"`
-	Address  *string           `json:"address"`
-	Status   string            `json:"status"` // alive, suspect, dead, left, unreachable
-	Agreed   *string           `json:"agreed"` // up, down, left
-	Role     string            `json:"role"`   // leader, voter, learner, member
-	Self     bool              `json:"self"`
-	Drained  bool              `json:"drained"`
-	Stress   *int              `json:"stress"` // 0 to 1000
-	RTT      *float64          `json:"rtt_seconds"`
-	Tasks    Slots             `json:"tasks"`
-	Applied  *string           `json:"applied"`
-	Version  *string           `json:"version"`
-	Tags     map[string]string `json:"tags"`
-	Has      []Thing           `json:"has"` // what tasks can reserve there
-	Instance uint32            `json:"instance"`
-	Since    *time.Time        `json:"since"`
-	Blame    *string           `json:"blame"` // who suspects it, and why
+	ID      string  `json:"id"`
+	Name    string  `json:"name"`
+	Address *string `json:"address"`
+	Status  string  `json:"status"` // alive, suspect, dead, left, unreachable
+	Agreed  *string `json:"agreed"` // up, down, left
+	Role    string  `json:"role"`   // leader, voter, learner, member
+	Self    bool    `json:"self"`
+	Drained bool    `json:"drained"`
+	// StoppedRun is the ID of a rolling run that has stopped here, and left the member drained.
+	StoppedRun string            `json:"stopped_run,omitempty"`
+	Stress     *int              `json:"stress"` // 0 to 1000
+	RTT        *float64          `json:"rtt_seconds"`
+	Tasks      Slots             `json:"tasks"`
+	Applied    *string           `json:"applied"`
+	Version    *string           `json:"version"`
+	Tags       map[string]string `json:"tags"`
+	Has        []Thing           `json:"has"` // what tasks can reserve there
+	Instance   uint32            `json:"instance"`
+	Since      *time.Time        `json:"since"`
+	Blame      *string           `json:"blame"` // who suspects it, and why
 	// LastContact is when a UDP packet last came directly from it; null: never, or it is this node.
 	LastContact *time.Time `json:"last_contact"`
 }

@@ -215,6 +215,9 @@ func (n *Node) memberView(row member.Row) MemberView {
 	v.Blame = cmp.Or(v.Blame, n.reservation(row.ID))
 	if m, ok := n.ledger.Member(row.ID); ok {
 		v.Agreed, v.Drained, v.Offer, v.Taken = m.State, m.Drained, m.Offer, n.ledger.Taken(row.ID)
+		if run, stopped := n.ledger.StoppedRun(m); stopped {
+			v.StoppedRun = run.String()
+		}
 	}
 	v.RTT = n.currentRTT(row)
 	if at, heard := n.prober.Contacts.Last(row.ID); heard && !v.Self {

@@ -283,22 +283,23 @@ type (
 	// MemberView is one member as this node sees it; durations below zero and
 	// zero counts behind a false Known are unknown.
 	MemberView struct {
-		ID       core.NodeID
-		Name     string
-		Addr     netip.AddrPort
-		Status   core.Status
-		Agreed   string // up, down, left; empty when the log does not know it
-		Role     string // leader, voter, learner, member
-		Self     bool
-		Drained  bool
-		Load     core.Load
-		Loaded   bool          // Load is known
-		RTT      time.Duration // negative: unknown
-		Applied  uint64        // 0: unknown
-		Version  string
-		Tags     map[string]string
-		Instance core.Instance
-		Since    int64 // Unix nanoseconds of the last change of Status
+		ID         core.NodeID
+		Name       string
+		Addr       netip.AddrPort
+		Status     core.Status
+		Agreed     string // up, down, left; empty when the log does not know it
+		Role       string // leader, voter, learner, member
+		Self       bool
+		Drained    bool
+		StoppedRun string // the rolling run that has ended in its turn, if any
+		Load       core.Load
+		Loaded     bool          // Load is known
+		RTT        time.Duration // negative: unknown
+		Applied    uint64        // 0: unknown
+		Version    string
+		Tags       map[string]string
+		Instance   core.Instance
+		Since      int64 // Unix nanoseconds of the last change of Status
 		// Offer is what it says that it runs; nil: it has not said.
 		Offer *wire.Offer
 		// Taken is how much its tasks have of what it has, by name.
