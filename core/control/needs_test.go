@@ -25,7 +25,7 @@ func TestNeedsAndKeysAreReadAndWrittenAlike(t *testing.T) {
 
 func TestNeedsAndKeysThatMakeNoSenseAreRefusedInWords(t *testing.T) {
 	for words, want := range map[string]string{
-		"gpu=0": "gpu=0: expected a whole number", "gpu=1 gpu=2": "gpu is given twice", "mem=16g": "mem=16G",
+		"gpu=0": "gpu=0: expected a whole number", "gpu=1 gpu=2": "gpu is given twice", "mem=16X": "mem=16G",
 		"!db": `at_most "db": expected KEY=NUMBER`, "!db=0": "KEY=NUMBER", "!=3": "KEY=NUMBER", "!db=-1": "KEY=NUMBER", "!db=+1": "KEY=NUMBER", "!db=": "KEY=NUMBER",
 		"!db=1 db=2": "at_most db: the key has two limits",
 	} {

@@ -44,7 +44,7 @@ func TestAnAmountThatMakesNoSenseIsRefusedWithWhatWouldBeRight(t *testing.T) {
 		"GPU=1":           "small letters",
 		"g-pu=1":          "small letters",
 		"=1":              "small letters",
-		"mem=16g":         "mem=16G",
+		"mem=16X":         "mem=16G",
 		"mem=16 GB":       "mem=16G",
 		"mem=16":          "less than 1M",
 		"mem=-1":          "mem=16G",
