@@ -22,7 +22,7 @@ func statusCommand() *cli.Command {
 		Usage: "show the state of this node and its cluster on one page",
 		Description: `Describes this node and what it knows of its cluster: the leader, how much of
 the replicated log it has applied, and how many voters the cluster can still
-lose. HEALTH is healthy, degraded (a member is missing, suspect or impaired, a
+lose. HEALTH is healthy, degraded (a member is missing, suspect, unfit or impaired, a
 link is broken, or the queue is full), isolated (this node hears no other
 member) or no-quorum. Broken links and impaired members are named;
 hb-guarantees(7) says what still works with them.
@@ -83,6 +83,9 @@ func statusPage(s *control.Status, members []control.Member) [][2]string {
 			label = "but"
 		}
 		page = append(page, [2]string{label, why})
+	}
+	if s.Unfit != "" {
+		page = append(page, [2]string{"unfit", s.Unfit})
 	}
 	for _, l := range s.Links {
 		page = append(page, [2]string{"link", l.Text})

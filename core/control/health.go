@@ -32,6 +32,7 @@ func (s *Status) setFaults(v node.FaultsView, members node.MembersView) {
 		return Named{ID: text(core.NodeID(id).String()), Name: text(who.of(core.NodeID(id)))}
 	}
 	s.Links, s.Impaired, s.QueueFull = []BrokenLink{}, []Impaired{}, v.QueueFull
+	s.Unfit = v.Unfit
 	for _, l := range v.Links {
 		s.Links = append(s.Links, BrokenLink{Between: []Named{named(l.A), named(l.B)}, Via: known(named(l.Via), l.Via != 0), UDPOnly: l.UdpOnly, Text: l.Text})
 	}

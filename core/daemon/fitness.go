@@ -23,6 +23,11 @@ const (
 	fitnessEvery = 5 * time.Second
 	// leastRoom is what a task's output and the journal need to begin with.
 	leastRoom = 1 << 20
+	// leastDescriptors is how many files the runner process opens to start a task.
+	leastDescriptors = 12
+	// stoppedLooks is for how many looks in a row, a minute, the runner process may be
+	// stopped by a signal. Its tasks cannot end meanwhile, so then it is continued.
+	stoppedLooks = 12
 )
 
 // fitness looks for what keeps tasks from being begun here. The tasks say the rest. It also
@@ -32,6 +37,9 @@ type fitness struct {
 	every  time.Duration          // default fitnessEvery
 	runner atomic.Int64           // the runner process; 0: there is none, or none is needed
 	absent atomic.Pointer[string] // why one that is needed cannot be had; nil or empty: nothing
+	log    func(warn bool, text string)
+
+	stopped int // looks in a row that found the runner process stopped
 }
 
 // run tells the node whenever there is another answer, until quit is closed.
@@ -52,6 +60,7 @@ func (f *fitness) run(quit <-chan struct{}, tell func(node.Event) bool) {
 			tell(node.DiskFailed{Err: fmt.Errorf("%s was deleted, moved or covered by a mount while the node ran", f.dir)})
 			return
 		}
+		f.continueRunner()
 		why := f.look()
 		if why != told && (why == last || why == "") {
 			told = why
@@ -59,6 +68,46 @@ func (f *fitness) run(quit <-chan struct{}, tell func(node.Event) bool) {
 		}
 		last = why
 	}
+}
+
+// continueRunner sends SIGCONT to a runner process that has been stopped for too
+// long. One that a debugger holds is left alone.
+func (f *fitness) continueRunner() {
+	pid := int(f.runner.Load())
+	if pid == 0 || processState(pid) != "T" {
+		f.stopped = 0
+		return
+	}
+	if f.stopped++; f.stopped < stoppedLooks {
+		return
+	}
+	f.stopped = 0
+	if unix.Kill(pid, unix.SIGCONT) == nil {
+		f.log(true, fmt.Sprintf("the runner process %d was stopped for a minute; the node has continued it, so that its tasks can end", pid))
+	}
+}
+
+// processState returns the letter that ps shows for a process, or "" if it is gone.
+func processState(pid int) string {
+	proc, err := procfs.NewProc(pid)
+	if err != nil {
+		return ""
+	}
+	stat, _ := proc.Stat() // the state is empty then
+	return stat.State
+}
+
+// outOfDescriptors says why a process cannot open the files that a task needs, or
+// returns "".
+func outOfDescriptors(proc procfs.Proc) string {
+	limits, err := proc.Limits()
+	if err != nil {
+		return ""
+	}
+	if open, err := proc.FileDescriptorsLen(); err == nil && uint64(open)+leastDescriptors > limits.OpenFiles {
+		return fmt.Sprintf("the runner process %d has %d files open, and its limit is %d", proc.PID, open, limits.OpenFiles)
+	}
+	return ""
 }
 
 // replaced reports whether a name no longer leads to the file that it once led to. What a
@@ -109,8 +158,11 @@ func frozen(pid int) string {
 	if err != nil {
 		return "" // it is gone, and another comes
 	}
-	if stat, err := proc.Stat(); err == nil && (stat.State == "T" || stat.State == "t") {
+	if state := processState(pid); state == "T" || state == "t" {
 		return fmt.Sprintf("the runner process %d is stopped: kill -CONT %d", pid, pid)
+	}
+	if why := outOfDescriptors(proc); why != "" {
+		return why
 	}
 	groups, err := proc.Cgroups()
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"hb/core/node"
 	"hb/core/store"
 )
@@ -53,7 +55,8 @@ func TestAStoppedRunnerProcessIsTold(t *testing.T) {
 		cmd.Process.Kill()
 		cmd.Wait()
 	}()
-	f := fitness{dir: t.TempDir(), every: time.Millisecond}
+	logged := make(chan string, 10)
+	f := fitness{dir: t.TempDir(), every: time.Millisecond, log: func(_ bool, text string) { logged <- text }}
 	f.runner.Store(int64(cmd.Process.Pid))
 	told, quit := make(chan string, 10), make(chan struct{})
 	defer close(quit)
@@ -71,8 +74,14 @@ func TestAStoppedRunnerProcessIsTold(t *testing.T) {
 	}
 	cmd.Process.Signal(syscall.SIGSTOP)
 	await(fmt.Sprintf("the runner process %d is stopped", cmd.Process.Pid))
-	cmd.Process.Signal(syscall.SIGCONT)
 	await("")
+	if text := <-logged; !strings.Contains(text, "has continued it") || processState(cmd.Process.Pid) == "T" {
+		t.Errorf("the process is in state %s, and the log says %q", processState(cmd.Process.Pid), text)
+	}
+	if err := unix.Prlimit(cmd.Process.Pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 8, Max: 8}, nil); err != nil {
+		t.Fatal(err)
+	}
+	await("its limit is 8")
 }
 
 // Whatever a node writes into a directory that is gone, its next start does not find; so it

@@ -137,7 +137,7 @@ func (s *session) close() (unanswered []uint64) {
 // what it says, one session after the other, until the node ends.
 func (t *tasks) keep() {
 	defer close(t.over)
-	t.fit.dir = t.runner.DataDir
+	t.fit.dir, t.fit.log = t.runner.DataDir, t.log
 	go t.fit.run(t.quit, t.tell) // a disk that hangs may keep it
 	go t.clearOutput()
 	for {

@@ -57,13 +57,13 @@ func (n *Node) health() string {
 		return "isolated"
 	case n.leader().id == 0:
 		return "no-quorum"
-	case n.disk.stalled(n.now) || n.troubled() || n.ledger.QueueFull():
+	case n.obstacle() != "" || n.troubled() || n.ledger.QueueFull():
 		return "degraded"
 	}
 	return "healthy"
 }
 
-// troubled reports whether a member is down, suspected or impaired, or a link is broken.
+// troubled reports whether a member is down, suspected, unfit or impaired, or a link is broken.
 func (n *Node) troubled() bool {
 	if c := &n.condition; c.look {
 		report := n.healthReport()
@@ -74,7 +74,7 @@ func (n *Node) troubled() bool {
 
 func (n *Node) someInTrouble() bool {
 	for _, m := range n.ledger.Members() {
-		if m.State == ledger.Down {
+		if p := n.peers[core.NodeID(m.Row.Id)]; m.State == ledger.Down || m.State == ledger.Up && p.loaded && p.load.Slots == 0 {
 			return true
 		}
 	}
@@ -283,6 +283,8 @@ type FaultsView struct {
 	Impaired []*wire.Impaired
 	// QueueFull says whose tasks fill the queue; empty while it has room.
 	QueueFull string
+	// Unfit says why this node cannot start tasks; empty while it can.
+	Unfit string
 }
 
 // LinkView is a broken link and a sentence that describes it.
@@ -293,7 +295,7 @@ type LinkView struct {
 
 func (n *Node) faultsView() FaultsView {
 	report := n.healthReport()
-	v := FaultsView{Impaired: report.Members}
+	v := FaultsView{Impaired: report.Members, Unfit: n.obstacle()}
 	if n.ledger.QueueFull() {
 		v.QueueFull = fmt.Sprintf("the queue is full with %d open tasks", n.ledger.Open())
 		if user, open := n.ledger.Busiest(); user != "" {
@@ -316,12 +318,17 @@ func (n *Node) quorumWithout(away func(core.NodeID) bool) bool {
 	return health.Quorum(n.voterNodes(), present, n.healthReport().Links)
 }
 
-// unfit returns why this node cannot start tasks now, or "", and logs a change.
-func (n *Node) unfit() string {
-	why := n.condition.Obstacle
+// obstacle returns why this node cannot start tasks now, or "".
+func (n *Node) obstacle() string {
 	if n.disk.stalled(n.now) {
-		why = "the disk of its data directory takes no writes" // it hangs, or is full
+		return "the disk of its data directory takes no writes" // it hangs, or is full
 	}
+	return n.condition.Obstacle
+}
+
+// unfit returns the obstacle, and logs a change.
+func (n *Node) unfit() string {
+	why := n.obstacle()
 	switch changed := n.condition.ObstacleChanged(why); {
 	case changed && why == "":
 		n.log(false, "this node takes new tasks again")

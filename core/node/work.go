@@ -205,6 +205,7 @@ type peer struct {
 // heardLoad takes a load report, a member's or this node's own.
 func (n *Node) heardLoad(id core.NodeID, load core.Load) {
 	p := n.peers[id]
+	n.condition.look = n.condition.look || (load.Slots == 0) != (p.loaded && p.load.Slots == 0)
 	p.load, p.loaded = load, true
 	n.peers[id] = p
 	n.history.heard(id, load)

@@ -68,7 +68,11 @@ func (f *Facts) members() (found []Finding) {
 	}
 	var dead, suspect, tired, unfit []string
 	for _, m := range f.Node.Members.Members {
-		if Unfit(&m) {
+		if own := f.Node.Status; Unfit(&m) && m.ID == own.ID && own.Unfit != "" {
+			found = append(found, warn("member-unfit", "gets no tasks, because it could not start them: %s", m.Name).
+				because("%s; %s", own.Unfit, f.survives()).
+				mend("remove that cause; the node takes tasks again within ten seconds"))
+		} else if Unfit(&m) {
 			unfit = append(unfit, m.Name)
 		}
 		switch {
