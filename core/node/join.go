@@ -3,6 +3,8 @@ package node
 import (
 	"fmt"
 	"net/netip"
+	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/discover"
@@ -12,6 +14,9 @@ import (
 	"hb/core/replog"
 	"hb/core/wire"
 )
+
+// notAMember ends the reason with which every release refuses a node that has left.
+const notAMember = "this node was never let in, or it has left"
 
 // self is who this node is.
 type self struct {
@@ -121,7 +126,7 @@ func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 		return n.epochRefusal()
 	case !n.mayBelong(from):
 		return &wire.Refusal{
-			Reason: fmt.Sprintf("according to the log of %s, this node was never let in, or it has left", n.opts.Name),
+			Reason: fmt.Sprintf("according to the log of %s, %s", n.opts.Name, notAMember),
 			Hint:   "hb join TOKEN makes this machine a member"}
 	case j.Features < uint32(n.ledger.Features()):
 		return &wire.Refusal{Final: true,
@@ -230,6 +235,10 @@ func (n *Node) refused(e *wire.Envelope, r *wire.Refusal) {
 		if core.Epoch(e.Epoch).Number() < n.self.epoch.Number() {
 			n.tellEpoch(core.NodeID(e.From), from) // it refuses, but has not heard
 		}
+	}
+	if l := n.life.leaving; l != nil && l.bound && strings.HasSuffix(r.Reason, notAMember) && slices.Contains(n.voterNodes(), core.NodeID(e.From)) {
+		l.left = true // the answer to its leave was lost
+		return
 	}
 	text := "this node was not let in: " + r.Reason
 	if r.Hint != "" {

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -32,6 +34,8 @@ type read struct {
 	// index is set once the round is answered: done when applied that far.
 	result readResult
 	local  bool // wait until this node has applied it
+	// extended means that limit was moved to wait for a relay.
+	extended bool
 }
 
 // reads are answered by rounds, one at a time: whoever asks while a round is
@@ -179,13 +183,25 @@ func (n *Node) expireReads(list []*read) []*read {
 	}
 	kept := list[:0:0]
 	for _, q := range list {
+		if n.now >= q.limit && !q.extended && n.seeksRelay() {
+			q.limit, q.extended = n.now.Add(readLimit), true
+		}
 		if n.now < q.limit {
 			kept = append(kept, q)
 			continue
 		}
 		q.done(readResult{})
 	}
+	slices.SortStableFunc(kept, func(a, b *read) int { return cmp.Compare(a.limit, b.limit) })
 	return kept
+}
+
+// seeksRelay reports whether this node has just found its link to a living leader
+// broken, and may soon reach it through a relay.
+func (n *Node) seeksRelay() bool {
+	leader := n.leader().id
+	row, known := n.membership.Table().Get(leader)
+	return known && leader != n.self.id && row.Living() && n.routes.Changing(n.now, leader)
 }
 
 // nextRead is when serveReads has something to do.

@@ -208,6 +208,8 @@ func (n *Node) sendWatch(id core.NodeID) {
 // routeRowChanged tells the route machine what the failure detector has found.
 func (n *Node) routeRowChanged(before, after member.Row) {
 	switch {
+	case after.Status == core.Left && n.routes.Via(after.ID) != 0:
+		// The answer to its leave still needs the relay, which ends when it is not used.
 	case after.Status == core.Left:
 		n.routings.do(n.now, route.Forget{Peer: after.ID})
 	case before.Addr.IsValid() && before.Addr != after.Addr:

@@ -143,6 +143,9 @@ func (n *Node) rowChanged(f membership.Changed) {
 		return
 	}
 	n.routeRowChanged(f.Before, row)
+	if m, known := n.ledger.Member(row.ID); known && row.Status == core.Dead {
+		n.sayLeft(m) // it went on for a while without knowing that it had left
+	}
 	if f.Before.Instance != row.Instance {
 		delete(n.peers, row.ID) // what an earlier run said of itself
 	}

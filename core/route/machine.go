@@ -144,6 +144,19 @@ func (m *Machine) Unreachable(now core.Instant, peer core.NodeID) time.Duration 
 	return 0
 }
 
+// Changing reports whether a search for a path to a peer has begun so lately that
+// it may yet succeed, or has just ended with a relay.
+func (m *Machine) Changing(now core.Instant, peer core.NodeID) bool {
+	p := m.paths[peer]
+	switch {
+	case p == nil:
+		return false
+	case p.searching != 0:
+		return m.Unreachable(now, peer) < brokenAfter
+	}
+	return p.via != 0 && !p.samples.full()
+}
+
 // Confirmed reports whether the path to a peer has answered a probe lately, and
 // has given no trouble since.
 func (m *Machine) Confirmed(now core.Instant, peer core.NodeID) bool {

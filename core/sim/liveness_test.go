@@ -328,3 +328,52 @@ func TestAMemberThatOnlyARelayReachesIsAgreedUp(t *testing.T) {
 		}
 	}
 }
+
+// An idle member learns of the broken link only when it has to use it.
+func TestAMemberBehindABrokenLinkReadsAndLeaves(t *testing.T) {
+	for seed := range uint64(8) {
+		w := whole(t, 40+seed, 4, 3)
+		voting := voters(t, w, 0)
+		idle := slices.IndexFunc(w.hosts, func(h *host) bool { return !slices.Contains(voting, slices.Index(w.hosts, h)) })
+		setBoth(w, 0, idle, cutLink)
+		passes(t, w, time.Duration(1+2*seed)*time.Second)
+		if seed%4 < 2 {
+			c := w.Ask(idle, node.GetLeader{})
+			until(t, w, runLimit, func() bool { return c.Done })
+			if c.Fault() != nil {
+				t.Errorf("seed %d: the first read fails: %v", seed, c.Fault())
+			}
+		}
+		leave(t, w, idle)
+		passes(t, w, 10*time.Second)
+		if s := statusOn(t, w, 0); s.Health != "healthy" {
+			t.Errorf("seed %d: the leader says %s", seed, s.Health)
+		}
+	}
+}
+
+func TestAMemberLeavesThoughTheAnswerIsLost(t *testing.T) {
+	w := whole(t, 51, 4, 3)
+	voting := voters(t, w, 0)
+	idle := slices.IndexFunc(w.hosts, func(h *host) bool { return !slices.Contains(voting, slices.Index(w.hosts, h)) })
+	id := w.hosts[idle].identity()
+	w.hosts[idle].asked = true // to stop
+	c := w.Ask(idle, node.Leave{})
+	until(t, w, runLimit, func() bool {
+		m, _ := w.referee.ledger.Member(id)
+		return m.State == ledger.Left
+	})
+	for _, i := range voting {
+		setBoth(w, i, idle, cutLink)
+	}
+	if passes(t, w, 10*time.Second); c.Done {
+		t.Fatal("the answer was not lost")
+	}
+	for _, i := range voting[1:] {
+		setBoth(w, i, idle, Link{})
+	}
+	until(t, w, time.Minute, func() bool { return c.Done })
+	if passes(t, w, 10*time.Second); c.Fault() != nil || statusOn(t, w, 0).Health != "healthy" {
+		t.Errorf("the leave ended with %v, and the leader says %s", c.Fault(), statusOn(t, w, 0).Health)
+	}
+}
