@@ -128,8 +128,8 @@ func (l *lasting) judgeAndRepair() {
 	w := l.w
 	if w.For(time.Millisecond); l.outcast >= 0 {
 		w.For(runLimit)
-	} else if w.Until(w.idle, patience+runTrips*w.network.longestTrip()) != nil {
-		w.eachEnded()
+	} else {
+		l.awaitTasks()
 	}
 	stalled := l.outcast < 0 && w.network.longestTrip() == 0 && !w.network.lossy() && l.luck.IntN(3) == 0
 	if stalled {
@@ -144,6 +144,49 @@ func (l *lasting) judgeAndRepair() {
 	if w.For(repairedAfter); stalled {
 		w.For(runLimit)
 	}
+}
+
+// awaitTasks checks that all tasks end while the faults last, except for rolling
+// runs that must not take the hub away. Those have to end after the repair.
+func (l *lasting) awaitTasks() {
+	w := l.w
+	var excused []core.TaskID
+	if l.hubNeeded() {
+		w.crowd.tasks = slices.DeleteFunc(w.crowd.tasks, func(id core.TaskID) bool {
+			rolling := w.referee.task(id).GetSpec().GetTurns() != nil
+			if rolling {
+				excused = append(excused, id)
+			}
+			return rolling
+		})
+	}
+	if w.Until(w.idle, patience+runTrips*w.network.longestTrip()) != nil {
+		w.eachEnded()
+	}
+	w.crowd.tasks = append(w.crowd.tasks, excused...)
+}
+
+// hubNeeded reports whether the voters have no majority without the hub.
+func (l *lasting) hubNeeded() bool {
+	w := l.w
+	if w.Leader() < 0 {
+		return false
+	}
+	voters := w.Node(w.Leader()).Part().Voters
+	votes := func(i int) bool { return i != l.hub && w.hosts[i].up() && slices.Contains(voters, w.Node(i).Part().Raft) }
+	direct := func(a, b int) bool { return a != l.hub && b != l.hub && w.network.sound(a, b) }
+	for a := range w.hosts {
+		reached := 0
+		for b := range w.hosts {
+			if votes(a) && votes(b) && (a == b || direct(a, b)) {
+				reached++
+			}
+		}
+		if reached > len(voters)/2 {
+			return false
+		}
+	}
+	return len(voters) > 2
 }
 
 // CheckLiveness checks a cluster whose only faults are those of its links and runners, and in
