@@ -50,7 +50,9 @@ a summary of each direction. With more than 16 members each gets a line instead,
 on a terminal only if it loses packets. With more than 128 members, and none
 named, a sample takes part: members with a problem, voters, and others that
 change each time. Dead members are not tested, only named. Problems are listed
-below the table; the exit code is 1 if there are any.
+below the table; the exit code is 1 if there are any. The mesh tests UDP. Of
+TCP it lists the broken links that hb status knows; hb probe on a member tests
+all TCP links of that member.
 
 --lan finds every node on the local network that answers a UDP broadcast or
 multicast, whatever its cluster, even nodes that are in none. Nodes on loopback

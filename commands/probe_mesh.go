@@ -38,11 +38,31 @@ func runProbeMesh(c *call) error {
 	if total.probes == 0 {
 		return ended
 	}
-	return cmp.Or(ended, printMesh(c, &total, dead))
+	return cmp.Or(ended, printMesh(c, &total, dead, brokenStreams(client, total.mesh)))
+}
+
+// brokenStreams describes the links between members of a mesh on which the cluster
+// has found TCP broken. The mesh itself tests only UDP.
+func brokenStreams(client *control.Client, mesh *control.Mesh) (problems []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
+	defer cancel()
+	s, err := client.Status(ctx)
+	if err != nil {
+		return nil
+	}
+	absent := func(end control.Named) bool {
+		return !slices.ContainsFunc(mesh.Members, func(m control.MeshMember) bool { return m.Name == orEmpty(end.Name) })
+	}
+	for _, l := range s.Links {
+		if !l.UDPOnly && !slices.ContainsFunc(l.Between, absent) {
+			problems = append(problems, "TCP: "+l.Text)
+		}
+	}
+	return problems
 }
 
 // printMesh prints the sum of the meshes and their problems; with any, the exit code is 1.
-func printMesh(c *call, total *meshTotal, dead []string) error {
+func printMesh(c *call, total *meshTotal, dead, streams []string) error {
 	mesh := total.mesh
 	dead = slices.DeleteFunc(dead, func(name string) bool {
 		return slices.ContainsFunc(mesh.Members, func(m control.MeshMember) bool { return m.Name == name })
@@ -79,7 +99,7 @@ func printMesh(c *call, total *meshTotal, dead []string) error {
 			return err
 		}
 	}
-	words := m.words()
+	words := slices.Concat(m.words(), streams)
 	c.printNotes(slices.Concat(words, m.unmeasured()))
 	if len(words) > 0 {
 		return exit(1)

@@ -142,6 +142,20 @@ func TestTasksFinishOnAStarWhoseCentreDoesNotLead(t *testing.T) {
 	}
 }
 
+func TestALinkWithoutTCPFailsTheMeshAndAMemberLeavesAcrossIt(t *testing.T) {
+	t.Parallel()
+	l, c := founded(t, 3)
+	leader := c.leader(c.nodes[0])
+	far := c.other(leader)
+	l.drop(c.at(far), fmt.Sprintf("ip saddr 10.77.0.%d meta l4proto tcp", c.at(leader)+1))
+	c.relayed(1)
+	if r := c.hb(leader, "probe", "--mesh"); r.code != 1 || !strings.Contains(r.out+r.err, "TCP: the link between") {
+		t.Errorf("hb probe --mesh: exit %d, %s%s", r.code, r.out, r.err)
+	}
+	c.must(far, "leave", "--yes", "--timeout", "60s")
+	c.eventually("the rest is healthy", time.Minute, func() bool { return c.status(leader).Health == "healthy" })
+}
+
 func TestTasksFinishOnARing(t *testing.T) {
 	t.Parallel()
 	l, c := fiveVoters(t)
