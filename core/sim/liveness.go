@@ -173,7 +173,9 @@ func (l *lasting) hubNeeded() bool {
 		return false
 	}
 	voters := w.Node(w.Leader()).Part().Voters
-	votes := func(i int) bool { return i != l.hub && w.hosts[i].up() && slices.Contains(voters, w.Node(i).Part().Raft) }
+	votes := func(i int) bool {
+		return i != l.hub && w.hosts[i].up() && slices.Contains(voters, w.Node(i).Part().Raft)
+	}
 	direct := func(a, b int) bool { return a != l.hub && b != l.hub && w.network.sound(a, b) }
 	for a := range w.hosts {
 		reached := 0
