@@ -40,7 +40,7 @@ type troubles struct {
 }
 
 // simProcess is a process tree.
-type simProcess struct{ killed bool }
+type simProcess struct{ told, killed bool } // told to stop
 
 func (l *lockers) newHolder(host int, ask node.HoldLock, o hold.Options, then func()) *holder {
 	k := &holder{all: l, host: host, ask: ask, options: o, machine: hold.New(o), then: then}
@@ -161,6 +161,9 @@ func (k *holder) terminate(role hold.Role) {
 			d /= 3
 		}
 	}
+	if p := k.running[role]; p != nil {
+		p.told = true
+	}
 	k.ends(role, d, "signal: terminated")
 }
 
@@ -177,6 +180,9 @@ func (k *holder) kill(role hold.Role) {
 // setDeadline is the watchdog, and the kernel's timer.
 func (k *holder) setDeadline(f hold.Deadline) {
 	k.deadline = f
+	if w := k.all.w; f.Last != 0 && w.now+f.Last.Sub(k.clock()) > k.session.until {
+		w.fail("a holder keeps within its lease", "a client of n%d would work until %v, but its lease ends at %v", k.host+1, w.now+f.Last.Sub(k.clock()), k.session.until)
+	}
 	at := func(when core.Instant, do func()) {
 		if when != 0 {
 			k.all.w.after(max(0, when.Sub(k.clock())), func() {
@@ -208,11 +214,22 @@ func (k *holder) mishap(after time.Duration) {
 		case !k.options.Service:
 			k.stop()
 		case n == 2:
-			k.linkUntil = l.w.now + l.about(time.Minute)
+			k.unplug(l.about(time.Minute))
 		case k.session != nil && l.w.now-k.session.since > 5*time.Second: // its check has passed once
 			k.sick = k.running[hold.Command]
 		}
 		k.mishap(l.about(40 * time.Second))
+	})
+}
+
+// unplug takes the carrier away for a time. A command that runs must then be told to stop.
+func (k *holder) unplug(d time.Duration) {
+	w, command := k.all.w, k.running[hold.Command]
+	k.linkUntil = max(k.linkUntil, w.now+d)
+	w.after(time.Second, func() {
+		if command != nil && k.running[hold.Command] == command && !command.told && !command.killed && d > time.Second && !k.frozen && !k.gone {
+			w.fail("a holder without a carrier gives up", "on n%d the service runs on after a second", k.host+1)
+		}
 	})
 }
 

@@ -52,6 +52,9 @@ func (l *lockers) enter(n int) {
 	if n == 0 {
 		return
 	}
+	for host := range l.w.hosts {
+		l.lead(host)
+	}
 	lease, needsReady := []time.Duration{2500 * time.Millisecond, 5 * time.Second, 0}[l.luck.IntN(3)], l.luck.IntN(3) == 0
 	for _, host := range l.luck.Perm(len(l.w.hosts))[:min(len(l.w.hosts), 2+l.luck.IntN(2))] {
 		l.serve(host, lease, needsReady)
@@ -99,6 +102,21 @@ func (l *lockers) begin() {
 	}
 	k := l.newHolder(l.luck.IntN(len(l.w.hosts)), ask, o, l.next)
 	k.mishap(l.about(10 * time.Second))
+}
+
+// lead runs hb leader run --wait on a host, until the clients end.
+func (l *lockers) lead(host int) {
+	o := hold.Options{Command: "leader's service", Wait: true, Service: true}
+	k := l.newHolder(host, node.HoldLock{Leader: true, Wait: true}, o, func() {})
+	var watch func()
+	watch = func() {
+		if l.closed {
+			k.stop()
+		} else {
+			l.w.after(time.Second, watch)
+		}
+	}
+	watch()
 }
 
 // serve runs the service on a host, and again whenever it has ended.
