@@ -24,6 +24,7 @@ type client struct {
 	asked    core.Instant
 	accepted core.Fence
 	until    core.Instant // of its lease; 0: nothing is known of one yet
+	fence    core.Fence   // for which that lease counts
 	told     core.Instant // until when it was told that it has the lock; 0: never
 	queued   bool         // told that it waits
 	hurried  bool         // the leader was asked at once for its first lease
@@ -200,10 +201,10 @@ func (m *Machine) look(now core.Instant) {
 		if known {
 			c.lease = time.Duration(x.LeaseNanos) // what the leader counts
 		}
-		if known && x.Fence != 0 && x.Fence == uint64(c.accepted) {
+		if known && x.Fence != 0 && x.Fence == uint64(c.accepted) && c.fence != anyFence {
 			// It got the lock by this very wish, which the log took later than
 			// it was made: that is as good as a question.
-			c.until = max(c.until, c.asked.Add(core.Scaled(core.Lease, c.lease)))
+			c.extend(c.accepted, c.asked.Add(core.Scaled(core.Lease, c.lease)))
 		}
 		switch {
 		case !known && c.accepted != 0 && state.Applied() >= c.accepted.Index():
@@ -229,13 +230,13 @@ func (m *Machine) look(now core.Instant) {
 func (m *Machine) tell(now core.Instant, c *client, fence core.Fence) {
 	switch {
 	case c.told != 0 && c.until <= c.told:
-	case c.told == 0 && c.until < now.Add(core.Scaled(core.LeaseLeast, c.lease)):
+	case c.told == 0 && (c.fence != fence && c.fence != anyFence || c.until < now.Add(core.Scaled(core.LeaseLeast, c.lease))):
 		if !c.hurried {
 			c.hurried = true
 			m.leases.Due = now
 		}
 	default:
-		c.told = c.until
+		c.told, c.fence = c.until, fence
 		until := c.until
 		if c.pulse.remote {
 			until = min(until, c.silentAt())

@@ -87,10 +87,12 @@ type (
 		Fault   *core.Fault
 	}
 
-	// Leased says which sessions the leader has renewed after question ID.
+	// Leased says which sessions the leader has renewed after question ID, and
+	// their fences in its ledger. A leader of hb 0.2 names no fences.
 	Leased struct {
 		ID       uint64
 		Sessions [][]byte
+		Fences   []uint64
 	}
 )
 

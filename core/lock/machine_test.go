@@ -76,15 +76,17 @@ func (l *lab) do(i int, ev Event) {
 				continue
 			}
 			var given [][]byte
+			var fences []uint64
 			for _, id := range f.Sessions {
 				if l.nodes[l.leader].Renew(l.now, core.NodeID(i+1), id) {
-					given = append(given, id)
+					_, x, _ := l.state.Lock(Session(id))
+					given, fences = append(given, id), append(fences, x.Fence)
 					if slices.ContainsFunc(f.Ready, func(ready []byte) bool { return slices.Equal(ready, id) }) {
 						l.nodes[l.leader].ReportReady(l.now, id)
 					}
 				}
 			}
-			l.do(i, Leased{ID: f.ID, Sessions: given})
+			l.do(i, Leased{ID: f.ID, Sessions: given, Fences: fences})
 		case Acquire:
 			l.propose(i, f)
 		case End:
@@ -381,5 +383,19 @@ func TestARestartedNodeKeepsThePromiseOfItsEarlierRun(t *testing.T) {
 				t.Fatalf("the next still waits: %+v", next)
 			}
 		})
+	}
+}
+
+// The leader has ended the session and queued it again, which this node has not applied yet.
+func TestAWaitersLeaseIsNoLeaseOfAHolder(t *testing.T) {
+	l := newLab(3, t.Fatalf)
+	c := l.open(1, "db", true)
+	m := New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
+	for fence, want := range []bool{false, true} {
+		m.Step(l.now, Open{Client: 1, Session: c.session, Name: "db", Wait: true})
+		answer := Leased{ID: m.leases.Ask(l.now), Sessions: [][]byte{c.session[:]}, Fences: []uint64{uint64(fence) * uint64(c.fence)}}
+		if held := slices.ContainsFunc(m.Step(l.now, answer), func(f Effect) bool { _, is := f.(Held); return is }); held != want {
+			t.Errorf("after a lease for fence %d, of %d, it is told that it holds the lock: %v", answer.Fences[0], c.fence, held)
+		}
 	}
 }

@@ -30,7 +30,8 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 		}
 		for _, id := range ask.Locks {
 			if n.locks.Renew(n.now, from, id) {
-				given.Locks = append(given.Locks, id)
+				_, x, _ := n.ledger.Lock(lock.Session(id))
+				given.Locks, given.LockFences = append(given.Locks, id), append(given.LockFences, x.Fence)
 				if slices.ContainsFunc(ask.Ready, func(ready []byte) bool { return bytes.Equal(ready, id) }) {
 					n.locks.ReportReady(n.now, id)
 				}
@@ -48,7 +49,7 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 // both.
 func (n *Node) leaseGiven(given *wire.LeaseGiven) {
 	if len(given.Locks) > 0 {
-		n.lockStep(lock.Leased{ID: given.Id, Sessions: given.Locks})
+		n.lockStep(lock.Leased{ID: given.Id, Sessions: given.Locks, Fences: given.LockFences})
 		return
 	}
 	n.runners.do(n.now, runner.Leased{ID: given.Id, Fences: fencesOf(given.Fences)})

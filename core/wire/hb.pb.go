@@ -3566,7 +3566,8 @@ type LeaseGiven struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Fences        []uint64               `protobuf:"varint,2,rep,packed,name=fences,proto3" json:"fences,omitempty"`
-	Locks         [][]byte               `protobuf:"bytes,320,rep,name=locks,proto3" json:"locks,omitempty"` // likewise
+	Locks         [][]byte               `protobuf:"bytes,320,rep,name=locks,proto3" json:"locks,omitempty"`                                     // likewise
+	LockFences    []uint64               `protobuf:"varint,321,rep,packed,name=lock_fences,json=lockFences,proto3" json:"lock_fences,omitempty"` // for each of locks: its fence, or 0 if it waits; since hb 0.3
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3618,6 +3619,13 @@ func (x *LeaseGiven) GetFences() []uint64 {
 func (x *LeaseGiven) GetLocks() [][]byte {
 	if x != nil {
 		return x.Locks
+	}
+	return nil
+}
+
+func (x *LeaseGiven) GetLockFences() []uint64 {
+	if x != nil {
+		return x.LockFences
 	}
 	return nil
 }
@@ -12170,12 +12178,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x15\n" +
 	"\x05locks\x18\xc0\x02 \x03(\fR\x05locks\x12\x15\n" +
-	"\x05ready\x18\xc1\x02 \x03(\fR\x05ready\"K\n" +
+	"\x05ready\x18\xc1\x02 \x03(\fR\x05ready\"m\n" +
 	"\n" +
 	"LeaseGiven\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x15\n" +
-	"\x05locks\x18\xc0\x02 \x03(\fR\x05locks\"K\n" +
+	"\x05locks\x18\xc0\x02 \x03(\fR\x05locks\x12 \n" +
+	"\vlock_fences\x18\xc1\x02 \x03(\x04R\n" +
+	"lockFences\"K\n" +
 	"\aRefused\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
