@@ -128,7 +128,8 @@ events lists them.
 
 Lines: with --each every task runs once for each line of FILE, as in hb help run.
 hb reads FILE when you add the schedule, and the cluster keeps its lines. For
-lines that are new each time, have the task itself make them:
+lines that are new each time, have the task itself make them. The user it runs
+as needs the right to submit: in hb.toml, submit = ["*", "hb"] under [socket].
 
     hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}
     hb schedule add music @hourly -- sh -c 'cd /srv/in && ls *.wav |
@@ -168,6 +169,7 @@ func runScheduleAdd(c *call) error {
 	if err := cargo.load(c, client, &want.Spec, false); err != nil {
 		return err
 	}
+	change := c.previewReplacement(client, want)
 	ctx, done, err := c.answerContext()
 	if err != nil {
 		return err
@@ -181,6 +183,7 @@ func runScheduleAdd(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.warnOfNewOwner(change)
 	if c.isJSON() {
 		return render.JSON(c.stdout, sc)
 	}

@@ -54,7 +54,8 @@ Schedules that are no longer in the file stay in the cluster, unless the file
 has a group: then hb removes those of the same group that the file no longer
 has. It refuses a file without any schedule. A schedule belongs to at most one
 group. With owners_only = true in hb.toml, the schedules of other users are never
-removed. Paused schedules stay paused.
+removed. A schedule that you replace becomes yours; hb warns if it was
+another user's. Paused schedules stay paused.
 
 --dry-run prints what would change, changes nothing, and exits 1 if there are
 differences. hb schedule list --toml prints the current schedules as such a
@@ -105,6 +106,9 @@ func runScheduleApply(c *call) error {
 		all = append(all, wanted[name])
 	}
 	c.tellUnknown(client, all...)
+	for _, change := range changes {
+		c.warnOfNewOwner(&change)
+	}
 	if c.Bool("dry-run") {
 		if err := c.printChanges(changes, there.Schedules); err != nil || len(changes) == 0 {
 			return err

@@ -53,7 +53,7 @@ Examples:
 
     hb tasks wait $id`},
 			{Name: "cancel", Usage: "cancel tasks", ArgsUsage: "ID... | --by USER", Action: plainWords(-1, runTaskCancel),
-				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "all open tasks that `USER`, or USER@MEMBER, submitted"}},
+				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "all open tasks that `USER`, or USER@MEMBER, submitted, and those of USER that another retried or started"}},
 				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
 running task and its child processes get SIGTERM, and SIGKILL if they have not
 ended after five seconds; hb tasks wait waits for that. If a task has already
@@ -108,7 +108,7 @@ func listFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "status", Usage: "only tasks of this `STATUS`; may be repeated, or a list"},
 		&cli.StringFlag{Name: "name", Usage: "only tasks called `NAME`"},
 		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`"},
-		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted, on any member, or USER@MEMBER on that one; also prints who it was"},
+		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted or owns, on any member, or USER@MEMBER on that one; also prints who it was"},
 		&cli.DurationFlag{Name: "since", Usage: "only tasks submitted in the last `DURATION`"},
 		&cli.IntFlag{Name: "limit", Usage: "only the `N` newest of them"},
 	}

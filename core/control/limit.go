@@ -76,6 +76,9 @@ func (l *Listener) Accept() (net.Conn, error) {
 			right = c.caller.Right
 		}
 		if l.admit(c, right) {
+			if c.caller.frugal {
+				shrinkBuffer(conn)
+			}
 			return c, nil
 		}
 		conn.Close()
@@ -93,6 +96,7 @@ func (l *Listener) admit(c *limitedConn, right Right) bool {
 	if c.spare = c.caller.crowded || right == Nothing; !c.spare {
 		l.open++
 		l.of[who]++
+		c.caller.frugal = right < Admin && l.of[who] > buffered
 		l.conns[c] = true
 		return true
 	}

@@ -20,7 +20,7 @@ import (
 
 // owns reports whether a caller may have all of a task.
 func (c Caller) owns(spec *wire.Spec) bool {
-	return c.Right >= Admin || spec.GetBy() != "" && c.Name != nil && c.Name() == spec.By || c.RunsAs != nil && c.RunsAs(spec)
+	return c.Right >= Admin || spec.GetBy() != "" && c.name() == spec.By || c.RunsAs != nil && c.RunsAs(spec)
 }
 
 // notYours is the answer to whoever wants what belongs to others.

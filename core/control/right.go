@@ -50,6 +50,9 @@ type Caller struct {
 	Output bool
 	// RunsAs reports whether a task runs as him on this machine; nil: none does.
 	RunsAs func(*wire.Spec) bool
+	// TaskOf returns who submitted the task that the caller is part of, if that runs as the user
+	// whom all submitters share. Otherwise it returns "", or is nil.
+	TaskOf func() string
 	// InGroup reports whether the caller is in the group of that name; nil: in none.
 	InGroup func(group string) bool
 	// OwnersOnly is the node's [socket] owners_only.
@@ -57,7 +60,9 @@ type Caller struct {
 	// Audit writes a line about the caller to the node's journal; nil: there is none.
 	Audit func(refusal bool, text string)
 
-	crowded bool // there is no place for him
+	crowded  bool // there is no place for him
+	frugal   bool // see Frugal
+	asItself bool // a task does not act for its submitter
 }
 
 type callerKey struct{}
@@ -86,7 +91,7 @@ func (r Right) admit(req *http.Request) (*http.Request, bool) {
 		return req, false
 	}
 	if r >= Submit && req.Method == http.MethodPost && caller.Name != nil {
-		req = req.WithContext(context.WithValue(req.Context(), userKey{}, caller.Name()))
+		req = req.WithContext(context.WithValue(req.Context(), userKey{}, caller.name()))
 	}
 	return req, true
 }
@@ -110,8 +115,11 @@ func (r Right) needs(inner http.Handler) http.Handler {
 	})
 }
 
-// name returns the caller's user name, or "" if it is unknown.
+// name returns the user in whose name the caller acts, or "" if it is unknown.
 func (c Caller) name() string {
+	if user := c.actsFor(); user != "" {
+		return user
+	}
 	if c.Name == nil {
 		return ""
 	}
@@ -120,8 +128,11 @@ func (c Caller) name() string {
 
 // title returns how messages refer to the caller.
 func (c Caller) title() string {
-	if c.Name != nil {
-		return "user " + c.Name()
+	if c.Name == nil {
+		return cmp.Or(c.Who, "this user")
 	}
-	return cmp.Or(c.Who, "this user")
+	if submitter := c.taskOf(); submitter != "" {
+		return fmt.Sprintf("user %s (a task of %s)", c.Name(), submitter)
+	}
+	return "user " + c.Name()
 }

@@ -76,7 +76,7 @@ func (s server) tasks(r *http.Request) (*longList, error) {
 	}
 	left := cmp.Or(q.Limit, math.MaxInt)
 	if !q.Newest {
-		q.Limit = min(left, nextPage)
+		q.Limit = min(left, pageSize(r.Context()))
 	}
 	page, err := s.listTasks(r.Context(), q)
 	doc := &Tasks{Schema: page.Schema, Tasks: []TaskRow{}}
@@ -90,7 +90,7 @@ func (s server) tasks(r *http.Request) (*longList, error) {
 			if doc.Next, left = page.Next, left-q.Limit; page.Next == nil || left == 0 {
 				return
 			}
-			q.Limit = min(left, nextPage)
+			q.Limit = min(left, pageSize(r.Context()))
 			if q.After, err = parseCursor(*page.Next); err == nil {
 				page, err = s.listTasks(r.Context(), q)
 			}

@@ -81,6 +81,8 @@ type ScheduleChange struct {
 	// Change is added, replaced, joined (only its group changes), removed, or same.
 	Change   string   `json:"change"`
 	Schedule Schedule `json:"schedule"`
+	// FormerOwner is the user who would lose the schedule to the caller, if it is another's.
+	FormerOwner string `json:"former_owner,omitempty"`
 }
 
 // nextTimes is how many times that will be due are told.
@@ -227,7 +229,15 @@ func (s server) checkSchedule(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return ScheduleChange{Schema: "hb.schedule-change/1", Change: v.What, Schedule: shownSchedule(v.Schedule, time.Now())}, nil
+	out := ScheduleChange{Schema: "hb.schedule-change/1", Change: v.What, Schedule: shownSchedule(v.Schedule, time.Now())}
+	if v.What != ledger.ScheduleReplaced {
+		return out, nil
+	}
+	old, err := s.findSchedule(r, v.Schedule.Name)
+	if owner := old.GetSpec().GetBy(); owner != v.Schedule.Spec.GetBy() {
+		out.FormerOwner = owner
+	}
+	return out, err
 }
 
 // definedSchedule reads the definition that a client sends.

@@ -188,5 +188,5 @@ func (s server) log(r *http.Request) (node.Request, func(any) any, error) {
 		}
 		return nil
 	}
-	return node.FollowLog{From: from, Follow: follow}, line, nil
+	return node.FollowLog{From: from, Follow: follow, Paced: Frugal(r.Context())}, line, nil
 }

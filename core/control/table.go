@@ -50,11 +50,11 @@ func (s server) routes() map[string]route {
 		"GET /v1/snapshot":           {Admin, http.HandlerFunc(s.snapshot)},
 
 		"GET /v1/locks":          {Read, handler(s.locks)},
-		"POST /v1/locks":         {Submit, s.stream(s.ownSession(s.lock))},
-		"POST /v1/locks/release": {Submit, s.owned(lockInBody, "released", s.releaseLock)},
-		"POST /v1/locks/renew":   {Submit, s.inOwnSession(s.renewLock)},
+		"POST /v1/locks":         {Submit, asItself(s.stream(s.ownSession(s.lock)))},
+		"POST /v1/locks/release": {Submit, asItself(s.owned(lockInBody, "released", s.releaseLock))},
+		"POST /v1/locks/renew":   {Submit, asItself(s.inOwnSession(s.renewLock))},
 		"POST /v1/locks/move":    {Admin, handler(s.moveLock)},
-		"POST /v1/leader/run":    {Submit, s.stream(s.ownSession(s.leaderRun))},
+		"POST /v1/leader/run":    {Submit, asItself(s.stream(s.ownSession(s.leaderRun)))},
 
 		"GET /v1/values":        {Read, lister(s.values)},
 		"GET /v1/values/watch":  {Read, s.stream(s.watchValues)},

@@ -70,7 +70,7 @@ func (v *NewValue) command(r *http.Request) (*wire.SetValue, error) {
 	}
 	c := &wire.SetValue{Key: v.Key, Value: []byte(v.Value), IfAbsent: v.IfAbsent}
 	if caller := callerOf(r.Context()); caller.Name != nil {
-		c.By = caller.Name()
+		c.By = caller.name()
 	}
 	var err error
 	if v.Base64 != "" {

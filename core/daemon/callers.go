@@ -31,11 +31,17 @@ func (d *daemon) judgeCaller(conn net.Conn) control.Caller {
 		return control.Caller{Who: "whoever the kernel does not name"} // the peer is gone
 	}
 	g := d.gate.Load()
-	submitter := sync.OnceValue(func() string { return d.submitterOfProcess(peer.PID) })
+	submitter := sync.OnceValue(func() string {
+		if peer.UID != g.tasks() {
+			return ""
+		}
+		return d.submitterOfProcess(peer.PID)
+	})
 	return control.Caller{
 		Right: g.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: g.ownersOnly,
 		Name:   sync.OnceValue(func() string { return netutil.UserName(peer.UID) }),
 		Output: g.open || slices.ContainsFunc(g.output, func(has grant) bool { return has.means(peer) }),
+		TaskOf: submitter,
 		RunsAs: func(spec *wire.Spec) bool {
 			if peer.UID == g.tasks() { // all submitters share this user
 				return spec.GetBy() != "" && spec.By == submitter()

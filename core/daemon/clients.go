@@ -47,14 +47,18 @@ type client struct {
 	unread         atomic.Bool   // nobody takes replies out any more
 }
 
-func newClient(r node.Request, held *atomic.Int64, serve func(*client)) *client {
-	return &client{out: make(chan node.Reply, ahead(r)), serve: serve, unwatch: func() bool { return true }, held: held}
+// newClient returns a client whose channel has room for so many replies.
+func newClient(room int, held *atomic.Int64, serve func(*client)) *client {
+	return &client{out: make(chan node.Reply, room), serve: serve, unwatch: func() bool { return true }, held: held}
 }
 
-func ahead(r node.Request) int {
+// ahead returns how many replies may wait in a client's channel, where their size is not counted.
+func ahead(ctx context.Context, r node.Request) int {
 	switch r.(type) {
 	case node.FollowOutput, node.FollowLog, node.FollowEvents:
-		return replyAhead
+		if !control.Frugal(ctx) {
+			return replyAhead
+		}
 	}
 	return 1
 }
@@ -99,7 +103,7 @@ func (c *client) slow(clients int) bool {
 // Ask hands a request to the node; see control.Backend, which this is.
 func (d *daemon) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 	id := d.requests.Add(1)
-	c := newClient(r, &d.held, func(c *client) { d.group.Go(func() { d.answer(ctx, id, c) }) })
+	c := newClient(ahead(ctx, r), &d.held, func(c *client) { d.group.Go(func() { d.answer(ctx, id, c) }) })
 	if ctx.Done() != nil {
 		asked := make(chan struct{}) // nobody is gone who has not asked yet
 		c.unwatch = context.AfterFunc(ctx, func() {
@@ -128,7 +132,7 @@ func (d *daemon) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 func (d *daemon) answer(ctx context.Context, id uint64, c *client) {
 	defer close(c.out)
 	defer c.forsake()
-	taken := 0 // the weight of the output that the node has not been told of
+	taken := 0 // the weight of the replies that the node has not been told of
 	for {
 		replies, ok := c.box.take(ctx.Done())
 		if !ok {
@@ -139,10 +143,14 @@ func (d *daemon) answer(ctx context.Context, id uint64, c *client) {
 			case c.out <- r:
 				c.replies.Add(-1)
 				c.hold(-size(r))
-				if o, is := r.Body.(node.Output); is {
-					taken += o.Weight()
+				due := tellTaken
+				switch body := r.Body.(type) {
+				case node.Output:
+					taken += body.Weight()
+				case node.LogRecord:
+					taken, due = taken+body.Weight, 1
 				}
-				if taken >= tellTaken {
+				if taken >= due {
 					d.queue.tell(node.Taken{ID: id, Weight: taken})
 					taken = 0
 				}

@@ -242,7 +242,7 @@ func TestASlowClientIsDroppedAndHoldsNobodyUp(t *testing.T) {
 }
 
 func TestBytesCountToo(t *testing.T) {
-	cs := clients{1: newClient(node.FollowOutput{}, new(atomic.Int64), func(*client) {})}
+	cs := clients{1: newClient(replyAhead, new(atomic.Int64), func(*client) {})}
 	piece := node.Reply{ID: 1, Body: node.Output{Data: make([]byte, 1<<20)}}
 	n := 0
 	for cs.reply(piece) {
@@ -261,7 +261,7 @@ func TestAllClientsTogetherHoldABoundedAmount(t *testing.T) {
 	held := new(atomic.Int64)
 	cs, all := clients{}, []*client{}
 	for id := range uint64(many) {
-		cs[id] = newClient(node.FollowOutput{}, held, func(*client) {})
+		cs[id] = newClient(replyAhead, held, func(*client) {})
 		all = append(all, cs[id])
 	}
 	for range 2 * maxHeldBytes / size / many {

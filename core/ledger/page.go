@@ -83,7 +83,7 @@ func (q *Query) fitting(e *entry) *wire.Task {
 		return nil
 	}
 	t := e.record()
-	if t.SubmittedNanos < q.Since || q.By != "" && !AskedBy(t.By, q.By) {
+	if t.SubmittedNanos < q.Since || q.By != "" && !AskedBy(t.By, q.By) && t.Spec.GetBy() != q.By {
 		return nil
 	}
 	if n := len(t.Attempts); len(q.Nodes) > 0 && (n == 0 || !slices.Contains(q.Nodes, core.NodeID(t.Attempts[n-1].Node))) {

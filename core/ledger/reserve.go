@@ -93,7 +93,10 @@ func (s *State) room(spec *wire.Spec, scheduled bool, elements int) *wire.Verdic
 	if t.admits(s.bounds.open, s.Open()+elements+1, own.open+elements+1) && t.admits(s.bounds.openBytes, s.tasks.openBytes+1, own.openBytes+1) {
 		return nil
 	}
-	v := refuse(core.CodeBusy, "%d tasks are waiting or running, the most that a cluster can have", s.Open())
+	v := refuse(core.CodeBusy, "the queue has no room for %d more: %d tasks are waiting or running, and the limit is %d", elements+1, s.Open(), s.bounds.open)
+	if s.Open()+elements+1 <= s.bounds.open {
+		v = refuse(core.CodeBusy, "the queue is full: the %d tasks that are waiting or running take %d bytes, and the limit is %d", s.Open(), s.tasks.openBytes, s.bounds.openBytes)
+	}
 	v.Hint = "try again when some have ended"
 	if user, open := s.Busiest(); t != noTier && user != "" {
 		v.Hint += fmt.Sprintf("; %d are %s's, and hb tasks cancel --by %s cancels those", open, user, user)

@@ -127,7 +127,7 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 		v.Hint = "hb schedule show " + want.Name + " shows it; --replace takes the new one"
 		return "", v
 	case !known && !s.roomForSchedule(want.Spec):
-		return "", refuse(core.CodeBusy, "there are already %d schedules, the most that a cluster can have", len(s.schedules))
+		return "", refuse(core.CodeBusy, "there are already %d schedules, and the limit is %d", len(s.schedules), MaxSchedules)
 	case known:
 		return ScheduleReplaced, nil
 	}

@@ -166,7 +166,7 @@ func (s *State) setValue(o *Outcome, c *wire.SetValue) {
 	case c.Generation != 0 && s.judgeSecret(c) != nil:
 		o.Verdict = s.judgeSecret(c)
 	case !c.Unset && !s.roomForValue(o.Command, old, size):
-		o.Verdict = refuse(core.CodeBusy, "all values together have %d bytes: at most %d are allowed", s.values.bytes, MaxValuesBytes)
+		o.Verdict = refuse(core.CodeBusy, "there is no room for this value: all together have %d bytes, and the limit is %d", s.values.bytes, MaxValuesBytes)
 		o.Verdict.Hint = "hb get lists them with their sizes; hb unset deletes one"
 	default:
 		s.changeValue(o, c, i, known)

@@ -77,7 +77,7 @@ func (n *Node) askedOfNode(ev Asked) {
 	case AppendNote:
 		n.appendNote(ev.ID, q.Text)
 	case FollowLog:
-		n.wait(&logReader{pending: pending{ev.ID}, next: q.From, follow: q.Follow})
+		n.wait(&logReader{pending: pending{ev.ID}, next: q.From, follow: q.Follow, paced: q.Paced})
 	case FollowEvents:
 		n.followEvents(ev.ID, q)
 	case Await:

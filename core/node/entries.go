@@ -7,24 +7,80 @@ import (
 	"hb/core/wire"
 )
 
+// FollowLog is answered by LogRecords from an index on (0: the oldest this
+// node has), then by an empty Last; with Follow it does not end.
+type FollowLog struct {
+	From   uint64
+	Follow bool
+	// Paced holds further records back until a Taken says that the client has read some.
+	// If the node has dropped them by then, the last answer is a fault.
+	Paced bool
+}
+
+// LogRecord is one entry of the log.
+type LogRecord struct {
+	Index, Term uint64
+	Wall        int64
+	Kind        string // conf, empty, or commands
+	Commands    []*wire.Command
+	Text        string // what it does, in words
+	Weight      int    // about how many bytes it takes; zero unless the request is Paced
+}
+
+// logAhead is the weight of the records that may wait for a paced reader, and recordWeight what
+// a record weighs beside its data.
+const (
+	logAhead     = 32 << 10
+	recordWeight = 512
+)
+
 // logReader is one client that reads the log.
 type logReader struct {
 	pending
 	next   uint64
 	follow bool
+	end    uint64 // the last index to send, unless it follows
+	paced  bool
+	unread int  // the weight of the records that a paced client has not taken
+	behind bool // entry next was held back for that
 }
 
 // serve tells what this node has of the log and the client has not read.
 func (r *logReader) serve(n *Node) core.Instant {
-	for r.next = max(r.next, n.replog.FirstIndex()); r.next <= n.replog.Applied(); r.next++ {
+	if r.behind && r.next < n.replog.FirstIndex() {
+		n.reply(r.id, core.Faultf(core.CodeBusy, "the log was read too slowly: this node no longer has entry %d", r.next), true)
+		return core.Never
+	}
+	if r.follow || !r.behind {
+		r.end = n.replog.Applied()
+	}
+	for r.next = max(r.next, n.replog.FirstIndex()); r.next <= r.end; r.next++ {
+		if r.behind = r.unread >= logAhead; r.behind {
+			return core.Never
+		}
 		if e := n.replog.EntryAt(r.next); e != nil {
-			n.reply(r.id, n.logRecord(e), false)
+			record := n.logRecord(e)
+			if r.paced {
+				record.Weight = recordWeight + len(e.Data)
+				r.unread += record.Weight
+			}
+			n.reply(r.id, record, false)
 		}
 	}
 	if !r.follow {
 		n.reply(r.id, nil, true)
 	}
 	return core.Never
+}
+
+// logTaken makes room for more records to a paced reader.
+func (n *Node) logTaken(ev Taken) {
+	for r := range waitersOf[*logReader](n) {
+		if r.id == ev.ID {
+			r.unread -= ev.Weight
+			return
+		}
+	}
 }
 
 // logRecord decodes an entry for people.

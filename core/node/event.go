@@ -108,7 +108,7 @@ type (
 	// Gone says that the client of a request does not wait any more.
 	Gone struct{ ID uint64 }
 
-	// Taken says that the client of a FollowOutput has read output of that Weight.
+	// Taken says that the client of a FollowOutput or a paced FollowLog has read replies of that Weight.
 	Taken struct {
 		ID     uint64
 		Weight int

@@ -106,13 +106,6 @@ type (
 	// AppendNote is answered by an Appended once the note is durable.
 	AppendNote struct{ Text []byte }
 
-	// FollowLog is answered by LogRecords from an index on (0: the oldest this
-	// node has), then by an empty Last; with Follow it does not end.
-	FollowLog struct {
-		From   uint64
-		Follow bool
-	}
-
 	// FollowEvents is answered by Records after a cursor, then by an empty
 	// Last; with Follow it does not end. FromNow skips what was before, and is
 	// answered by a Position first.
@@ -472,15 +465,6 @@ type (
 
 	// Appended is the index of a note.
 	Appended struct{ Index uint64 }
-
-	// LogRecord is one entry of the log.
-	LogRecord struct {
-		Index, Term uint64
-		Wall        int64
-		Kind        string // conf, empty, or commands
-		Commands    []*wire.Command
-		Text        string // what it does, in words
-	}
 
 	// Position is where the events of now begin: behind a cursor, and behind an entry
 	// of the log.

@@ -111,6 +111,7 @@ func (n *Node) outer(ev Event) {
 		n.clientGone(ev.ID)
 	case Taken:
 		n.outputTaken(ev)
+		n.logTaken(ev)
 	case Shutdown:
 		n.shutdown(ev.Restart)
 	case Reconfigured:

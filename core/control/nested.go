@@ -1,0 +1,42 @@
+package control
+
+import (
+	"context"
+	"net/http"
+)
+
+// This file decides who a task is when it calls hb. All submitters share the user that tasks run
+// as, so what belonged to that user would be open to every task.
+
+// taskOf returns the submitter of the task that the caller is part of, or "" if the caller is no
+// task of the shared user.
+func (c Caller) taskOf() string {
+	if c.TaskOf == nil || c.Right >= Admin {
+		return ""
+	}
+	return c.TaskOf()
+}
+
+// actsFor returns the user in whose name a task acts on a node that keeps users apart, or "" if
+// the caller acts in its own. No task acts as root, whose name alone gives rights.
+func (c Caller) actsFor() string {
+	if c.asItself || c.Output && !c.OwnersOnly {
+		return ""
+	}
+	if user := c.taskOf(); user != "root" {
+		return user
+	}
+	return ""
+}
+
+// asItself returns a handler under which a task acts as the user that it runs as. Sessions of
+// locks need that: they are renewed and released even while the node cannot tell which task
+// calls, as after a restart.
+func asItself(inner http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c := callerOf(r.Context())
+		c.asItself = true
+		ctx := context.WithValue(context.WithValue(r.Context(), callerKey{}, c), userKey{}, c.name())
+		inner.ServeHTTP(w, r.WithContext(ctx))
+	})
+}
