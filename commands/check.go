@@ -37,6 +37,10 @@ monitoring systems end a plugin after ten seconds; --timeout changes the five.
 It is also CRITICAL if a lock with --ready has no holder: see hb help lock. It
 warns of a rolling run that has stopped half-way, until its member is resumed.
 
+It warns if the clock of a voter or of this node is more than 10 s from those of
+most voters, if a schedule waits because its last run lies in the future, and if
+the cluster is paused after a restore.
+
 In addition, each of these figures can have a range outside of which hb check
 warns or is critical:
 
@@ -57,7 +61,7 @@ warns or is critical:
     impaired        members that are up, but do not start their tasks or do not
                     keep up with the log
     rtt             milliseconds of a round trip to the leader, or to a majority
-                    of the voters; hb is made for up to 600
+                    of the voters; the limit is 600
     certificate     days until this node's certificate expires
     disk            MiB free for the data directory, if hb check can see it
 
@@ -171,6 +175,9 @@ func (c *call) vitals() (*vitals, error) {
 		return v, err
 	}
 	v.unplaced = unplaced(ctx, client, v)
+	if voters, err := client.Voters(ctx); err == nil {
+		v.clocks = voters.WrongClocks
+	}
 	if all, err := client.Schedules(ctx); err == nil { // an older node has none to tell of
 		v.schedules = all.Schedules
 	}

@@ -79,9 +79,6 @@ func serviceMetrics(locks []*wire.Lock) []metric.Family {
 			}
 		}
 	}
-	if len(names) == 0 {
-		return nil
-	}
 	return []metric.Family{
 		metric.By("hb_lock_held", "Whether the lock of a service has a holder (1) or not (0).", "gauge", "name", names, held),
 		metric.By("hb_lock_standbys", "Waiters that could take over the lock of a service.", "gauge", "name", names, standbys),
