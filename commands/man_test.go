@@ -75,7 +75,7 @@ const apiWords = "# LOCAL API\nThe socket serves HTTP/1.1 with the JSON that --j
 func manPages() map[string][]byte {
 	app := App("")
 	pages := map[string][]byte{"hb.1": page(hbPage(app)), "hb.toml.5": md2man.Render([]byte(config.Manual()))}
-	for _, written := range []string{"hb-guarantees.7", "hb-jobs.7", "hb-operations.7", "hb-security.7"} {
+	for _, written := range []string{"hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-operations.7", "hb-security.7"} {
 		text, err := os.ReadFile(filepath.Join(manDir, written+".md"))
 		if err != nil {
 			panic(err)
@@ -107,7 +107,7 @@ func hbPage(app *cli.App) string {
 		}
 	})
 	b.WriteString("# FLAGS\n" + flagList(app.Flags) + durationWords + exitStatus() + "\n" + environmentWords + "\n" + fileWords + "\n" + viaWords + "\n" + apiWords)
-	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-jobs**(7), **hb-guarantees**(7), **hb-security**(7), **hb-api**(7), **hb.toml**(5)\n")
+	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-jobs**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-api**(7), **hb.toml**(5)\n")
 	return b.String()
 }
 
