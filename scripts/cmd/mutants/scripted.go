@@ -10,8 +10,8 @@ import (
 // bug is a mutant and what must catch it.
 type bug struct {
 	mutant
-	// test names a scripted test of core/sim, for a fault that no random seed has. If it is
-	// empty, the seeds must catch the bug.
+	// test names a scripted test, for a fault that no random seed has: TestName in core/sim, or
+	// DIRECTORY.TestName. If it is empty, the seeds must catch the bug.
 	test string
 }
 
@@ -20,12 +20,16 @@ func planted() (all []bug) {
 	for _, m := range slices.Concat(mutants, timeMutants, networkMutants) {
 		all = append(all, bug{mutant: m})
 	}
-	return slices.Concat(all, scriptedBugs, probeBugs)
+	return slices.Concat(all, scriptedBugs, probeBugs, userBugs)
 }
 
-// runTest runs one test of the simulator in the module at dir. It returns "" if the test passes.
+// runTest runs one test in the module at dir. It returns "" if the test passes.
 func runTest(dir, name string) (string, error) {
-	test := exec.Command("go", "test", "./core/sim", "-run", "^"+name+"$")
+	pkg := "core/sim"
+	if before, after, ok := strings.Cut(name, "."); ok {
+		pkg, name = before, after
+	}
+	test := exec.Command("go", "test", "./"+pkg, "-run", "^"+name+"$")
 	test.Dir = dir
 	out, err := test.CombinedOutput()
 	switch {
