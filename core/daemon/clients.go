@@ -21,6 +21,9 @@ const (
 	// maxHeldBytes is what may wait for all clients together before those of
 	// them that hold more than their share are dropped.
 	maxHeldBytes = 2 * maxReplyBytes
+	// maxFrugalBytes replaces that for a user's many connections (control.Frugal), except for
+	// those that read output, for which the node waits.
+	maxFrugalBytes = 24 << 20
 	// mostClients and fewestClients bound how many are served at once; between
 	// them it is a quarter of the files that the node may open.
 	mostClients, fewestClients = 1024, 8
@@ -44,12 +47,13 @@ type client struct {
 	// What waits for it, in the box or already taken out of it.
 	replies, bytes atomic.Int64
 	held           *atomic.Int64 // the bytes of all clients
+	mayHold        int64         // what all clients may hold before this one is limited to its share
 	unread         atomic.Bool   // nobody takes replies out any more
 }
 
 // newClient returns a client whose channel has room for so many replies.
 func newClient(room int, held *atomic.Int64, serve func(*client)) *client {
-	return &client{out: make(chan node.Reply, room), serve: serve, unwatch: func() bool { return true }, held: held}
+	return &client{out: make(chan node.Reply, room), serve: serve, unwatch: func() bool { return true }, held: held, mayHold: maxHeldBytes}
 }
 
 // ahead returns how many replies may wait in a client's channel, where their size is not counted.
@@ -97,13 +101,16 @@ func (c *client) forsake() {
 func (c *client) slow(clients int) bool {
 	bytes := c.bytes.Load()
 	return c.replies.Load() > maxReplies || bytes > maxReplyBytes ||
-		c.held.Load() > maxHeldBytes && bytes > maxHeldBytes/int64(max(clients, 1))
+		c.held.Load() > c.mayHold && bytes > c.mayHold/int64(max(clients, 1))
 }
 
 // Ask hands a request to the node; see control.Backend, which this is.
 func (d *daemon) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 	id := d.requests.Add(1)
 	c := newClient(ahead(ctx, r), &d.held, func(c *client) { d.group.Go(func() { d.answer(ctx, id, c) }) })
+	if _, output := r.(node.FollowOutput); !output && control.Frugal(ctx) {
+		c.mayHold = maxFrugalBytes
+	}
 	if ctx.Done() != nil {
 		asked := make(chan struct{}) // nobody is gone who has not asked yet
 		c.unwatch = context.AfterFunc(ctx, func() {

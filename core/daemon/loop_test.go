@@ -256,6 +256,21 @@ func TestBytesCountToo(t *testing.T) {
 	}
 }
 
+func TestAFrugalClientIsDroppedBeforeOthers(t *testing.T) {
+	held := new(atomic.Int64)
+	cs := clients{1: newClient(1, held, func(*client) {}), 2: newClient(replyAhead, held, func(*client) {})}
+	cs[1].mayHold = maxFrugalBytes
+	piece := node.LogRecord{Text: string(make([]byte, 1<<20))}
+	for cs.reply(node.Reply{ID: 1, Body: piece}) {
+		if !cs.reply(node.Reply{ID: 2, Body: piece}) {
+			t.Fatal("the other client was dropped first")
+		}
+	}
+	if held.Load() > maxFrugalBytes+2<<20 {
+		t.Errorf("%d bytes wait, want about %d", held.Load(), maxFrugalBytes)
+	}
+}
+
 func TestAllClientsTogetherHoldABoundedAmount(t *testing.T) {
 	const many, size = 64, 1 << 20
 	held := new(atomic.Int64)
