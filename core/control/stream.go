@@ -143,7 +143,7 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 		}
 		return nil
 	}
-	return node.FollowOutput{Task: id, Follow: follow}, line, nil
+	return node.FollowOutput{Task: id, Follow: follow, Paced: Frugal(r.Context())}, line, nil
 }
 
 func (s server) events(r *http.Request) (node.Request, func(any) any, error) {

@@ -140,6 +140,10 @@ func (d *daemon) answer(ctx context.Context, id uint64, c *client) {
 	defer close(c.out)
 	defer c.forsake()
 	taken := 0 // the weight of the replies that the node has not been told of
+	due := tellTaken
+	if control.Frugal(ctx) { // its requests are paced
+		due = 1
+	}
 	for {
 		replies, ok := c.box.take(ctx.Done())
 		if !ok {
@@ -150,12 +154,11 @@ func (d *daemon) answer(ctx context.Context, id uint64, c *client) {
 			case c.out <- r:
 				c.replies.Add(-1)
 				c.hold(-size(r))
-				due := tellTaken
 				switch body := r.Body.(type) {
 				case node.Output:
 					taken += body.Weight()
 				case node.LogRecord:
-					taken, due = taken+body.Weight, 1
+					taken += body.Weight
 				}
 				if taken >= due {
 					d.queue.tell(node.Taken{ID: id, Weight: taken})

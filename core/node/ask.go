@@ -65,7 +65,7 @@ func (n *Node) asked(ev Asked) {
 	case CancelTask:
 		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.cancel(ev.ID, t) })
 	case FollowOutput:
-		n.withTask(ev.ID, q.Task, func(*wire.Task) { n.wait(&follower{pending: pending{ev.ID}, task: q.Task, follow: q.Follow}) })
+		n.withTask(ev.ID, q.Task, func(*wire.Task) { n.wait(newFollower(ev.ID, q)) })
 	default:
 		n.askedOfNode(ev)
 	}

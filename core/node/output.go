@@ -18,6 +18,8 @@ const (
 	// outputChunk is how much of a spool travels in one frame, at most: eight of
 	// the longest records that a driver makes, whole.
 	outputChunk = 8 * (spoolHeader + 32<<10)
+	// pacedChunk replaces it for a paced client.
+	pacedChunk = outputChunk / 4
 	// outputAhead is how much output may wait for a client, by Output.Weight, before no more is
 	// asked for: it waits on the disk of its member.
 	outputAhead = 4 << 20
@@ -45,6 +47,7 @@ type follower struct {
 	pending
 	task    core.TaskID
 	follow  bool
+	paced   bool
 	attempt int    // position in the task's attempts
 	from    uint64 // byte of that attempt's spool
 	pull    uint64 // the pull under way; 0: none
@@ -57,6 +60,10 @@ type follower struct {
 	holds   bool
 	again   core.Instant
 	repeats int // of the pull under way
+}
+
+func newFollower(id uint64, q FollowOutput) *follower {
+	return &follower{pending: pending{id}, task: q.Task, follow: q.Follow, paced: q.Paced}
 }
 
 // pulls are the output questions under way: of this node's clients, and of
@@ -105,7 +112,7 @@ func (n *Node) advanceOutput(f *follower) {
 	if f.pull != 0 {
 		return
 	}
-	if f.unread >= outputAhead {
+	if f.unread >= outputAhead || f.paced && f.unread > 0 {
 		n.holdOutput(f, t)
 		return
 	}
@@ -143,7 +150,11 @@ const pausedPull = ^uint64(0)
 // are would fill with copies of one piece.
 func (n *Node) sendPull(f *follower, a *wire.Attempt) {
 	f.again = n.now.Add(outputAgain<<min(f.repeats/3, 2) + timeoutTrips*n.routes.RTT(core.NodeID(a.Node)))
-	n.askOutput(a, &wire.OutputPull{Id: f.pull, Task: f.task[:], From: f.from, MaxBytes: outputChunk, Reader: f.id})
+	pull := &wire.OutputPull{Id: f.pull, Task: f.task[:], From: f.from, MaxBytes: outputChunk, Reader: f.id}
+	if f.paced {
+		pull.MaxBytes = pacedChunk
+	}
+	n.askOutput(a, pull)
 }
 
 // repeatPulls has the pulls from a member repeated at once.
@@ -173,6 +184,9 @@ func (n *Node) outputAsked(from core.NodeID, pull *wire.OutputPull) {
 func (n *Node) readSpool(ask outputAsk) {
 	// Members count their clients each for itself.
 	read := &wire.RunnerRead{Fence: ask.pull.Fence, From: ask.pull.From, MaxBytes: outputChunk, Reader: uint64(ask.from) + ask.pull.Reader}
+	if ask.pull.MaxBytes == pacedChunk {
+		read.MaxBytes = pacedChunk
+	}
 	if !ask.pull.Later {
 		n.pulls.next++
 		n.pulls.remote[n.pulls.next] = ask

@@ -101,6 +101,7 @@ type (
 	FollowOutput struct {
 		Task   core.TaskID
 		Follow bool
+		Paced  bool // a small chunk at a time, each after the one before is Taken
 	}
 
 	// AppendNote is answered by an Appended once the note is durable.
