@@ -201,6 +201,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 	open := ledger.OpenAttempt(t)
 	m.put(Grant{g.node, &wire.Grant{
 		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: specOf(t), Instance: open.Instance, Has: open.Has,
+		AgeNanos: int64(now.Sub(g.given)),
 	}})
 }
 

@@ -81,6 +81,7 @@ func (n *Node) openRing() {
 		Cluster: wire.TagOf(n.self.cluster, 0), Self: n.self.id, Instance: n.self.instance,
 		Start: n.opts.Rand.Uint32(), Shared: n.sharedWith,
 	})
+	n.keys.ring.Advance(n.wall())
 	n.keys.changed, n.keys.asked = true, -core.Instant(keyAgain)
 	n.keys.sure, n.keys.lent = 0, lentKey{}
 }

@@ -58,6 +58,9 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 // what was committed.
 func (n *Node) begin(now core.Instant) {
 	n.now, n.started = now, now
+	if n.keys.ring != nil {
+		n.keys.ring.Advance(n.wall())
+	}
 	if n.self.joined { // whoever meant another cluster should see it at once
 		what := "member of"
 		if n.self.instance == 1 {

@@ -113,7 +113,7 @@ func (n *Node) granted(g *wire.Grant) {
 	if n.life.leaving != nil || n.life.stopping {
 		return // the leader asks again elsewhere once this node is down
 	}
-	n.runners.do(n.now, runner.Granted{Grant: g})
+	n.runners.do(n.now, runner.Granted{Grant: g, Uptime: n.now.Sub(n.started)})
 }
 
 func (n *Node) killed(k *wire.Kill) { n.runners.do(n.now, runner.Killed{Kill: k}) }

@@ -150,7 +150,7 @@ func TestWhatHadToWaitForItsFilesIsNotTakenBackForThat(t *testing.T) {
 	for n := 1; n <= 2; n++ {
 		g := grant(n, 1, n)
 		g.Spec.Files = &wire.Blob{Id: make([]byte, 32)}
-		b.do(Granted{g})
+		b.do(Granted{Grant: g})
 	}
 	held("[]")
 	b.do(Fetched{Fence: 1})

@@ -86,7 +86,7 @@ func wellFormed(g *wire.Grant) bool {
 }
 
 // granted takes a grant, new or repeated.
-func (m *Machine) granted(now core.Instant, g *wire.Grant) {
+func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration) {
 	if !wellFormed(g) || g.Spec == nil {
 		m.put(Note{Warn: true, Text: "a grant without a task, a token or a command was dropped"})
 		return
@@ -104,6 +104,10 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant) {
 		m.grantedBefore(now, f, task, g)
 		return
 	}
+	if predates(g, uptime) {
+		m.giveUp(f, task, g.Attempt)
+		return
+	}
 	if m.hasNewer(task, g.Attempt) {
 		return
 	}
@@ -119,6 +123,12 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant) {
 		m.leases.Due = now
 	}
 	m.changed()
+}
+
+// predates reports whether a grant to this instance is older than this process. Then
+// another process has had the instance, and the disk was put back since.
+func predates(g *wire.Grant, uptime time.Duration) bool {
+	return time.Duration(g.AgeNanos) > uptime+uptime/20 // clock rates differ
 }
 
 // repeated answers a grant that is here already.

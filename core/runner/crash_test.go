@@ -27,7 +27,7 @@ func TestACrashAtEveryStep(t *testing.T) {
 		{"before the end of one whose files nobody has is acknowledged", func(b *bench) {
 			g := grant(1, 1, 1)
 			g.Spec.Files = &wire.Blob{Id: []byte{1}}
-			b.do(Granted{g})
+			b.do(Granted{Grant: g})
 			b.do(Fetched{Fence: 1, Why: "nobody has them", Lost: true})
 			b.sync()
 		}, "adopt;report 1 exit 125;", "report 1 exit 125;"},
@@ -49,14 +49,14 @@ func TestACrashAtEveryStep(t *testing.T) {
 			g := grant(1, 1, 1)
 			g.Instance = 1
 			g.Spec.Once = c.report == "" // then it surely never began, or the log knows its end
-			b.do(Granted{g})
+			b.do(Granted{Grant: g})
 			if c.report == "" {
 				b.want("refuse 1;")
 				return
 			}
 			b.do(gone(1))
 			b.sync()
-			b.do(Granted{g})
+			b.do(Granted{Grant: g})
 			b.want(c.report)
 			b.forgotten(1)
 			b.restart()
@@ -159,7 +159,7 @@ func TestAGrantOfAnotherRunIsNotRun(t *testing.T) {
 	}{{1, "refuse 1;"}, {3, ""}, {2, "journal intent 3;"}} {
 		g := grant(n+1, 1, n+1)
 		g.Instance, g.Spec.Once = c.instance, true
-		b.do(Granted{g})
+		b.do(Granted{Grant: g})
 		b.want(c.want)
 	}
 }
@@ -170,7 +170,7 @@ func TestADamagedJournalMakesOldGrantsLost(t *testing.T) {
 	b.restart()
 	g := grant(1, 1, 1)
 	g.Instance = 1
-	b.do(Granted{g})
+	b.do(Granted{Grant: g})
 	b.want("disown 1;journal intent 1;") // it may run, whatever the journal says
 	b.do(gone(1))
 	b.want("journal ended 1;")
@@ -185,7 +185,7 @@ func TestADamagedJournalMakesOldGrantsLost(t *testing.T) {
 	b.opt.Instance++ // another start: what the journal lost stays lost
 	g = grant(4, 1, 4)
 	g.Instance = 1
-	b.do(Granted{g})
+	b.do(Granted{Grant: g})
 	b.want("disown 4;journal intent 4;")
 }
 

@@ -102,13 +102,13 @@ func fenceOf(r *wire.Record) uint64 {
 }
 
 // grant grants attempt 1 of task n, with the fence n.
-func (b *bench) grant(n int) []Effect { return b.do(Granted{grant(n, 1, n)}) }
+func (b *bench) grant(n int) []Effect { return b.do(Granted{Grant: grant(n, 1, n)}) }
 
 // once grants attempt 1 of task n, which must not run twice.
 func (b *bench) once(n int) []Effect {
 	g := grant(n, 1, n)
 	g.Spec.Once = true
-	return b.do(Granted{g})
+	return b.do(Granted{Grant: g})
 }
 
 // running takes attempt 1 of task n until it runs.

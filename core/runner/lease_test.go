@@ -12,7 +12,7 @@ import (
 func (b *bench) exclusive(n int) []Effect {
 	g := grant(n, 1, n)
 	g.Spec.Exclusive = "k"
-	return b.do(Granted{g})
+	return b.do(Granted{Grant: g})
 }
 
 // asked is the last question for a lease, 0 for none.

@@ -61,7 +61,11 @@ type (
 	Tick struct{}
 
 	// Granted says that the leader grants this node an attempt.
-	Granted struct{ Grant *wire.Grant }
+	Granted struct {
+		Grant *wire.Grant
+		// Uptime is for how long this run of the node has lasted.
+		Uptime time.Duration
+	}
 
 	// Killed says that the leader wants an attempt ended.
 	Killed struct{ Kill *wire.Kill }
@@ -268,7 +272,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	m.begin(now)
 	switch ev := ev.(type) {
 	case Granted:
-		m.granted(now, ev.Grant)
+		m.granted(now, ev.Grant, ev.Uptime)
 	case Killed:
 		m.killed(now, ev.Kill)
 	case Journaled:

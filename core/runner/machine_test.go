@@ -141,7 +141,7 @@ func TestAGrantThatMakesNoSenseIsDropped(t *testing.T) {
 		nil, {}, {Task: id[:5], Attempt: 1, Fence: 1, Spec: &wire.Spec{}}, {Task: id[:], Attempt: 1, Spec: &wire.Spec{}},
 		{Task: id[:], Fence: 1, Spec: &wire.Spec{}}, {Task: id[:], Attempt: 1, Fence: 1},
 	} {
-		b.do(Granted{g})
+		b.do(Granted{Grant: g})
 		b.want("")
 		if n, ok := b.seen[0].(Note); !ok || !n.Warn {
 			t.Fatalf("of %v it says %v", g, b.seen)
@@ -269,9 +269,9 @@ func TestAKillOfWhatNeverCameIsAPromise(t *testing.T) {
 func TestANewerAttemptEndsTheOlder(t *testing.T) {
 	b := newBench(t, 2)
 	b.running(1)
-	b.do(Granted{grant(1, 2, 5)})
+	b.do(Granted{Grant: grant(1, 2, 5)})
 	b.want("terminate 1 after 5s;")
-	b.do(Granted{grant(1, 1, 1)})
+	b.do(Granted{Grant: grant(1, 1, 1)})
 	b.want("")
 	b.do(ended(1, &wire.Result{Signal: 15, Cancelled: true}))
 	b.want("journal ended 1;")
@@ -283,14 +283,14 @@ func TestANewerAttemptEndsTheOlder(t *testing.T) {
 
 func TestAnOlderAttemptIsStale(t *testing.T) {
 	b := newBench(t, 2)
-	b.do(Granted{grant(1, 2, 5)})
-	b.do(Granted{grant(1, 1, 3)})
+	b.do(Granted{Grant: grant(1, 2, 5)})
+	b.do(Granted{Grant: grant(1, 1, 3)})
 	b.want("")
 	b.sync()
 	b.do(ended(5, &wire.Result{}))
 	b.sync()
 	b.do(Acked{5})
-	b.do(Granted{grant(1, 1, 3)})
+	b.do(Granted{Grant: grant(1, 1, 3)})
 	b.want("")
 	if len(b.Fences()) != 0 {
 		t.Fatalf("it holds %v", b.Fences())

@@ -19,7 +19,7 @@ func rebooting(t *testing.T) *bench {
 	g := grant(1, 1, 1)
 	g.Instance = uint32(b.opt.Instance)
 	g.Spec = &wire.Spec{Name: "reboot", Once: true, Turns: &wire.Turns{Reboot: true}}
-	b.do(Granted{g})
+	b.do(Granted{Grant: g})
 	b.sync()
 	b.want("exec 1;")
 	b.do(started(1, 101))
@@ -52,7 +52,7 @@ func TestARebootThatIsRefusedIsAFailure(t *testing.T) {
 	b := newBench(t, 1)
 	g := grant(1, 1, 1)
 	g.Spec.Turns = &wire.Turns{Reboot: true}
-	b.do(Granted{g})
+	b.do(Granted{Grant: g})
 	b.sync()
 	b.do(ended(1, &wire.Result{Exit: 4}))
 	b.sync()

@@ -16,7 +16,7 @@ func (b *bench) needy(n int, mem uint64, gpus ...uint32) []Effect {
 	if mem > 0 {
 		g.Has = append(g.Has, &wire.Share{Name: wire.Memory, Amount: mem})
 	}
-	return b.do(Granted{g})
+	return b.do(Granted{Grant: g})
 }
 
 // equipped is a runner with eight slots, two gpus and 8 bytes of memory.

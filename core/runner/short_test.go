@@ -11,7 +11,7 @@ import (
 func (b *bench) early(n int) {
 	g := grant(n, 1, n)
 	g.Instance = uint32(b.opt.Instance)
-	b.do(Granted{g})
+	b.do(Granted{Grant: g})
 }
 
 func TestAShortTaskCostsItsMemberNoWrite(t *testing.T) {
@@ -86,7 +86,7 @@ func TestWhatBeganJustBeforeACrashRunsAgainElsewhere(t *testing.T) {
 	b.want("adopt;") // whatever it does not name is ended
 	again := grant(1, 1, 1)
 	again.Instance = 1
-	b.do(Granted{again})
+	b.do(Granted{Grant: again})
 	b.want("disown 1;journal intent 1;") // nothing may be left of it
 	b.do(gone(1))
 	b.sync()

@@ -177,7 +177,7 @@ func (w *world) grant(rt *rapid.T) {
 	}
 	w.granted[core.Fence(w.next)] = g
 	if rapid.IntRange(0, 3).Draw(rt, "arrives") > 0 {
-		w.carry(w.b.do(Granted{g}))
+		w.carry(w.b.do(Granted{Grant: g}))
 	}
 }
 
@@ -190,7 +190,7 @@ func (w *world) any(rt *rapid.T) *wire.Grant {
 
 func (w *world) repeat(rt *rapid.T) {
 	if g := w.any(rt); g != nil {
-		w.carry(w.b.do(Granted{g}))
+		w.carry(w.b.do(Granted{Grant: g}))
 	}
 }
 
@@ -413,7 +413,7 @@ func (w *world) drain() {
 func (w *world) insist() {
 	for f := core.Fence(1); int(f) <= w.next; f++ {
 		if w.execs[f] > 0 && w.reports[f] == "" && !w.refused[f] && !w.acked[f] {
-			w.carry(w.b.do(Granted{w.granted[f]}))
+			w.carry(w.b.do(Granted{Grant: w.granted[f]}))
 			w.answer()
 			w.carry(w.b.sync())
 		}

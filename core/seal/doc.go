@@ -13,9 +13,10 @@
 // nonce. The other 8 bytes of a nonce are a counter. A counter is never used
 // twice under one key: it only rises while the process runs, and the next start
 // has another instance, which is on disk before the first datagram leaves, and
-// so another key. The counter begins at a random place, so that two processes
-// which run with copies of one data directory, and therefore with one key, do
-// not meet on a nonce either.
+// so another key. Two processes that run with copies of one data directory have
+// one key. So the counter begins with the time, which keeps the later one's
+// datagrams from being taken for replays, followed by 32 random bits for two
+// that start at once.
 //
 // What is for one member alone is sealed for that member: its NodeID is among
 // the associated data, so that it is of no use to send it to somebody else.

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -36,7 +37,7 @@ type Options struct {
 	// both.
 	Self     core.NodeID
 	Instance core.Instance
-	// Start is a random number: the upper half of where the counter begins.
+	// Start is a random number: the lower half of where the counter begins.
 	Start uint32
 	// Shared gives the secret that this member and another one have in common;
 	// nil: there are no pairs.
@@ -77,7 +78,14 @@ type scratch struct {
 
 // New makes a ring without keys.
 func New(o Options) *Ring {
-	return &Ring{o: o, counter: uint64(o.Start>>1) << 32, senders: map[senderID]*sender{}}
+	return &Ring{o: o, counter: uint64(o.Start), senders: map[senderID]*sender{}}
+}
+
+// Advance sets the upper half of the counter from the Unix time in nanoseconds.
+// It never lowers the counter.
+func (r *Ring) Advance(wall int64) {
+	const unit = 31 // 2^31 ns, about two seconds
+	r.counter = max(r.counter, uint64(min(max(wall, 0)>>unit, math.MaxInt32))<<32|uint64(r.o.Start))
 }
 
 // Learn takes in a generation's key, of 32 bytes. The first seals at once, a

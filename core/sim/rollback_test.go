@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/ledger"
 	"hb/core/node"
+	"hb/core/wire"
 )
 
 // stopsAsSuperseded waits until a host's node has stopped because a later start
@@ -144,5 +146,30 @@ func TestAVoterThatMovedVotesAgain(t *testing.T) {
 		until(t, w, 20*time.Second, func() bool { return w.Leader() >= 0 })
 		reach(t, w, 20*time.Second, node.Condition{Kind: "leader"})
 		w.Close()
+	}
+}
+
+// The copy starts with the instance of the process that has crashed, so no member refuses it.
+func TestADiskPutBackByOneStartRunsNothingTwiceAndIsHeard(t *testing.T) {
+	for seed, pause := range []time.Duration{0, 0, 3 * time.Second, 6 * time.Second} {
+		w := sealed(t, 6100+uint64(seed), 4)
+		i := nonvoter(t, w, w.Leader())
+		w.Shutdown(i)
+		until(t, w, 30*time.Second, func() bool { return !w.hosts[i].up() })
+		backup := w.Backup(i)
+		w.Restart(i)
+		pass(t, w, 3*time.Second)
+		id := submitSpec(t, w, w.Leader(), &wire.Spec{Name: "pay", Argv: []string{Work, "1m"}, Once: true, On: w.hosts[i].name})
+		until(t, w, 10*time.Second, func() bool { return w.referee.runs.once[id] != nil })
+		pass(t, w, 2*time.Second)
+		w.PowerCut(i)
+		w.PutBack(i, backup)
+		pass(t, w, pause)
+		w.Restart(i)
+		ends(t, w, 30*time.Second, ledger.Unknown, id)
+		pass(t, w, 40*time.Second)
+		if s := statusOn(t, w, w.Leader()); s.Health != "healthy" {
+			t.Errorf("after a pause of %v the leader says %s: %v", pause, s.Health, s.Faults.Links)
+		}
 	}
 }

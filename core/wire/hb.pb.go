@@ -2858,8 +2858,9 @@ type Grant struct {
 	Attempt       uint32                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Fence         uint64                 `protobuf:"varint,3,opt,name=fence,proto3" json:"fence,omitempty"`
 	Spec          *Spec                  `protobuf:"bytes,4,opt,name=spec,proto3" json:"spec,omitempty"`
-	Instance      uint32                 `protobuf:"varint,5,opt,name=instance,proto3" json:"instance,omitempty"` // of the member, when the log granted it
-	Has           []*Share               `protobuf:"bytes,6,rep,name=has,proto3" json:"has,omitempty"`            // as in Attempt
+	Instance      uint32                 `protobuf:"varint,5,opt,name=instance,proto3" json:"instance,omitempty"`                   // of the member, when the log granted it
+	Has           []*Share               `protobuf:"bytes,6,rep,name=has,proto3" json:"has,omitempty"`                              // as in Attempt
+	AgeNanos      int64                  `protobuf:"varint,810,opt,name=age_nanos,json=ageNanos,proto3" json:"age_nanos,omitempty"` // for how long the sender has known of it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2934,6 +2935,13 @@ func (x *Grant) GetHas() []*Share {
 		return x.Has
 	}
 	return nil
+}
+
+func (x *Grant) GetAgeNanos() int64 {
+	if x != nil {
+		return x.AgeNanos
+	}
+	return 0
 }
 
 // Kill tells a runner to end an attempt.
@@ -12115,14 +12123,15 @@ const file_hb_proto_rawDesc = "" +
 	"\x06passed\x18\x03 \x01(\rR\x06passed\x12\x18\n" +
 	"\adropped\x18\x04 \x01(\rR\adropped\"\x1a\n" +
 	"\bTransfer\x12\x0e\n" +
-	"\x02to\x18\x01 \x01(\x06R\x02to\"\xa2\x01\n" +
+	"\x02to\x18\x01 \x01(\x06R\x02to\"\xc0\x01\n" +
 	"\x05Grant\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x14\n" +
 	"\x05fence\x18\x03 \x01(\x04R\x05fence\x12\x1c\n" +
 	"\x04spec\x18\x04 \x01(\v2\b.hb.SpecR\x04spec\x12\x1a\n" +
 	"\binstance\x18\x05 \x01(\rR\binstance\x12\x1b\n" +
-	"\x03has\x18\x06 \x03(\v2\t.hb.ShareR\x03has\"\xa5\x01\n" +
+	"\x03has\x18\x06 \x03(\v2\t.hb.ShareR\x03has\x12\x1c\n" +
+	"\tage_nanos\x18\xaa\x06 \x01(\x03R\bageNanos\"\xa5\x01\n" +
 	"\x04Kill\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +

@@ -52,13 +52,14 @@ func haunting(data string) (*ghost, error) {
 			wraps[core.NodeID(c.Node)] = c.WrapKey
 		}
 	}
-	g.ring = seal.New(seal.Options{ // its counter is beyond all that the member itself has used
+	g.ring = seal.New(seal.Options{
 		Cluster: wire.TagOf(g.cluster, 0), Self: g.self, Instance: g.start, Start: math.MaxUint32,
 		Shared: func(id core.NodeID) ([]byte, bool) {
 			secret, err := own.Keys.Shared(wraps[id])
 			return secret.Reveal(), err == nil
 		},
 	})
+	g.ring.Advance(math.MaxInt64) // beyond all counters that the member itself has used
 	for _, e := range found.Entries {
 		batch := &wire.Entry{}
 		if wire.Unmarshal(e.Data, batch) != nil {
