@@ -16,7 +16,7 @@ type op byte
 
 const (
 	// To the watchdog.
-	opSetup     op = iota // the descriptor holds a setup, encoded by gob
+	opSetup     op = iota // the descriptor holds an encoded setup
 	opDeadline            // the argument is a core.Instant; 0: none
 	opKeepOpen            // keep the descriptor open in place of the last one
 	opSignal              // send the argument to the command's group

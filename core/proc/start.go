@@ -2,7 +2,6 @@ package proc
 
 import (
 	"crypto/rand"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -39,16 +38,6 @@ type Command struct {
 	KeepOpen syscall.Conn
 
 	noCgroup bool // for tests
-}
-
-// setup is what a watchdog is told first. Without a Path it guards Tree.
-type setup struct {
-	Path      string
-	Args, Env []string
-	OwnGroup  bool
-	Deadline  core.Instant
-	Ignored   []syscall.Signal
-	Tree      Tree
 }
 
 // A Watchdog is the owner's handle of a watchdog process.
@@ -140,7 +129,7 @@ func (w *Watchdog) sendSetup(s setup) error {
 	}
 	go func() {
 		// A watchdog that gets no complete setup exits, which its owner notices.
-		_ = errors.Join(gob.NewEncoder(pipe).Encode(s), pipe.Close())
+		_ = errors.Join(s.write(pipe), pipe.Close())
 	}()
 	return nil
 }

@@ -1,7 +1,6 @@
 package proc
 
 import (
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"os"
@@ -109,7 +108,7 @@ func newWatchdog(args []string) (*watchdog, error) {
 		return nil, err
 	}
 	pipe := os.NewFile(uintptr(m.fd), "setup")
-	if err := errors.Join(gob.NewDecoder(pipe).Decode(&w.setup), pipe.Close()); err != nil {
+	if err := errors.Join(w.setup.read(pipe), pipe.Close()); err != nil {
 		return nil, err
 	}
 	// Signals that would end the watchdog are caught, not ignored: the command would

@@ -87,7 +87,10 @@ func newSpecs() map[protoreflect.Name]*wire.Spec {
 }
 
 // unsaid are fields without which a task does the same: they are left out.
-var unsaid = map[protoreflect.Name]*wire.Spec{"by": {By: "alice@web1"}, "rerun": {Rerun: true}}
+var unsaid = map[protoreflect.Name]*wire.Spec{
+	"by": {By: "alice@web1"}, "rerun": {Rerun: true},
+	"admin": {Admin: true}, "groups": {Groups: []string{"ops"}}, "owners_only": {OwnersOnly: true},
+}
 
 // While a member runs the last release, the cluster takes nothing that this one could not
 // apply: each wish is refused in words, or is carried out as that release does it. No member

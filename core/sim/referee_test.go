@@ -37,7 +37,7 @@ func watched(t *testing.T, n int, answers map[int]func(q node.Request) any) *Wor
 // tells lets a host tell a committed entry to the client that follows its log.
 func tells(w *World, host int, index, term uint64, commands ...*wire.Command) {
 	for id := range w.hosts[host].calls {
-		tell(w, host, node.Reply{ID: id, Body: node.LogRecord{Index: index, Term: term, Kind: "commands", Commands: commands}})
+		tell(w, host, node.Reply{ID: id, Body: node.LogRecord{Index: index, Term: term, Kind: "commands", Commands: commands, Wall: int64(epoch + w.now)}})
 	}
 }
 

@@ -26,7 +26,7 @@ func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
 	all := reflect.ValueOf(AllFaults())
 	for i := range all.NumField() {
 		name := all.Type().Field(i).Name
-		if name == "Every" {
+		if name == "Every" || name == "Disaster" { // that ends a run, and is no fault within it
 			continue
 		}
 		if all.Field(i).IsZero() {
