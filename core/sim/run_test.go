@@ -26,7 +26,7 @@ func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
 	all := reflect.ValueOf(AllFaults())
 	for i := range all.NumField() {
 		name := all.Type().Field(i).Name
-		if name == "Every" || name == "Disaster" { // that ends a run, and is no fault within it
+		if name == "Every" {
 			continue
 		}
 		if all.Field(i).IsZero() {
@@ -38,6 +38,9 @@ func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
 			if field.CanFloat() {
 				// An ambush needs elections: somebody must stop now and then.
 				f.Stop, f.Ambush = 1, 50
+			} else if name == "Disaster" {
+				// It is a percentage of runs, and strikes once, after the other faults.
+				f.Stop, f.Disaster = 1, 100
 			} else {
 				field.SetInt(1)
 			}

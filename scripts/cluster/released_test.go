@@ -142,6 +142,12 @@ func compareAnswers(t *testing.T, release string, text []byte) {
 			if strings.HasPrefix(a.call, "hb task wait ") && strings.Contains(problem, ".attempts[].why is the first to be done, in ") {
 				continue // that task is new, too, and this machine as quick as it is
 			}
+			if strings.HasPrefix(a.call, "hb task cancel ") && strings.Contains(problem, "lacks map[column 0:index ") {
+				continue // where in the log a new task lands
+			}
+			if strings.HasSuffix(problem, "lacks map[column 0:member: member]") && bytes.Contains(text, []byte("\nmember: member\n")) {
+				continue // below level 6, whichever of two rolling runs begins second skips the member in the other's turn
+			}
 			t.Errorf("%s: %s", a.call, problem)
 		}
 	}
