@@ -139,7 +139,7 @@ func (m *Machine) RTT(peer core.NodeID) time.Duration {
 // one works.
 func (m *Machine) Unreachable(now core.Instant, peer core.NodeID) time.Duration {
 	if p := m.paths[peer]; p != nil && p.searching != 0 {
-		return max(1, now.Sub(p.searching)-handshakeTrips*m.RTT(peer))
+		return max(1, now.Sub(p.searching)-handshakeTrips*cmp.Or(m.RTT(peer), p.relayRTT))
 	}
 	return 0
 }

@@ -163,3 +163,23 @@ func TestALinkThatPassesOnlyStreamsIsReportedUntilADatagramComes(t *testing.T) {
 	r.pass(0, true)
 	r.want()
 }
+
+func TestASearchAllowsForLongLinksToAPeerThatWasNeverMeasured(t *testing.T) {
+	const far, relay core.NodeID = 7, 8
+	yes := func(core.NodeID) bool { return true }
+	m := New(Options{
+		Relays: func(core.NodeID) []core.NodeID { return []core.NodeID{relay} },
+		Alive:  yes,
+		Needed: yes,
+		RTT: func(id core.NodeID) time.Duration {
+			return map[core.NodeID]time.Duration{relay: 250 * time.Millisecond}[id]
+		},
+	})
+	start := core.Instant(time.Second)
+	m.Use(start, far)
+	m.Step(start, Trouble{Peer: far})
+	m.Step(m.Next(), Tick{})
+	if got := m.Unreachable(start.Add(4*time.Second), far); got != time.Second {
+		t.Errorf("after 4s it is unreachable for %v, want 1s: a tunnel takes 3s to open", got)
+	}
+}

@@ -33,6 +33,9 @@ type search struct {
 	rounds    int
 	cursor    int         // the next relay to try
 	hint      core.NodeID // a relay that has worked for the peer
+	// relayRTT is the longest round trip to a relay that was tried. It stands in
+	// for the peer's if that was never measured.
+	relayRTT time.Duration
 }
 
 // sentProbe is a probe that has not been answered.
@@ -94,7 +97,7 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 // beginSearch probes the path in use, and schedules the first round for when
 // that probe is late.
 func (m *Machine) beginSearch(now core.Instant, p *path) {
-	p.searching, p.rounds, p.due = now, 0, core.Never
+	p.searching, p.rounds, p.relayRTT, p.due = now, 0, 0, core.Never
 	m.probe(now, p, p.via)
 	m.wake(p, now.Add(directPatience+3*m.RTT(p.peer)))
 }
@@ -170,6 +173,7 @@ func (m *Machine) round(now core.Instant, p *path) {
 	m.probe(now, p, 0)
 	if alive || p.rounds > 0 {
 		for _, via := range m.nextRelays(p) {
+			p.relayRTT = max(p.relayRTT, m.RTT(via))
 			m.probe(now, p, via)
 		}
 	}
