@@ -125,12 +125,6 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 	m.changed()
 }
 
-// predates reports whether a grant to this instance is older than this process. Then
-// another process has had the instance, and the disk was put back since.
-func predates(g *wire.Grant, uptime time.Duration) bool {
-	return time.Duration(g.AgeNanos) > uptime+uptime/20 // clock rates differ
-}
-
 // repeated answers a grant that is here already.
 func (m *Machine) repeated(now core.Instant, a *attempt) {
 	if a.phase == reporting {
@@ -138,36 +132,6 @@ func (m *Machine) repeated(now core.Instant, a *attempt) {
 		return
 	}
 	m.changed()
-}
-
-// grantedBefore answers a grant to an earlier run of this node, which the
-// journal does not know.
-func (m *Machine) grantedBefore(now core.Instant, f core.Fence, task core.TaskID, g *wire.Grant) {
-	switch {
-	case core.Instance(g.Instance) > m.opt.Instance:
-		// Not for this run: the one that it is for will hear of it again.
-	case m.mayHaveRun(g.Instance, g.Spec.Repeatable()):
-		m.giveUp(f, task, g.Attempt)
-	default:
-		m.past.add(f, task, g.Attempt)
-		m.refuse(task, f, "it was granted to an earlier run of this member")
-	}
-}
-
-// mayHaveRun reports whether an attempt that was granted to an earlier run of this node, and
-// that the journal does not know, may have begun all the same: early, or before the journal
-// was damaged.
-func (m *Machine) mayHaveRun(granted uint32, repeatable bool) bool {
-	return core.Instance(granted) < m.opt.Doubtful || repeatable && granted != 0 && core.Instance(granted) < m.opt.Instance
-}
-
-// giveUp ends an attempt that may run without the journal's knowledge, and reports it as
-// lost: its process is found by its fence.
-func (m *Machine) giveUp(f core.Fence, task core.TaskID, n uint32) {
-	a := &attempt{fence: f, task: task, n: n, phase: adopting, process: &wire.Started{Fence: uint64(f)}}
-	m.insert(a)
-	m.note(a)
-	m.order(&wire.ToRunner_Disown{Disown: uint64(f)})
 }
 
 // hasNewer says whether a later attempt of the task is or was here.

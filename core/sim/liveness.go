@@ -150,6 +150,9 @@ func (l *lasting) judgeAndRepair() {
 // runs that must not take the hub away. Those have to end after the repair.
 func (l *lasting) awaitTasks() {
 	w := l.w
+	if w.Until(w.idle, patience+runTrips*w.network.longestTrip()) == nil {
+		return
+	}
 	var excused []core.TaskID
 	if l.hubNeeded() {
 		w.crowd.tasks = slices.DeleteFunc(w.crowd.tasks, func(id core.TaskID) bool {
@@ -160,9 +163,7 @@ func (l *lasting) awaitTasks() {
 			return rolling
 		})
 	}
-	if w.Until(w.idle, patience+runTrips*w.network.longestTrip()) != nil {
-		w.eachEnded()
-	}
+	w.eachEnded()
 	w.crowd.tasks = append(w.crowd.tasks, excused...)
 }
 
