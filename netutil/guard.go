@@ -102,13 +102,25 @@ func (g *Guard) Bar(id PeerID) {
 	defer g.mu.Unlock()
 	g.barred[id] = true
 	for _, conn := range slices.Concat(g.in[id], g.calls[id]) {
-		abort(conn)
+		sever(conn)
 	}
 	for conn, peer := range g.out {
 		if peer == id {
-			abort(conn)
+			sever(conn)
 		}
 	}
+}
+
+// sever is abort for a caller that holds the guard's lock.
+func sever(conn net.Conn) { abort(beneath(conn)) }
+
+// beneath returns the socket of a stream. Closing a tunnel itself closes the call
+// that carries it, which takes the guard's lock.
+func beneath(conn net.Conn) net.Conn {
+	if tcp := socketOf(conn); tcp != nil {
+		return tcp
+	}
+	return conn
 }
 
 // abort ends a stream without waiting for its other side.
@@ -147,7 +159,7 @@ func (g *Guard) enter(id PeerID, conn net.Conn, call bool) error {
 	}
 	streams[id] = append(streams[id], conn)
 	if len(streams[id]) > most {
-		streams[id][0].Close()
+		beneath(streams[id][0]).Close()
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (g *Guard) DropHomeless() {
 	for conn := range g.out {
 		from := conn.LocalAddr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("")
 		if !from.IsLoopback() && !on(all, from) {
-			abort(conn)
+			sever(conn)
 		}
 	}
 }

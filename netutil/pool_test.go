@@ -179,8 +179,13 @@ func TestAStuckPeerIsBounded(t *testing.T) {
 	if queued > queueLimit {
 		t.Fatalf("%d bytes wait for one address", queued)
 	}
-	if r := await(t, reports, "a report"); r != (lost{to, false}) {
-		t.Fatalf("got %+v", r)
+	select {
+	case r := <-reports:
+		if r != (lost{to, false}) {
+			t.Fatalf("got %+v", r)
+		}
+	case <-time.After(stallLimit + patience): // a write that began before the overflow must fail first
+		t.Fatal("waited in vain for a report")
 	}
 }
 

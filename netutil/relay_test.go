@@ -88,6 +88,24 @@ func TestFramesAndCallsPassARelayUnderTheSendersOwnName(t *testing.T) {
 	}
 }
 
+// Closing a tunnel closes the call that carries it, and both are known to the guard.
+func TestBarringAPeerEndsItsTunnelsWithoutADeadlock(t *testing.T) {
+	a := newAuthority(t)
+	sender, target := newRelaying(t, a.guard(t, 1)), newRelaying(t, a.guard(t, 3))
+	relay := newRelaying(t, a.guard(t, 2), target.at)
+	p, reports := relayedPool(t, sender.guard, relay.at)
+	p.Send(target.at, []byte("frame"))
+	await(t, target.got, "the frame")
+	barred := make(chan struct{})
+	go func() {
+		sender.guard.Bar(3)
+		target.guard.Bar(1)
+		close(barred)
+	}()
+	await(t, barred, "Bar to return")
+	await(t, reports, "the end of the stream")
+}
+
 func TestARelayLeadsToMembersOnly(t *testing.T) {
 	a := newAuthority(t)
 	sender, relay, target := newRelaying(t, a.guard(t, 1)), newRelaying(t, a.guard(t, 2)), newRelaying(t, a.guard(t, 3))
