@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -148,12 +149,18 @@ func (s *stages) start(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Setenv("ADDR_"+strings.ToUpper(name), st.addrs[name])
 }
 
-// freeAddress is one that nobody has at the moment, by TCP and UDP.
+// portsTried counts the ports that freeAddress has looked at.
+var portsTried atomic.Int64
+
+// freeAddress is one that nobody has at the moment, by TCP and UDP. Its port lies below
+// those that the kernel gives to connections, one of which could take it before the node does.
 func freeAddress(ts *testscript.TestScript) string {
 	for range 100 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		ts.Check(err)
-		addr := l.Addr().String()
+		addr := fmt.Sprint("127.0.0.1:", 20000+(int64(os.Getpid())*500+portsTried.Add(1))%12000)
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			continue
+		}
 		u, err := net.ListenPacket("udp", addr)
 		l.Close()
 		if err == nil {
