@@ -72,5 +72,7 @@ const (
 	FeaturesTurnState   Features = 6 // rolling runs remember reboots, others' drains and standbys, and repeat their checks
 	FeaturesServices    Features = 6 // locks know their services, who is ready to take over, and can be moved
 	FeaturesPause       Features = 6 // a restored cluster may be paused
+	FeaturesJobState    Features = 6 // schedules keep their last runs, become overdue and recover; events may be for any job
+	FeaturesOutOfMemory Features = 6 // a result says that the task was killed at its memory limit
 	FeaturesLinkProbes  Features = 6 // members answer datagrams that measure links
 )

@@ -6199,6 +6199,7 @@ type Fire struct {
 	Passed        uint64                 `protobuf:"varint,4,opt,name=passed,proto3" json:"passed,omitempty"`                  // earlier times that were due and are not made good
 	Task          []byte                 `protobuf:"bytes,5,opt,name=task,proto3" json:"task,omitempty"`                       // a user asks for it now: the task's ID, minted by the client
 	Rewind        bool                   `protobuf:"varint,800,opt,name=rewind,proto3" json:"rewind,omitempty"`                // makes no task: the schedule's last time lies in the future; since feature level 6
+	Overdue       bool                   `protobuf:"varint,900,opt,name=overdue,proto3" json:"overdue,omitempty"`              // makes no task of this schedule: it has not succeeded in time; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6271,6 +6272,13 @@ func (x *Fire) GetTask() []byte {
 func (x *Fire) GetRewind() bool {
 	if x != nil {
 		return x.Rewind
+	}
+	return false
+}
+
+func (x *Fire) GetOverdue() bool {
+	if x != nil {
+		return x.Overdue
 	}
 	return false
 }
@@ -6352,30 +6360,38 @@ func (*Release) Descriptor() ([]byte, []int) {
 // Schedule is a task that is made again and again. What is in the record from paused to
 // skipped, and ended, is the ledger's.
 type Schedule struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Cron          string                 `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`                      // when: core/cron reads it; empty with event
-	Zone          string                 `protobuf:"bytes,3,opt,name=zone,proto3" json:"zone,omitempty"`                      // of cron: an IANA name; empty is UTC
-	Event         string                 `protobuf:"bytes,4,opt,name=event,proto3" json:"event,omitempty"`                    // or: at each event of this kind in the log
-	Overlap       string                 `protobuf:"bytes,5,opt,name=overlap,proto3" json:"overlap,omitempty"`                // while the last task is open: skip, queue, allow
-	CatchUp       string                 `protobuf:"bytes,6,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"` // of what was due and could not be made: skip, once, all
-	Spec          *Spec                  `protobuf:"bytes,7,opt,name=spec,proto3" json:"spec,omitempty"`
-	Paused        bool                   `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"`
-	Order         uint64                 `protobuf:"varint,9,opt,name=order,proto3" json:"order,omitempty"` // fence-like position of the command that set it
-	SetNanos      int64                  `protobuf:"varint,10,opt,name=set_nanos,json=setNanos,proto3" json:"set_nanos,omitempty"`
-	LastNanos     int64                  `protobuf:"varint,11,opt,name=last_nanos,json=lastNanos,proto3" json:"last_nanos,omitempty"`           // nothing due up to this time will be made any more
-	Task          []byte                 `protobuf:"bytes,12,opt,name=task,proto3" json:"task,omitempty"`                                       // the last one made
-	FiredNanos    int64                  `protobuf:"varint,13,opt,name=fired_nanos,json=firedNanos,proto3" json:"fired_nanos,omitempty"`        // when that was
-	Fired         uint64                 `protobuf:"varint,14,opt,name=fired,proto3" json:"fired,omitempty"`                                    // how many were made
-	Skipped       uint64                 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`                                // how many were not, though they were due
-	Reading       uint32                 `protobuf:"varint,16,opt,name=reading,proto3" json:"reading,omitempty"`                                // of cron: core/cron.Reading
-	Ended         *LastEnd               `protobuf:"bytes,17,opt,name=ended,proto3" json:"ended,omitempty"`                                     // the last of its tasks that ended; since feature level 5
-	WithinNanos   int64                  `protobuf:"varint,18,opt,name=within_nanos,json=withinNanos,proto3" json:"within_nanos,omitempty"`     // what was due longer ago is not made good; 0: as catch_up says; since feature level 5
-	Group         string                 `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`                                     // the schedules that are applied together with it; since feature level 5
-	By            string                 `protobuf:"bytes,20,opt,name=by,proto3" json:"by,omitempty"`                                           // who set it: USER@MEMBER; since feature level 5
-	RewoundNanos  int64                  `protobuf:"varint,800,opt,name=rewound_nanos,json=rewoundNanos,proto3" json:"rewound_nanos,omitempty"` // what last_nanos was before it was last rewound; since feature level 6
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Name         string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Cron         string                 `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`                      // when: core/cron reads it; empty with event
+	Zone         string                 `protobuf:"bytes,3,opt,name=zone,proto3" json:"zone,omitempty"`                      // of cron: an IANA name; empty is UTC
+	Event        string                 `protobuf:"bytes,4,opt,name=event,proto3" json:"event,omitempty"`                    // or: at each event of this kind in the log
+	Overlap      string                 `protobuf:"bytes,5,opt,name=overlap,proto3" json:"overlap,omitempty"`                // while the last task is open: skip, queue, allow
+	CatchUp      string                 `protobuf:"bytes,6,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"` // of what was due and could not be made: skip, once, all
+	Spec         *Spec                  `protobuf:"bytes,7,opt,name=spec,proto3" json:"spec,omitempty"`
+	Paused       bool                   `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"`
+	Order        uint64                 `protobuf:"varint,9,opt,name=order,proto3" json:"order,omitempty"` // fence-like position of the command that set it
+	SetNanos     int64                  `protobuf:"varint,10,opt,name=set_nanos,json=setNanos,proto3" json:"set_nanos,omitempty"`
+	LastNanos    int64                  `protobuf:"varint,11,opt,name=last_nanos,json=lastNanos,proto3" json:"last_nanos,omitempty"`           // nothing due up to this time will be made any more
+	Task         []byte                 `protobuf:"bytes,12,opt,name=task,proto3" json:"task,omitempty"`                                       // the last one made
+	FiredNanos   int64                  `protobuf:"varint,13,opt,name=fired_nanos,json=firedNanos,proto3" json:"fired_nanos,omitempty"`        // when that was
+	Fired        uint64                 `protobuf:"varint,14,opt,name=fired,proto3" json:"fired,omitempty"`                                    // how many were made
+	Skipped      uint64                 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`                                // how many were not, though they were due
+	Reading      uint32                 `protobuf:"varint,16,opt,name=reading,proto3" json:"reading,omitempty"`                                // of cron: core/cron.Reading
+	Ended        *LastEnd               `protobuf:"bytes,17,opt,name=ended,proto3" json:"ended,omitempty"`                                     // the last of its tasks that ended; since feature level 5
+	WithinNanos  int64                  `protobuf:"varint,18,opt,name=within_nanos,json=withinNanos,proto3" json:"within_nanos,omitempty"`     // what was due longer ago is not made good; 0: as catch_up says; since feature level 5
+	Group        string                 `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`                                     // the schedules that are applied together with it; since feature level 5
+	By           string                 `protobuf:"bytes,20,opt,name=by,proto3" json:"by,omitempty"`                                           // who set it: USER@MEMBER; since feature level 5
+	RewoundNanos int64                  `protobuf:"varint,800,opt,name=rewound_nanos,json=rewoundNanos,proto3" json:"rewound_nanos,omitempty"` // what last_nanos was before it was last rewound; since feature level 6
+	// The rest is since feature level 6.
+	OverdueAfterNanos int64      `protobuf:"varint,900,opt,name=overdue_after_nanos,json=overdueAfterNanos,proto3" json:"overdue_after_nanos,omitempty"` // it is overdue without a success for so long; 0: never
+	WatchedNanos      int64      `protobuf:"varint,901,opt,name=watched_nanos,json=watchedNanos,proto3" json:"watched_nanos,omitempty"`                  // when it first had overdue_after_nanos
+	SucceededNanos    int64      `protobuf:"varint,902,opt,name=succeeded_nanos,json=succeededNanos,proto3" json:"succeeded_nanos,omitempty"`            // when its last successful task ended
+	Overdue           bool       `protobuf:"varint,903,opt,name=overdue,proto3" json:"overdue,omitempty"`                                                // the log has said so, and no task has succeeded since
+	Failing           bool       `protobuf:"varint,904,opt,name=failing,proto3" json:"failing,omitempty"`                                                // a task has failed, and none has succeeded since
+	SkippedSince      uint64     `protobuf:"varint,905,opt,name=skipped_since,json=skippedSince,proto3" json:"skipped_since,omitempty"`                  // times that were skipped since the last task was made
+	Runs              []*LastEnd `protobuf:"bytes,906,rep,name=runs,proto3" json:"runs,omitempty"`                                                       // its last tasks that ended, oldest first
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -6555,13 +6571,64 @@ func (x *Schedule) GetRewoundNanos() int64 {
 	return 0
 }
 
+func (x *Schedule) GetOverdueAfterNanos() int64 {
+	if x != nil {
+		return x.OverdueAfterNanos
+	}
+	return 0
+}
+
+func (x *Schedule) GetWatchedNanos() int64 {
+	if x != nil {
+		return x.WatchedNanos
+	}
+	return 0
+}
+
+func (x *Schedule) GetSucceededNanos() int64 {
+	if x != nil {
+		return x.SucceededNanos
+	}
+	return 0
+}
+
+func (x *Schedule) GetOverdue() bool {
+	if x != nil {
+		return x.Overdue
+	}
+	return false
+}
+
+func (x *Schedule) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
+func (x *Schedule) GetSkippedSince() uint64 {
+	if x != nil {
+		return x.SkippedSince
+	}
+	return 0
+}
+
+func (x *Schedule) GetRuns() []*LastEnd {
+	if x != nil {
+		return x.Runs
+	}
+	return nil
+}
+
 // LastEnd is how a task of a schedule ended. It outlives the task's record.
 type LastEnd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
 	Status        string                 `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
-	Exit          int32                  `protobuf:"varint,3,opt,name=exit,proto3" json:"exit,omitempty"`   // the command's exit code, where it has one
-	Nanos         int64                  `protobuf:"varint,4,opt,name=nanos,proto3" json:"nanos,omitempty"` // when
+	Exit          int32                  `protobuf:"varint,3,opt,name=exit,proto3" json:"exit,omitempty"`                              // the command's exit code, where it has one
+	Nanos         int64                  `protobuf:"varint,4,opt,name=nanos,proto3" json:"nanos,omitempty"`                            // when
+	Member        string                 `protobuf:"bytes,900,opt,name=member,proto3" json:"member,omitempty"`                         // name of the member of its last attempt; only in Schedule.runs
+	TookNanos     int64                  `protobuf:"varint,901,opt,name=took_nanos,json=tookNanos,proto3" json:"took_nanos,omitempty"` // how long that attempt ran, or all elements; only in Schedule.runs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6620,6 +6687,20 @@ func (x *LastEnd) GetExit() int32 {
 func (x *LastEnd) GetNanos() int64 {
 	if x != nil {
 		return x.Nanos
+	}
+	return 0
+}
+
+func (x *LastEnd) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *LastEnd) GetTookNanos() int64 {
+	if x != nil {
+		return x.TookNanos
 	}
 	return 0
 }
@@ -8996,6 +9077,7 @@ type Result struct {
 	OutputLost    string                 `protobuf:"bytes,145,opt,name=output_lost,json=outputLost,proto3" json:"output_lost,omitempty"`           // why the end of its output was not kept
 	Unlimited     []string               `protobuf:"bytes,450,rep,name=unlimited,proto3" json:"unlimited,omitempty"`                               // limits, by their keys in hb.toml, that did not bind it; since feature level 5
 	EndedChildren uint32                 `protobuf:"varint,451,opt,name=ended_children,json=endedChildren,proto3" json:"ended_children,omitempty"` // processes that it had left behind and that were ended with it; since feature level 5
+	OutOfMemory   bool                   `protobuf:"varint,900,opt,name=out_of_memory,json=outOfMemory,proto3" json:"out_of_memory,omitempty"`     // the kernel killed it at its memory limit; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9140,6 +9222,13 @@ func (x *Result) GetEndedChildren() uint32 {
 		return x.EndedChildren
 	}
 	return 0
+}
+
+func (x *Result) GetOutOfMemory() bool {
+	if x != nil {
+		return x.OutOfMemory
+	}
+	return false
 }
 
 // Record is one line of a log on disk: of the write-ahead log, or of the
@@ -11316,6 +11405,7 @@ type RunnerExec struct {
 	KeepChildren  bool                   `protobuf:"varint,348,opt,name=keep_children,json=keepChildren,proto3" json:"keep_children,omitempty"` // what it leaves behind when it ends by itself goes on
 	Input         string                 `protobuf:"bytes,349,opt,name=input,proto3" json:"input,omitempty"`                                    // a file to read, in the place of stdin
 	NoTruncate    bool                   `protobuf:"varint,482,opt,name=no_truncate,json=noTruncate,proto3" json:"no_truncate,omitempty"`       // as in Spec
+	AllowSetuid   bool                   `protobuf:"varint,900,opt,name=allow_setuid,json=allowSetuid,proto3" json:"allow_setuid,omitempty"`    // it runs without no_new_privs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11437,6 +11527,13 @@ func (x *RunnerExec) GetInput() string {
 func (x *RunnerExec) GetNoTruncate() bool {
 	if x != nil {
 		return x.NoTruncate
+	}
+	return false
+}
+
+func (x *RunnerExec) GetAllowSetuid() bool {
+	if x != nil {
+		return x.AllowSetuid
 	}
 	return false
 }
@@ -12400,16 +12497,17 @@ const file_hb_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"3\n" +
 	"\rPauseSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02on\x18\x02 \x01(\bR\x02on\"\x90\x01\n" +
+	"\x02on\x18\x02 \x01(\bR\x02on\"\xab\x01\n" +
 	"\x04Fire\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x19\n" +
 	"\bat_nanos\x18\x03 \x01(\x03R\aatNanos\x12\x16\n" +
 	"\x06passed\x18\x04 \x01(\x04R\x06passed\x12\x12\n" +
 	"\x04task\x18\x05 \x01(\fR\x04task\x12\x17\n" +
-	"\x06rewind\x18\xa0\x06 \x01(\bR\x06rewind\"\t\n" +
+	"\x06rewind\x18\xa0\x06 \x01(\bR\x06rewind\x12\x19\n" +
+	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\xb0\x04\n" +
+	"\aRelease\"\xaf\x06\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -12434,12 +12532,22 @@ const file_hb_proto_rawDesc = "" +
 	"\fwithin_nanos\x18\x12 \x01(\x03R\vwithinNanos\x12\x14\n" +
 	"\x05group\x18\x13 \x01(\tR\x05group\x12\x0e\n" +
 	"\x02by\x18\x14 \x01(\tR\x02by\x12$\n" +
-	"\rrewound_nanos\x18\xa0\x06 \x01(\x03R\frewoundNanosJ\x04\b(\x10/\"_\n" +
+	"\rrewound_nanos\x18\xa0\x06 \x01(\x03R\frewoundNanos\x12/\n" +
+	"\x13overdue_after_nanos\x18\x84\a \x01(\x03R\x11overdueAfterNanos\x12$\n" +
+	"\rwatched_nanos\x18\x85\a \x01(\x03R\fwatchedNanos\x12(\n" +
+	"\x0fsucceeded_nanos\x18\x86\a \x01(\x03R\x0esucceededNanos\x12\x19\n" +
+	"\aoverdue\x18\x87\a \x01(\bR\aoverdue\x12\x19\n" +
+	"\afailing\x18\x88\a \x01(\bR\afailing\x12$\n" +
+	"\rskipped_since\x18\x89\a \x01(\x04R\fskippedSince\x12 \n" +
+	"\x04runs\x18\x8a\a \x03(\v2\v.hb.LastEndR\x04runsJ\x04\b(\x10/\"\x98\x01\n" +
 	"\aLastEnd\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x12\n" +
 	"\x04exit\x18\x03 \x01(\x05R\x04exit\x12\x14\n" +
-	"\x05nanos\x18\x04 \x01(\x03R\x05nanos\"\x90\x01\n" +
+	"\x05nanos\x18\x04 \x01(\x03R\x05nanos\x12\x17\n" +
+	"\x06member\x18\x84\a \x01(\tR\x06member\x12\x1e\n" +
+	"\n" +
+	"took_nanos\x18\x85\a \x01(\x03R\ttookNanos\"\x90\x01\n" +
 	"\vCreateToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x1b\n" +
@@ -12656,7 +12764,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\"\x1e\n" +
 	"\x06Expire\x12\x14\n" +
-	"\x05tasks\x18\x01 \x03(\fR\x05tasks\"\xe9\x03\n" +
+	"\x05tasks\x18\x01 \x03(\fR\x05tasks\"\x8e\x04\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04exit\x18\x01 \x01(\x05R\x04exit\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\x05R\x06signal\x12\x1b\n" +
@@ -12678,7 +12786,8 @@ const file_hb_proto_rawDesc = "" +
 	"\voutput_lost\x18\x91\x01 \x01(\tR\n" +
 	"outputLost\x12\x1d\n" +
 	"\tunlimited\x18\xc2\x03 \x03(\tR\tunlimited\x12&\n" +
-	"\x0eended_children\x18\xc3\x03 \x01(\rR\rendedChildren\"\xfa\x01\n" +
+	"\x0eended_children\x18\xc3\x03 \x01(\rR\rendedChildren\x12#\n" +
+	"\rout_of_memory\x18\x84\a \x01(\bR\voutOfMemory\"\xfa\x01\n" +
 	"\x06Record\x12\x16\n" +
 	"\x05entry\x18\x01 \x01(\fH\x00R\x05entry\x12\x1f\n" +
 	"\n" +
@@ -12876,7 +12985,7 @@ const file_hb_proto_rawDesc = "" +
 	"\battempts\x18\x04 \x01(\rR\battempts\"J\n" +
 	"\vRunnerAdopt\x12'\n" +
 	"\battempts\x18\x01 \x03(\v2\v.hb.StartedR\battempts\x12\x12\n" +
-	"\x04node\x18\x02 \x01(\x06R\x04node\"\xf1\x02\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\"\x95\x03\n" +
 	"\n" +
 	"RunnerExec\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
@@ -12893,7 +13002,8 @@ const file_hb_proto_rawDesc = "" +
 	"\rkeep_children\x18\xdc\x02 \x01(\bR\fkeepChildren\x12\x15\n" +
 	"\x05input\x18\xdd\x02 \x01(\tR\x05input\x12 \n" +
 	"\vno_truncate\x18\xe2\x03 \x01(\bR\n" +
-	"noTruncate\"H\n" +
+	"noTruncate\x12\"\n" +
+	"\fallow_setuid\x18\x84\a \x01(\bR\vallowSetuid\"H\n" +
 	"\n" +
 	"RunnerUser\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\rR\x03uid\x12\x10\n" +
@@ -13179,71 +13289,72 @@ var file_hb_proto_depIdxs = []int32{
 	71,  // 97: hb.SetSchedule.schedule:type_name -> hb.Schedule
 	90,  // 98: hb.Schedule.spec:type_name -> hb.Spec
 	72,  // 99: hb.Schedule.ended:type_name -> hb.LastEnd
-	81,  // 100: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	81,  // 101: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	81,  // 102: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	88,  // 103: hb.Offer.tasks:type_name -> hb.Definition
-	87,  // 104: hb.Offer.unable:type_name -> hb.Unable
-	92,  // 105: hb.Offer.has:type_name -> hb.Amount
-	92,  // 106: hb.Definition.need:type_name -> hb.Amount
-	90,  // 107: hb.Submit.spec:type_name -> hb.Spec
-	95,  // 108: hb.Spec.files:type_name -> hb.Blob
-	95,  // 109: hb.Spec.input:type_name -> hb.Blob
-	94,  // 110: hb.Spec.place:type_name -> hb.Place
-	92,  // 111: hb.Spec.need:type_name -> hb.Amount
-	92,  // 112: hb.Spec.at_most:type_name -> hb.Amount
-	95,  // 113: hb.Spec.items:type_name -> hb.Blob
-	91,  // 114: hb.Spec.turns:type_name -> hb.Turns
-	102, // 115: hb.Finish.result:type_name -> hb.Result
-	105, // 116: hb.Record.intent:type_name -> hb.Intent
-	106, // 117: hb.Record.started:type_name -> hb.Started
-	41,  // 118: hb.Record.ended:type_name -> hb.Done
-	104, // 119: hb.Record.mark:type_name -> hb.Mark
-	30,  // 120: hb.Intent.grant:type_name -> hb.Grant
-	131, // 121: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	113, // 122: hb.Ledger.members:type_name -> hb.Agreed
-	115, // 123: hb.Ledger.tasks:type_name -> hb.Task
-	112, // 124: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	71,  // 125: hb.Ledger.schedules:type_name -> hb.Schedule
-	83,  // 126: hb.Ledger.tokens:type_name -> hb.JoinToken
-	84,  // 127: hb.Ledger.credentials:type_name -> hb.Credential
-	82,  // 128: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	109, // 129: hb.Ledger.locks:type_name -> hb.Lock
-	51,  // 130: hb.Ledger.values:type_name -> hb.Value
-	50,  // 131: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 132: hb.Ledger.health:type_name -> hb.Health
-	111, // 133: hb.Lock.sessions:type_name -> hb.LockSession
-	110, // 134: hb.Lock.succession:type_name -> hb.Succession
-	63,  // 135: hb.Lock.move:type_name -> hb.MoveLock
-	61,  // 136: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 137: hb.Agreed.row:type_name -> hb.Row
-	86,  // 138: hb.Agreed.offer:type_name -> hb.Offer
-	114, // 139: hb.Agreed.turn_state:type_name -> hb.TurnState
-	90,  // 140: hb.Task.spec:type_name -> hb.Spec
-	117, // 141: hb.Task.attempts:type_name -> hb.Attempt
-	102, // 142: hb.Task.result:type_name -> hb.Result
-	116, // 143: hb.Task.missing:type_name -> hb.Missing
-	102, // 144: hb.Attempt.result:type_name -> hb.Result
-	93,  // 145: hb.Attempt.has:type_name -> hb.Share
-	120, // 146: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	121, // 147: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	122, // 148: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	125, // 149: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	126, // 150: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	127, // 151: hb.ToRunner.read:type_name -> hb.RunnerRead
-	120, // 152: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	106, // 153: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 154: hb.FromRunner.ended:type_name -> hb.Done
-	128, // 155: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	129, // 156: hb.FromRunner.note:type_name -> hb.RunnerNote
-	106, // 157: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	123, // 158: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	124, // 159: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	160, // [160:160] is the sub-list for method output_type
-	160, // [160:160] is the sub-list for method input_type
-	160, // [160:160] is the sub-list for extension type_name
-	160, // [160:160] is the sub-list for extension extendee
-	0,   // [0:160] is the sub-list for field type_name
+	72,  // 100: hb.Schedule.runs:type_name -> hb.LastEnd
+	81,  // 101: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	81,  // 102: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	81,  // 103: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	88,  // 104: hb.Offer.tasks:type_name -> hb.Definition
+	87,  // 105: hb.Offer.unable:type_name -> hb.Unable
+	92,  // 106: hb.Offer.has:type_name -> hb.Amount
+	92,  // 107: hb.Definition.need:type_name -> hb.Amount
+	90,  // 108: hb.Submit.spec:type_name -> hb.Spec
+	95,  // 109: hb.Spec.files:type_name -> hb.Blob
+	95,  // 110: hb.Spec.input:type_name -> hb.Blob
+	94,  // 111: hb.Spec.place:type_name -> hb.Place
+	92,  // 112: hb.Spec.need:type_name -> hb.Amount
+	92,  // 113: hb.Spec.at_most:type_name -> hb.Amount
+	95,  // 114: hb.Spec.items:type_name -> hb.Blob
+	91,  // 115: hb.Spec.turns:type_name -> hb.Turns
+	102, // 116: hb.Finish.result:type_name -> hb.Result
+	105, // 117: hb.Record.intent:type_name -> hb.Intent
+	106, // 118: hb.Record.started:type_name -> hb.Started
+	41,  // 119: hb.Record.ended:type_name -> hb.Done
+	104, // 120: hb.Record.mark:type_name -> hb.Mark
+	30,  // 121: hb.Intent.grant:type_name -> hb.Grant
+	131, // 122: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	113, // 123: hb.Ledger.members:type_name -> hb.Agreed
+	115, // 124: hb.Ledger.tasks:type_name -> hb.Task
+	112, // 125: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	71,  // 126: hb.Ledger.schedules:type_name -> hb.Schedule
+	83,  // 127: hb.Ledger.tokens:type_name -> hb.JoinToken
+	84,  // 128: hb.Ledger.credentials:type_name -> hb.Credential
+	82,  // 129: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	109, // 130: hb.Ledger.locks:type_name -> hb.Lock
+	51,  // 131: hb.Ledger.values:type_name -> hb.Value
+	50,  // 132: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 133: hb.Ledger.health:type_name -> hb.Health
+	111, // 134: hb.Lock.sessions:type_name -> hb.LockSession
+	110, // 135: hb.Lock.succession:type_name -> hb.Succession
+	63,  // 136: hb.Lock.move:type_name -> hb.MoveLock
+	61,  // 137: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 138: hb.Agreed.row:type_name -> hb.Row
+	86,  // 139: hb.Agreed.offer:type_name -> hb.Offer
+	114, // 140: hb.Agreed.turn_state:type_name -> hb.TurnState
+	90,  // 141: hb.Task.spec:type_name -> hb.Spec
+	117, // 142: hb.Task.attempts:type_name -> hb.Attempt
+	102, // 143: hb.Task.result:type_name -> hb.Result
+	116, // 144: hb.Task.missing:type_name -> hb.Missing
+	102, // 145: hb.Attempt.result:type_name -> hb.Result
+	93,  // 146: hb.Attempt.has:type_name -> hb.Share
+	120, // 147: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	121, // 148: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	122, // 149: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	125, // 150: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	126, // 151: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	127, // 152: hb.ToRunner.read:type_name -> hb.RunnerRead
+	120, // 153: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	106, // 154: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 155: hb.FromRunner.ended:type_name -> hb.Done
+	128, // 156: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	129, // 157: hb.FromRunner.note:type_name -> hb.RunnerNote
+	106, // 158: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	123, // 159: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	124, // 160: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	161, // [161:161] is the sub-list for method output_type
+	161, // [161:161] is the sub-list for method input_type
+	161, // [161:161] is the sub-list for extension type_name
+	161, // [161:161] is the sub-list for extension extendee
+	0,   // [0:161] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
