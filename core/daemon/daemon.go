@@ -13,6 +13,7 @@ import (
 
 	"hb/core"
 	"hb/core/control"
+	"hb/core/history"
 	"hb/core/node"
 	"hb/core/store"
 	"hb/netutil"
@@ -52,6 +53,7 @@ type daemon struct {
 	knocks      knocks       // of machines that were not let in
 	credentials *credentials // nil: none
 	writer      *diskWriter
+	history     *history.DB
 	requests    atomic.Uint64
 	held        atomic.Int64 // bytes of replies that wait for clients
 	group       sync.WaitGroup
@@ -81,6 +83,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	var logging, writing sync.WaitGroup
 	logging.Go(func() { d.logger.run(d.options.Log) })
 	writing.Go(d.writer.run)
+	d.group.Go(func() { d.history.Run(d.ctx.Done()) })
 	d.network.serve(d.ctx, d.group.Go)
 	d.luggage.serve(d.network.calls)
 	server, scraped := d.serveClients(), d.serveMetrics()
@@ -126,6 +129,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	d.group.Wait()
 	close(over)
 	late.Wait()
+	d.closeHistory()
 	d.logger.box.close()
 	logging.Wait()
 	return fault
@@ -163,6 +167,7 @@ func (d *daemon) carry(f node.Effect) {
 		})
 	case node.SaveIdentity:
 		d.tasks.id = core.NodeID(f.Identity.GetNode())
+		d.group.Go(func() { d.claimHistory(f.Identity) })
 		d.writer.box.put(f)
 	case node.SaveSnapshot:
 		d.saveSnapshot(f)

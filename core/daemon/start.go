@@ -17,6 +17,7 @@ import (
 
 	"hb/core"
 	"hb/core/config"
+	"hb/core/history"
 	"hb/core/node"
 	"hb/core/pki"
 	"hb/core/runnerd"
@@ -64,6 +65,8 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	if fault := d.agreeWith(&restored); fault != nil {
 		return d, fault
 	}
+	d.history = history.Open(o.Config.Node.Data, func(text string) { d.logger.line(true, text) })
+	d.claimHistory(restored.Identity)
 	d.writer = &diskWriter{disk: st, box: newMailbox[node.Effect](), tell: d.queue.written, log: d.logger.line, quit: d.ctx.Done(), figures: d.figures}
 	if fault, ok := d.untilPossible(ctx, d.openWorld); fault != nil || !ok {
 		if !ok {
@@ -114,6 +117,9 @@ func (d *daemon) abandon() {
 	if d.network != nil {
 		d.network.closePools(0)
 		d.network.close()
+	}
+	if d.history != nil {
+		d.closeHistory()
 	}
 	if d.disk != nil {
 		d.disk.Close()

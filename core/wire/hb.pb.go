@@ -7650,6 +7650,7 @@ type Offer struct {
 	Has           []*Amount              `protobuf:"bytes,381,rep,name=has,proto3" json:"has,omitempty"`                                       // what tasks can need; since feature level 5
 	OwnersOnly    bool                   `protobuf:"varint,620,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"`      // its socket lets only owners change things; since feature level 6
 	UnknownUsers  []string               `protobuf:"bytes,621,rep,name=unknown_users,json=unknownUsers,proto3" json:"unknown_users,omitempty"` // submitters whose commands it cannot run as them, sorted; since feature level 6
+	KeepNanos     int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`         // its [output] keep; 0: the default; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7745,6 +7746,13 @@ func (x *Offer) GetUnknownUsers() []string {
 		return x.UnknownUsers
 	}
 	return nil
+}
+
+func (x *Offer) GetKeepNanos() int64 {
+	if x != nil {
+		return x.KeepNanos
+	}
+	return 0
 }
 
 // Unable is what a member would run, if something were not in the way.
@@ -7928,9 +7936,12 @@ func (x *Definition) GetWho() []string {
 
 // Submit creates a task.
 type Submit struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"` // 16 bytes, minted by the client
-	Spec          *Spec                  `protobuf:"bytes,2,opt,name=spec,proto3" json:"spec,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Task  []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"` // 16 bytes, minted by the client
+	Spec  *Spec                  `protobuf:"bytes,2,opt,name=spec,proto3" json:"spec,omitempty"`
+	// What the proposer has found in its history, since feature level 6:
+	AbsentAt      uint64   `protobuf:"varint,950,opt,name=absent_at,json=absentAt,proto3" json:"absent_at,omitempty"` // up to this index there was no task with this ID; 0: not looked up
+	Met           [][]byte `protobuf:"bytes,951,rep,name=met,proto3" json:"met,omitempty"`                            // of after and after_ended, those that have ended as they should
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7975,6 +7986,20 @@ func (x *Submit) GetTask() []byte {
 func (x *Submit) GetSpec() *Spec {
 	if x != nil {
 		return x.Spec
+	}
+	return nil
+}
+
+func (x *Submit) GetAbsentAt() uint64 {
+	if x != nil {
+		return x.AbsentAt
+	}
+	return 0
+}
+
+func (x *Submit) GetMet() [][]byte {
+	if x != nil {
+		return x.Met
 	}
 	return nil
 }
@@ -9723,8 +9748,13 @@ type Ledger struct {
 	Digest        uint64                 `protobuf:"fixed64,800,opt,name=digest,proto3" json:"digest,omitempty"`                                 // of the entries since feature level 6; 0: there were none
 	Paused        bool                   `protobuf:"varint,801,opt,name=paused,proto3" json:"paused,omitempty"`                                  // no task starts and no schedule fires; since feature level 6
 	Health        *Health                `protobuf:"bytes,700,opt,name=health,proto3" json:"health,omitempty"`                                   // absent: nothing is broken
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Of the records that have moved to the members' histories, since feature level 6:
+	Archived       uint64     `protobuf:"varint,950,opt,name=archived,proto3" json:"archived,omitempty"`                                   // the index at which the last one moved
+	ArchivedSubmit uint64     `protobuf:"varint,951,opt,name=archived_submit,json=archivedSubmit,proto3" json:"archived_submit,omitempty"` // none was submitted at a later index
+	ArchivedMillis int64      `protobuf:"varint,952,opt,name=archived_millis,json=archivedMillis,proto3" json:"archived_millis,omitempty"` // none was minted later (Unix time)
+	HeldKeys       []*HeldKey `protobuf:"bytes,953,rep,name=held_keys,json=heldKeys,proto3" json:"held_keys,omitempty"`                    // their keys, by until_nanos and name
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Ledger) Reset() {
@@ -9932,6 +9962,119 @@ func (x *Ledger) GetHealth() *Health {
 	return nil
 }
 
+func (x *Ledger) GetArchived() uint64 {
+	if x != nil {
+		return x.Archived
+	}
+	return 0
+}
+
+func (x *Ledger) GetArchivedSubmit() uint64 {
+	if x != nil {
+		return x.ArchivedSubmit
+	}
+	return 0
+}
+
+func (x *Ledger) GetArchivedMillis() int64 {
+	if x != nil {
+		return x.ArchivedMillis
+	}
+	return 0
+}
+
+func (x *Ledger) GetHeldKeys() []*HeldKey {
+	if x != nil {
+		return x.HeldKeys
+	}
+	return nil
+}
+
+// HeldKey is the --key of a task whose record has left the ledger.
+type HeldKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // a hash of the key, in its name space
+	Task          []byte                 `protobuf:"bytes,2,opt,name=task,proto3" json:"task,omitempty"`
+	Work          []byte                 `protobuf:"bytes,3,opt,name=work,proto3" json:"work,omitempty"`                                // a hash of what the task was to do
+	UntilNanos    int64                  `protobuf:"varint,4,opt,name=until_nanos,json=untilNanos,proto3" json:"until_nanos,omitempty"` // Unix time at which the key is free again
+	By            string                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`                                    // as in Spec
+	Admin         bool                   `protobuf:"varint,6,opt,name=admin,proto3" json:"admin,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldKey) Reset() {
+	*x = HeldKey{}
+	mi := &file_hb_proto_msgTypes[109]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldKey) ProtoMessage() {}
+
+func (x *HeldKey) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[109]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
+func (*HeldKey) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{109}
+}
+
+func (x *HeldKey) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *HeldKey) GetTask() []byte {
+	if x != nil {
+		return x.Task
+	}
+	return nil
+}
+
+func (x *HeldKey) GetWork() []byte {
+	if x != nil {
+		return x.Work
+	}
+	return nil
+}
+
+func (x *HeldKey) GetUntilNanos() int64 {
+	if x != nil {
+		return x.UntilNanos
+	}
+	return 0
+}
+
+func (x *HeldKey) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *HeldKey) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
 // Lock is a lock that somebody has; a free one has no record.
 type Lock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9947,7 +10090,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9959,7 +10102,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9972,7 +10115,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Lock) GetName() string {
@@ -10028,7 +10171,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10040,7 +10183,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10053,7 +10196,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -10088,7 +10231,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10100,7 +10243,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10113,7 +10256,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -10192,7 +10335,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10204,7 +10347,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10217,7 +10360,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -10268,7 +10411,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10280,7 +10423,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10293,7 +10436,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -10386,7 +10529,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10398,7 +10541,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10411,7 +10554,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -10472,13 +10615,14 @@ type Task struct {
 	Chain          []string               `protobuf:"bytes,153,rep,name=chain,proto3" json:"chain,omitempty"`                                       // the schedules on events that led to it
 	ReleasedNanos  int64                  `protobuf:"varint,155,opt,name=released_nanos,json=releasedNanos,proto3" json:"released_nanos,omitempty"` // when it ceased to be held; 0: it never was
 	By             string                 `protobuf:"bytes,156,opt,name=by,proto3" json:"by,omitempty"`                                             // who asked for it: USER@MEMBER; since feature level 5
+	KeepNanos      int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`             // how long after its end it expires; 0: as its spec says, or the default; since feature level 6
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10490,7 +10634,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10503,7 +10647,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Task) GetId() []byte {
@@ -10695,6 +10839,13 @@ func (x *Task) GetBy() string {
 	return ""
 }
 
+func (x *Task) GetKeepNanos() int64 {
+	if x != nil {
+		return x.KeepNanos
+	}
+	return 0
+}
+
 // Missing is a member that has no element, and why.
 type Missing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10708,7 +10859,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10720,7 +10871,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10733,7 +10884,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -10782,7 +10933,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10794,7 +10945,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10807,7 +10958,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -10899,7 +11050,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10911,7 +11062,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10924,7 +11075,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -11124,7 +11275,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11136,7 +11287,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11149,7 +11300,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -11280,7 +11431,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11292,7 +11443,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11305,7 +11456,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -11348,7 +11499,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11360,7 +11511,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11373,7 +11524,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -11412,7 +11563,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11424,7 +11575,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11437,7 +11588,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -11550,7 +11701,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11562,7 +11713,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11575,7 +11726,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -11612,7 +11763,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11624,7 +11775,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11637,7 +11788,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -11678,7 +11829,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11690,7 +11841,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11703,7 +11854,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -11731,7 +11882,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11743,7 +11894,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11756,7 +11907,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -11786,7 +11937,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11798,7 +11949,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11811,7 +11962,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -11863,7 +12014,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11875,7 +12026,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11888,7 +12039,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -11943,7 +12094,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11955,7 +12106,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11968,7 +12119,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -12629,7 +12780,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x12forget_after_nanos\x18\n" +
 	" \x01(\x03R\x10forgetAfterNanos\"\x1a\n" +
 	"\x04Note\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\fR\x04text\"\x98\x02\n" +
+	"\x04text\x18\x01 \x01(\fR\x04text\"\xb8\x02\n" +
 	"\x05Offer\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12$\n" +
@@ -12642,7 +12793,9 @@ const file_hb_proto_rawDesc = "" +
 	".hb.AmountR\x03has\x12 \n" +
 	"\vowners_only\x18\xec\x04 \x01(\bR\n" +
 	"ownersOnly\x12$\n" +
-	"\runknown_users\x18\xed\x04 \x03(\tR\funknownUsers\"D\n" +
+	"\runknown_users\x18\xed\x04 \x03(\tR\funknownUsers\x12\x1e\n" +
+	"\n" +
+	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanos\"D\n" +
 	"\x06Unable\x12\x10\n" +
 	"\x03why\x18\x01 \x01(\tR\x03why\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12\x14\n" +
@@ -12662,10 +12815,12 @@ const file_hb_proto_rawDesc = "" +
 	"\faccept_files\x18\xec\x04 \x01(\bR\vacceptFiles\x12 \n" +
 	"\vadmin_files\x18\xed\x04 \x01(\bR\n" +
 	"adminFiles\x12\x11\n" +
-	"\x03who\x18\xee\x04 \x03(\tR\x03who\":\n" +
+	"\x03who\x18\xee\x04 \x03(\tR\x03who\"k\n" +
 	"\x06Submit\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
-	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\"\xf1\b\n" +
+	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
+	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
+	"\x03met\x18\xb7\a \x03(\fR\x03met\"\xf1\b\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -12825,7 +12980,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fdropped_tags\x18\xee\x02 \x03(\tR\vdroppedTags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe2\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfe\a\n" +
 	"\x06Ledger\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -12856,7 +13011,19 @@ const file_hb_proto_rawDesc = "" +
 	"\x06digest\x18\xa0\x06 \x01(\x06R\x06digest\x12\x17\n" +
 	"\x06paused\x18\xa1\x06 \x01(\bR\x06paused\x12#\n" +
 	"\x06health\x18\xbc\x05 \x01(\v2\n" +
-	".hb.HealthR\x06healthJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\xda\x01\n" +
+	".hb.HealthR\x06health\x12\x1b\n" +
+	"\barchived\x18\xb6\a \x01(\x04R\barchived\x12(\n" +
+	"\x0farchived_submit\x18\xb7\a \x01(\x04R\x0earchivedSubmit\x12(\n" +
+	"\x0farchived_millis\x18\xb8\a \x01(\x03R\x0earchivedMillis\x12)\n" +
+	"\theld_keys\x18\xb9\a \x03(\v2\v.hb.HeldKeyR\bheldKeysJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\x8c\x01\n" +
+	"\aHeldKey\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\x12\x12\n" +
+	"\x04task\x18\x02 \x01(\fR\x04task\x12\x12\n" +
+	"\x04work\x18\x03 \x01(\fR\x04work\x12\x1f\n" +
+	"\vuntil_nanos\x18\x04 \x01(\x03R\n" +
+	"untilNanos\x12\x0e\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\x12\x14\n" +
+	"\x05admin\x18\x06 \x01(\bR\x05admin\"\xda\x01\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\bsessions\x18\x02 \x03(\v2\x0f.hb.LockSessionR\bsessions\x12/\n" +
@@ -12906,7 +13073,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xe0\x05\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\x80\x06\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -12937,7 +13104,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x04held\x18\x98\x01 \x01(\bR\x04held\x12\x15\n" +
 	"\x05chain\x18\x99\x01 \x03(\tR\x05chain\x12&\n" +
 	"\x0ereleased_nanos\x18\x9b\x01 \x01(\x03R\rreleasedNanos\x12\x0f\n" +
-	"\x02by\x18\x9c\x01 \x01(\tR\x02byJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
+	"\x02by\x18\x9c\x01 \x01(\tR\x02by\x12\x1e\n" +
+	"\n" +
+	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanosJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -13053,7 +13222,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 133)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
@@ -13164,29 +13333,30 @@ var file_hb_proto_goTypes = []any{
 	(*Started)(nil),         // 106: hb.Started
 	(*Identity)(nil),        // 107: hb.Identity
 	(*Ledger)(nil),          // 108: hb.Ledger
-	(*Lock)(nil),            // 109: hb.Lock
-	(*Succession)(nil),      // 110: hb.Succession
-	(*LockSession)(nil),     // 111: hb.LockSession
-	(*Tombstone)(nil),       // 112: hb.Tombstone
-	(*Agreed)(nil),          // 113: hb.Agreed
-	(*TurnState)(nil),       // 114: hb.TurnState
-	(*Task)(nil),            // 115: hb.Task
-	(*Missing)(nil),         // 116: hb.Missing
-	(*Attempt)(nil),         // 117: hb.Attempt
-	(*ToRunner)(nil),        // 118: hb.ToRunner
-	(*FromRunner)(nil),      // 119: hb.FromRunner
-	(*RunnerHello)(nil),     // 120: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 121: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 122: hb.RunnerExec
-	(*RunnerUser)(nil),      // 123: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 124: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 125: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 126: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 127: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 128: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 129: hb.RunnerNote
-	nil,                     // 130: hb.Row.TagsEntry
-	nil,                     // 131: hb.Identity.TagsEntry
+	(*HeldKey)(nil),         // 109: hb.HeldKey
+	(*Lock)(nil),            // 110: hb.Lock
+	(*Succession)(nil),      // 111: hb.Succession
+	(*LockSession)(nil),     // 112: hb.LockSession
+	(*Tombstone)(nil),       // 113: hb.Tombstone
+	(*Agreed)(nil),          // 114: hb.Agreed
+	(*TurnState)(nil),       // 115: hb.TurnState
+	(*Task)(nil),            // 116: hb.Task
+	(*Missing)(nil),         // 117: hb.Missing
+	(*Attempt)(nil),         // 118: hb.Attempt
+	(*ToRunner)(nil),        // 119: hb.ToRunner
+	(*FromRunner)(nil),      // 120: hb.FromRunner
+	(*RunnerHello)(nil),     // 121: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 122: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 123: hb.RunnerExec
+	(*RunnerUser)(nil),      // 124: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 125: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 126: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 127: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 128: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 129: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 130: hb.RunnerNote
+	nil,                     // 131: hb.Row.TagsEntry
+	nil,                     // 132: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -13231,7 +13401,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	130, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	131, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 43: hb.Page.digest:type_name -> hb.Digest
 	48,  // 44: hb.Propose.command:type_name -> hb.Command
 	53,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -13311,50 +13481,51 @@ var file_hb_proto_depIdxs = []int32{
 	41,  // 119: hb.Record.ended:type_name -> hb.Done
 	104, // 120: hb.Record.mark:type_name -> hb.Mark
 	30,  // 121: hb.Intent.grant:type_name -> hb.Grant
-	131, // 122: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	113, // 123: hb.Ledger.members:type_name -> hb.Agreed
-	115, // 124: hb.Ledger.tasks:type_name -> hb.Task
-	112, // 125: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	132, // 122: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	114, // 123: hb.Ledger.members:type_name -> hb.Agreed
+	116, // 124: hb.Ledger.tasks:type_name -> hb.Task
+	113, // 125: hb.Ledger.tombstones:type_name -> hb.Tombstone
 	71,  // 126: hb.Ledger.schedules:type_name -> hb.Schedule
 	83,  // 127: hb.Ledger.tokens:type_name -> hb.JoinToken
 	84,  // 128: hb.Ledger.credentials:type_name -> hb.Credential
 	82,  // 129: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	109, // 130: hb.Ledger.locks:type_name -> hb.Lock
+	110, // 130: hb.Ledger.locks:type_name -> hb.Lock
 	51,  // 131: hb.Ledger.values:type_name -> hb.Value
 	50,  // 132: hb.Ledger.acts:type_name -> hb.Act
 	7,   // 133: hb.Ledger.health:type_name -> hb.Health
-	111, // 134: hb.Lock.sessions:type_name -> hb.LockSession
-	110, // 135: hb.Lock.succession:type_name -> hb.Succession
-	63,  // 136: hb.Lock.move:type_name -> hb.MoveLock
-	61,  // 137: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 138: hb.Agreed.row:type_name -> hb.Row
-	86,  // 139: hb.Agreed.offer:type_name -> hb.Offer
-	114, // 140: hb.Agreed.turn_state:type_name -> hb.TurnState
-	90,  // 141: hb.Task.spec:type_name -> hb.Spec
-	117, // 142: hb.Task.attempts:type_name -> hb.Attempt
-	102, // 143: hb.Task.result:type_name -> hb.Result
-	116, // 144: hb.Task.missing:type_name -> hb.Missing
-	102, // 145: hb.Attempt.result:type_name -> hb.Result
-	93,  // 146: hb.Attempt.has:type_name -> hb.Share
-	120, // 147: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	121, // 148: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	122, // 149: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	125, // 150: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	126, // 151: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	127, // 152: hb.ToRunner.read:type_name -> hb.RunnerRead
-	120, // 153: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	106, // 154: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 155: hb.FromRunner.ended:type_name -> hb.Done
-	128, // 156: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	129, // 157: hb.FromRunner.note:type_name -> hb.RunnerNote
-	106, // 158: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	123, // 159: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	124, // 160: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	161, // [161:161] is the sub-list for method output_type
-	161, // [161:161] is the sub-list for method input_type
-	161, // [161:161] is the sub-list for extension type_name
-	161, // [161:161] is the sub-list for extension extendee
-	0,   // [0:161] is the sub-list for field type_name
+	109, // 134: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	112, // 135: hb.Lock.sessions:type_name -> hb.LockSession
+	111, // 136: hb.Lock.succession:type_name -> hb.Succession
+	63,  // 137: hb.Lock.move:type_name -> hb.MoveLock
+	61,  // 138: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 139: hb.Agreed.row:type_name -> hb.Row
+	86,  // 140: hb.Agreed.offer:type_name -> hb.Offer
+	115, // 141: hb.Agreed.turn_state:type_name -> hb.TurnState
+	90,  // 142: hb.Task.spec:type_name -> hb.Spec
+	118, // 143: hb.Task.attempts:type_name -> hb.Attempt
+	102, // 144: hb.Task.result:type_name -> hb.Result
+	117, // 145: hb.Task.missing:type_name -> hb.Missing
+	102, // 146: hb.Attempt.result:type_name -> hb.Result
+	93,  // 147: hb.Attempt.has:type_name -> hb.Share
+	121, // 148: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	122, // 149: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	123, // 150: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	126, // 151: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	127, // 152: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	128, // 153: hb.ToRunner.read:type_name -> hb.RunnerRead
+	121, // 154: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	106, // 155: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 156: hb.FromRunner.ended:type_name -> hb.Done
+	129, // 157: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	130, // 158: hb.FromRunner.note:type_name -> hb.RunnerNote
+	106, // 159: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	124, // 160: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	125, // 161: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	162, // [162:162] is the sub-list for method output_type
+	162, // [162:162] is the sub-list for method input_type
+	162, // [162:162] is the sub-list for extension type_name
+	162, // [162:162] is the sub-list for extension extendee
+	0,   // [0:162] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -13446,7 +13617,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[118].OneofWrappers = []any{
+	file_hb_proto_msgTypes[119].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -13459,7 +13630,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[119].OneofWrappers = []any{
+	file_hb_proto_msgTypes[120].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -13474,7 +13645,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   132,
+			NumMessages:   133,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
