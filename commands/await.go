@@ -13,7 +13,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/holdd"
 )
 
@@ -43,7 +44,7 @@ const takenTime = 2 * time.Second
 
 // runAndWait submits a task and lives as long as it does. The first ^C cancels the
 // task; the next, any other signal, and a reader who goes away leave it alone.
-func runAndWait(c *call, client *control.Client, spec control.Spec, brought *cargo) error {
+func runAndWait(c *call, cl *client.Client, spec api.Spec, brought *cargo) error {
 	limited, cancel := c.waitContext()
 	defer cancel()
 	ctx, detach := context.WithCancelCause(limited)
@@ -51,7 +52,7 @@ func runAndWait(c *call, client *control.Client, spec control.Spec, brought *car
 	surviveReaders()
 	wish := make(chan struct{})
 	defer followSignals(ctx, wish, detach)()
-	err := runUnlessInterrupted(ctx, c, client, spec, brought, wish)
+	err := runUnlessInterrupted(ctx, c, cl, spec, brought, wish)
 	select {
 	case <-wish:
 		if err == nil {
@@ -90,9 +91,9 @@ func followSignals(ctx context.Context, wish chan<- struct{}, detach context.Can
 }
 
 // runUnlessInterrupted submits a task and waits for its end; wish cancels it.
-func runUnlessInterrupted(ctx context.Context, c *call, client *control.Client, spec control.Spec, brought *cargo, wish <-chan struct{}) error {
+func runUnlessInterrupted(ctx context.Context, c *call, cl *client.Client, spec api.Spec, brought *cargo, wish <-chan struct{}) error {
 	if c.Bool("drain") {
-		return runRolling(ctx, c, client, spec, wish)
+		return runRolling(ctx, c, cl, spec, wish)
 	}
 	submits, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -103,23 +104,23 @@ func runUnlessInterrupted(ctx context.Context, c *call, client *control.Client, 
 		case <-submits.Done():
 		}
 	})
-	taken := c.sayNoLeader(submits, client)
-	got, err := submitWhenTaken(submits, c, client, spec)
+	taken := c.sayNoLeader(submits, cl)
+	got, err := submitWhenTaken(submits, c, cl, spec)
 	taken()
 	if err != nil {
 		return submitFault(submits, *spec.Task, err)
 	}
 	stop(nil)
-	defer cancelMeanwhile(ctx, c, client, got.Task, wish)()
+	defer cancelMeanwhile(ctx, c, cl, got.Task, wish)()
 	if brought.each != nil {
-		err = awaitLines(ctx, c, client, got.Task, brought.each)
+		err = awaitLines(ctx, c, cl, got.Task, brought.each)
 	} else if spec.All || spec.Array > 0 {
-		err = awaitElements(ctx, c, client, got.Task)
+		err = awaitElements(ctx, c, cl, got.Task)
 	} else {
-		err = awaitTask(ctx, c, client, got.Task)
+		err = awaitTask(ctx, c, cl, got.Task)
 	}
 	if errors.Is(err, errUnread) {
-		return leaveUnread(ctx, c, client, got.Task, wish)
+		return leaveUnread(ctx, c, cl, got.Task, wish)
 	}
 	return err
 }
@@ -136,12 +137,12 @@ func cancelOn(ctx context.Context, wish <-chan struct{}, cancel func()) {
 // cancelMeanwhile carries the user's ^C to the cluster, until the function that it
 // gives is called. That returns when all is said of it, unless the user wants to wait
 // no more.
-func cancelMeanwhile(ctx context.Context, c *call, client *control.Client, id string, wish <-chan struct{}) (end func()) {
+func cancelMeanwhile(ctx context.Context, c *call, cl *client.Client, id string, wish <-chan struct{}) (end func()) {
 	runs, ended := context.WithCancel(ctx)
 	said := make(chan struct{})
 	go func() {
 		defer close(said)
-		cancelOn(runs, wish, func() { cancelFor(c, client, id) })
+		cancelOn(runs, wish, func() { cancelFor(c, cl, id) })
 	}()
 	return func() {
 		ended()
@@ -154,12 +155,12 @@ func cancelMeanwhile(ctx context.Context, c *call, client *control.Client, id st
 
 // cancelFor cancels a task, and says so meanwhile: whoever reads that may be gone, or
 // stopped.
-func cancelFor(c *call, client *control.Client, id string) {
+func cancelFor(c *call, cl *client.Client, id string) {
 	ctx, cancel := context.WithTimeout(context.Background(), cancelTime)
 	defer cancel()
 	answer := make(chan error, 1)
 	go func() {
-		_, err := client.Cancel(ctx, id)
+		_, err := cl.Cancel(ctx, id)
 		answer <- err
 	}()
 	if !c.quiet {
@@ -176,10 +177,10 @@ const besideTime = 200 * time.Millisecond
 
 // leaveUnread leaves a task alone whose output nobody reads any more, unless it was a ^C
 // that has ended the reader.
-func leaveUnread(ctx context.Context, c *call, client *control.Client, id string, wish <-chan struct{}) error {
+func leaveUnread(ctx context.Context, c *call, cl *client.Client, id string, wish <-chan struct{}) error {
 	select {
 	case <-wish:
-		if _, err := client.WaitTaken(ctx, id); err != nil {
+		if _, err := cl.WaitTaken(ctx, id); err != nil {
 			return waitFault(ctx, id, err)
 		}
 		return errUnread
@@ -187,22 +188,22 @@ func leaveUnread(ctx context.Context, c *call, client *control.Client, id string
 	}
 	asked, cancel := context.WithTimeout(ctx, cancelTime)
 	defer cancel()
-	if task, err := client.Task(asked, id); err == nil && task.Ended == nil && !c.quiet {
+	if task, err := cl.Task(asked, id); err == nil && task.Ended == nil && !c.quiet {
 		fmt.Fprintf(c.stderr, "hb: the program that read the output has ended, but task %s continues\nhint: hb task cancel %s\n", id, id)
 	}
 	return errUnread
 }
 
 // awaitTask prints what a task prints and gives its exit code as an error.
-func awaitTask(ctx context.Context, c *call, client *control.Client, id string) error {
-	var task *control.Task
+func awaitTask(ctx context.Context, c *call, cl *client.Client, id string) error {
+	var task *api.Task
 	var err error
 	whole := true
-	said := c.sayWhyQueued(ctx, client, id)
+	said := c.sayWhyQueued(ctx, cl, id)
 	if c.quiet || c.isJSON() {
-		task, err = client.WaitTaken(ctx, id)
+		task, err = cl.WaitTaken(ctx, id)
 	} else {
-		task, whole, err = (&outputReader{c: c, print: c.copyOutput, taken: true}).run(ctx, client, id, true)
+		task, whole, err = (&outputReader{c: c, print: c.copyOutput, taken: true}).run(ctx, cl, id, true)
 	}
 	said()
 	if err != nil {
@@ -218,7 +219,7 @@ func awaitTask(ctx context.Context, c *call, client *control.Client, id string) 
 }
 
 // leftBy is how many processes a task had left running that ended with it.
-func leftBy(task *control.Task) int {
+func leftBy(task *api.Task) int {
 	if task == nil || task.Result == nil {
 		return 0
 	}
@@ -274,7 +275,7 @@ func waitFault(ctx context.Context, id string, err error) error {
 
 // verdict gives a task's exit code, with words only where the task itself
 // cannot have said why.
-func verdict(t *control.Task) error {
+func verdict(t *api.Task) error {
 	switch {
 	case t.Exit == nil:
 		why := "nobody knows how it ended"

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/term"
+	"hb/core/api"
 
-	"hb/core/control"
+	"golang.org/x/term"
 )
 
 // bar shows on a terminal how far something long is.
@@ -129,7 +129,7 @@ func amount(n int64) string {
 }
 
 // amountOf is that of what a task brings along; empty: nothing.
-func amountOf(b *control.Blob) string {
+func amountOf(b *api.Blob) string {
 	if b == nil {
 		return ""
 	}

@@ -15,8 +15,9 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/config"
-	"hb/core/control"
 )
 
 // answerTime is how long a client waits for what is answered at once.
@@ -185,7 +186,7 @@ func (c *call) limited(limit time.Duration) (context.Context, context.CancelFunc
 }
 
 // client is the way to the node.
-func (c *call) client() (*control.Client, error) {
+func (c *call) client() (*client.Client, error) {
 	host, err := c.via()
 	if err != nil {
 		return nil, err
@@ -197,18 +198,18 @@ func (c *call) client() (*control.Client, error) {
 		}
 		way := &tunnel{host: host, socket: c.String("socket"), limit: cmp.Or(limit, answerTime)}
 		way.begin()
-		client := control.NewClient()
-		client.Dial, client.Gone = way.dial, c.sayGone
-		return client, nil
+		cl := client.New()
+		cl.Dial, cl.Gone = way.dial, c.sayGone
+		return cl, nil
 	}
 	sockets, err := c.sockets()
 	if err != nil {
 		return nil, err
 	}
-	client := control.NewClient(sockets...)
-	client.Starting = c.starting
-	client.Gone = c.sayGone
-	return client, nil
+	cl := client.New(sockets...)
+	cl.Starting = c.starting
+	cl.Gone = c.sayGone
+	return cl, nil
 }
 
 // sayGone tells who waits that the node is away.
@@ -220,31 +221,31 @@ func (c *call) sayGone(err error) {
 
 // asking is what a command needs that asks the node once: the way to it, for as
 // long as an answer may take. Done releases it.
-func (c *call) asking() (ctx context.Context, client *control.Client, done context.CancelFunc, err error) {
+func (c *call) asking() (ctx context.Context, cl *client.Client, done context.CancelFunc, err error) {
 	return c.askingWithin(answerTime)
 }
 
-func (c *call) askingWithin(limit time.Duration) (ctx context.Context, client *control.Client, done context.CancelFunc, err error) {
-	if client, err = c.client(); err != nil {
+func (c *call) askingWithin(limit time.Duration) (ctx context.Context, cl *client.Client, done context.CancelFunc, err error) {
+	if cl, err = c.client(); err != nil {
 		return nil, nil, nil, err
 	}
 	ctx, done, err = c.answerWithin(limit)
-	return ctx, client, done, err
+	return ctx, cl, done, err
 }
 
 // withNode asks the node once for what has no answer to print.
-func (c *call) withNode(ask func(context.Context, *control.Client) error) error {
-	ctx, client, done, err := c.asking()
+func (c *call) withNode(ask func(context.Context, *client.Client) error) error {
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	return ask(ctx, client)
+	return ask(ctx, cl)
 }
 
 // printMade prints the task that was made: what submit, retry and a schedule's
 // run have in common.
-func (c *call) printMade(made *control.Submitted) error {
+func (c *call) printMade(made *api.Submitted) error {
 	if c.isJSON() {
 		return render.JSON(c.stdout, made)
 	}

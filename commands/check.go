@@ -15,8 +15,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/client"
 	"hb/core/config"
-	"hb/core/control"
 	"hb/core/metric"
 )
 
@@ -159,26 +159,26 @@ func (c *call) limits() (map[string]limit, error) {
 
 // vitals asks the node how it is.
 func (c *call) vitals() (*vitals, error) {
-	ctx, client, done, err := c.askingWithin(checkTime)
+	ctx, cl, done, err := c.askingWithin(checkTime)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	v := &vitals{now: time.Now(), disk: c.diskLeft()}
-	if v.status, v.fault = client.Status(ctx); v.fault != nil {
+	if v.status, v.fault = cl.Status(ctx); v.fault != nil {
 		return v, nil
 	}
-	if v.members, v.fault = client.Members(ctx); v.fault != nil {
+	if v.members, v.fault = cl.Members(ctx); v.fault != nil {
 		return v, nil
 	}
-	if err := v.confirm(ctx, client); err != nil || !v.led {
+	if err := v.confirm(ctx, cl); err != nil || !v.led {
 		return v, err
 	}
-	v.unplaced = unplaced(ctx, client, v)
-	if voters, err := client.Voters(ctx); err == nil {
+	v.unplaced = unplaced(ctx, cl, v)
+	if voters, err := cl.Voters(ctx); err == nil {
 		v.clocks = voters.WrongClocks
 	}
-	if all, err := client.Schedules(ctx); err == nil { // an older node has none to tell of
+	if all, err := cl.Schedules(ctx); err == nil { // an older node has none to tell of
 		v.schedules = all.Schedules
 	}
 	return v, nil
@@ -193,11 +193,11 @@ const (
 
 // unplaced names tasks that wait because no member may run them. Those that were
 // submitted first are asked about.
-func unplaced(ctx context.Context, client *control.Client, v *vitals) (names []string) {
+func unplaced(ctx context.Context, cl *client.Client, v *vitals) (names []string) {
 	if v.status.Tasks.Queued == 0 {
 		return nil
 	}
-	page, err := client.TaskPage(ctx, control.TaskQuery{Status: []string{"queued"}})
+	page, err := cl.TaskPage(ctx, client.TaskQuery{Status: []string{"queued"}})
 	if err != nil {
 		return nil
 	}
@@ -206,7 +206,7 @@ func unplaced(ctx context.Context, client *control.Client, v *vitals) (names []s
 			continue
 		}
 		// core/dispatch words it so where it is not for want of a free slot.
-		if full, err := client.Task(ctx, t.ID); err == nil && strings.HasPrefix(orEmpty(full.Waiting), "no member may run it") {
+		if full, err := cl.Task(ctx, t.ID); err == nil && strings.HasPrefix(orEmpty(full.Waiting), "no member may run it") {
 			names = append(names, t.Name)
 		}
 	}
@@ -214,8 +214,8 @@ func unplaced(ctx context.Context, client *control.Client, v *vitals) (names []s
 }
 
 // confirm asks whether a quorum stands behind the leader.
-func (v *vitals) confirm(ctx context.Context, client *control.Client) error {
-	leader, err := client.Leader(ctx, false)
+func (v *vitals) confirm(ctx context.Context, cl *client.Client) error {
+	leader, err := cl.Leader(ctx, false)
 	var fault *core.Fault
 	switch {
 	case err == nil:

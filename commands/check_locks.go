@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"hb/core/control"
+	"hb/core/api"
 )
 
 // locksWithin is how long hb check waits for the list of locks, after the node has
@@ -15,12 +15,12 @@ const locksWithin = 2 * time.Second
 // checkLocks adds the problems of locks: of all that are blocked, and of those that
 // --lock names.
 func (c *call) checkLocks(s *checkup) error {
-	ctx, client, done, err := c.askingWithin(locksWithin)
+	ctx, cl, done, err := c.askingWithin(locksWithin)
 	if err != nil {
 		return err
 	}
 	defer done()
-	list, err := client.Locks(ctx)
+	list, err := cl.Locks(ctx)
 	if err != nil {
 		if c.IsSet("lock") {
 			s.add(faultState(err), err.Error())
@@ -38,7 +38,7 @@ func (c *call) checkLocks(s *checkup) error {
 		case l == nil:
 			s.add(critical, "nobody holds the lock "+name)
 		case holder == nil:
-		case !slices.ContainsFunc(l.Sessions, func(x control.LockSession) bool {
+		case !slices.ContainsFunc(l.Sessions, func(x api.LockSession) bool {
 			return !x.Held && x.Node != holder.Node && (x.Ready == nil || *x.Ready)
 		}):
 			s.add(warning, fmt.Sprintf("the lock %s is held on %s, but no standby is ready", name, holder.Node))
@@ -48,7 +48,7 @@ func (c *call) checkLocks(s *checkup) error {
 }
 
 // addStoppedRuns warns of the members that a rolling run has left drained.
-func (s *checkup) addStoppedRuns(members []control.Member) {
+func (s *checkup) addStoppedRuns(members []api.Member) {
 	for _, m := range members {
 		if m.StoppedRun != "" {
 			s.add(warning, fmt.Sprintf("the rolling run %s has stopped at %s (hb resume %[2]s)", m.StoppedRun, m.Name))

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"hb/core/control"
+	"hb/core/api"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 )
 
 // networkReadings returns the figures about links, and about members that cannot work.
-func networkReadings(s *control.Status) []reading {
+func networkReadings(s *api.Status) []reading {
 	var links, impaired []string
 	for _, l := range s.Links[:min(len(s.Links), linksNamed)] {
 		links = append(links, l.Text)
@@ -41,6 +41,6 @@ func networkReadings(s *control.Status) []reading {
 	}
 }
 
-func roundTripText(s *control.Status) string {
+func roundTripText(s *api.Status) string {
 	return fmt.Sprintf("%.0f ms to the leader or a majority; hb is made for up to %d ms", s.RoundTrip*1000, roundTripMost)
 }

@@ -11,8 +11,7 @@ import (
 	"hb/commands/doctor/judge"
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
-	"hb/core/ledger"
+	"hb/core/api"
 )
 
 // This file is the judgement of hb check: from what a node says, and from ranges, to
@@ -34,15 +33,15 @@ func (s state) String() string { return [...]string{"OK", "WARNING", "CRITICAL",
 // vitals are what a node says of itself.
 type vitals struct {
 	fault   error // it says nothing, because of this
-	status  *control.Status
-	members *control.Members
+	status  *api.Status
+	members *api.Members
 	led     bool // by a leader that a quorum confirms
 	disk    float64
 	now     time.Time
 	// unplaced are tasks that no member may run.
 	unplaced  []string
-	schedules []control.Schedule
-	clocks    []control.WrongClock
+	schedules []api.Schedule
+	clocks    []api.WrongClock
 }
 
 // checkup is the shape hb.check/1.
@@ -216,7 +215,7 @@ func (v *vitals) workReadings() []reading {
 		case s.Paused:
 		case s.Skipped > 0 && s.Task != nil && (e == nil || e.Task != *s.Task):
 			overlapping = append(overlapping, fmt.Sprintf("%s (%d times skipped, task %s still runs)", s.Name, s.Skipped, *s.Task))
-		case e != nil && e.Status != ledger.Succeeded && e.Status != ledger.Cancelled:
+		case e != nil && e.Status != api.Succeeded && e.Status != api.Cancelled:
 			failed = append(failed, fmt.Sprintf("%s (task %s: %s)", s.Name, e.Task, e.Status))
 		}
 	}
@@ -246,7 +245,7 @@ func (v *vitals) drained() (names []string) {
 }
 
 // unableReading counts what the node would run, and cannot.
-func unableReading(s *control.Status) reading {
+func unableReading(s *api.Status) reading {
 	n, texts := 0, []string{}
 	for _, u := range s.Unable {
 		n += len(u.Tasks)
@@ -259,7 +258,7 @@ func unableReading(s *control.Status) reading {
 }
 
 // behind is how many entries the node has not applied.
-func behind(s *control.Status) (float64, bool) {
+func behind(s *api.Status) (float64, bool) {
 	commit, err := strconv.ParseFloat(zeroed(s.Commit), 64)
 	applied, err2 := strconv.ParseFloat(zeroed(s.Applied), 64)
 	return max(0, commit-applied), err == nil && err2 == nil

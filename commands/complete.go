@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/client"
 )
 
 const (
@@ -275,15 +275,15 @@ func conditions() []string {
 }
 
 // node is the way to the node that the line is for.
-func (k *completer) node() *control.Client {
+func (k *completer) node() *client.Client {
 	if k.socket != "" {
-		return control.NewClient(k.socket)
+		return client.New(k.socket)
 	}
 	sockets, err := k.call.sockets()
 	if err != nil {
-		return control.NewClient()
+		return client.New()
 	}
-	return control.NewClient(sockets...)
+	return client.New(sockets...)
 }
 
 func (k *completer) members(ctx context.Context) (lines []string) {
@@ -297,7 +297,7 @@ func (k *completer) members(ctx context.Context) (lines []string) {
 
 // tasks are those that a command is good for: only an open one can be cancelled.
 func (k *completer) tasks(ctx context.Context, command string) (lines []string) {
-	q := control.TaskQuery{Newest: completedTasks}
+	q := client.TaskQuery{Newest: completedTasks}
 	if command == "cancel" {
 		q.Status = []string{"queued", "held", "assigned", "running"}
 	}

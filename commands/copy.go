@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/core/api"
 	"hb/core/bundle"
-	"hb/core/control"
 )
 
 func copyCommand() *cli.Command {
@@ -60,20 +60,20 @@ func runCopy(c *call) error {
 	if err != nil {
 		return err
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	if err := cargo.load(c, client, spec, true); err != nil {
+	if err := cargo.load(c, cl, spec, true); err != nil {
 		return err
 	}
-	id := control.MintTask().String()
+	id := api.MintTask().String()
 	spec.Task = &id
-	return runAndWait(c, client, *spec, cargo)
+	return runAndWait(c, cl, *spec, cargo)
 }
 
 // copySpec is the task that puts files into their places.
-func copySpec(c *call) (*control.Spec, *cargo, error) {
+func copySpec(c *call) (*api.Spec, *cargo, error) {
 	to := c.String("to")
 	switch {
 	case c.NArg() == 0:
@@ -100,9 +100,9 @@ func copySpec(c *call) (*control.Spec, *cargo, error) {
 	if len(cargo.items) > 1 && !strings.HasSuffix(to, "/") {
 		to += "/" // it must be a directory
 	}
-	return &control.Spec{
+	return &api.Spec{
 		On: c.String("on"), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
 		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true,
-		Place: &control.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
+		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
 	}, cargo, nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 // demoLimit bounds every single thing that the demo waits for.
@@ -287,7 +287,7 @@ func (d *demo) finish() error {
 	return nil
 }
 
-func tail(t *control.Task) string {
+func tail(t *api.Task) string {
 	if t.Result == nil {
 		return ""
 	}

@@ -15,7 +15,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // demo is the stage of hb demo: a directory, the nodes in it, and the one that
@@ -27,7 +28,7 @@ type demo struct {
 	dir     string
 	nodes   []*demoNode
 	asked   *demoNode
-	client  *control.Client
+	client  *client.Client
 	ids     []string // of the tasks that must survive
 	steps   int
 	submits time.Duration // how long the last series of submits took
@@ -143,7 +144,7 @@ func (d *demo) startNode(name string, flags ...string) error {
 func (d *demo) ask(name string) {
 	for _, n := range d.nodes {
 		if n.name == name {
-			d.asked, d.client = n, control.NewClient(n.socket)
+			d.asked, d.client = n, client.New(n.socket)
 			d.say("$ export HB_SOCKET=%s", shellWord(n.socket))
 		}
 	}
@@ -209,12 +210,12 @@ func (d *demo) waitFor(ids []string) error {
 }
 
 // rows finds tasks in the list; each must be in it once.
-func (d *demo) rows(ids []string) ([]control.TaskRow, error) {
+func (d *demo) rows(ids []string) ([]api.TaskRow, error) {
 	list, err := d.client.Tasks(d.ctx)
 	if err != nil {
 		return nil, err
 	}
-	rows := slices.DeleteFunc(list.Tasks, func(r control.TaskRow) bool { return !slices.Contains(ids, r.ID) })
+	rows := slices.DeleteFunc(list.Tasks, func(r api.TaskRow) bool { return !slices.Contains(ids, r.ID) })
 	if len(rows) != len(ids) {
 		return nil, demoFault("%d of %d tasks are in the list", len(rows), len(ids))
 	}

@@ -38,7 +38,7 @@ func runDrain(c *call) error {
 	if err := c.needsName(); err != nil {
 		return err
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
@@ -59,13 +59,13 @@ func runDrain(c *call) error {
 		}
 	})
 	defer long.Stop()
-	err = client.Drain(ctx, first(c.words), !c.Bool("no-wait"), kill)
+	err = cl.Drain(ctx, first(c.words), !c.Bool("no-wait"), kill)
 	if isTimeout(err) && !c.Bool("no-wait") {
 		return core.Faultf(core.CodeTimeout, "gave up waiting; the tasks there continue, and the member gets no new ones if the order is in the log already").
 			WithHint("hb drain waits again; hb resume gives the member new tasks again")
 	}
 	if err == nil {
-		c.noteLocksOn(client, first(c.words))
+		c.noteLocksOn(cl, first(c.words))
 	}
 	return err
 }

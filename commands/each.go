@@ -13,8 +13,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/bundle"
-	"hb/core/control"
+	"hb/core/client"
 	"hb/core/items"
 )
 
@@ -34,7 +35,7 @@ type eachLine struct {
 }
 
 // newEachLine reads --each, and makes the task one of as many elements; nil: there is none.
-func newEachLine(c *call, spec *control.Spec, common []bundle.Item) (*eachLine, error) {
+func newEachLine(c *call, spec *api.Spec, common []bundle.Item) (*eachLine, error) {
 	if !c.IsSet("each") {
 		return nil, nil
 	}
@@ -91,11 +92,11 @@ func (e *eachLine) item(n uint32) items.Item {
 }
 
 // load has the node keep the lines, and the files of each behind those for all.
-func (e *eachLine) load(ctx context.Context, c *call, client *control.Client, spec *control.Spec, common []bundle.Item) error {
+func (e *eachLine) load(ctx context.Context, c *call, cl *client.Client, spec *api.Spec, common []bundle.Item) error {
 	var list items.List
 	var err error
 	if e.files != nil {
-		if spec.Files, err = e.keepFiles(ctx, c, client, common, &list); err != nil {
+		if spec.Files, err = e.keepFiles(ctx, c, cl, common, &list); err != nil {
 			return err
 		}
 	} else {
@@ -111,7 +112,7 @@ func (e *eachLine) load(ctx context.Context, c *call, client *control.Client, sp
 		return core.Faultf(core.CodeBadInput, "the lines have %d MiB: at most %d are allowed", len(packed)>>20, items.MaxBytes>>20)
 	}
 	spec.Array = uint32(len(e.lines))
-	spec.Items, err = client.Keep(ctx, int64(len(packed)), func(w io.Writer) error {
+	spec.Items, err = cl.Keep(ctx, int64(len(packed)), func(w io.Writer) error {
 		_, err := w.Write(packed)
 		return err
 	})
@@ -120,7 +121,7 @@ func (e *eachLine) load(ctx context.Context, c *call, client *control.Client, sp
 
 // keepFiles sends the files of all lines as one blob: what is for all, and then a bundle for
 // each line. The list says where those are, so that a member gets no others.
-func (e *eachLine) keepFiles(ctx context.Context, c *call, client *control.Client, common []bundle.Item, list *items.List) (*control.Blob, error) {
+func (e *eachLine) keepFiles(ctx context.Context, c *call, cl *client.Client, common []bundle.Item, list *items.List) (*api.Blob, error) {
 	var size int64
 	if len(common) > 0 {
 		all, err := bundle.Size(common)
@@ -139,7 +140,7 @@ func (e *eachLine) keepFiles(ctx context.Context, c *call, client *control.Clien
 		list.Add(i)
 		size += length
 	}
-	return keep(ctx, c, client, size, func(w io.Writer) error {
+	return keep(ctx, c, cl, size, func(w io.Writer) error {
 		if len(common) > 0 {
 			if err := bundle.Pack(w, common); err != nil {
 				return err

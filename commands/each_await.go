@@ -11,8 +11,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
-	"hb/core/ledger"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 // lineResults is what the lines of a task have come to, on its way to the user.
 type lineResults struct {
 	c      *call
-	client *control.Client
+	client *client.Client
 	id     string
 	lines  *eachLine // nil: they are not known here
 	order  bool      // they are printed in their order
@@ -40,7 +40,7 @@ type lineResults struct {
 	unfit                 bool // the command of a line could not be run
 	// next is the line that is to be printed next, and early what has ended before it.
 	next  uint32
-	early map[uint32]*control.EndedElement
+	early map[uint32]*api.EndedElement
 	held  int
 
 	fetching  sync.WaitGroup
@@ -52,8 +52,8 @@ type lineResults struct {
 
 // awaitLines prints what the lines of a task print, the output of each whole, and gives the
 // worst exit code as an error.
-func awaitLines(ctx context.Context, c *call, client *control.Client, id string, lines *eachLine) error {
-	r := newLineResults(c, client, id)
+func awaitLines(ctx context.Context, c *call, cl *client.Client, id string, lines *eachLine) error {
+	r := newLineResults(c, cl, id)
 	r.lines, r.order = lines, c.Bool("keep-order")
 	beside := *c
 	beside.stderr = r // not into the bar
@@ -61,7 +61,7 @@ func awaitLines(ctx context.Context, c *call, client *control.Client, id string,
 	if c.IsSet("after") || c.IsSet("after-ended") || c.IsSet("at") || c.IsSet("in") { // it has no elements yet
 		first = id
 	}
-	defer beside.sayWhyQueued(ctx, client, first)()
+	defer beside.sayWhyQueued(ctx, cl, first)()
 	shown := r.keepProgress()
 	task, err := r.follow(ctx)
 	shown()
@@ -82,26 +82,26 @@ func awaitLines(ctx context.Context, c *call, client *control.Client, id string,
 	return end
 }
 
-func newLineResults(c *call, client *control.Client, id string) *lineResults {
+func newLineResults(c *call, cl *client.Client, id string) *lineResults {
 	return &lineResults{
-		c: c, client: client, id: id, bar: newBar(c), begun: time.Now(),
-		next: 1, early: map[uint32]*control.EndedElement{}, slots: make(chan struct{}, fetchesAtOnce),
+		c: c, client: cl, id: id, bar: newBar(c), begun: time.Now(),
+		next: 1, early: map[uint32]*api.EndedElement{}, slots: make(chan struct{}, fetchesAtOnce),
 	}
 }
 
 // logLines prints, in their order, what the lines of a task have printed that have ended,
 // and with follow those that do so later. Whole is false when some of it is missing.
-func logLines(ctx context.Context, c *call, client *control.Client, task *control.Task, follow bool) (whole bool, err error) {
-	r := newLineResults(c, client, task.ID)
+func logLines(ctx context.Context, c *call, cl *client.Client, task *api.Task, follow bool) (whole bool, err error) {
+	r := newLineResults(c, cl, task.ID)
 	r.order, r.bar.width = true, 0
 	ended := 0
 	for _, e := range task.Elements {
-		if ledger.IsFinal(e.Status) {
+		if api.IsFinal(e.Status) {
 			ended++
 		}
 	}
 	for after := 0; follow || after < ended; {
-		page, err := client.Ended(ctx, task.ID, after)
+		page, err := cl.Ended(ctx, task.ID, after)
 		if err != nil {
 			return false, err
 		}
@@ -124,7 +124,7 @@ func (r *lineResults) Write(b []byte) (int, error) {
 }
 
 // follow takes the lines as they end, until all have.
-func (r *lineResults) follow(ctx context.Context) (*control.Task, error) {
+func (r *lineResults) follow(ctx context.Context) (*api.Task, error) {
 	for after := 0; ; {
 		page, err := r.client.Ended(ctx, r.id, after)
 		if err != nil {
@@ -138,7 +138,7 @@ func (r *lineResults) follow(ctx context.Context) (*control.Task, error) {
 }
 
 // take takes the lines that have ended meanwhile.
-func (r *lineResults) take(ctx context.Context, page *control.Ended) error {
+func (r *lineResults) take(ctx context.Context, page *api.Ended) error {
 	r.screen.Lock()
 	defer r.screen.Unlock()
 	for i := range page.Elements {
@@ -181,7 +181,7 @@ func (r *lineResults) keepProgress() (end func()) {
 }
 
 // ended takes one line that has ended.
-func (r *lineResults) ended(ctx context.Context, e *control.EndedElement) error {
+func (r *lineResults) ended(ctx context.Context, e *api.EndedElement) error {
 	if r.done++; e.Status != "succeeded" {
 		r.failed++
 	}
@@ -225,7 +225,7 @@ func (r *lineResults) rest(ctx context.Context) error {
 }
 
 // print prints what a line has printed, and how it ended if it did not succeed.
-func (r *lineResults) print(ctx context.Context, e *control.EndedElement) error {
+func (r *lineResults) print(ctx context.Context, e *api.EndedElement) error {
 	if r.c.quiet {
 		return nil
 	}
@@ -251,14 +251,14 @@ func (r *lineResults) print(ctx context.Context, e *control.EndedElement) error 
 	return nil
 }
 
-func (r *lineResults) tell(e *control.EndedElement, what string) {
+func (r *lineResults) tell(e *api.EndedElement, what string) {
 	fmt.Fprintf(r.c.stderr, "%s: %s\n", render.Safe(r.lines.label(e.N)), render.Safe(what))
 }
 
 // output gives what the last attempt of a line has printed. The answer has all that is short.
-func (r *lineResults) output(ctx context.Context, e *control.EndedElement, print func(*control.Output) error) error {
+func (r *lineResults) output(ctx context.Context, e *api.EndedElement, print func(*api.Output) error) error {
 	if !e.Truncated {
-		for _, piece := range []control.Output{{Stream: "stdout", Data: e.Stdout}, {Stream: "stderr", Data: e.Stderr}} {
+		for _, piece := range []api.Output{{Stream: "stdout", Data: e.Stdout}, {Stream: "stderr", Data: e.Stderr}} {
 			if len(piece.Data) == 0 {
 				continue
 			}
@@ -268,7 +268,7 @@ func (r *lineResults) output(ctx context.Context, e *control.EndedElement, print
 		}
 		return nil
 	}
-	from := outputReader{c: r.c, taken: true, label: r.lines.label(e.N), attempt: e.Attempt, print: func(piece *control.Output) error {
+	from := outputReader{c: r.c, taken: true, label: r.lines.label(e.N), attempt: e.Attempt, print: func(piece *api.Output) error {
 		if piece.Attempt != e.Attempt {
 			return nil
 		}
@@ -279,7 +279,7 @@ func (r *lineResults) output(ctx context.Context, e *control.EndedElement, print
 	return err
 }
 
-func (r *lineResults) element(e *control.EndedElement) string { return fmt.Sprintf("%s.%d", r.id, e.N) }
+func (r *lineResults) element(e *api.EndedElement) string { return fmt.Sprintf("%s.%d", r.id, e.N) }
 
 // lineRecord is the shape hb.line/1: what became of one line.
 type lineRecord struct {
@@ -298,13 +298,13 @@ type lineRecord struct {
 	Truncated bool       `json:"truncated"`
 }
 
-func (r *lineResults) printRecord(ctx context.Context, e *control.EndedElement) error {
+func (r *lineResults) printRecord(ctx context.Context, e *api.EndedElement) error {
 	out := lineRecord{
 		Schema: "hb.line/1", Task: r.element(e), N: e.N, Item: shownLine(r.lines.item(e.N).Line), Status: e.Status, Exit: e.Exit,
 		Error: e.Error, Node: e.Node, Started: e.Started, Ended: e.Ended,
 	}
 	var streams [2]strings.Builder
-	err := r.output(ctx, e, func(piece *control.Output) error {
+	err := r.output(ctx, e, func(piece *api.Output) error {
 		to := &streams[0]
 		if piece.Stream == "stderr" {
 			to = &streams[1]
@@ -322,7 +322,7 @@ func (r *lineResults) printRecord(ctx context.Context, e *control.EndedElement) 
 }
 
 // fetch gets the files that a line has left, beside what goes on.
-func (r *lineResults) fetch(ctx context.Context, e *control.EndedElement) {
+func (r *lineResults) fetch(ctx context.Context, e *api.EndedElement) {
 	if r.lines == nil || !r.c.IsSet("fetch") || e.Attempt == 0 {
 		return
 	}
@@ -351,7 +351,7 @@ func (r *lineResults) fetch(ctx context.Context, e *control.EndedElement) {
 
 // lateFile is what a line has left on a member that went down before it could be fetched.
 type lateFile struct {
-	line *control.EndedElement
+	line *api.EndedElement
 	fetched
 }
 
@@ -368,7 +368,7 @@ func (r *lineResults) fetchLate(ctx context.Context) {
 
 // missed says of a line that its files cannot be had. That of one that has succeeded is a
 // fault of the whole; of another it was to be expected.
-func (r *lineResults) missed(e *control.EndedElement, err error) {
+func (r *lineResults) missed(e *api.EndedElement, err error) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if e.Status != "succeeded" {
@@ -403,7 +403,7 @@ func (r *lineResults) progress() {
 }
 
 // sum says at the end what did not succeed, and how to run that again.
-func (r *lineResults) sum(task *control.Task) {
+func (r *lineResults) sum(task *api.Task) {
 	if r.c.quiet || r.c.isJSON() || task.Status == "succeeded" || r.started == 0 { // then hb says why at its end
 		return
 	}

@@ -13,7 +13,8 @@ import (
 	"time"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hostlist"
 	"hb/core/ledger"
 )
@@ -24,7 +25,7 @@ const elementsAtOnce = 32
 // elements is the output of a task with elements on its way to the user.
 type elements struct {
 	c      *call
-	task   *control.Task // nil: each is a task by itself
+	task   *api.Task // nil: each is a task by itself
 	mutex  sync.Mutex
 	all    []*element
 	pieces bool // programs get each piece as it comes, not a document
@@ -35,7 +36,7 @@ type elements struct {
 
 // element is one of them.
 type element struct {
-	*control.Element
+	*api.Element
 	id, label string
 	rest      [2][]byte       // of a line that has not ended, by stream
 	kept      [2]bytes.Buffer // what was printed, for --fold and for a document
@@ -44,7 +45,7 @@ type element struct {
 }
 
 // newElements are those of a task.
-func newElements(c *call, task *control.Task) *elements {
+func newElements(c *call, task *api.Task) *elements {
 	o := &elements{c: c, task: task}
 	for i := range task.Elements {
 		e := &task.Elements[i]
@@ -56,19 +57,19 @@ func newElements(c *call, task *control.Task) *elements {
 // awaitElements prints what the elements of a task print, each line with the
 // name of its node (or the number of its element) in front, and gives the worst
 // exit code as an error.
-func awaitElements(ctx context.Context, c *call, client *control.Client, id string) error {
-	defer c.sayWhyQueued(ctx, client, id)()
-	task, err := onceBegun(ctx, client, id)
+func awaitElements(ctx context.Context, c *call, cl *client.Client, id string) error {
+	defer c.sayWhyQueued(ctx, cl, id)()
+	task, err := onceBegun(ctx, cl, id)
 	if err != nil {
 		return waitFault(ctx, id, err)
 	}
 	out := newElements(c, task)
 	if !c.quiet {
-		out.read(ctx, client, out.run)
+		out.read(ctx, cl, out.run)
 		err = errors.Join(out.failed, out.printFolded())
 	}
 	if err == nil {
-		task, err = client.WaitTaken(ctx, id)
+		task, err = cl.WaitTaken(ctx, id)
 	}
 	if err != nil {
 		return waitFault(ctx, id, err)
@@ -89,16 +90,16 @@ const mostKept = 1 << 20
 // printedElement is an element as a document shows it, with what it has printed: the
 // beginning, where that is too long.
 type printedElement struct {
-	control.Element
+	api.Element
 	Stdout    string `json:"stdout"`
 	Stderr    string `json:"stderr"`
 	Truncated bool   `json:"truncated"`
 }
 
 // document is a task that has ended, with what its elements have printed.
-func (o *elements) document(task *control.Task) any {
+func (o *elements) document(task *api.Task) any {
 	doc := struct {
-		*control.Task
+		*api.Task
 		Elements []printedElement `json:"elements"`
 	}{Task: task}
 	for i, e := range task.Elements {
@@ -116,7 +117,7 @@ func text(printed *bytes.Buffer) string { return strings.ToValidUTF8(printed.Str
 
 // tellMissing names the members that a task for all could not reach; with --fold, and of many
 // on a terminal, those together that are missing for one reason.
-func tellMissing(c *call, task *control.Task) {
+func tellMissing(c *call, task *api.Task) {
 	if c.quiet {
 		return
 	}
@@ -137,7 +138,7 @@ func tellMissing(c *call, task *control.Task) {
 
 // downFor says for how long members have been down that a task did not reach: from the
 // shortest to the longest time; empty where that is not known.
-func downFor(task *control.Task, nodes ...string) string {
+func downFor(task *api.Task, nodes ...string) string {
 	var times []time.Duration
 	for _, m := range task.Missing {
 		if m.Since != nil && m.Why == ledger.Down && slices.Contains(nodes, m.Node) {
@@ -168,21 +169,21 @@ func ago(d time.Duration) string {
 }
 
 // read has the output of all elements read.
-func (o *elements) read(ctx context.Context, client *control.Client, one func(context.Context, *control.Client, *element)) {
+func (o *elements) read(ctx context.Context, cl *client.Client, one func(context.Context, *client.Client, *element)) {
 	slots := make(chan struct{}, elementsAtOnce)
 	var all sync.WaitGroup
 	for _, e := range o.all {
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()
-			one(ctx, client, e)
+			one(ctx, cl, e)
 		})
 	}
 	all.Wait()
 }
 
 // labelOf is what stands before the lines of an element.
-func labelOf(task *control.Task, e *control.Element) string {
+func labelOf(task *api.Task, e *api.Element) string {
 	if task.All && e.Node != nil {
 		return *e.Node
 	}
@@ -190,8 +191,8 @@ func labelOf(task *control.Task, e *control.Element) string {
 }
 
 // run prints what an element prints, until it ends, and how it ended.
-func (o *elements) run(ctx context.Context, client *control.Client, e *element) {
-	task := o.output(ctx, client, e, true)
+func (o *elements) run(ctx context.Context, cl *client.Client, e *element) {
+	task := o.output(ctx, cl, e, true)
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	switch {
@@ -204,9 +205,9 @@ func (o *elements) run(ctx context.Context, client *control.Client, e *element) 
 }
 
 // output prints what an element prints; nil: that did not work.
-func (o *elements) output(ctx context.Context, client *control.Client, e *element, follow bool) *control.Task {
-	from := outputReader{c: o.c, label: e.label, taken: true, print: func(piece *control.Output) error { return o.take(e, piece) }}
-	task, whole, err := from.run(ctx, client, e.id, follow)
+func (o *elements) output(ctx context.Context, cl *client.Client, e *element, follow bool) *api.Task {
+	from := outputReader{c: o.c, label: e.label, taken: true, print: func(piece *api.Output) error { return o.take(e, piece) }}
+	task, whole, err := from.run(ctx, cl, e.id, follow)
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	for stream, line := range e.rest {
@@ -224,7 +225,7 @@ func (o *elements) output(ctx context.Context, client *control.Client, e *elemen
 
 // take prints the lines that a piece of output ends, and keeps the last one until it is
 // whole.
-func (o *elements) take(e *element, piece *control.Output) error {
+func (o *elements) take(e *element, piece *api.Output) error {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	stream, data := 0, piece.Data
@@ -252,7 +253,7 @@ func (o *elements) take(e *element, piece *control.Output) error {
 type elementPiece struct {
 	Element uint32  `json:"element"`
 	Node    *string `json:"node"`
-	*control.Output
+	*api.Output
 }
 
 // tell says how an element ended that did not succeed, or keeps it to be folded.
@@ -264,7 +265,7 @@ func (o *elements) tell(e *element, end string) {
 	fmt.Fprintf(o.c.stderr, "%s: %s\n", render.Safe(e.label), render.Safe(end))
 }
 
-func exitWords(t *control.Task) string {
+func exitWords(t *api.Task) string {
 	if t.Exit == nil {
 		return ""
 	}

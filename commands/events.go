@@ -11,7 +11,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/ledger"
 )
 
@@ -107,7 +108,7 @@ func runEvents(c *call) error {
 	if err := checkChoice(c, "kind", eventKinds()...); err != nil {
 		return err
 	}
-	q := control.EventQuery{Since: c.String("since"), Kinds: c.listed("kind"), Subjects: c.StringSlice("subject"), Details: c.StringSlice("detail"), By: c.StringSlice("by")}
+	q := client.EventQuery{Since: c.String("since"), Kinds: c.listed("kind"), Subjects: c.StringSlice("subject"), Details: c.StringSlice("detail"), By: c.StringSlice("by")}
 	from, err := eventsFrom(&q)
 	if err != nil {
 		return err
@@ -117,16 +118,16 @@ func runEvents(c *call) error {
 	if err := readCursor(file, &q); err != nil {
 		return err
 	}
-	if q.Since != "0" || q.After != (control.Place{}) { // where a file says, nothing is too old
+	if q.Since != "0" || q.After != (client.Place{}) { // where a file says, nothing is too old
 		from = time.Time{}
 	}
-	q.Begun = func(cursor string, at control.Place) error { return writeCursor(file, cursor, at) }
+	q.Begun = func(cursor string, at client.Place) error { return writeCursor(file, cursor, at) }
 	s, err := c.newStream()
 	if err != nil {
 		return err
 	}
 	return c.runStream(s, func(ctx context.Context) error {
-		return s.client.Events(ctx, q, func(e *control.Event, at control.Place) error {
+		return s.client.Events(ctx, q, func(e *api.Event, at client.Place) error {
 			if e.Time.Before(from) {
 				return nil
 			}
@@ -143,7 +144,7 @@ func runEvents(c *call) error {
 
 // eventsFrom reads --since. Of a duration it makes the cursor for everything, and the time
 // before which events are left out.
-func eventsFrom(q *control.EventQuery) (from time.Time, err error) {
+func eventsFrom(q *client.EventQuery) (from time.Time, err error) {
 	if _, err := strconv.ParseUint(q.Since, 10, 64); err == nil || q.Since == "" {
 		return time.Time{}, nil
 	}
@@ -156,14 +157,14 @@ func eventsFrom(q *control.EventQuery) (from time.Time, err error) {
 }
 
 // handleEvent prints an event, or has the user's command see it.
-func (c *call) handleEvent(ctx context.Context, e *control.Event) error {
+func (c *call) handleEvent(ctx context.Context, e *api.Event) error {
 	if command := c.String("exec"); command != "" {
 		return c.execForEvent(ctx, command, e)
 	}
 	return printEvent(c, e)
 }
 
-func printEvent(c *call, e *control.Event) error {
+func printEvent(c *call, e *api.Event) error {
 	switch {
 	case c.isJSON():
 		return render.JSON(c.stdout, e)
@@ -176,7 +177,7 @@ func printEvent(c *call, e *control.Event) error {
 }
 
 // eventLine is an event for people.
-func eventLine(e *control.Event) string {
+func eventLine(e *api.Event) string {
 	form := "15:04:05.000"
 	if e.Time.Local().Format(time.DateOnly) != time.Now().Format(time.DateOnly) {
 		form = "2006-01-02T15:04:05" // one column, for awk
@@ -187,7 +188,7 @@ func eventLine(e *control.Event) string {
 }
 
 // eventDetail is an event's detail for people: it names who did it, if a user changed the cluster.
-func eventDetail(e *control.Event) string {
+func eventDetail(e *api.Event) string {
 	if e.By == nil {
 		return e.Detail
 	}

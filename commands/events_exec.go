@@ -14,7 +14,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/textfile"
 )
 
@@ -23,7 +24,7 @@ import (
 const firstRetry, lastRetry = time.Second, time.Minute
 
 // execForEvent runs a command until it has taken the event.
-func (c *call) execForEvent(ctx context.Context, command string, e *control.Event) error {
+func (c *call) execForEvent(ctx context.Context, command string, e *api.Event) error {
 	var event strings.Builder
 	if err := render.JSON(&event, e); err != nil {
 		return err
@@ -73,7 +74,7 @@ func (c *call) execOnce(ctx context.Context, command, stdin string, env []string
 }
 
 // readCursor goes on where a file says. Without one it begins as the call says.
-func readCursor(file string, q *control.EventQuery) error {
+func readCursor(file string, q *client.EventQuery) error {
 	if file == "" {
 		return nil
 	}
@@ -94,7 +95,7 @@ func readCursor(file string, q *control.EventQuery) error {
 
 // writeCursor keeps it, whole or as it was. That a crash of the machine may take
 // the last one back is as if hb had ended before.
-func writeCursor(file, cursor string, at control.Place) error {
+func writeCursor(file, cursor string, at client.Place) error {
 	if file == "" {
 		return nil
 	}

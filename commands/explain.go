@@ -14,7 +14,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hostlist"
 )
 
@@ -23,9 +24,9 @@ const blockPause = 500 * time.Millisecond
 
 // submitWhenTaken submits a task; with --block, again and again while the
 // cluster has no room for it.
-func submitWhenTaken(ctx context.Context, c *call, client *control.Client, spec control.Spec) (*control.Submitted, error) {
+func submitWhenTaken(ctx context.Context, c *call, cl *client.Client, spec api.Spec) (*api.Submitted, error) {
 	for {
-		got, err := client.Submit(ctx, spec)
+		got, err := cl.Submit(ctx, spec)
 		var f *core.Fault
 		if !errors.As(err, &f) {
 			return got, err
@@ -48,14 +49,14 @@ func submitWhenTaken(ctx context.Context, c *call, client *control.Client, spec 
 }
 
 // dryRun prints how the leader would place a task.
-func dryRun(c *call, client *control.Client, spec control.Spec) error {
-	e, err := askExplanation(c, client, spec)
+func dryRun(c *call, cl *client.Client, spec api.Spec) error {
+	e, err := askExplanation(c, cl, spec)
 	switch {
 	case err != nil:
 		return err
 	case spec.All:
 		if names, err := hostlist.Expand(spec.On); err == nil {
-			e.Candidates = slices.DeleteFunc(e.Candidates, func(m control.Candidate) bool { return !slices.Contains(names, m.Node) })
+			e.Candidates = slices.DeleteFunc(e.Candidates, func(m api.Candidate) bool { return !slices.Contains(names, m.Node) })
 		}
 		return printExplanation(c, e, everywhere(c, e))
 	}
@@ -63,7 +64,7 @@ func dryRun(c *call, client *control.Client, spec control.Spec) error {
 }
 
 // everywhere says on which members a task for all would run.
-func everywhere(c *call, e *control.Explanation) string {
+func everywhere(c *call, e *api.Explanation) string {
 	var names []string
 	for _, m := range e.Candidates {
 		if m.Why == nil || m.Completion != nil { // now, or once it has room
@@ -84,8 +85,8 @@ func everywhere(c *call, e *control.Explanation) string {
 }
 
 // explain says it on stderr.
-func explain(c *call, client *control.Client, spec control.Spec) error {
-	e, err := askExplanation(c, client, spec)
+func explain(c *call, cl *client.Client, spec api.Spec) error {
+	e, err := askExplanation(c, cl, spec)
 	if err != nil || c.quiet {
 		return err
 	}
@@ -100,20 +101,20 @@ func explain(c *call, client *control.Client, spec control.Spec) error {
 	return err
 }
 
-func askExplanation(c *call, client *control.Client, spec control.Spec) (*control.Explanation, error) {
+func askExplanation(c *call, cl *client.Client, spec api.Spec) (*api.Explanation, error) {
 	ctx, cancel, err := c.answerContext()
 	if err != nil {
 		return nil, err
 	}
 	defer cancel()
 	if c.Bool("drain") {
-		return client.ExplainTurns(ctx, turnsOf(c, spec))
+		return cl.ExplainTurns(ctx, turnsOf(c, spec))
 	}
-	return client.Explain(ctx, spec)
+	return cl.Explain(ctx, spec)
 }
 
 // printExplanation prints it, and below what would be done; empty: that the choice would run it.
-func printExplanation(c *call, e *control.Explanation, what string) error {
+func printExplanation(c *call, e *api.Explanation, what string) error {
 	shown, rest := c.nearest(e)
 	var records []any
 	for _, candidate := range e.Candidates {
@@ -141,12 +142,12 @@ const nearestShown = 10
 
 // nearest leaves, of a crowd on a terminal, those members that would be done with a task
 // first. Rest is a line about the others; empty: there are none.
-func (c *call) nearest(e *control.Explanation) (few *control.Explanation, rest string) {
+func (c *call) nearest(e *api.Explanation) (few *api.Explanation, rest string) {
 	if !c.crowd(len(e.Candidates)) {
 		return e, ""
 	}
 	all := slices.Clone(e.Candidates)
-	rank := func(m *control.Candidate) float64 {
+	rank := func(m *api.Candidate) float64 {
 		switch {
 		case e.Choice != nil && m.Node == *e.Choice:
 			return -1
@@ -155,7 +156,7 @@ func (c *call) nearest(e *control.Explanation) (few *control.Explanation, rest s
 		}
 		return math.Inf(1)
 	}
-	slices.SortStableFunc(all, func(a, b control.Candidate) int { return cmp.Compare(rank(&a), rank(&b)) })
+	slices.SortStableFunc(all, func(a, b api.Candidate) int { return cmp.Compare(rank(&a), rank(&b)) })
 	reasons := map[string]int{}
 	for _, m := range all[nearestShown:] {
 		reasons[cmp.Or(orEmpty(m.Why), "able to run it")]++
@@ -170,7 +171,7 @@ func (c *call) nearest(e *control.Explanation) (few *control.Explanation, rest s
 	return &some, fmt.Sprintf("%d more: %s\n", len(all)-nearestShown, hostlist.Some(words))
 }
 
-func tableOf(e *control.Explanation) *render.Table {
+func tableOf(e *api.Explanation) *render.Table {
 	t := &render.Table{Header: []string{"NODE", "TASKS", "OTHERS", "SLOWNESS", "DONE IN", "CHOICE", "STRESS"}, Shrink: []int{0, 5}}
 	for _, candidate := range e.Candidates {
 		others, done, choice := "", "", orEmpty(candidate.Why)

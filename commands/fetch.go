@@ -12,8 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/bundle"
-	"hb/core/control"
+	"hb/core/client"
 	"hb/core/items"
 	"hb/netutil"
 )
@@ -122,34 +123,34 @@ func runFetch(c *call) error {
 	if c.IsSet("to") {
 		to = c.String("to")
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
 	return c.unlessEnded(func(ctx context.Context) error {
-		task, err := client.Task(ctx, id)
+		task, err := cl.Task(ctx, id)
 		if err != nil {
-			if task, err = lastOf(ctx, client, id, err); err != nil {
+			if task, err = lastOf(ctx, cl, id, err); err != nil {
 				return err
 			}
 		}
 		if items.Marked(path) && task.Items != nil && len(task.Elements) > 0 {
-			return fetchOfLines(ctx, c, client, task, path, to)
+			return fetchOfLines(ctx, c, cl, task, path, to)
 		}
-		return fetch(ctx, c, client, time.Time{}, task, path, placeFor(path, to))
+		return fetch(ctx, c, cl, time.Time{}, task, path, placeFor(path, to))
 	})
 }
 
 // fetchAfter gets what --fetch names once a task has ended, however that was. The end of
 // the task is that of hb, unless it is a good one and its files cannot be had.
-func fetchAfter(c *call, client *control.Client, id string, end error) error {
+func fetchAfter(c *call, cl *client.Client, id string, end error) error {
 	if !c.IsSet("fetch") || c.IsSet("each") { // what lines leave is fetched as they end
 		return end
 	}
 	failed := c.unlessEnded(func(ctx context.Context) error {
-		ask, until := client.Task, time.Now()
+		ask, until := cl.Task, time.Now()
 		if end == nil { // it has succeeded: its files are worth waiting for a leader, and their member
-			ask, until = client.TakenTask, until.Add(returnTime)
+			ask, until = cl.TakenTask, until.Add(returnTime)
 		}
 		task, err := ask(ctx, id)
 		switch {
@@ -161,7 +162,7 @@ func fetchAfter(c *call, client *control.Client, id string, end error) error {
 		for _, word := range c.StringSlice("fetch") {
 			path, to, e := parseFetch(word, len(task.Elements) > 0)
 			if e == nil {
-				e = fetch(ctx, c, client, until, task, path, to)
+				e = fetch(ctx, c, cl, until, task, path, to)
 			}
 			err = errors.Join(err, e)
 		}
@@ -179,25 +180,25 @@ func fetchAfter(c *call, client *control.Client, id string, end error) error {
 
 // fetch gets a path of a task's directory, or of those of all its elements, and waits so long for
 // members that are down.
-func fetch(ctx context.Context, c *call, client *control.Client, until time.Time, task *control.Task, path string, to place) error {
+func fetch(ctx context.Context, c *call, cl *client.Client, until time.Time, task *api.Task, path string, to place) error {
 	shown := c.newMoving("fetched", 0)
 	defer shown.end()
 	if len(task.Elements) == 0 {
-		return fetchUntil(ctx, c, client, until, task.ID, path, to, shown)
+		return fetchUntil(ctx, c, cl, until, task.ID, path, to, shown)
 	}
 	if to.out {
 		return usage("task %s has %d elements: only a file of one can be printed", task.ID, len(task.Elements)).WithHint("hb fetch %s.1 %s --to -", task.ID, path)
 	}
 	all := newElements(c, task)
-	return all.fetch(ctx, client, func(ctx context.Context, e *element) error {
+	return all.fetch(ctx, cl, func(ctx context.Context, e *element) error {
 		to := place{dir: filepath.Join(to.dir, e.label), name: to.name}
-		return fetchUntil(ctx, c, client, until, e.id, path, to, shown)
+		return fetchUntil(ctx, c, cl, until, e.id, path, to, shown)
 	})
 }
 
 // fetch gets what all elements have left, and says whose cannot be had.
-func (all *elements) fetch(ctx context.Context, client *control.Client, one func(context.Context, *element) error) error {
-	all.read(ctx, client, func(ctx context.Context, _ *control.Client, e *element) {
+func (all *elements) fetch(ctx context.Context, cl *client.Client, one func(context.Context, *element) error) error {
+	all.read(ctx, cl, func(ctx context.Context, _ *client.Client, e *element) {
 		err := one(ctx, e)
 		all.mutex.Lock()
 		defer all.mutex.Unlock()
@@ -220,9 +221,9 @@ const returnTime = 30 * time.Second
 
 // fetchUntil gets a path likewise, and tries again until then while the member is down that has
 // the files.
-func fetchUntil(ctx context.Context, c *call, client *control.Client, until time.Time, id, path string, to place, shown *moving) error {
+func fetchUntil(ctx context.Context, c *call, cl *client.Client, until time.Time, id, path string, to place, shown *moving) error {
 	for {
-		err := fetchOne(ctx, c, client, id, path, to, shown)
+		err := fetchOne(ctx, c, cl, id, path, to, shown)
 		if !isAway(err) || time.Now().After(until) {
 			return laterFault(err, id, path, to)
 		}
@@ -255,8 +256,8 @@ func laterFault(err error, id, path string, to place) error {
 
 // fetchOne gets a path of the directory of one task. It is written beside its place, and
 // renamed when it is here.
-func fetchOne(ctx context.Context, c *call, client *control.Client, id, path string, to place, shown *moving) error {
-	body, err := client.Left(ctx, id, path)
+func fetchOne(ctx context.Context, c *call, cl *client.Client, id, path string, to place, shown *moving) error {
+	body, err := cl.Left(ctx, id, path)
 	var fault *core.Fault
 	if errors.As(err, &fault) && fault.Code == core.CodeUnheard && path != "" {
 		return &core.Fault{Code: fault.Code, Message: path + ": " + fault.Message, Hint: fault.Hint}

@@ -9,14 +9,14 @@ import (
 	"unicode/utf8"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/items"
-	"hb/core/ledger"
 )
 
 // fetchOfLines gets a path for each line of a task that has ended, to where --fetch would have
 // put it. A line that has failed may have left nothing.
-func fetchOfLines(ctx context.Context, c *call, client *control.Client, task *control.Task, path, to string) error {
+func fetchOfLines(ctx context.Context, c *call, cl *client.Client, task *api.Task, path, to string) error {
 	switch {
 	case task.ItemLost != nil:
 		return core.Faultf(core.CodeUnheard, "the lines of task %s are unknown: %s", task.ID, *task.ItemLost)
@@ -28,8 +28,8 @@ func fetchOfLines(ctx context.Context, c *call, client *control.Client, task *co
 	shown := c.newMoving("fetched", 0)
 	defer shown.end()
 	all := newElements(c, task)
-	return all.fetch(ctx, client, func(ctx context.Context, e *element) error {
-		if e.Item == nil || !ledger.IsFinal(e.Status) {
+	return all.fetch(ctx, cl, func(ctx context.Context, e *element) error {
+		if e.Item == nil || !api.IsFinal(e.Status) {
 			return nil
 		}
 		e.label = *e.Item
@@ -42,7 +42,7 @@ func fetchOfLines(ctx context.Context, c *call, client *control.Client, task *co
 			return err
 		}
 		at.dir = filepath.Join(to, at.dir)
-		err = fetchUntil(ctx, c, client, time.Time{}, e.id, from, at, shown)
+		err = fetchUntil(ctx, c, cl, time.Time{}, e.id, from, at, shown)
 		var fault *core.Fault
 		if e.Status != "succeeded" && errors.As(err, &fault) && fault.Code == core.CodeUnheard {
 			return nil

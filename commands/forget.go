@@ -12,7 +12,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 func forgetCommand() *cli.Command {
@@ -54,7 +55,7 @@ func runForget(c *call) error {
 	if len(c.words) == 0 {
 		return usage("hb forget needs a member's name or ID")
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
@@ -66,13 +67,13 @@ func runForget(c *call) error {
 		return err
 	}
 	defer cancel()
-	hint, good := keyHint(ctx, client, c.words[0]), goodTokens(ctx, client)
-	err = client.Forget(ctx, c.words[0], c.Bool("force"))
+	hint, good := keyHint(ctx, cl, c.words[0]), goodTokens(ctx, cl)
+	err = cl.Forget(ctx, c.words[0], c.Bool("force"))
 	if err == nil && !c.quiet {
 		if hint != "" {
 			fmt.Fprintln(c.stderr, hint)
 		}
-		still := goodTokens(ctx, client)
+		still := goodTokens(ctx, cl)
 		for _, id := range good {
 			if still != nil && !slices.Contains(still, id) {
 				fmt.Fprintf(c.stderr, "the join token %s, with which it had joined, is revoked; other machines that are to join need a new one (hb token create)\n", id)
@@ -83,8 +84,8 @@ func runForget(c *call) error {
 	if !errors.As(err, &fault) || fault.Code != core.CodeUnheard {
 		return err
 	}
-	list, askErr := client.Members(ctx)
-	if askErr != nil || !slices.ContainsFunc(list.Members, func(m control.Member) bool { return m.Name == c.words[0] && m.Status == "left" }) {
+	list, askErr := cl.Members(ctx)
+	if askErr != nil || !slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == c.words[0] && m.Status == "left" }) {
 		return err
 	}
 	if !c.quiet {
@@ -95,8 +96,8 @@ func runForget(c *call) error {
 
 // goodTokens are the IDs of the tokens by which machines may join; nil where that cannot be
 // found out.
-func goodTokens(ctx context.Context, client *control.Client) []string {
-	all, err := client.Tokens(ctx)
+func goodTokens(ctx context.Context, cl *client.Client) []string {
+	all, err := cl.Tokens(ctx)
 	if err != nil {
 		return nil
 	}
@@ -112,16 +113,16 @@ func goodTokens(ctx context.Context, client *control.Client) []string {
 // keyHint says what may be on the disk of a member that is taken out; empty where
 // there is nothing to say, or where that cannot be found out. One that has been dead
 // for a while has lost its vote to another, and not the key.
-func keyHint(ctx context.Context, client *control.Client, who string) string {
-	status, err := client.Status(ctx)
+func keyHint(ctx context.Context, cl *client.Client, who string) string {
+	status, err := cl.Status(ctx)
 	if err != nil || status.Certified == nil { // without credentials there is no authority
 		return ""
 	}
-	list, err := client.Members(ctx)
+	list, err := cl.Members(ctx)
 	if err != nil {
 		return ""
 	}
-	i := slices.IndexFunc(list.Members, func(m control.Member) bool { return m.Name == who || m.ID == who })
+	i := slices.IndexFunc(list.Members, func(m api.Member) bool { return m.Name == who || m.ID == who })
 	if i < 0 {
 		return ""
 	}

@@ -11,7 +11,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 func getCommand() *cli.Command {
@@ -67,13 +68,13 @@ func runGet(c *call) error {
 	case c.IsSet("exec"):
 		return usage("--exec is for --watch")
 	}
-	return c.withNode(func(ctx context.Context, client *control.Client) error {
-		values, err := client.Values(ctx, c.words, c.Bool("agreed"))
+	return c.withNode(func(ctx context.Context, cl *client.Client) error {
+		values, err := cl.Values(ctx, c.words, c.Bool("agreed"))
 		if err != nil {
 			return err
 		}
 		for _, key := range c.words {
-			switch i := slices.IndexFunc(values.Values, func(v control.Value) bool { return v.Key == key }); {
+			switch i := slices.IndexFunc(values.Values, func(v api.Value) bool { return v.Key == key }); {
 			case i < 0:
 				return core.Faultf(core.CodeUnheard, "%s is not set", key).WithHint("hb get lists what is")
 			case values.Values[i].Secret:
@@ -87,11 +88,11 @@ func runGet(c *call) error {
 	})
 }
 
-func (c *call) printValues(values *control.Values) error {
+func (c *call) printValues(values *api.Values) error {
 	if len(c.words) == 1 && c.form == "table" {
 		return c.printValue(&values.Values[0])
 	}
-	size := func(v *control.Value) string {
+	size := func(v *api.Value) string {
 		if v.Secret {
 			return "-"
 		}
@@ -108,7 +109,7 @@ func (c *call) printValues(values *control.Values) error {
 }
 
 // inLine is the beginning of a value as part of a line.
-func inLine(v *control.Value) string {
+func inLine(v *api.Value) string {
 	if v.Secret {
 		return "(secret)"
 	}
@@ -122,7 +123,7 @@ func inLine(v *control.Value) string {
 }
 
 // printValue prints one as it was set.
-func (c *call) printValue(v *control.Value) error {
+func (c *call) printValue(v *api.Value) error {
 	b := v.Bytes()
 	if (c.width() > 0 || c.Bool("watch")) && !strings.HasSuffix(string(b), "\n") {
 		b = append(b, '\n')
@@ -144,7 +145,7 @@ func (c *call) watchValues() error {
 	}
 	seen := map[string]string{}
 	return c.runStream(s, func(ctx context.Context) error {
-		return s.client.WatchValues(ctx, c.words, func(values *control.Values) error {
+		return s.client.WatchValues(ctx, c.words, func(values *api.Values) error {
 			for _, key := range values.Reverted {
 				fmt.Fprintf(c.stderr, "hb: %s is back at an older value, because the cluster was restored; waiting until it is set again\n", render.Safe(key))
 			}
@@ -166,12 +167,12 @@ func (c *call) watchValues() error {
 	})
 }
 
-func (c *call) takeValue(ctx context.Context, client *control.Client, v *control.Value) error {
+func (c *call) takeValue(ctx context.Context, cl *client.Client, v *api.Value) error {
 	switch command := c.String("exec"); {
 	case v.Secret:
 		return secretValue(v.Key)
 	case command != "":
-		outdated := func() bool { return hasNewer(ctx, client, v) }
+		outdated := func() bool { return hasNewer(ctx, cl, v) }
 		return c.execUntilDone(ctx, command, v.Key, string(v.Bytes()), []string{"HB_KEY=" + v.Key, "HB_INDEX=" + v.Index}, outdated)
 	case c.isJSON():
 		return render.JSON(c.stdout, v)
@@ -183,10 +184,10 @@ func (c *call) takeValue(ctx context.Context, client *control.Client, v *control
 
 // hasNewer reports whether the node has a later value for v's key, which the watch is
 // about to deliver.
-func hasNewer(ctx context.Context, client *control.Client, v *control.Value) bool {
+func hasNewer(ctx context.Context, cl *client.Client, v *api.Value) bool {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	now, err := client.Values(ctx, []string{v.Key}, false)
+	now, err := cl.Values(ctx, []string{v.Key}, false)
 	if err != nil || len(now.Values) != 1 {
 		return false
 	}

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/items"
 )
 
@@ -43,7 +44,7 @@ func shellCode(argv []string) int {
 
 // warnOfParallelHabits warns of words that mean something else to GNU parallel.
 // It is called before hb adds {} to a command that has no place for the line.
-func (c *call) warnOfParallelHabits(spec *control.Spec) {
+func (c *call) warnOfParallelHabits(spec *api.Spec) {
 	words := slices.Concat(spec.Argv, spec.Args)
 	if c.IsSet("script") {
 		words = c.behind
@@ -81,7 +82,7 @@ func (c *call) warnOfUnreadInput() {
 }
 
 // warnOfUnrunnableHook warns if no member may run an --on-failure command now.
-func (c *call) warnOfUnrunnableHook(client *control.Client, command string) {
+func (c *call) warnOfUnrunnableHook(cl *client.Client, command string) {
 	if command == "" || c.quiet {
 		return
 	}
@@ -90,8 +91,8 @@ func (c *call) warnOfUnrunnableHook(client *control.Client, command string) {
 		return // the request that follows reports it
 	}
 	defer cancel()
-	list, err := client.Defined(ctx)
-	takesArgs := func(d control.Definition) bool { return d.Name == command && d.Args }
+	list, err := cl.Defined(ctx)
+	takesArgs := func(d api.Definition) bool { return d.Name == command && d.Args }
 	switch {
 	case err != nil:
 	case list.Has(command) && !slices.ContainsFunc(list.Tasks, takesArgs):
@@ -104,7 +105,7 @@ func (c *call) warnOfUnrunnableHook(client *control.Client, command string) {
 }
 
 // printFilled prints on stderr the command that each line would run.
-func (c *call) printFilled(spec *control.Spec, each *eachLine) {
+func (c *call) printFilled(spec *api.Spec, each *eachLine) {
 	for n := range each.count() {
 		if c.quiet {
 			return

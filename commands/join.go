@@ -15,8 +15,8 @@ import (
 
 	"hb/commands/doctor"
 	"hb/core"
+	"hb/core/client"
 	"hb/core/config"
-	"hb/core/control"
 	"hb/core/enroll"
 	"hb/core/ledger"
 	"hb/core/pki"
@@ -148,7 +148,7 @@ func (s *setup) tellVoters() {
 	}
 	ctx, cancel := s.limited(answerTime)
 	defer cancel()
-	if v, err := control.NewClient(socket).Voters(ctx); err == nil {
+	if v, err := client.New(socket).Voters(ctx); err == nil {
 		if hint := moreVoters(v); hint != "" {
 			s.tell("%s", hint)
 		}

@@ -9,7 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hostlist"
 )
 
@@ -65,23 +66,23 @@ const keysWords = `Lists the generations of the shared key, newest first:
     WHY       why it was created`
 
 func runKeys(c *call) error {
-	return c.withKeys(func(ctx context.Context, client *control.Client) (*control.Keys, error) { return client.Keys(ctx) })
+	return c.withKeys(func(ctx context.Context, cl *client.Client) (*api.Keys, error) { return cl.Keys(ctx) })
 }
 
 func runKeysRotate(c *call) error {
-	return c.withKeys(func(ctx context.Context, client *control.Client) (*control.Keys, error) {
-		return client.RotateKeys(ctx)
+	return c.withKeys(func(ctx context.Context, cl *client.Client) (*api.Keys, error) {
+		return cl.RotateKeys(ctx)
 	})
 }
 
 // withKeys asks for something and prints the keys there are then.
-func (c *call) withKeys(ask func(context.Context, *control.Client) (*control.Keys, error)) error {
-	ctx, client, release, err := c.asking()
+func (c *call) withKeys(ask func(context.Context, *client.Client) (*api.Keys, error)) error {
+	ctx, cl, release, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer release()
-	k, err := ask(ctx, client)
+	k, err := ask(ctx, cl)
 	if err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func (c *call) withKeys(ask func(context.Context, *control.Client) (*control.Key
 	return nil
 }
 
-func printKeys(c *call, k *control.Keys) error {
+func printKeys(c *call, k *api.Keys) error {
 	t := &render.Table{Header: []string{"GENERATION", "STATE", "SINCE", "INDEX", "MEMBERS", "WHY"}, Shrink: []int{5}, Drop: []int{3}}
 	var records []any
 	for _, key := range k.Keys {

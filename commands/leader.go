@@ -10,7 +10,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 func leaderCommand() *cli.Command {
@@ -59,14 +60,14 @@ func runLeader(c *call) error {
 	if c.Bool("watch") {
 		return c.watch(lookAtLeader(c))
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
 	ctx, cancel, err := c.answerContext()
 	if c.Bool("wait") {
 		ctx, cancel = c.waitContext()
-		if err = c.waitFor(ctx, client, []string{"leader"}); isTimeout(err) {
+		if err = c.waitFor(ctx, cl, []string{"leader"}); isTimeout(err) {
 			err = core.Faultf(core.CodeTimeout, "no leader within %v", core.FormatDuration(c.Duration("timeout"))).WithHint("hb status says why there is none")
 		}
 	}
@@ -75,10 +76,10 @@ func runLeader(c *call) error {
 	}
 	defer cancel()
 	asked := c.Bool("is-self") || c.quiet
-	l, err := client.Leader(ctx, c.Bool("stale"))
+	l, err := cl.Leader(ctx, c.Bool("stale"))
 	switch {
 	case isNoQuorum(err):
-		l = &control.Leader{Schema: "hb.leader/1"}
+		l = &api.Leader{Schema: "hb.leader/1"}
 	case err != nil:
 		return err
 	case l.ID == nil:
@@ -100,12 +101,12 @@ func isNoQuorum(err error) bool {
 	return errors.As(err, &f) && f.Code == core.CodeNoQuorum
 }
 
-func lookAtLeader(c *call) func(context.Context, *control.Client) (string, func() error, error) {
+func lookAtLeader(c *call) func(context.Context, *client.Client) (string, func() error, error) {
 	first := true
-	return func(ctx context.Context, client *control.Client) (string, func() error, error) {
-		l, err := client.Leader(ctx, c.Bool("stale"))
+	return func(ctx context.Context, cl *client.Client) (string, func() error, error) {
+		l, err := cl.Leader(ctx, c.Bool("stale"))
 		if isNoQuorum(err) {
-			l, err = &control.Leader{Schema: "hb.leader/1"}, nil
+			l, err = &api.Leader{Schema: "hb.leader/1"}, nil
 		}
 		if err != nil {
 			return "", nil, err
@@ -122,7 +123,7 @@ func lookAtLeader(c *call) func(context.Context, *control.Client) (string, func(
 }
 
 func runTransfer(c *call) error {
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
@@ -131,14 +132,14 @@ func runTransfer(c *call) error {
 	if len(c.words) > 0 {
 		to = c.words[0]
 	}
-	l, err := client.Transfer(ctx, to)
+	l, err := cl.Transfer(ctx, to)
 	if err != nil {
 		return err
 	}
 	return printLeader(c, l)
 }
 
-func printLeader(c *call, l *control.Leader) error {
+func printLeader(c *call, l *api.Leader) error {
 	if l.ID == nil && !c.isJSON() {
 		_, err := fmt.Fprintln(c.stdout, "unknown")
 		return err
@@ -146,7 +147,7 @@ func printLeader(c *call, l *control.Leader) error {
 	return c.print(l, []any{l}, leaderTable(l))
 }
 
-func leaderTable(l *control.Leader) *render.Table {
+func leaderTable(l *api.Leader) *render.Table {
 	confirmed, age := "no", ""
 	if l.Confirmed {
 		confirmed = "yes"
@@ -164,7 +165,7 @@ func leaderTable(l *control.Leader) *render.Table {
 
 // printChange prints another leader below those before, with the time: a list that
 // stays on the terminal.
-func printChange(c *call, l *control.Leader, first bool) error {
+func printChange(c *call, l *api.Leader, first bool) error {
 	t := leaderTable(l)
 	t.Header = append([]string{"TIME"}, t.Header...)
 	t.Rows[0] = append([]string{time.Now().Format(time.TimeOnly)}, t.Rows[0]...)

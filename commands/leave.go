@@ -52,7 +52,7 @@ func runLeave(c *call) error {
 		return usage("hb leave removes the node of this machine, and takes no argument: %.80q", c.words[0]).
 			WithHint("run it on that machine; if that is dead: hb forget %s", commandLine(c.words[:1]))
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func runLeave(c *call) error {
 	// It waits for the node's tasks, however long they take.
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	switch err := client.Leave(ctx); {
+	switch err := cl.Leave(ctx); {
 	case isTimeout(err):
 		return core.Faultf(core.CodeTimeout, "gave up waiting: this node stays a member, unless the cluster already knows that it leaves").WithHint("hb members shows whether it does")
 	case err != nil || !ours:

@@ -11,14 +11,14 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/client"
 )
 
 // liveView is something that a person watches on a terminal. Its methods, but for
 // look, are called one at a time.
 type liveView interface {
 	// look asks the node, and gives how to take the answer up.
-	look(ctx context.Context, client *control.Client) (take func(), err error)
+	look(ctx context.Context, cl *client.Client) (take func(), err error)
 	// away tells it why there is no answer, nil: there is one again.
 	away(err error)
 	// page is what there is to see.

@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 func lockCommand() *cli.Command {
@@ -70,7 +70,7 @@ func runLock(c *call) error {
 	if err != nil {
 		return err
 	}
-	want := control.NewLock{Lease: lease.Seconds(), Name: c.words[0], Wait: !c.Bool("nonblock") && (limit > 0 || !c.IsSet("wait"))}
+	want := api.NewLock{Lease: lease.Seconds(), Name: c.words[0], Wait: !c.Bool("nonblock") && (limit > 0 || !c.IsSet("wait"))}
 	cfg, err := c.holdConfig(want)
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func runLeaderRun(c *call) error {
 		return err
 	}
 	wait := c.Bool("wait")
-	cfg, err := c.holdConfig(control.NewLock{Wait: wait, Patient: wait})
+	cfg, err := c.holdConfig(api.NewLock{Wait: wait, Patient: wait})
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hold"
 )
 
@@ -24,15 +25,15 @@ func listLocks(c *call) error {
 	if len(c.words)+len(c.behind) > 0 {
 		return usage("--list takes no further argument")
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
 	brief, cancel := context.WithTimeout(ctx, confirmWithin)
 	defer cancel()
-	_, unconfirmed := client.Agreed(brief) // afterwards the node has applied all that was committed
-	list, err := client.Locks(ctx)
+	_, unconfirmed := cl.Agreed(brief) // afterwards the node has applied all that was committed
+	list, err := cl.Locks(ctx)
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func listLocks(c *call) error {
 }
 
 // lockRows returns a row for each session that holds the lock, or one if none does.
-func lockRows(c *call, l *control.LockRecord) (rows [][]string) {
+func lockRows(c *call, l *api.LockRecord) (rows [][]string) {
 	var waiters []string
 	for _, x := range l.Sessions {
 		switch {
@@ -78,7 +79,7 @@ func lockRows(c *call, l *control.LockRecord) (rows [][]string) {
 }
 
 // holderOf returns the first session that holds a lock, or nil.
-func holderOf(l *control.LockRecord) *control.LockSession {
+func holderOf(l *api.LockRecord) *api.LockSession {
 	if l == nil || len(l.Sessions) == 0 || !l.Sessions[0].Held {
 		return nil
 	}
@@ -86,37 +87,37 @@ func holderOf(l *control.LockRecord) *control.LockSession {
 }
 
 // findLock returns the lock of a name, or nil.
-func findLock(locks []control.LockRecord, name string) *control.LockRecord {
-	if i := slices.IndexFunc(locks, func(l control.LockRecord) bool { return l.Name == name }); i >= 0 {
+func findLock(locks []api.LockRecord, name string) *api.LockRecord {
+	if i := slices.IndexFunc(locks, func(l api.LockRecord) bool { return l.Name == name }); i >= 0 {
 		return &locks[i]
 	}
 	return nil
 }
 
 // reservedText says why nobody holds a lock that goes to ready waiters only.
-func reservedText(l *control.LockRecord) string {
+func reservedText(l *api.LockRecord) string {
 	heirs := append(slices.DeleteFunc(slices.Clone(l.Ready), func(n string) bool { return n == l.LastHolder }), l.LastHolder)
 	return fmt.Sprintf("nobody holds the lock %s: only %s may hold it next", l.Name, strings.Join(heirs, " or "))
 }
 
 // moveLock is hb lock NAME --move and --forget.
 func moveLock(c *call) error {
-	move := control.LockMove{Name: c.words[0], To: c.String("move"), Force: c.Bool("force"), Forget: c.Bool("forget")}
+	move := api.LockMove{Name: c.words[0], To: c.String("move"), Force: c.Bool("force"), Forget: c.Bool("forget")}
 	switch {
 	case len(c.behind) > 0 || c.IsSet("address"):
 		return usage("--move and --forget run no command, and take no address")
 	case move.Forget == (move.To != ""):
 		return usage("either --move NODE or --forget is needed")
 	}
-	ctx, client, done, err := c.askingWithin(moveWithin)
+	ctx, cl, done, err := c.askingWithin(moveWithin)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := client.MoveLock(ctx, move); err != nil || move.Forget {
+	if err := cl.MoveLock(ctx, move); err != nil || move.Forget {
 		return err
 	}
-	before, err := client.Agreed(ctx)
+	before, err := cl.Agreed(ctx)
 	if err != nil {
 		return err
 	}
@@ -126,7 +127,7 @@ func moveLock(c *call) error {
 		}
 	}
 	for {
-		list, err := client.Locks(ctx)
+		list, err := cl.Locks(ctx)
 		if isTimeout(err) {
 			return core.Faultf(core.CodeTimeout, "the lock %s has not moved to %s yet", move.Name, move.To).
 				WithHint("a holder that is not hb lock 0.3 or later moves only when it is stopped; hb lock --list shows the holder")
@@ -138,7 +139,7 @@ func moveLock(c *call) error {
 		switch {
 		case holderOf(l) != nil && holderOf(l).Node == move.To:
 			return nil
-		case l == nil || !slices.ContainsFunc(l.Sessions, func(x control.LockSession) bool {
+		case l == nil || !slices.ContainsFunc(l.Sessions, func(x api.LockSession) bool {
 			return x.Node == move.To && (move.Force || x.Ready == nil || *x.Ready)
 		}):
 			return core.Faultf(core.CodeNo, "the lock %s has not moved: %s no longer waits for it, or is not ready", move.Name, move.To)
@@ -148,14 +149,14 @@ func moveLock(c *call) error {
 }
 
 // noteLocksOn names the locks that stay on a member which was drained; "" is this one.
-func (c *call) noteLocksOn(client *control.Client, member string) {
+func (c *call) noteLocksOn(cl *client.Client, member string) {
 	ctx, cancel := context.WithTimeout(c.Context.Context, confirmWithin)
 	defer cancel()
-	list, err := client.Locks(ctx)
+	list, err := cl.Locks(ctx)
 	if err != nil || len(list.Locks) == 0 {
 		return
 	}
-	members, err := client.Members(ctx)
+	members, err := cl.Members(ctx)
 	if err != nil {
 		return
 	}

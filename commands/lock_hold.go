@@ -14,14 +14,15 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hold"
 	"hb/core/holdd"
 	"hb/netutil"
 )
 
 // holdConfig returns what hb lock and hb leader run have in common.
-func (c *call) holdConfig(want control.NewLock) (cfg holdd.Config, err error) {
+func (c *call) holdConfig(want api.NewLock) (cfg holdd.Config, err error) {
 	cfg = holdd.Config{Request: want, Notify: heed, Note: c.holdNote, Impatient: func(holders []string) { c.sayWaits(want.Name, holders) }}
 	cfg.Options = hold.Options{
 		Lease: time.Duration(want.Lease * float64(time.Second)), Wait: want.Wait, Timeout: c.Duration("timeout"), Patience: c.lockPatience(want.Name),
@@ -142,14 +143,14 @@ func startFault(name string, err error) error {
 
 // warnOfUnknownMember warns, if the node answers, that --prefer names no member. That
 // is no error, since the member may join later.
-func (c *call) warnOfUnknownMember(client *control.Client, name string) {
+func (c *call) warnOfUnknownMember(cl *client.Client, name string) {
 	ctx, cancel, err := c.answerContext()
 	if err != nil {
 		return
 	}
 	defer cancel()
-	list, err := client.Members(ctx)
-	if err == nil && !slices.ContainsFunc(list.Members, func(m control.Member) bool { return m.Name == name }) {
+	list, err := cl.Members(ctx)
+	if err == nil && !slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == name }) {
 		c.holdNote(hold.Note{Warn: true, Text: "--prefer " + name + ": no member has this name"})
 	}
 }

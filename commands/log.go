@@ -11,7 +11,7 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 // maxEntry bounds an entry of the user's own.
@@ -72,7 +72,7 @@ func runLog(c *call) error {
 	}
 	from, first := c.Uint64("from"), true
 	return c.runStream(s, func(ctx context.Context) error {
-		return s.client.Log(ctx, from, c.Bool("follow"), func(e *control.Entry) error {
+		return s.client.Log(ctx, from, c.Bool("follow"), func(e *api.Entry) error {
 			if index, err := strconv.ParseUint(e.Index, 10, 64); err == nil && first && from > 1 && index > from && !c.quiet {
 				fmt.Fprintf(c.stderr, "hb: this node's log begins at entry %d: it has deleted the earlier ones and keeps only their result\n", index)
 			}
@@ -89,7 +89,7 @@ func runLog(c *call) error {
 // members.
 const entryLines = 3
 
-func printEntry(c *call, e *control.Entry) error {
+func printEntry(c *call, e *api.Entry) error {
 	switch {
 	case c.isJSON():
 		return render.JSON(c.stdout, e)
@@ -123,12 +123,12 @@ func runAppend(c *call) error {
 	if len(entry) > maxEntry {
 		return core.Faultf(core.CodeBadInput, "the entry is too big: at most %d bytes fit", maxEntry)
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	got, err := client.Append(ctx, entry)
+	got, err := cl.Append(ctx, entry)
 	if err != nil {
 		return err
 	}

@@ -7,16 +7,16 @@ import (
 	"strconv"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 func runLogStatus(c *call) error {
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	list, err := client.Positions(ctx)
+	list, err := cl.Positions(ctx)
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func runLogStatus(c *call) error {
 		Drop:   []int{3, 8, 7},
 		Paint:  3,
 	}
-	shown, rest := list.Members, []control.Position(nil)
+	shown, rest := list.Members, []api.Position(nil)
 	if c.crowd(len(shown)) {
 		shown, rest = furthestBehind(shown)
 	}
@@ -60,7 +60,7 @@ func runLogStatus(c *call) error {
 const alsoBehind = 10
 
 // furthestBehind divides many members into those that want a look and the rest.
-func furthestBehind(members []control.Position) (some, rest []control.Position) {
+func furthestBehind(members []api.Position) (some, rest []api.Position) {
 	for _, m := range members {
 		if m.Role != "member" || m.Status != "alive" && m.Status != "left" {
 			some = append(some, m)
@@ -68,14 +68,14 @@ func furthestBehind(members []control.Position) (some, rest []control.Position) 
 			rest = append(rest, m)
 		}
 	}
-	slices.SortStableFunc(rest, func(a, b control.Position) int { return cmp.Compare(lagOf(b), lagOf(a)) })
+	slices.SortStableFunc(rest, func(a, b api.Position) int { return cmp.Compare(lagOf(b), lagOf(a)) })
 	most := min(crowded, len(some)+alsoBehind)
 	all := append(some, rest...)
 	return all[:most], all[most:]
 }
 
 // lagOf is how many entries a member has yet to apply; unknown is 0.
-func lagOf(m control.Position) int64 {
+func lagOf(m api.Position) int64 {
 	if m.Lag == nil {
 		return 0
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 func logsCommand() *cli.Command {
@@ -68,11 +69,11 @@ func printAllLogs(c *call) error {
 	if err != nil {
 		return err
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	client.NoReconnect = c.Bool("no-reconnect")
+	cl.NoReconnect = c.Bool("no-reconnect")
 	ctx, cancel := c.waitContext()
 	defer cancel()
 	if !c.Bool("follow") {
@@ -86,7 +87,7 @@ func printAllLogs(c *call) error {
 		c.patience = newPatience(limit, func() { end(errNoAnswer) })
 	}
 	ctx = c.whileRead(ctx)
-	err = printLogs(ctx, c, client, id)
+	err = printLogs(ctx, c, cl, id)
 	switch {
 	case errors.Is(context.Cause(ctx), errUnread):
 		return errUnread
@@ -97,31 +98,31 @@ func printAllLogs(c *call) error {
 }
 
 // printLogs prints the output of a task, or of all its elements.
-func printLogs(ctx context.Context, c *call, client *control.Client, id string) error {
+func printLogs(ctx context.Context, c *call, cl *client.Client, id string) error {
 	follow, whole := c.Bool("follow"), false
-	ask, asked := client.Task, func() {}
+	ask, asked := cl.Task, func() {}
 	if follow { // the task goes on without a leader, too
-		ask, asked = client.TakenTask, c.sayNoLeader(ctx, client)
+		ask, asked = cl.TakenTask, c.sayNoLeader(ctx, cl)
 	}
 	task, err := ask(ctx, id)
 	asked()
 	if err != nil {
-		if task, err = lastOf(ctx, client, id, err); err != nil {
+		if task, err = lastOf(ctx, cl, id, err); err != nil {
 			return err
 		}
 		id = task.ID
 	}
 	if follow {
-		defer c.sayWhyQueued(ctx, client, id)()
+		defer c.sayWhyQueued(ctx, cl, id)()
 	}
 	if task.Items != nil {
-		whole, err = logLines(ctx, c, client, task, follow)
+		whole, err = logLines(ctx, c, cl, task, follow)
 	} else if len(task.Elements) == 0 {
-		_, whole, err = (&outputReader{c: c, print: c.copyOutput}).run(ctx, client, id, follow)
+		_, whole, err = (&outputReader{c: c, print: c.copyOutput}).run(ctx, cl, id, follow)
 	} else {
 		out := newElements(c, task)
 		out.pieces = true
-		out.read(ctx, client, func(ctx context.Context, client *control.Client, e *element) { out.output(ctx, client, e, follow) })
+		out.read(ctx, cl, func(ctx context.Context, cl *client.Client, e *element) { out.output(ctx, cl, e, follow) })
 		whole, err = !out.short, out.failed
 	}
 	if err == nil && !whole {
@@ -131,19 +132,19 @@ func printLogs(ctx context.Context, c *call, client *control.Client, id string) 
 }
 
 // lastOf is the last task of a schedule, if what nobody knows as a task is the name of one.
-func lastOf(ctx context.Context, client *control.Client, name string, unheard error) (*control.Task, error) {
+func lastOf(ctx context.Context, cl *client.Client, name string, unheard error) (*api.Task, error) {
 	var fault *core.Fault
 	if !errors.As(unheard, &fault) || fault.Code != core.CodeUnheard {
 		return nil, unheard
 	}
-	schedule, err := client.Schedule(ctx, name)
+	schedule, err := cl.Schedule(ctx, name)
 	switch {
 	case err != nil:
 		return nil, unheard
 	case schedule.Task == nil:
 		return nil, core.Faultf(core.CodeUnheard, "the schedule %s has made no task yet", name)
 	}
-	return client.Task(ctx, *schedule.Task)
+	return cl.Task(ctx, *schedule.Task)
 }
 
 // errNoAnswer ends what asks a node that does not answer.

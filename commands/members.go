@@ -13,7 +13,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hostlist"
 )
 
@@ -96,8 +97,8 @@ func runMembers(c *call) error {
 		return c.live(&membersView{c: c}, watchPause)
 	}
 	if c.Bool("watch") {
-		return c.watch(func(ctx context.Context, client *control.Client) (string, func() error, error) {
-			list, err := readMembers(ctx, c, client)
+		return c.watch(func(ctx context.Context, cl *client.Client) (string, func() error, error) {
+			list, err := readMembers(ctx, c, cl)
 			if err != nil {
 				return "", nil, err
 			}
@@ -105,17 +106,17 @@ func runMembers(c *call) error {
 			return membersState(list), func() error { return printMembers(c, list) }, nil
 		})
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	list, err := readMembers(ctx, c, client)
+	list, err := readMembers(ctx, c, cl)
 	if err != nil {
 		return err
 	}
 	for _, word := range c.words {
-		if !slices.ContainsFunc(list.Members, func(m control.Member) bool { return matches(word, &m) }) {
+		if !slices.ContainsFunc(list.Members, func(m api.Member) bool { return matches(word, &m) }) {
 			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("hb members lists them")
 		}
 	}
@@ -131,12 +132,12 @@ func runMembers(c *call) error {
 }
 
 // readMembers asks for the list that is wanted.
-func readMembers(ctx context.Context, c *call, client *control.Client) (*control.Members, error) {
+func readMembers(ctx context.Context, c *call, cl *client.Client) (*api.Members, error) {
 	switch {
 	case c.Bool("agreed") && !c.Bool("stale"):
-		return client.Agreed(ctx)
+		return cl.Agreed(ctx)
 	case c.Bool("stale"):
-		leader, err := client.Leader(ctx, true)
+		leader, err := cl.Leader(ctx, true)
 		if err != nil {
 			return nil, err
 		}
@@ -146,13 +147,13 @@ func readMembers(ctx context.Context, c *call, client *control.Client) (*control
 		}
 		fmt.Fprintln(c.stderr, "hb: no quorum has confirmed this list: "+age)
 	}
-	return client.Members(ctx)
+	return cl.Members(ctx)
 }
 
 // pickMembers leaves in the list who is asked for.
-func pickMembers(c *call, list *control.Members) {
+func pickMembers(c *call, list *api.Members) {
 	agreed := c.Bool("agreed")
-	list.Members = slices.DeleteFunc(list.Members, func(m control.Member) bool {
+	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
 		status := m.Status
 		if agreed {
 			status = orEmpty(m.Agreed)
@@ -184,7 +185,7 @@ func keys(m map[string]string) []string {
 
 // membersState is what --watch looks for changes in: not the figures that move
 // all the time.
-func membersState(list *control.Members) string {
+func membersState(list *api.Members) string {
 	still := slices.Clone(list.Members)
 	for i := range still {
 		still[i].RTT, still[i].Stress, still[i].Applied, still[i].LastContact = nil, nil, nil, nil
@@ -197,7 +198,7 @@ func membersState(list *control.Members) string {
 }
 
 // work is how many tasks run on a member, and for people whether it gets further ones.
-func work(c *call, m control.Member) string {
+func work(c *call, m api.Member) string {
 	if m.Drained && c.form == "table" && m.Status != "left" {
 		return slots(m.Tasks) + " drained"
 	}
@@ -209,12 +210,12 @@ func work(c *call, m control.Member) string {
 const leftShown = time.Hour
 
 // dropLeft takes those out of a list for people who left long ago, and says so.
-func dropLeft(c *call, list *control.Members, now time.Time) {
+func dropLeft(c *call, list *api.Members, now time.Time) {
 	if c.form != "table" || c.IsSet("status") || len(c.words) > 0 {
 		return
 	}
 	before := len(list.Members)
-	list.Members = slices.DeleteFunc(list.Members, func(m control.Member) bool {
+	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
 		return m.Status == "left" && m.Since != nil && now.Sub(*m.Since) > leftShown
 	})
 	if n := before - len(list.Members); n > 0 && !c.quiet {
@@ -223,14 +224,14 @@ func dropLeft(c *call, list *control.Members, now time.Time) {
 }
 
 // membersTable is the list for people.
-func membersTable(c *call, list *control.Members) *render.Table {
+func membersTable(c *call, list *api.Members) *render.Table {
 	t := &render.Table{
 		Header: []string{"NAME", "ID", "ADDRESS", "STATUS", "ROLE", "STRESS", "RTT", "TASKS", "APPLIED", "VERSION", "TAGS"},
 		Shrink: []int{0, 9, 10},
 		Drop:   []int{9, 8, 1, 6, 5, 10, 7, 2, 4},
 		Paint:  4,
 	}
-	equipped := slices.ContainsFunc(list.Members, func(m control.Member) bool { return thingsText(m.Has) != "" })
+	equipped := slices.ContainsFunc(list.Members, func(m api.Member) bool { return thingsText(m.Has) != "" })
 	if equipped { // else all that there is to need is in use by nobody
 		t.Header, t.Shrink, t.Drop = append(t.Header, "HAS"), append(t.Shrink, 11), append(t.Drop, 11)
 	}
@@ -255,7 +256,7 @@ func membersTable(c *call, list *control.Members) *render.Table {
 }
 
 // addContacts inserts the column CONTACT before TAGS.
-func addContacts(t *render.Table, members []control.Member, now time.Time) {
+func addContacts(t *render.Table, members []api.Member, now time.Time) {
 	at := slices.Index(t.Header, "TAGS")
 	for _, columns := range [][]int{t.Shrink, t.Drop} {
 		for i, column := range columns {
@@ -280,7 +281,7 @@ func contactAge(at *time.Time, now time.Time) string {
 	return core.FormatDuration(age.Round(time.Second))
 }
 
-func printMembers(c *call, list *control.Members) error {
+func printMembers(c *call, list *api.Members) error {
 	shown, rest := c.thin(list)
 	t := membersTable(c, shown)
 	var records []any
@@ -304,7 +305,7 @@ func printMembers(c *call, list *control.Members) error {
 
 // doubts says in words what is to be said of the members; on a terminal, of many in one
 // line for each status.
-func (c *call) doubts(list *control.Members) []string {
+func (c *call) doubts(list *api.Members) []string {
 	lines := doubts(list)
 	if c.width() > 0 && len(lines) > hostlist.MostNames {
 		lines = foldDoubts(list)
@@ -314,7 +315,7 @@ func (c *call) doubts(list *control.Members) []string {
 
 // doubts says in words who is suspected or called dead by whom, since when and
 // why, and whether this node hears nobody at all.
-func doubts(list *control.Members) []string {
+func doubts(list *api.Members) []string {
 	var lines []string
 	if list.Isolated {
 		lines = append(lines, "this node hears no other member, so what it shows of them is out of date")
@@ -339,8 +340,8 @@ func doubts(list *control.Members) []string {
 }
 
 // unclear says that it may be the network that is broken, and not a member.
-func unclear(list *control.Members) bool {
-	return list.Isolated || slices.ContainsFunc(list.Members, func(m control.Member) bool {
+func unclear(list *api.Members) bool {
+	return list.Isolated || slices.ContainsFunc(list.Members, func(m api.Member) bool {
 		return m.Status == "suspect" || m.Status == "unreachable"
 	})
 }
@@ -352,7 +353,7 @@ func number(n *int) string {
 	return strconv.Itoa(*n)
 }
 
-func slots(s control.Slots) string {
+func slots(s api.Slots) string {
 	if s.Slots == nil || s.Running == nil {
 		return ""
 	}

@@ -10,7 +10,8 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hostlist"
 )
 
@@ -23,7 +24,7 @@ func (c *call) crowd(rows int) bool { return rows > crowded && c.form == "table"
 
 // thin is what a list has lines for on a terminal: of a crowd those who vote or are not well.
 // Rest says how many there are beside them; empty: nobody was left out.
-func (c *call) thin(list *control.Members) (shown *control.Members, rest string) {
+func (c *call) thin(list *api.Members) (shown *api.Members, rest string) {
 	if c.Bool("all") || c.IsSet("status") || len(c.words) > 0 || !c.crowd(len(list.Members)) {
 		return list, ""
 	}
@@ -39,7 +40,7 @@ func (c *call) thin(list *control.Members) (shown *control.Members, rest string)
 
 // worst are the members that vote, or are not well; of too many those for whom it is worst.
 // Unwell counts all that are not.
-func worst(list *control.Members) (few []control.Member, unwell int) {
+func worst(list *api.Members) (few []api.Member, unwell int) {
 	for _, m := range list.Members {
 		ill := judge.Unwell(&m)
 		unwell += count(ill)
@@ -48,14 +49,14 @@ func worst(list *control.Members) (few []control.Member, unwell int) {
 		}
 	}
 	if len(few) > crowded {
-		slices.SortStableFunc(few, func(a, b control.Member) int { return trouble(b) - trouble(a) })
+		slices.SortStableFunc(few, func(a, b api.Member) int { return trouble(b) - trouble(a) })
 		few = few[:crowded]
 	}
 	return few, unwell
 }
 
 // foldDoubts says of more members than a few together what they are.
-func foldDoubts(list *control.Members) (lines []string) {
+func foldDoubts(list *api.Members) (lines []string) {
 	by := map[string][]string{}
 	for _, m := range list.Members {
 		if m.Status != "alive" && m.Status != "left" {
@@ -71,7 +72,7 @@ func foldDoubts(list *control.Members) (lines []string) {
 }
 
 // matches reports whether a word names a member: by name, by ID, or by a pattern for names.
-func matches(word string, m *control.Member) bool {
+func matches(word string, m *api.Member) bool {
 	if isPattern(word) {
 		is, err := path.Match(word, m.Name)
 		return err == nil && is
@@ -81,15 +82,15 @@ func matches(word string, m *control.Member) bool {
 
 // namesLike gives for each word the members that it names: a pattern becomes the IDs of all
 // that match and have not left, any other word stays as it is.
-func namesLike(ctx context.Context, client *control.Client, words []string) (names []string, err error) {
-	var list *control.Members
+func namesLike(ctx context.Context, cl *client.Client, words []string) (names []string, err error) {
+	var list *api.Members
 	for _, word := range words {
 		if !isPattern(word) {
 			names = append(names, word)
 			continue
 		}
 		if list == nil {
-			if list, err = client.Members(ctx); err != nil {
+			if list, err = cl.Members(ctx); err != nil {
 				return nil, err
 			}
 		}

@@ -5,20 +5,21 @@ import (
 	"time"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // membersView is `hb members --watch` on a terminal: the same table, in place.
 type membersView struct {
 	c        *call
 	at       time.Time
-	list     *control.Members
+	list     *api.Members
 	selected int
 	gone     error
 }
 
-func (v *membersView) look(ctx context.Context, client *control.Client) (func(), error) {
-	list, err := readMembers(ctx, v.c, client)
+func (v *membersView) look(ctx context.Context, cl *client.Client) (func(), error) {
+	list, err := readMembers(ctx, v.c, cl)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/core/api"
 	"hb/core/control"
 	"hb/core/wire"
 )
@@ -19,7 +20,7 @@ func needFlags() []cli.Flag {
 }
 
 // readNeeds reads the flags, and says at once what makes no sense.
-func readNeeds(c *call, spec *control.Spec) error {
+func readNeeds(c *call, spec *api.Spec) error {
 	for _, list := range c.StringSlice("need") {
 		for word := range strings.SplitSeq(list, ",") {
 			spec.Need = append(spec.Need, strings.TrimSpace(word))
@@ -51,7 +52,7 @@ func keyLimits(list string) []string {
 
 // thingsText is what a member has, as 1/2 gpu: how much is taken and how much there is. Of
 // what every member has only what is taken is worth a word.
-func thingsText(things []control.Thing) string {
+func thingsText(things []api.Thing) string {
 	var words []string
 	for _, t := range things {
 		everywhere := t.Name == wire.Memory || t.Name == wire.Processors

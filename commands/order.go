@@ -12,9 +12,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/cron"
-	"hb/core/ledger"
 )
 
 // orderFlags say what a task waits for before it begins.
@@ -28,7 +28,7 @@ func orderFlags() []cli.Flag {
 }
 
 // readOrder reads what a task is to wait for.
-func readOrder(c *call, spec *control.Spec, now time.Time) (err error) {
+func readOrder(c *call, spec *api.Spec, now time.Time) (err error) {
 	if spec.After, err = taskList(c, "after"); err != nil {
 		return err
 	}
@@ -76,8 +76,8 @@ func beginsAt(c *call, now time.Time) (*time.Time, error) {
 }
 
 // tellFirst says when the task begins that a --key has named before.
-func (c *call) tellFirst(ctx context.Context, client *control.Client, id string) {
-	if first, err := client.Task(ctx, id); err == nil && first.At != nil && !c.quiet {
+func (c *call) tellFirst(ctx context.Context, cl *client.Client, id string) {
+	if first, err := cl.Task(ctx, id); err == nil && first.At != nil && !c.quiet {
 		fmt.Fprintf(c.stderr, "hb: this is task %s, which had the same --key and starts at %s\n", id, first.At.Local().Format(shownTime))
 	}
 }
@@ -165,10 +165,10 @@ func oddity(at, shown time.Time) string {
 }
 
 // placeOf is where a task of a list runs or has run, or, for people, what it waits for.
-func (c *call) placeOf(t *control.TaskRow) string {
+func (c *call) placeOf(t *api.TaskRow) string {
 	before := len(t.After) + len(t.AfterEnded)
 	switch {
-	case t.Status != ledger.Held || c.form != "table":
+	case t.Status != api.Held || c.form != "table":
 		return orEmpty(t.Node)
 	case t.At != nil && t.At.After(time.Now()):
 		return "until " + c.when(t.At)
@@ -191,7 +191,7 @@ func clockTimes(text string, zone *time.Location) string {
 }
 
 // whyCancelled is the reason behind a task that was cancelled because of another.
-func whyCancelled(t *control.Task) string {
+func whyCancelled(t *api.Task) string {
 	if why := orEmpty(t.Reason); !strings.HasPrefix(why, "cancelled") && why != "" {
 		return ": " + why
 	}
@@ -199,10 +199,10 @@ func whyCancelled(t *control.Task) string {
 }
 
 // onceBegun gives a task when it is held no more: only then it has its elements.
-func onceBegun(ctx context.Context, client *control.Client, id string) (*control.Task, error) {
+func onceBegun(ctx context.Context, cl *client.Client, id string) (*api.Task, error) {
 	for pause := firstLook / 4; ; pause = min(2*pause, mostPause) {
-		task, err := client.TakenTask(ctx, id)
-		if err != nil || task.Status != ledger.Held {
+		task, err := cl.TakenTask(ctx, id)
+		if err != nil || task.Status != api.Held {
 			return task, err
 		}
 		select {

@@ -7,7 +7,8 @@ import (
 	"io"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // outputReader is the output of one task, or of one element of a task, on its way to the
@@ -16,21 +17,21 @@ type outputReader struct {
 	c       *call
 	label   string // of an element
 	taken   bool   // the cluster has just taken the task, so that it is there
-	print   func(*control.Output) error
+	print   func(*api.Output) error
 	ends    tails
 	attempt uint32 // the last that was heard of
 	open    bool   // the line that was printed last has not ended
 }
 
 // readOutput is how a client reads the output of a task.
-type readOutput func(ctx context.Context, id string, follow bool, each func(*control.Output) error) (*control.Task, error)
+type readOutput func(ctx context.Context, id string, follow bool, each func(*api.Output) error) (*api.Task, error)
 
 // run reads to the end of the task, or without follow to the end of what there is.
 // It says if some of the output could not be had; whole is false then.
-func (r *outputReader) run(ctx context.Context, client *control.Client, id string, follow bool) (task *control.Task, whole bool, err error) {
-	read := client.Output
+func (r *outputReader) run(ctx context.Context, cl *client.Client, id string, follow bool) (task *api.Task, whole bool, err error) {
+	read := cl.Output
 	if r.taken {
-		read = client.OutputOfTaken
+		read = cl.OutputOfTaken
 	}
 	if r.c.Bool("last-attempt") {
 		if err := r.announceAll(ctx, read, id); err != nil {
@@ -51,12 +52,12 @@ func (r *outputReader) run(ctx context.Context, client *control.Client, id strin
 	if n := len(task.Attempts); n > 0 {
 		r.begins(task.Attempts[n-1].N, " and has printed nothing")
 	}
-	r.ends.warn(ctx, r.c, client, task)
+	r.ends.warn(ctx, r.c, cl, task)
 	return task, r.ends.whole(task), nil
 }
 
 // take takes one piece.
-func (r *outputReader) take(piece *control.Output) error {
+func (r *outputReader) take(piece *api.Output) error {
 	defer r.c.patience.rest()()
 	r.begins(piece.Attempt, "")
 	r.ends.add(piece)
@@ -95,7 +96,7 @@ func (r *outputReader) note(format string, args ...any) {
 // is read when that has ended.
 func (r *outputReader) announceAll(ctx context.Context, read readOutput, id string) error {
 	first := outputReader{c: r.c, label: r.label}
-	task, err := read(ctx, id, true, func(piece *control.Output) error {
+	task, err := read(ctx, id, true, func(piece *api.Output) error {
 		first.begins(piece.Attempt, "")
 		if piece.Stream == "stderr" {
 			return r.print(piece)
@@ -110,7 +111,7 @@ func (r *outputReader) announceAll(ctx context.Context, read readOutput, id stri
 		last = task.Attempts[last-1].N
 	}
 	print := r.print
-	r.attempt, r.print = last, func(piece *control.Output) error {
+	r.attempt, r.print = last, func(piece *api.Output) error {
 		if piece.Stream == "stderr" || piece.Attempt != last {
 			return nil
 		}
@@ -120,7 +121,7 @@ func (r *outputReader) announceAll(ctx context.Context, read readOutput, id stri
 }
 
 // copyOutput writes a piece of a task's output to the stream it came from.
-func (c *call) copyOutput(piece *control.Output) error {
+func (c *call) copyOutput(piece *api.Output) error {
 	if c.isJSON() {
 		return render.JSON(c.stdout, piece)
 	}

@@ -15,7 +15,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 func probeCommand() *cli.Command {
@@ -85,11 +86,11 @@ func runProbe(c *call) error {
 	case c.Bool("lan"):
 		return runProbeLAN(c)
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	targets, err := c.probeTargets(client)
+	targets, err := c.probeTargets(cl)
 	if err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func runProbe(c *call) error {
 	}
 	all, totals := true, make([]probeTotal, len(targets))
 	ended := c.repeatProbe(func(ctx context.Context) error {
-		ok, err := probeOnce(ctx, c, client, targets, totals)
+		ok, err := probeOnce(ctx, c, cl, targets, totals)
 		all = all && ok
 		return err
 	})
@@ -182,16 +183,16 @@ func (c *call) checkProbe() error {
 }
 
 // probeTargets are those named, or all other members that have not left, by ID.
-func (c *call) probeTargets(client *control.Client) ([]string, error) {
+func (c *call) probeTargets(cl *client.Client) ([]string, error) {
 	ctx, cancel, err := c.answerContext()
 	if err != nil {
 		return nil, err
 	}
 	defer cancel()
 	if len(c.words) > 0 {
-		return namesLike(ctx, client, c.words)
+		return namesLike(ctx, cl, c.words)
 	}
-	list, err := client.Members(ctx)
+	list, err := cl.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -206,13 +207,13 @@ func (c *call) probeTargets(client *control.Client) ([]string, error) {
 
 // probeOnce probes all targets, prints the results and adds them to totals. It reports
 // whether all answered by UDP and TCP.
-func probeOnce(ctx context.Context, c *call, client *control.Client, targets []string, totals []probeTotal) (all bool, err error) {
-	got, err := client.Probe(ctx, targets)
+func probeOnce(ctx context.Context, c *call, cl *client.Client, targets []string, totals []probeTotal) (all bool, err error) {
+	got, err := cl.Probe(ctx, targets)
 	if err != nil {
 		return false, err
 	}
 	if len(c.words) == 0 || slices.ContainsFunc(c.words, isPattern) {
-		nameTargets(ctx, client, got)
+		nameTargets(ctx, cl, got)
 	}
 	if len(got.Results) != len(totals) {
 		return false, fmt.Errorf("the node reports on %d of %d targets", len(got.Results), len(totals))
@@ -250,8 +251,8 @@ func probeOnce(ctx context.Context, c *call, client *control.Client, targets []s
 }
 
 // nameTargets shows members by name when it was we who chose their IDs.
-func nameTargets(ctx context.Context, client *control.Client, got *control.Probed) {
-	list, err := client.Members(ctx)
+func nameTargets(ctx context.Context, cl *client.Client, got *api.Probed) {
+	list, err := cl.Members(ctx)
 	if err != nil {
 		return // IDs do as well
 	}
@@ -265,7 +266,7 @@ func nameTargets(ctx context.Context, client *control.Client, got *control.Probe
 	}
 }
 
-func reach(r control.Reach) string {
+func reach(r api.Reach) string {
 	if r.OK {
 		return rtt(r.RTT)
 	}
@@ -275,7 +276,7 @@ func reach(r control.Reach) string {
 	return "no answer"
 }
 
-func via(ways []control.Via) string {
+func via(ways []api.Via) string {
 	var words []string
 	for _, w := range ways {
 		how := "no answer"

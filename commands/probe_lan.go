@@ -11,8 +11,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
-	"hb/core/control"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -171,13 +171,13 @@ func takeCensus(conf *config.Config, wait time.Duration) ([]lanNode, error) {
 // nameOwnCluster gives the cluster of the node here, if there is one, the ID that hb status
 // prints: after a recovery datagrams name it by another.
 func (c *call) nameOwnCluster(nodes []lanNode) {
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(c.Context.Context, time.Second)
 	defer cancel()
-	members, err := client.Members(ctx)
+	members, err := cl.Members(ctx)
 	if err != nil {
 		return
 	}
@@ -190,7 +190,7 @@ func (c *call) nameOwnCluster(nodes []lanNode) {
 }
 
 // namesOf is how datagrams name a cluster, and how its ID begins; empty: it is none.
-func namesOf(cluster control.Cluster) (tag, id string) {
+func namesOf(cluster api.Cluster) (tag, id string) {
 	whole, err := core.ParseClusterID(orEmpty(cluster.ID))
 	if err != nil {
 		return "", ""

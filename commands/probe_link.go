@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/hostlist"
 )
 
@@ -19,14 +19,14 @@ func lossText(sent, arrived int) string {
 	return strconv.Itoa(percent) + "%"
 }
 
-func pingLoss(p *control.Pings) string {
+func pingLoss(p *api.Pings) string {
 	if p == nil {
 		return ""
 	}
 	return lossText(p.Sent, p.Answered)
 }
 
-func directionLoss(d *control.Direction) string {
+func directionLoss(d *api.Direction) string {
 	if d == nil {
 		return ""
 	}
@@ -34,7 +34,7 @@ func directionLoss(d *control.Direction) string {
 }
 
 // largeText shows which size of packets passes in one direction; empty if that is unknown.
-func largeText(d *control.Direction) string {
+func largeText(d *api.Direction) string {
 	switch {
 	case d.DropsLarge():
 		return "lost"
@@ -45,7 +45,7 @@ func largeText(d *control.Direction) string {
 }
 
 // largeBothWays is largeText for both directions, as OUT/BACK if they differ.
-func largeBothWays(p control.Probe) string {
+func largeBothWays(p api.Probe) string {
 	out, back := largeText(p.Out), largeText(p.Back)
 	if out == back {
 		return out
@@ -55,12 +55,12 @@ func largeBothWays(p control.Probe) string {
 
 // roundTrips sums up the measurements of one link.
 type roundTrips struct {
-	pings   *control.Pings
+	pings   *api.Pings
 	seconds float64 // the sum of the round-trip times
 	count   int     // how many these are
 }
 
-func (r *roundTrips) add(pings *control.Pings, mean *float64) {
+func (r *roundTrips) add(pings *api.Pings, mean *float64) {
 	r.pings = r.pings.Add(pings)
 	if mean == nil {
 		return
@@ -80,7 +80,7 @@ func (r *roundTrips) mean() *float64 {
 }
 
 // pingCells returns the cells SENT, LOSS, BEST, AVG and WORST.
-func pingCells(p *control.Pings, mean *float64) []string {
+func pingCells(p *api.Pings, mean *float64) []string {
 	if p == nil {
 		return []string{"", "", "", rtt(mean), ""}
 	}
@@ -89,12 +89,12 @@ func pingCells(p *control.Pings, mean *float64) []string {
 
 // probeTotal sums up the probes of one target.
 type probeTotal struct {
-	control.Probe
+	api.Probe
 	trips          roundTrips
 	probes, tcpOKs int
 }
 
-func (t *probeTotal) add(p control.Probe) {
+func (t *probeTotal) add(p api.Probe) {
 	t.trips.add(p.Pings, p.UDP.RTT)
 	p.Pings, p.Out, p.Back, p.Heard = t.trips.pings, t.Out.Add(p.Out), t.Back.Add(p.Back), t.Heard || p.Heard
 	t.Probe, t.probes, t.tcpOKs = p, t.probes+1, t.tcpOKs+count(p.TCP.OK)
@@ -130,7 +130,7 @@ func printProbeSummary(c *call, totals []probeTotal) error {
 
 // linkProblems describes what is wrong with the link to a target. Each is a format for the
 // names of the targets.
-func linkProblems(p control.Probe) (formats []string) {
+func linkProblems(p api.Probe) (formats []string) {
 	add := func(is bool, format string) {
 		if is {
 			formats = append(formats, format)

@@ -9,7 +9,8 @@ import (
 
 	"hb/commands/doctor"
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hostlist"
 )
 
@@ -18,18 +19,18 @@ const widestMatrix = 16
 
 // runProbeMesh has all members, or those named, ping each other at once.
 func runProbeMesh(c *call) error {
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	whom, dead, err := meshMembers(ctx, c, client)
+	whom, dead, err := meshMembers(ctx, c, cl)
 	if err != nil {
 		return err
 	}
 	var total meshTotal
 	ended := c.repeatProbe(func(ctx context.Context) error {
-		mesh, err := client.ProbeMesh(ctx, whom)
+		mesh, err := cl.ProbeMesh(ctx, whom)
 		if err == nil {
 			total.add(mesh)
 		}
@@ -38,20 +39,20 @@ func runProbeMesh(c *call) error {
 	if total.probes == 0 {
 		return ended
 	}
-	return cmp.Or(ended, printMesh(c, &total, dead, brokenStreams(client, total.mesh)))
+	return cmp.Or(ended, printMesh(c, &total, dead, brokenStreams(cl, total.mesh)))
 }
 
 // brokenStreams describes the links between members of a mesh on which the cluster
 // has found TCP broken. The mesh itself tests only UDP.
-func brokenStreams(client *control.Client, mesh *control.Mesh) (problems []string) {
+func brokenStreams(cl *client.Client, mesh *api.Mesh) (problems []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
 	defer cancel()
-	s, err := client.Status(ctx)
+	s, err := cl.Status(ctx)
 	if err != nil {
 		return nil
 	}
-	absent := func(end control.Named) bool {
-		return !slices.ContainsFunc(mesh.Members, func(m control.MeshMember) bool { return m.Name == orEmpty(end.Name) })
+	absent := func(end api.Named) bool {
+		return !slices.ContainsFunc(mesh.Members, func(m api.MeshMember) bool { return m.Name == orEmpty(end.Name) })
 	}
 	for _, l := range s.Links {
 		if !l.UDPOnly && !slices.ContainsFunc(l.Between, absent) {
@@ -65,7 +66,7 @@ func brokenStreams(client *control.Client, mesh *control.Mesh) (problems []strin
 func printMesh(c *call, total *meshTotal, dead, streams []string) error {
 	mesh := total.mesh
 	dead = slices.DeleteFunc(dead, func(name string) bool {
-		return slices.ContainsFunc(mesh.Members, func(m control.MeshMember) bool { return m.Name == name })
+		return slices.ContainsFunc(mesh.Members, func(m api.MeshMember) bool { return m.Name == name })
 	})
 	if len(dead) > 0 && c.form == "table" && !c.quiet {
 		defer fmt.Fprintf(c.stderr, "hb: %d dead, so not tested: %s\n", len(dead), render.Safe(hostlist.Few(dead)))
@@ -109,12 +110,12 @@ func printMesh(c *call, total *meshTotal, dead, streams []string) error {
 
 // meshMembers are those who take part: who is named, or all (none), or, of more than can, a
 // choice. The dead, of which the mesh can tell nothing more, are only named.
-func meshMembers(ctx context.Context, c *call, client *control.Client) (ids, dead []string, err error) {
+func meshMembers(ctx context.Context, c *call, cl *client.Client) (ids, dead []string, err error) {
 	if len(c.words) > 0 {
-		ids, err = namesLike(ctx, client, c.words)
+		ids, err = namesLike(ctx, cl, c.words)
 		return ids, nil, err
 	}
-	list, err := client.Members(ctx)
+	list, err := cl.Members(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -131,26 +132,26 @@ func meshMembers(ctx context.Context, c *call, client *control.Client) (ids, dea
 }
 
 // meshChoice names those who take part where there are more members than can; else nobody.
-func meshChoice(members []control.Member) (ids []string) {
-	living := slices.DeleteFunc(slices.Clone(members), func(m control.Member) bool { return m.Status == "dead" })
-	chosen := doctor.Sample(living, control.MaxMesh+1)
-	if len(chosen) <= control.MaxMesh {
+func meshChoice(members []api.Member) (ids []string) {
+	living := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Status == "dead" })
+	chosen := doctor.Sample(living, api.MaxMesh+1)
+	if len(chosen) <= api.MaxMesh {
 		return nil
 	}
-	for _, m := range chosen[:control.MaxMesh] {
+	for _, m := range chosen[:api.MaxMesh] {
 		ids = append(ids, m.ID)
 	}
 	return ids
 }
 
-func pairRecords(mesh *control.Mesh) (records []any) {
+func pairRecords(mesh *api.Mesh) (records []any) {
 	for _, p := range mesh.Pairs {
 		records = append(records, render.Record("hb.mesh-pair/1", p))
 	}
 	return records
 }
 
-func pairsTable(mesh *control.Mesh) *render.Table {
+func pairsTable(mesh *api.Mesh) *render.Table {
 	t := &render.Table{Header: []string{"FROM", "TO", "PACKETS", "RTT", "STATUS", "LOSS", "ONE WAY", "LARGE"}}
 	for _, p := range mesh.Pairs {
 		t.Rows = append(t.Rows, []string{p.From, p.To, fate(p), rtt(p.RTT), orEmpty(p.Status), pingLoss(p.Pings), directionLoss(p.Packets), largeText(p.Packets)})
@@ -159,7 +160,7 @@ func pairsTable(mesh *control.Mesh) *render.Table {
 }
 
 // fate is what became of the packets of one direction.
-func fate(p control.MeshPair) string {
+func fate(p api.MeshPair) string {
 	switch {
 	case p.Arrives == nil:
 		return "unknown"
@@ -171,16 +172,16 @@ func fate(p control.MeshPair) string {
 
 // matrix is a mesh by the places of its members.
 type matrix struct {
-	members []control.MeshMember
-	pairs   [][]control.MeshPair // [from][to]
+	members []api.MeshMember
+	pairs   [][]api.MeshPair // [from][to]
 }
 
 // newMatrix goes by the order of the pairs, since names may be borne twice.
-func newMatrix(mesh *control.Mesh) *matrix {
+func newMatrix(mesh *api.Mesh) *matrix {
 	m := &matrix{members: mesh.Members}
 	next := 0
 	for from := range mesh.Members {
-		row := make([]control.MeshPair, len(mesh.Members))
+		row := make([]api.MeshPair, len(mesh.Members))
 		for to := range mesh.Members {
 			if to != from && next < len(mesh.Pairs) {
 				row[to] = mesh.Pairs[next]
@@ -303,7 +304,7 @@ func (m *matrix) names(meant func(i int) bool) (list []string) {
 }
 
 // loses reports whether a direction loses some packets, or all.
-func loses(p control.MeshPair) bool { return no(p.Arrives) || pairDamage(p) != "" }
+func loses(p api.MeshPair) bool { return no(p.Arrives) || pairDamage(p) != "" }
 
 func yes(b *bool) bool { return b != nil && *b }
 func no(b *bool) bool  { return b != nil && !*b }

@@ -6,18 +6,18 @@ import (
 	"slices"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/hostlist"
 )
 
 // meshTotal sums up the meshes of hb probe --mesh --count. It has the members of the first.
 type meshTotal struct {
-	mesh   *control.Mesh
+	mesh   *api.Mesh
 	probes int
 	trips  []roundTrips // of each pair
 }
 
-func (t *meshTotal) add(mesh *control.Mesh) {
+func (t *meshTotal) add(mesh *api.Mesh) {
 	if t.probes++; t.mesh == nil {
 		t.mesh, t.trips = mesh, make([]roundTrips, len(mesh.Pairs))
 		for i, p := range mesh.Pairs {
@@ -29,7 +29,7 @@ func (t *meshTotal) add(mesh *control.Mesh) {
 	places := make([]int, len(t.mesh.Members)) // in the later mesh; negative: not there
 	for i := range t.mesh.Members {
 		m := &t.mesh.Members[i]
-		places[i] = slices.IndexFunc(mesh.Members, func(other control.MeshMember) bool { return other.ID == m.ID })
+		places[i] = slices.IndexFunc(mesh.Members, func(other api.MeshMember) bool { return other.ID == m.ID })
 		m.Answered = m.Answered || places[i] >= 0 && mesh.Members[places[i]].Answered
 	}
 	next := 0
@@ -43,7 +43,7 @@ func (t *meshTotal) add(mesh *control.Mesh) {
 	}
 }
 
-func (t *meshTotal) addPair(i int, p control.MeshPair) {
+func (t *meshTotal) addPair(i int, p api.MeshPair) {
 	sum, trips := &t.mesh.Pairs[i], &t.trips[i]
 	trips.add(p.Pings, p.RTT)
 	sum.Pings, sum.RTT, sum.Packets = trips.pings, trips.mean(), sum.Packets.Add(p.Packets)
@@ -75,7 +75,7 @@ func (t *meshTotal) printSummary(c *call) error {
 }
 
 // pairDamage says what a direction loses although packets arrive; empty if nothing.
-func pairDamage(p control.MeshPair) string {
+func pairDamage(p api.MeshPair) string {
 	switch {
 	case p.Packets.Lossy() && p.Packets.DropsLarge():
 		return directionLoss(p.Packets) + " and large lost"
@@ -93,9 +93,9 @@ func pairDamage(p control.MeshPair) string {
 func (m *matrix) unmeasured() []string {
 	measured := false
 	for i, member := range m.members {
-		measured = measured || member.Self && slices.ContainsFunc(m.pairs[i], func(p control.MeshPair) bool { return p.Pings != nil })
+		measured = measured || member.Self && slices.ContainsFunc(m.pairs[i], func(p api.MeshPair) bool { return p.Pings != nil })
 	}
-	if !measured && slices.ContainsFunc(m.members, func(member control.MeshMember) bool { return member.Self && member.Answered }) {
+	if !measured && slices.ContainsFunc(m.members, func(member api.MeshMember) bool { return member.Self && member.Answered }) {
 		return []string{oldNodeNote}
 	}
 	old := func(i int) bool { return m.members[i].Unmeasured != nil }

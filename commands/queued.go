@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // A task that is queued for longer than firstLook is asked why; then ever more
@@ -20,7 +21,7 @@ const (
 
 // sayWhyQueued tells who waits for a task why it is not run yet, each reason once,
 // until the function that it gives is called.
-func (c *call) sayWhyQueued(ctx context.Context, client *control.Client, id string) (end func()) {
+func (c *call) sayWhyQueued(ctx context.Context, cl *client.Client, id string) (end func()) {
 	if c.quiet {
 		return func() {}
 	}
@@ -35,7 +36,7 @@ func (c *call) sayWhyQueued(ctx context.Context, client *control.Client, id stri
 				return
 			case <-time.After(pause):
 			}
-			reason := whyWaiting(ctx, client, id)
+			reason := whyWaiting(ctx, cl, id)
 			kind, _, _ := strings.Cut(reason, " again in ") // the time is another each time
 			if kind != "" && !said[kind] {
 				said[kind] = true
@@ -51,7 +52,7 @@ func (c *call) sayWhyQueued(ctx context.Context, client *control.Client, id stri
 
 // sayNoLeader tells who submits a task, and has no answer after a moment, if that is because
 // the cluster has no leader to take it, until the function that it gives is called.
-func (c *call) sayNoLeader(ctx context.Context, client *control.Client) (end func()) {
+func (c *call) sayNoLeader(ctx context.Context, cl *client.Client) (end func()) {
 	if c.quiet {
 		return func() {}
 	}
@@ -66,7 +67,7 @@ func (c *call) sayNoLeader(ctx context.Context, client *control.Client) (end fun
 		}
 		asked, stop := context.WithTimeout(ctx, answerTime)
 		defer stop()
-		if s, err := client.Status(asked); err == nil && s.Leader.ID == nil {
+		if s, err := cl.Status(asked); err == nil && s.Leader.ID == nil {
 			fmt.Fprintf(c.stderr, "hb: waiting for a leader: %s\n", render.Safe(cmp.Or(orEmpty(s.Plight), "none is known yet")))
 		}
 	}()
@@ -78,10 +79,10 @@ func (c *call) sayNoLeader(ctx context.Context, client *control.Client) (end fun
 
 // whyWaiting is why a task is not run yet, or nothing can be known of it; empty: it
 // runs, or the wait itself says what is wrong.
-func whyWaiting(ctx context.Context, client *control.Client, id string) string {
+func whyWaiting(ctx context.Context, cl *client.Client, id string) string {
 	asked, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	switch task, err := client.Task(asked, id); {
+	switch task, err := cl.Task(asked, id); {
 	case ctx.Err() != nil: // the wait is over
 		return ""
 	case isTimeout(err):
@@ -91,7 +92,7 @@ func whyWaiting(ctx context.Context, client *control.Client, id string) string {
 	case err != nil:
 		return ""
 	case task.Waiting == nil:
-		return whyNoneBegins(asked, client, task)
+		return whyNoneBegins(asked, cl, task)
 	default:
 		return clockTimes(*task.Waiting, time.Local)
 	}
@@ -99,7 +100,7 @@ func whyWaiting(ctx context.Context, client *control.Client, id string) string {
 
 // whyNoneBegins is why none of a task's elements runs, if some wait; empty: one does. One
 // that runs in its member's turn may be a reboot from which that has not come back.
-func whyNoneBegins(ctx context.Context, client *control.Client, task *control.Task) string {
+func whyNoneBegins(ctx context.Context, cl *client.Client, task *api.Task) string {
 	next := ""
 	for _, e := range task.Elements {
 		switch e.Status {
@@ -114,7 +115,7 @@ func whyNoneBegins(ctx context.Context, client *control.Client, task *control.Ta
 	if next == "" {
 		return ""
 	}
-	first, err := client.Task(ctx, next)
+	first, err := cl.Task(ctx, next)
 	if err != nil {
 		return ""
 	}

@@ -29,11 +29,11 @@ Examples:
 }
 
 func runRelay(c *call) error {
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	first, err := client.Connect() // whoever cannot be let in is told so at once
+	first, err := cl.Connect() // whoever cannot be let in is told so at once
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func runRelay(c *call) error {
 			return nil // whoever asked has gone
 		}
 		go func() {
-			conn, err := client.Connect()
+			conn, err := cl.Connect()
 			if err != nil {
 				stream.Close() // as a node that goes away does
 				return

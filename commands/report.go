@@ -21,8 +21,9 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/config"
-	"hb/core/control"
 )
 
 func reportCommand() *cli.Command {
@@ -91,11 +92,11 @@ func (b *evidence) addJSON(name string, doc any, err error) {
 
 func runReport(c *call) error {
 	b := &evidence{now: time.Now().UTC()}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		b.miss("what the node says", err)
 	} else {
-		b.addNode(c.Context.Context, client)
+		b.addNode(c.Context.Context, cl)
 	}
 	b.addConfig(c)
 	b.addMachine()
@@ -109,23 +110,23 @@ func runReport(c *call) error {
 
 // addNode asks the node for everything that it tells a reader. The first question
 // that finds no node is the last.
-func (b *evidence) addNode(ctx context.Context, client *control.Client) {
-	client.NoReconnect = true
+func (b *evidence) addNode(ctx context.Context, cl *client.Client) {
+	cl.NoReconnect = true
 	for _, q := range []struct {
 		name string
 		ask  func(context.Context) (any, error)
 	}{
-		{"status.json", func(ctx context.Context) (any, error) { return client.Status(ctx) }},
-		{"members.json", func(ctx context.Context) (any, error) { return client.Members(ctx) }},
-		{"leader.json", func(ctx context.Context) (any, error) { return client.Leader(ctx, true) }},
-		{"voters.json", func(ctx context.Context) (any, error) { return client.Voters(ctx) }},
-		{"log-positions.json", func(ctx context.Context) (any, error) { return client.Positions(ctx) }},
-		{"keys.json", func(ctx context.Context) (any, error) { return client.Keys(ctx) }},
-		{"locks.json", func(ctx context.Context) (any, error) { return client.Locks(ctx) }},
-		{"tasks-defined.json", func(ctx context.Context) (any, error) { return client.Defined(ctx) }},
-		{"tasks.json", func(ctx context.Context) (any, error) { return bareTasks(ctx, client) }},
-		{"log.json", func(ctx context.Context) (any, error) { return bareLog(ctx, client) }},
-		{"events.json", func(ctx context.Context) (any, error) { return lastEvents(ctx, client) }},
+		{"status.json", func(ctx context.Context) (any, error) { return cl.Status(ctx) }},
+		{"members.json", func(ctx context.Context) (any, error) { return cl.Members(ctx) }},
+		{"leader.json", func(ctx context.Context) (any, error) { return cl.Leader(ctx, true) }},
+		{"voters.json", func(ctx context.Context) (any, error) { return cl.Voters(ctx) }},
+		{"log-positions.json", func(ctx context.Context) (any, error) { return cl.Positions(ctx) }},
+		{"keys.json", func(ctx context.Context) (any, error) { return cl.Keys(ctx) }},
+		{"locks.json", func(ctx context.Context) (any, error) { return cl.Locks(ctx) }},
+		{"tasks-defined.json", func(ctx context.Context) (any, error) { return cl.Defined(ctx) }},
+		{"tasks.json", func(ctx context.Context) (any, error) { return bareTasks(ctx, cl) }},
+		{"log.json", func(ctx context.Context) (any, error) { return bareLog(ctx, cl) }},
+		{"events.json", func(ctx context.Context) (any, error) { return lastEvents(ctx, cl) }},
 	} {
 		once, cancel := context.WithTimeout(ctx, reportTime)
 		doc, err := q.ask(once)
@@ -137,7 +138,7 @@ func (b *evidence) addNode(ctx context.Context, client *control.Client) {
 	}
 	once, cancel := context.WithTimeout(ctx, reportTime)
 	defer cancel()
-	text, err := client.Metrics(once)
+	text, err := cl.Metrics(once)
 	if err != nil {
 		b.miss("metrics.txt", err)
 		return
@@ -149,8 +150,8 @@ func (b *evidence) addNode(ctx context.Context, client *control.Client) {
 const reportTasks, reportEntries, reportEvents = 500, 500, 5000
 
 // bareTasks are the last tasks, without what they are run with.
-func bareTasks(ctx context.Context, client *control.Client) (*control.Tasks, error) {
-	list, err := client.TaskPage(ctx, control.TaskQuery{Newest: reportTasks})
+func bareTasks(ctx context.Context, cl *client.Client) (*api.Tasks, error) {
+	list, err := cl.TaskPage(ctx, client.TaskQuery{Newest: reportTasks})
 	if err != nil {
 		return nil, err
 	}
@@ -165,14 +166,14 @@ func bareTasks(ctx context.Context, client *control.Client) (*control.Tasks, err
 }
 
 // bareLog is the end of the log: what kinds of things were agreed on, and when.
-func bareLog(ctx context.Context, client *control.Client) (any, error) {
-	s, err := client.Status(ctx)
+func bareLog(ctx context.Context, cl *client.Client) (any, error) {
+	s, err := cl.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
 	from := uint64(max(0, position(s.Commit)-reportEntries))
-	entries := []*control.Entry{}
-	err = client.Log(ctx, from, false, func(e *control.Entry) error {
+	entries := []*api.Entry{}
+	err = cl.Log(ctx, from, false, func(e *api.Entry) error {
 		if e.Kind == "commands" { // the others' text is of hb's own making
 			e.Text = ""
 		}
@@ -183,24 +184,24 @@ func bareLog(ctx context.Context, client *control.Client) (any, error) {
 		return nil
 	})
 	return struct {
-		Entries []*control.Entry `json:"entries"`
+		Entries []*api.Entry `json:"entries"`
 	}{entries}, err
 }
 
-func lastEvents(ctx context.Context, client *control.Client) (any, error) {
-	events := []*control.Event{}
-	err := client.Events(ctx, control.EventQuery{Since: "0"}, func(e *control.Event, _ control.Place) error {
+func lastEvents(ctx context.Context, cl *client.Client) (any, error) {
+	events := []*api.Event{}
+	err := cl.Events(ctx, client.EventQuery{Since: "0"}, func(e *api.Event, _ client.Place) error {
 		events = append(events, bareEvent(e))
 		return nil
 	})
 	return struct {
-		Events []*control.Event `json:"events"`
+		Events []*api.Event `json:"events"`
 	}{events[max(0, len(events)-reportEvents):]}, err
 }
 
 // bareEvent cuts from an event about a task what may quote its command, directory or input: the
 // task's name, which tasks.json has, and the reason that follows the status.
-func bareEvent(e *control.Event) *control.Event {
+func bareEvent(e *api.Event) *api.Event {
 	switch e.Kind {
 	case "task-submitted":
 		e.Detail = redacted

@@ -3,9 +3,9 @@ package commands
 import (
 	"context"
 
-	"github.com/urfave/cli/v2"
+	"hb/core/client"
 
-	"hb/core/control"
+	"github.com/urfave/cli/v2"
 )
 
 func resumeCommand() *cli.Command {
@@ -34,15 +34,15 @@ func runResume(c *call) error {
 		if len(c.words) > 0 {
 			return usage("--cluster takes no member: %q", c.words[0])
 		}
-		return c.withNode(func(ctx context.Context, client *control.Client) error { return client.ResumeCluster(ctx) })
+		return c.withNode(func(ctx context.Context, cl *client.Client) error { return cl.ResumeCluster(ctx) })
 	}
 	if err := c.needsName(); err != nil {
 		return err
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	return client.Resume(ctx, first(c.words))
+	return cl.Resume(ctx, first(c.words))
 }

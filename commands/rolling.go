@@ -10,31 +10,32 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // runRolling runs a task on one member after the other, each drained before and checked
 // after, the leader last. The cluster does that, and this only watches; but as long as there
 // are members of an older hb, it is done from here.
-func runRolling(ctx context.Context, c *call, client *control.Client, spec control.Spec, wish <-chan struct{}) error {
-	status, err := client.Status(ctx)
+func runRolling(ctx context.Context, c *call, cl *client.Client, spec api.Spec, wish <-chan struct{}) error {
+	status, err := cl.Status(ctx)
 	switch {
 	case err != nil:
 		return betweenTasks(ctx, err)
 	case status.Features.Cluster >= int(core.FeaturesTurns):
-		return runTurns(ctx, c, client, spec, wish)
+		return runTurns(ctx, c, cl, spec, wish)
 	case c.Bool("reboot") || spec.Parallel > 1 || spec.At != nil || len(spec.After)+len(spec.AfterEnded) > 0:
 		return core.Faultf(core.CodeTaskLost, "with --drain --reboot, --parallel, --at and --after need the same hb on all members: %s have an older one", strings.Join(status.Features.HeldBackBy, ", "))
 	}
-	return runFromHere(ctx, c, client, spec, wish)
+	return runFromHere(ctx, c, cl, spec, wish)
 }
 
 // runFromHere stops at the first member that fails, and leaves that one drained: it is not as
 // it should be. A ^C, which is told by wish, cancels what runs and stops there, too.
-func runFromHere(ctx context.Context, c *call, client *control.Client, spec control.Spec, wish <-chan struct{}) error {
+func runFromHere(ctx context.Context, c *call, cl *client.Client, spec api.Spec, wish <-chan struct{}) error {
 	spec.All, spec.Parallel = false, 0
-	r := &rolling{c: c, client: client, spec: spec, wish: wish}
-	names, missing, err := rollingOrder(ctx, client, spec)
+	r := &rolling{c: c, client: cl, spec: spec, wish: wish}
+	names, missing, err := rollingOrder(ctx, cl, spec)
 	if err != nil {
 		return betweenTasks(ctx, err)
 	}
@@ -61,12 +62,12 @@ func runFromHere(ctx context.Context, c *call, client *control.Client, spec cont
 }
 
 // rollingOrder is which members have their turn, and which cannot.
-func rollingOrder(ctx context.Context, client *control.Client, spec control.Spec) (names, missing []string, err error) {
-	explanation, err := client.Explain(ctx, spec)
+func rollingOrder(ctx context.Context, cl *client.Client, spec api.Spec) (names, missing []string, err error) {
+	explanation, err := cl.Explain(ctx, spec)
 	if err != nil {
 		return nil, nil, err
 	}
-	leader, err := client.Leader(ctx, false)
+	leader, err := cl.Leader(ctx, false)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -96,8 +97,8 @@ func rollingOrder(ctx context.Context, client *control.Client, spec control.Spec
 // rolling is one run on a member after the other.
 type rolling struct {
 	c      *call
-	client *control.Client
-	spec   control.Spec
+	client *client.Client
+	spec   api.Spec
 	wish   <-chan struct{} // closed: the user wants it cancelled
 }
 
@@ -129,11 +130,11 @@ func (r *rolling) over(ctx context.Context, name string) error {
 }
 
 // there runs a task on one member, and is an error unless it succeeds.
-func (r *rolling) there(ctx context.Context, spec control.Spec, name string) error {
+func (r *rolling) there(ctx context.Context, spec api.Spec, name string) error {
 	if err := r.stopped(name); err != nil {
 		return err
 	}
-	id := control.MintTask().String()
+	id := api.MintTask().String()
 	spec.Task, spec.On = &id, name
 	if _, err := r.client.Submit(ctx, spec); err != nil {
 		return submitFault(ctx, id, err)

@@ -14,12 +14,13 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/cron"
 )
 
 func scheduleCommand() *cli.Command {
-	name := func(word, usage, description string, run func(*call, context.Context, *control.Client, string) error) *cli.Command {
+	name := func(word, usage, description string, run func(*call, context.Context, *client.Client, string) error) *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: plainWords(1, ofSchedule(run))}
 	}
 	show := name("show", "show a schedule, and when it is due next",
@@ -161,21 +162,21 @@ func runScheduleAdd(c *call) error {
 		return err
 	}
 	defer cargo.close()
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	c.warnOfUnrunnableHook(client, want.Spec.OnFailure)
-	if err := cargo.load(c, client, &want.Spec, false); err != nil {
+	c.warnOfUnrunnableHook(cl, want.Spec.OnFailure)
+	if err := cargo.load(c, cl, &want.Spec, false); err != nil {
 		return err
 	}
-	change := c.previewReplacement(client, want)
+	change := c.previewReplacement(cl, want)
 	ctx, done, err := c.answerContext()
 	if err != nil {
 		return err
 	}
 	defer done()
-	sc, err := client.AddSchedule(ctx, *want)
+	sc, err := cl.AddSchedule(ctx, *want)
 	var fault *core.Fault
 	if errors.As(err, &fault) && fault.Code == core.CodeUnheard && want.Spec.Name != "" {
 		return core.Faultf(fault.Code, "%s", fault.Message).WithHint("hb tasks defined lists them; %s", scheduleHint(want, c.words))
@@ -188,54 +189,12 @@ func runScheduleAdd(c *call) error {
 		return render.JSON(c.stdout, sc)
 	}
 	c.tellNext(sc)
-	c.tellUnknown(client, want)
+	c.tellUnknown(cl, want)
 	return nil
 }
 
-// wantedSchedule reads the flags and words of hb schedule add, and what its tasks bring
-// along. Of the words those stay that say what is run.
-func wantedSchedule(c *call) (*control.NewSchedule, *cargo, error) {
-	want := &control.NewSchedule{
-		Event: c.String("event"), Zone: c.String("tz"), Overlap: c.String("overlap"), CatchUp: c.String("catch-up"),
-		Within: c.Duration("within").Seconds(), Replace: c.Bool("replace"),
-	}
-	into := []*string{&want.Name, &want.Cron}
-	if want.Event != "" {
-		into = into[:1]
-	}
-	if len(c.words) < len(into) {
-		return nil, nil, usage("hb schedule add needs a name, and a cron line or --event").WithHint("hb schedule add rotate '*/5 * * * *' -- rotate")
-	}
-	for i, word := range into {
-		*word = c.words[i]
-	}
-	c.words = c.words[len(into):]
-	if err := inFront(want, c); err != nil {
-		return nil, nil, err
-	}
-	if len(c.words)+len(c.behind) == 0 && !c.IsSet("script") {
-		return nil, nil, usage("nothing to run").WithHint("%s", scheduleHint(want, []string{"CMD"}))
-	}
-	if err := unquoted(want, c); err != nil {
-		return nil, nil, err
-	}
-	if len(c.words) > 1 {
-		return nil, nil, usage("hb schedule add takes no further argument: %q", c.words[1]).WithHint("%s", scheduleHint(want, c.words))
-	}
-	spec, cargo, err := taskSpec(c)
-	if err != nil {
-		return nil, nil, err
-	}
-	if cargo.each != nil && cargo.each.count() == 0 {
-		cargo.close()
-		return nil, nil, core.Faultf(core.CodeBadInput, "--each %s: there are no lines, so the schedule would never run anything", c.String("each"))
-	}
-	want.Spec = *spec
-	return want, cargo, nil
-}
-
 // inFront refuses a cron line that stands where the name does, as it would in a crontab.
-func inFront(want *control.NewSchedule, c *call) error {
+func inFront(want *api.NewSchedule, c *call) error {
 	if _, err := cron.Parse(want.Name, "", cron.Cronie); want.Event != "" || err != nil {
 		return nil
 	}
@@ -249,7 +208,7 @@ func inFront(want *control.NewSchedule, c *call) error {
 
 // unquoted refuses a cron line whose fields are words of their own; a shell may have put
 // the names of files in the place of a *.
-func unquoted(want *control.NewSchedule, c *call) error {
+func unquoted(want *api.NewSchedule, c *call) error {
 	_, line := cron.CutZone(want.Cron)
 	if want.Event != "" || len(c.words) == 0 || len(strings.Fields(line)) != 1 || line[0] == '@' {
 		return nil
@@ -267,7 +226,7 @@ func unquoted(want *control.NewSchedule, c *call) error {
 }
 
 // scheduleHint shows where the command of a schedule stands.
-func scheduleHint(want *control.NewSchedule, command []string) string {
+func scheduleHint(want *api.NewSchedule, command []string) string {
 	when := []string{want.Name, want.Cron}
 	if want.Event != "" {
 		when = []string{want.Name, "--event", want.Event}
@@ -276,28 +235,28 @@ func scheduleHint(want *control.NewSchedule, command []string) string {
 }
 
 // ofSchedule makes an action of what is done with the schedule that is named.
-func ofSchedule(run func(*call, context.Context, *control.Client, string) error) func(*call) error {
+func ofSchedule(run func(*call, context.Context, *client.Client, string) error) func(*call) error {
 	return func(c *call) error {
 		if len(c.words) == 0 {
 			return usage("%s needs the name of a schedule", c.name()).WithHint("hb schedule list lists them")
 		}
-		ctx, client, done, err := c.asking()
+		ctx, cl, done, err := c.asking()
 		if err != nil {
 			return err
 		}
 		defer done()
-		return run(c, ctx, client, c.words[0])
+		return run(c, ctx, cl, c.words[0])
 	}
 }
 
-func changing(word string) func(*call, context.Context, *control.Client, string) error {
-	return func(_ *call, ctx context.Context, client *control.Client, name string) error {
-		return client.ChangeSchedule(ctx, name, word)
+func changing(word string) func(*call, context.Context, *client.Client, string) error {
+	return func(_ *call, ctx context.Context, cl *client.Client, name string) error {
+		return cl.ChangeSchedule(ctx, name, word)
 	}
 }
 
-func runScheduleRun(c *call, ctx context.Context, client *control.Client, name string) error {
-	got, err := client.RunSchedule(ctx, name)
+func runScheduleRun(c *call, ctx context.Context, cl *client.Client, name string) error {
+	got, err := cl.RunSchedule(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -305,12 +264,12 @@ func runScheduleRun(c *call, ctx context.Context, client *control.Client, name s
 }
 
 func runScheduleList(c *call) error {
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	list, err := client.Schedules(ctx)
+	list, err := cl.Schedules(ctx)
 	if err != nil {
 		return err
 	}
@@ -343,7 +302,7 @@ func runScheduleList(c *call) error {
 }
 
 // whenOf says what makes a schedule due.
-func whenOf(sc *control.Schedule) string {
+func whenOf(sc *api.Schedule) string {
 	if sc.Event != nil {
 		return "at " + *sc.Event
 	}
@@ -354,7 +313,7 @@ func whenOf(sc *control.Schedule) string {
 }
 
 // endOf says how the last task of a schedule that has ended did.
-func endOf(sc *control.Schedule) string {
+func endOf(sc *api.Schedule) string {
 	switch {
 	case sc.Ended == nil:
 		return ""
@@ -364,7 +323,7 @@ func endOf(sc *control.Schedule) string {
 	return sc.Ended.Status
 }
 
-func nextOf(c *call, sc *control.Schedule) string {
+func nextOf(c *call, sc *api.Schedule) string {
 	switch {
 	case sc.Paused:
 		return "paused"
@@ -374,13 +333,13 @@ func nextOf(c *call, sc *control.Schedule) string {
 	return c.when(&sc.Next[0])
 }
 
-func runScheduleShow(c *call, ctx context.Context, client *control.Client, name string) error {
-	sc, err := client.Schedule(ctx, name)
+func runScheduleShow(c *call, ctx context.Context, cl *client.Client, name string) error {
+	sc, err := cl.Schedule(ctx, name)
 	if err != nil {
 		return err
 	}
 	if c.Bool("toml") {
-		return c.printExported([]control.Schedule{*sc})
+		return c.printExported([]api.Schedule{*sc})
 	}
 	if c.isJSON() {
 		return render.JSON(c.stdout, sc)
@@ -440,7 +399,7 @@ func (c *call) length(seconds float64) string {
 }
 
 // factsOf lists what a task is to be, for people.
-func (c *call) factsOf(s *control.Spec) (facts [][2]string) {
+func (c *call) factsOf(s *api.Spec) (facts [][2]string) {
 	add := func(name, value string) {
 		if value != "" {
 			facts = append(facts, [2]string{name, value})

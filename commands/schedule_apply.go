@@ -12,7 +12,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/ledger"
 )
 
@@ -69,8 +70,8 @@ file.`,
 
 // scheduleChanges is the shape hb.schedule-changes/1.
 type scheduleChanges struct {
-	Schema  string                   `json:"schema"`
-	Changes []control.ScheduleChange `json:"changes"`
+	Schema  string               `json:"schema"`
+	Changes []api.ScheduleChange `json:"changes"`
 }
 
 // removed is the change of a schedule that a file no longer has.
@@ -84,28 +85,28 @@ func runScheduleApply(c *call) error {
 	if err != nil {
 		return err
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	wanted, changes, err := file.compare(c, client)
+	wanted, changes, err := file.compare(c, cl)
 	if err != nil {
 		return err
 	}
-	there, err := asked(c, client.Schedules)
+	there, err := asked(c, cl.Schedules)
 	if err != nil {
 		return err
 	}
 	for _, sc := range there.Schedules {
 		if _, stays := wanted[sc.Name]; !stays && file.has(sc) {
-			changes = append(changes, control.ScheduleChange{Schema: "hb.schedule-change/1", Change: removed, Schedule: sc})
+			changes = append(changes, api.ScheduleChange{Schema: "hb.schedule-change/1", Change: removed, Schedule: sc})
 		}
 	}
-	var all []*control.NewSchedule
+	var all []*api.NewSchedule
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		all = append(all, wanted[name])
 	}
-	c.tellUnknown(client, all...)
+	c.tellUnknown(cl, all...)
 	for _, change := range changes {
 		c.warnOfNewOwner(&change)
 	}
@@ -116,7 +117,7 @@ func runScheduleApply(c *call) error {
 		return exit(1)
 	}
 	for i, change := range changes {
-		if err := carryOut(c, client, change, wanted); err != nil {
+		if err := carryOut(c, cl, change, wanted); err != nil {
 			return errors.Join(c.printChanges(changes[:i], nil), err)
 		}
 	}
@@ -124,7 +125,7 @@ func runScheduleApply(c *call) error {
 }
 
 // has reports whether a schedule belongs to the file.
-func (f *scheduleFile) has(sc control.Schedule) bool {
+func (f *scheduleFile) has(sc api.Schedule) bool {
 	return f.group != "" && orEmpty(sc.Group) == f.group && !sc.Foreign
 }
 
@@ -141,12 +142,12 @@ func asked[T any](c *call, ask func(context.Context) (T, error)) (T, error) {
 
 // compare reads all schedules of a file, and has the cluster say what each would change. All
 // that is wrong is told before anything is changed.
-func (f *scheduleFile) compare(c *call, client *control.Client) (map[string]*control.NewSchedule, []control.ScheduleChange, error) {
-	wanted := map[string]*control.NewSchedule{}
-	var changes []control.ScheduleChange
+func (f *scheduleFile) compare(c *call, cl *client.Client) (map[string]*api.NewSchedule, []api.ScheduleChange, error) {
+	wanted := map[string]*api.NewSchedule{}
+	var changes []api.ScheduleChange
 	var faults []error
 	for _, name := range slices.Sorted(maps.Keys(f.schedules)) {
-		made, change, err := f.compareOne(c, client, name)
+		made, change, err := f.compareOne(c, cl, name)
 		var fault *core.Fault
 		switch {
 		case errors.As(err, &fault) && (fault.Code == core.CodeNoNode || fault.Code == core.CodeNoQuorum || fault.Code == core.CodeTimeout):
@@ -162,17 +163,17 @@ func (f *scheduleFile) compare(c *call, client *control.Client) (map[string]*con
 	return wanted, changes, c.tellAll(faults)
 }
 
-func (f *scheduleFile) compareOne(c *call, client *control.Client, name string) (*control.NewSchedule, *control.ScheduleChange, error) {
+func (f *scheduleFile) compareOne(c *call, cl *client.Client, name string) (*api.NewSchedule, *api.ScheduleChange, error) {
 	made, err := f.define(name)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer made.cargo.close()
-	if err := made.cargo.load(c, client, &made.Spec, false); err != nil {
+	if err := made.cargo.load(c, cl, &made.Spec, false); err != nil {
 		return nil, nil, err
 	}
-	change, err := asked(c, func(ctx context.Context) (*control.ScheduleChange, error) {
-		return client.CheckSchedule(ctx, *made.NewSchedule)
+	change, err := asked(c, func(ctx context.Context) (*api.ScheduleChange, error) {
+		return cl.CheckSchedule(ctx, *made.NewSchedule)
 	})
 	var fault *core.Fault
 	if errors.As(err, &fault) && fault.Code != core.CodeNoNode && fault.Code != core.CodeNoQuorum && fault.Code != core.CodeTimeout {
@@ -186,13 +187,13 @@ func (f *scheduleFile) compareOne(c *call, client *control.Client, name string) 
 }
 
 // carryOut has the cluster take one change.
-func carryOut(c *call, client *control.Client, change control.ScheduleChange, wanted map[string]*control.NewSchedule) error {
+func carryOut(c *call, cl *client.Client, change api.ScheduleChange, wanted map[string]*api.NewSchedule) error {
 	name := change.Schedule.Name
-	_, err := asked(c, func(ctx context.Context) (*control.Schedule, error) {
+	_, err := asked(c, func(ctx context.Context) (*api.Schedule, error) {
 		if change.Change != removed {
-			return client.AddSchedule(ctx, *wanted[name])
+			return cl.AddSchedule(ctx, *wanted[name])
 		}
-		err := client.ChangeSchedule(ctx, name, "remove")
+		err := cl.ChangeSchedule(ctx, name, "remove")
 		var fault *core.Fault
 		if errors.As(err, &fault) && fault.Code == core.CodeUnheard {
 			err = nil // somebody else was faster
@@ -204,9 +205,9 @@ func carryOut(c *call, client *control.Client, change control.ScheduleChange, wa
 
 // printChanges prints a line for each change, and for people below it, if the schedules of
 // before are given, the keys that differ.
-func (c *call) printChanges(changes []control.ScheduleChange, before []control.Schedule) error {
+func (c *call) printChanges(changes []api.ScheduleChange, before []api.Schedule) error {
 	if c.isJSON() {
-		doc := scheduleChanges{Schema: "hb.schedule-changes/1", Changes: append([]control.ScheduleChange{}, changes...)}
+		doc := scheduleChanges{Schema: "hb.schedule-changes/1", Changes: append([]api.ScheduleChange{}, changes...)}
 		records := []any{}
 		for _, change := range changes {
 			records = append(records, change)
@@ -221,7 +222,7 @@ func (c *call) printChanges(changes []control.ScheduleChange, before []control.S
 		if _, err := fmt.Fprintln(c.stdout, change.Change+between+change.Schedule.Name); err != nil {
 			return err
 		}
-		was := slices.IndexFunc(before, func(sc control.Schedule) bool { return sc.Name == change.Schedule.Name })
+		was := slices.IndexFunc(before, func(sc api.Schedule) bool { return sc.Name == change.Schedule.Name })
 		if was < 0 || change.Change != ledger.ScheduleReplaced || c.form == "plain" {
 			continue
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 // tomlFlag is on the commands that show schedules.
@@ -21,11 +21,11 @@ func tomlFlag() []cli.Flag {
 
 // exported writes schedules as a file that hb schedule apply reads to the same. The group
 // stands in it if all are of the same one.
-func exported(schedules []control.Schedule) string {
+func exported(schedules []api.Schedule) string {
 	var b strings.Builder
 	if len(schedules) > 0 && schedules[0].Group != nil {
 		group := *schedules[0].Group
-		if !slices.ContainsFunc(schedules, func(sc control.Schedule) bool { return orEmpty(sc.Group) != group }) {
+		if !slices.ContainsFunc(schedules, func(sc api.Schedule) bool { return orEmpty(sc.Group) != group }) {
 			fmt.Fprintf(&b, "group = %s\n", quoted(group))
 		}
 	}
@@ -43,7 +43,7 @@ func exported(schedules []control.Schedule) string {
 }
 
 // settings are the keys of a schedule, a line each.
-func settings(sc *control.Schedule) []string {
+func settings(sc *api.Schedule) []string {
 	s := &settingList{}
 	s.text("cron", orEmpty(sc.Cron))
 	if sc.Zone != "UTC" {
@@ -105,7 +105,7 @@ func (s *settingList) seconds(key string, seconds float64) {
 
 // command says what is run. What only the cluster has, or no text can hold, has a line that
 // hb schedule apply refuses until somebody has put the right one in its place.
-func (s *settingList) command(sc *control.Schedule) {
+func (s *settingList) command(sc *api.Schedule) {
 	t := &sc.Spec
 	name := t.Name
 	switch {
@@ -140,7 +140,7 @@ func (s *settingList) command(sc *control.Schedule) {
 }
 
 // task has the rest of what a task is to be, in the order of the flags.
-func (s *settingList) task(t *control.Spec) {
+func (s *settingList) task(t *api.Spec) {
 	s.text("on", t.On)
 	s.list("where", t.Where)
 	s.flag("once", t.Once && t.On == "" && !t.All)
@@ -215,7 +215,7 @@ func quotedList(words []string) string {
 }
 
 // printExported prints schedules as a file.
-func (c *call) printExported(schedules []control.Schedule) error {
+func (c *call) printExported(schedules []api.Schedule) error {
 	if c.isJSON() || c.form == "plain" {
 		return usage("--toml is a form of its own: without -o and --json").WithHint("--json alone prints the same for programs")
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
-	"hb/core/control"
 	"hb/core/items"
 	"hb/core/textfile"
 	"hb/netutil"
@@ -38,7 +38,7 @@ type scheduleFile struct {
 
 // defined is a schedule of a file, and what its tasks bring along.
 type defined struct {
-	*control.NewSchedule
+	*api.NewSchedule
 	cargo *cargo
 }
 

@@ -4,15 +4,16 @@ import (
 	"context"
 	"fmt"
 
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // previewReplacement returns what --replace would change, or nil if that is not asked or not known.
-func (c *call) previewReplacement(client *control.Client, want *control.NewSchedule) *control.ScheduleChange {
+func (c *call) previewReplacement(cl *client.Client, want *api.NewSchedule) *api.ScheduleChange {
 	if !want.Replace || c.quiet {
 		return nil
 	}
-	change, err := asked(c, func(ctx context.Context) (*control.ScheduleChange, error) { return client.CheckSchedule(ctx, *want) })
+	change, err := asked(c, func(ctx context.Context) (*api.ScheduleChange, error) { return cl.CheckSchedule(ctx, *want) })
 	if err != nil {
 		return nil // the request that follows reports it
 	}
@@ -20,7 +21,7 @@ func (c *call) previewReplacement(client *control.Client, want *control.NewSched
 }
 
 // warnOfNewOwner warns if a change, which may be nil, takes a schedule from another user.
-func (c *call) warnOfNewOwner(change *control.ScheduleChange) {
+func (c *call) warnOfNewOwner(change *api.ScheduleChange) {
 	if change == nil || change.FormerOwner == "" {
 		return
 	}

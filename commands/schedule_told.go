@@ -10,13 +10,14 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/cron"
 )
 
 // tellNext says when a schedule that was just set is due, by the clocks that its line
 // means: so that a wrong zone or a day too many shows at once.
-func (c *call) tellNext(sc *control.Schedule) {
+func (c *call) tellNext(sc *api.Schedule) {
 	if c.quiet || sc.Cron == nil {
 		return
 	}
@@ -30,14 +31,14 @@ func (c *call) tellNext(sc *control.Schedule) {
 
 // tellUnknown warns of schedules that wait for the end of something that nobody knows: its name
 // may be misspelt, and then they never run. It may also come later, so it is no fault.
-func (c *call) tellUnknown(client *control.Client, wanted ...*control.NewSchedule) {
+func (c *call) tellUnknown(cl *client.Client, wanted ...*api.NewSchedule) {
 	var known []string
 	for _, want := range wanted {
 		for _, name := range awaitedNames(want.Event) {
 			if known == nil {
-				known = c.knownNames(client, wanted)
+				known = c.knownNames(cl, wanted)
 			}
-			if c.quiet || len(known) == 0 || slices.Contains(known, name) || c.hasRun(client, name) {
+			if c.quiet || len(known) == 0 || slices.Contains(known, name) || c.hasRun(cl, name) {
 				continue
 			}
 			fmt.Fprintf(c.stderr, "hb: %s waits for %s, but no task or schedule has that name yet\n", render.Safe(want.Name), render.Safe(name))
@@ -59,18 +60,18 @@ func awaitedNames(event string) []string {
 
 // knownNames are those of the wanted schedules, of all that the cluster has, of what they run,
 // and of the tasks that members define; none if the cluster does not answer.
-func (c *call) knownNames(client *control.Client, wanted []*control.NewSchedule) (names []string) {
-	add := func(schedule string, spec *control.Spec) {
+func (c *call) knownNames(cl *client.Client, wanted []*api.NewSchedule) (names []string) {
+	add := func(schedule string, spec *api.Spec) {
 		names = append(names, schedule, spec.Name)
 		if spec.Name == "" && len(spec.Argv) > 0 {
 			names = append(names, path.Base(spec.Argv[0]))
 		}
 	}
-	there, err := asked(c, client.Schedules)
+	there, err := asked(c, cl.Schedules)
 	if err != nil {
 		return nil
 	}
-	defined, err := asked(c, client.Defined)
+	defined, err := asked(c, cl.Defined)
 	if err != nil {
 		return nil
 	}
@@ -87,9 +88,9 @@ func (c *call) knownNames(client *control.Client, wanted []*control.NewSchedule)
 }
 
 // hasRun reports whether there is a task of a name; true also if nobody can tell.
-func (c *call) hasRun(client *control.Client, name string) bool {
-	page, err := asked(c, func(ctx context.Context) (*control.Tasks, error) {
-		return client.TaskPage(ctx, control.TaskQuery{Name: name, Newest: 1})
+func (c *call) hasRun(cl *client.Client, name string) bool {
+	page, err := asked(c, func(ctx context.Context) (*api.Tasks, error) {
+		return cl.TaskPage(ctx, client.TaskQuery{Name: name, Newest: 1})
 	})
 	return err != nil || len(page.Tasks) > 0
 }

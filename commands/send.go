@@ -16,8 +16,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/bundle"
-	"hb/core/control"
+	"hb/core/client"
 	"hb/core/items"
 	"hb/core/textfile"
 	"hb/netutil"
@@ -125,9 +126,9 @@ func (g *cargo) close() {
 
 // load sends all of it to the node, and names it in the task's spec. Who waits for the task
 // gets 125 when that fails, which is no task's own exit code.
-func (g *cargo) load(c *call, client *control.Client, spec *control.Spec, wait bool) error {
+func (g *cargo) load(c *call, cl *client.Client, spec *api.Spec, wait bool) error {
 	if g.own {
-		spec.Files = &control.Blob{}
+		spec.Files = &api.Blob{}
 	}
 	return c.unlessEnded(func(ctx context.Context) (err error) {
 		if len(g.items) > 0 && (g.each == nil || g.each.files == nil) {
@@ -135,18 +136,18 @@ func (g *cargo) load(c *call, client *control.Client, spec *control.Spec, wait b
 			if err != nil {
 				return err
 			}
-			if spec.Files, err = keep(ctx, c, client, size, func(w io.Writer) error { return bundle.Pack(w, g.items) }); err != nil {
+			if spec.Files, err = keep(ctx, c, cl, size, func(w io.Writer) error { return bundle.Pack(w, g.items) }); err != nil {
 				return notOfTask(err, wait)
 			}
 		}
 		if g.input != nil {
-			spec.Input, err = keep(ctx, c, client, -1, func(w io.Writer) error {
+			spec.Input, err = keep(ctx, c, cl, -1, func(w io.Writer) error {
 				_, err := io.Copy(w, g.input)
 				return err
 			})
 		}
 		if err == nil && g.each != nil {
-			err = g.each.load(ctx, c, client, spec, g.items)
+			err = g.each.load(ctx, c, cl, spec, g.items)
 		}
 		return notOfTask(err, wait)
 	})
@@ -162,10 +163,10 @@ func notOfTask(err error, wait bool) error {
 }
 
 // keep has the node keep what is written, and shows how far that is.
-func keep(ctx context.Context, c *call, client *control.Client, size int64, write func(io.Writer) error) (*control.Blob, error) {
+func keep(ctx context.Context, c *call, cl *client.Client, size int64, write func(io.Writer) error) (*api.Blob, error) {
 	shown := c.newMoving("sent", size)
 	defer shown.end()
-	got, err := client.Keep(ctx, size, func(w io.Writer) error { return write(shown.into(w)) })
+	got, err := cl.Keep(ctx, size, func(w io.Writer) error { return write(shown.into(w)) })
 	var fault *core.Fault
 	if errors.As(err, &fault) && size > 0 && !shown.any() && (fault.Code == core.CodeBadInput || fault.Code == core.CodeBusy) {
 		return nil, &core.Fault{Code: fault.Code, Message: amount(size) + " would be sent: " + fault.Message, Hint: fault.Hint}
@@ -175,7 +176,7 @@ func keep(ctx context.Context, c *call, client *control.Client, size int64, writ
 
 // readStdin reads what is to be the task's standard input. The spec gets it where there is
 // room.
-func (g *cargo) readStdin(c *call, spec *control.Spec) error {
+func (g *cargo) readStdin(c *call, spec *api.Spec) error {
 	room := maxWords
 	for _, word := range slices.Concat(spec.Argv, spec.Args, spec.Env) {
 		room -= len(word)
@@ -209,7 +210,7 @@ func (i input) Read(b []byte) (int, error) {
 // unpack writes a script, its first word, where the interpreter can read it, which is
 // the next, and leaves no file behind: the name goes before the script begins. What a
 // shell complains of begins with $0: the script's name, not its text.
-const unpack = control.ScriptPrefix + ` && exec 3<"$f" && rm -f "$f" || exit 125; shift
+const unpack = api.ScriptPrefix + ` && exec 3<"$f" && rm -f "$f" || exit 125; shift
 command -v "$1" >/dev/null || { echo "$0: its interpreter $1 is not there" >&2; exit 127; }
 exec "$@"`
 
@@ -226,7 +227,7 @@ const (
 
 // readScript makes a task of a file's contents: its interpreter is that of its
 // first line, or sh.
-func (g *cargo) readScript(spec *control.Spec, file string, args []string) error {
+func (g *cargo) readScript(spec *api.Spec, file string, args []string) error {
 	text, whole, err := scriptText(file)
 	if err != nil {
 		return err

@@ -12,7 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/ledger"
 )
 
@@ -77,7 +78,7 @@ func runSet(c *call) error {
 	if len(value) > ledger.MaxValueBytes {
 		return core.Faultf(core.CodeBadInput, "%s: more than %d bytes, the most that a value can have", c.words[0], ledger.MaxValueBytes)
 	}
-	want := control.NewValue{Key: c.words[0], Value: string(value), IfIndex: c.String("if-index"), IfAbsent: c.Bool("if-absent"), Secret: secret}
+	want := api.NewValue{Key: c.words[0], Value: string(value), IfIndex: c.String("if-index"), IfAbsent: c.Bool("if-absent"), Secret: secret}
 	// Text of many characters that JSON escapes would be too long for a request.
 	if quoted, err := json.Marshal(want.Value); err != nil || !utf8.Valid(value) || len(quoted) > 2*len(value)+2 {
 		want.Value, want.Base64 = "", base64.StdEncoding.EncodeToString(value)
@@ -110,9 +111,9 @@ func (c *call) valueOf(word string) ([]byte, error) {
 }
 
 // change sets or unsets a value; with --json it prints what is there then.
-func (c *call) change(want control.NewValue, unset bool) error {
-	return c.withNode(func(ctx context.Context, client *control.Client) error {
-		values, err := client.SetValue(ctx, want, unset)
+func (c *call) change(want api.NewValue, unset bool) error {
+	return c.withNode(func(ctx context.Context, cl *client.Client) error {
+		values, err := cl.SetValue(ctx, want, unset)
 		if err != nil || !c.isJSON() {
 			return err
 		}

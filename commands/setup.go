@@ -15,8 +15,8 @@ import (
 
 	"hb/commands/doctor"
 	"hb/core"
+	"hb/core/client"
 	"hb/core/config"
-	"hb/core/control"
 	"hb/netutil"
 )
 
@@ -218,14 +218,14 @@ func (s *setup) start() error {
 	if socket == "" {
 		socket = config.DefaultSocket(os.Getuid(), os.Getenv)
 	}
-	return s.untilMember(control.NewClient(socket))
+	return s.untilMember(client.New(socket))
 }
 
 // untilMember waits until the node that was started is a member.
-func (s *setup) untilMember(client *control.Client) error {
+func (s *setup) untilMember(cl *client.Client) error {
 	ctx, cancel := s.limited(startLimit)
 	defer cancel()
-	if err := client.Wait(ctx, []string{"ready"}); err != nil {
+	if err := cl.Wait(ctx, []string{"ready"}); err != nil {
 		return core.Faultf(core.CodeTimeout, "the node was started, and is not a usable member yet: %v", err).
 			WithHint("hb doctor tells what is wrong, journalctl -u %s what the node says", unit)
 	}

@@ -105,12 +105,12 @@ func runSnapshotSave(c *call) error {
 	if len(c.words) == 0 {
 		return usage("hb snapshot save needs a file, or - for the standard output")
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	file, err := client.Snapshot(ctx, c.Bool("stale"))
+	file, err := cl.Snapshot(ctx, c.Bool("stale"))
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"hb/commands/doctor/judge"
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/hostlist"
 	"hb/core/runnerd"
 )
@@ -35,19 +35,19 @@ Examples:
 }
 
 func runStatus(c *call) error {
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	s, err := client.Status(ctx)
+	s, err := cl.Status(ctx)
 	if err != nil {
 		return err
 	}
 	if c.form == "table" {
-		var members []control.Member
+		var members []api.Member
 		if s.Health == "degraded" || s.Survives < (len(s.Voters)-1)/2 { // the reason is somewhere among them
-			if all, err := client.Members(ctx); err == nil {
+			if all, err := cl.Members(ctx); err == nil {
 				members = all.Members
 			}
 		}
@@ -60,7 +60,7 @@ func runStatus(c *call) error {
 }
 
 // statusPage is what is told of a node, and of the members where they are known.
-func statusPage(s *control.Status, members []control.Member) [][2]string {
+func statusPage(s *api.Status, members []api.Member) [][2]string {
 	leader := "none known"
 	if s.Leader.ID != nil {
 		leader = fmt.Sprintf("%s (%s), term %s", orEmpty(s.Leader.Name), *s.Leader.ID, orEmpty(s.Term))
@@ -144,7 +144,7 @@ func statusPage(s *control.Status, members []control.Member) [][2]string {
 	return page
 }
 
-func votersLine(s *control.Status) string {
+func votersLine(s *api.Status) string {
 	if len(s.Voters) == 0 {
 		return "none known"
 	}
@@ -177,7 +177,7 @@ func zeroed(position *string) string {
 }
 
 // pausedText says that the cluster is paused. It returns "" if it is not.
-func pausedText(s *control.Status) string {
+func pausedText(s *api.Status) string {
 	if !s.Paused {
 		return ""
 	}

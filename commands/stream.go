@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/client"
 )
 
 // streamFlags are those of every command that goes on by itself.
@@ -28,7 +28,7 @@ var errEnough = errors.New("enough")
 
 // stream is one run of a command that goes on by itself.
 type stream struct {
-	client *control.Client
+	client *client.Client
 	left   int // records until the end; negative: no end
 	bound  bool
 }
@@ -45,12 +45,12 @@ func (c *call) newStream() (*stream, error) {
 	if c.IsSet("for") && c.Duration("for") <= 0 {
 		return nil, usage("--for %v: must be positive", core.FormatDuration(c.Duration("for")))
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return nil, err
 	}
-	client.NoReconnect = c.Bool("no-reconnect")
-	s.client = client
+	cl.NoReconnect = c.Bool("no-reconnect")
+	s.client = cl
 	return s, nil
 }
 
@@ -124,7 +124,7 @@ const watchPause = 500 * time.Millisecond
 
 // watch looks at a view again and again, and shows it whenever it is another.
 // look gives what to show as a string to compare, and how to show it.
-func (c *call) watch(look func(ctx context.Context, client *control.Client) (string, func() error, error)) error {
+func (c *call) watch(look func(ctx context.Context, cl *client.Client) (string, func() error, error)) error {
 	s, err := c.newStream()
 	if err != nil {
 		return err

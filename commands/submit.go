@@ -10,7 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hostlist"
 	"hb/core/wire"
 )
@@ -98,31 +99,31 @@ func runSubmit(c *call, wait bool) error {
 	if cargo.each != nil && spec.Array == 0 {
 		return noLines(c)
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	c.warnOfUnrunnableHook(client, spec.OnFailure)
+	c.warnOfUnrunnableHook(cl, spec.OnFailure)
 	if c.Bool("dry-run") {
 		c.printFilled(spec, cargo.each)
-		return dryRun(c, client, *spec)
+		return dryRun(c, cl, *spec)
 	}
 	if c.Bool("explain") {
-		if err := explain(c, client, *spec); err != nil {
+		if err := explain(c, cl, *spec); err != nil {
 			return err
 		}
 	}
-	if err := checkFailureLine(c, client, spec.OnFailure); err != nil {
+	if err := checkFailureLine(c, cl, spec.OnFailure); err != nil {
 		return err
 	}
-	if err := cargo.load(c, client, spec, wait); err != nil {
+	if err := cargo.load(c, cl, spec, wait); err != nil {
 		return err
 	}
 	defer c.warnOfUnreadInput() // by then a slow writer has written
-	id := control.MintTask().String()
+	id := api.MintTask().String()
 	spec.Task = &id
 	if wait {
-		return fetchAfter(c, client, id, runAndWait(c, client, *spec, cargo))
+		return fetchAfter(c, cl, id, runAndWait(c, cl, *spec, cargo))
 	}
 	ctx, cancel, err := c.answerContext()
 	if c.Bool("block") {
@@ -131,21 +132,21 @@ func runSubmit(c *call, wait bool) error {
 		return err
 	}
 	defer cancel()
-	taken := c.sayNoLeader(ctx, client)
-	got, err := submitWhenTaken(ctx, c, client, *spec)
+	taken := c.sayNoLeader(ctx, cl)
+	got, err := submitWhenTaken(ctx, c, cl, *spec)
 	taken()
 	if err != nil {
 		return err
 	}
 	if spec.At != nil && got.Task != id {
-		c.tellFirst(ctx, client, got.Task)
+		c.tellFirst(ctx, cl, got.Task)
 	}
 	return c.printMade(got)
 }
 
 // checkFailureLine refuses a command line for --on-failure while the cluster has members
 // that would take it for the name of one program.
-func checkFailureLine(c *call, client *control.Client, command string) error {
+func checkFailureLine(c *call, cl *client.Client, command string) error {
 	if !strings.Contains(command, " ") {
 		return nil
 	}
@@ -154,7 +155,7 @@ func checkFailureLine(c *call, client *control.Client, command string) error {
 		return err
 	}
 	defer cancel()
-	status, err := client.Status(ctx)
+	status, err := cl.Status(ctx)
 	if err != nil || status.Features.Cluster >= int(core.FeaturesFailureLine) {
 		return err
 	}
@@ -163,8 +164,8 @@ func checkFailureLine(c *call, client *control.Client, command string) error {
 }
 
 // taskSpec reads the flags and words of submit and run, and what the task brings along.
-func taskSpec(c *call) (*control.Spec, *cargo, error) {
-	spec := &control.Spec{
+func taskSpec(c *call) (*api.Spec, *cargo, error) {
+	spec := &api.Spec{
 		On: c.String("on"), Where: c.StringSlice("where"), Once: c.Bool("once"),
 		Retries: uint32(min(c.Uint("retries"), 1<<20)), TimeLimit: c.Duration("time-limit").Seconds(),
 		Key: c.String("key"), Env: c.StringSlice("env"), Cwd: c.String("cwd"),
@@ -242,7 +243,7 @@ func taskSpec(c *call) (*control.Spec, *cargo, error) {
 
 // escape has the words of a task arrive byte by byte where some are not UTF-8, as names
 // of files from older machines are.
-func escape(spec *control.Spec) {
+func escape(spec *api.Spec) {
 	words := [][]string{{spec.Cwd}, spec.Argv, spec.Args, spec.Env}
 	if utf8.ValidString(strings.Join(slices.Concat(words...), "")) {
 		return
@@ -256,7 +257,7 @@ func escape(spec *control.Spec) {
 }
 
 // elementFlags reads the flags of tasks with elements.
-func elementFlags(c *call, spec *control.Spec) (err error) {
+func elementFlags(c *call, spec *api.Spec) (err error) {
 	spec.All, spec.SkipDown, spec.Rerun = c.Bool("all"), c.Bool("skip-down"), c.Bool("rerun")
 	spec.Parallel, spec.OnFailure = uint32(min(c.Uint("parallel"), 1<<20)), c.String("on-failure")
 	if spec.Array, err = parseArray(c.String("array")); err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
+	"hb/core/api"
 	"hb/core/config"
-	"hb/core/control"
 )
 
 func tagCommand() *cli.Command {
@@ -63,18 +63,18 @@ func runTag(c *call) error {
 			return usage("%s is both set and removed", k)
 		}
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	tags := &control.Tags{Schema: "hb.tags/1"}
+	tags := &api.Tags{Schema: "hb.tags/1"}
 	if len(c.words) > 0 {
-		tags, err = client.SetTags(ctx, set, drop)
+		tags, err = cl.SetTags(ctx, set, drop)
 	} else {
-		var list *control.Members
-		if list, err = client.Members(ctx); err == nil {
-			self := slices.IndexFunc(list.Members, func(m control.Member) bool { return m.Self })
+		var list *api.Members
+		if list, err = cl.Members(ctx); err == nil {
+			self := slices.IndexFunc(list.Members, func(m api.Member) bool { return m.Self })
 			tags.Tags = list.Members[self].Tags
 		}
 	}

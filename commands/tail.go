@@ -9,7 +9,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // tailLength is how much of the end of each stream a task's record keeps.
@@ -24,7 +25,7 @@ type tails struct {
 }
 
 // add takes a piece of output.
-func (t *tails) add(piece *control.Output) {
+func (t *tails) add(piece *api.Output) {
 	if piece.Attempt != t.attempt || t.ends == nil {
 		t.attempt, t.gaps, t.ends = piece.Attempt, 0, map[string][]byte{}
 	}
@@ -34,7 +35,7 @@ func (t *tails) add(piece *control.Output) {
 }
 
 // missing says whether the task printed something after that.
-func (t *tails) missing(task *control.Task) bool {
+func (t *tails) missing(task *api.Task) bool {
 	if task.Result == nil {
 		return false
 	}
@@ -46,13 +47,13 @@ func (t *tails) missing(task *control.Task) bool {
 }
 
 // whole says whether all that the task printed, in its last attempt, was printed here.
-func (t *tails) whole(task *control.Task) bool {
+func (t *tails) whole(task *api.Task) bool {
 	return task == nil || t.gaps == 0 && !t.missing(task)
 }
 
 // verdictOn is the verdict on a task, but for one that has succeeded and whose output
 // did not all get here: a shell that reads it has to notice.
-func verdictOn(task *control.Task, whole bool) error {
+func verdictOn(task *api.Task, whole bool) error {
 	if err := verdict(task); err != nil || whole {
 		return err
 	}
@@ -62,7 +63,7 @@ func verdictOn(task *control.Task, whole bool) error {
 
 // complete prints what is missing where the record has it: all of a short output is
 // there, though its member's disk was full or has kept it no longer.
-func (t *tails) complete(task *control.Task, print func(*control.Output) error) error {
+func (t *tails) complete(task *api.Task, print func(*api.Output) error) error {
 	if task == nil || !t.missing(task) {
 		return nil
 	}
@@ -81,7 +82,7 @@ func (t *tails) complete(task *control.Task, print func(*control.Output) error) 
 		if !is || rest == "" || !whole {
 			continue
 		}
-		if err := print(&control.Output{Attempt: last, Stream: kept.stream, Data: []byte(rest)}); err != nil {
+		if err := print(&api.Output{Attempt: last, Stream: kept.stream, Data: []byte(rest)}); err != nil {
 			return err
 		}
 	}
@@ -89,27 +90,27 @@ func (t *tails) complete(task *control.Task, print func(*control.Output) error) 
 }
 
 // warn tells a person that the output is not all there.
-func (t *tails) warn(ctx context.Context, c *call, client *control.Client, task *control.Task) {
+func (t *tails) warn(ctx context.Context, c *call, cl *client.Client, task *api.Task) {
 	if task == nil || c.quiet || !t.missing(task) {
 		return
 	}
 	why := whyMissing(task, time.Now())
-	if name := awayWith(ctx, client, task); name != "" {
+	if name := awayWith(ctx, cl, task); name != "" {
 		why = fmt.Sprintf("it is on %s, which is down: try again when that member is back", name)
-	} else if link := brokenLinkTo(ctx, client, task); link != "" {
+	} else if link := brokenLinkTo(ctx, cl, task); link != "" {
 		why = link + ": try again on another member"
 	}
 	fmt.Fprintf(c.stderr, "hb: the end of the output of task %s is missing: %s\nhint: hb task show %s has the last lines\n", task.ID, render.Safe(why), task.ID)
 }
 
 // awayWith is the member that ran a task last, if it cannot be asked for the output now.
-func awayWith(ctx context.Context, client *control.Client, task *control.Task) string {
+func awayWith(ctx context.Context, cl *client.Client, task *api.Task) string {
 	if len(task.Attempts) == 0 {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	members, err := client.Members(ctx)
+	members, err := cl.Members(ctx)
 	if err != nil {
 		return ""
 	}
@@ -123,16 +124,16 @@ func awayWith(ctx context.Context, client *control.Client, task *control.Task) s
 }
 
 // brokenLinkTo describes the link to the member that ran a task last, if no path leads there.
-func brokenLinkTo(ctx context.Context, client *control.Client, task *control.Task) string {
+func brokenLinkTo(ctx context.Context, cl *client.Client, task *api.Task) string {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	s, err := client.Status(ctx)
+	s, err := cl.Status(ctx)
 	if err != nil || len(task.Attempts) == 0 {
 		return ""
 	}
 	for _, l := range s.Links {
 		ends := func(name string) bool {
-			return slices.ContainsFunc(l.Between, func(end control.Named) bool { return orEmpty(end.Name) == name })
+			return slices.ContainsFunc(l.Between, func(end api.Named) bool { return orEmpty(end.Name) == name })
 		}
 		if ran := task.Attempts[len(task.Attempts)-1].Node; ran != s.Name && l.Via == nil && !l.UDPOnly && ends(s.Name) && ends(ran) {
 			return l.Text
@@ -142,7 +143,7 @@ func brokenLinkTo(ctx context.Context, client *control.Client, task *control.Tas
 }
 
 // whyMissing says what became of output that is not there any more.
-func whyMissing(task *control.Task, now time.Time) string {
+func whyMissing(task *api.Task, now time.Time) string {
 	switch {
 	case task.Result.OutputLost != nil:
 		return "the member could not store it: " + *task.Result.OutputLost

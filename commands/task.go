@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/runnerd"
 )
 
@@ -39,12 +40,12 @@ func runTaskWait(c *call) error {
 }
 
 func waitForTask(ctx context.Context, c *call, id string) error {
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	said := c.sayWhyQueued(ctx, client, id)
-	task, err := client.WaitTaken(ctx, id)
+	said := c.sayWhyQueued(ctx, cl, id)
+	task, err := cl.WaitTaken(ctx, id)
 	said()
 	if err != nil {
 		return waitFault(ctx, id, err)
@@ -62,8 +63,8 @@ func runTaskShow(c *call) error {
 	if err != nil {
 		return err
 	}
-	return aboutTask(c, id, func(ctx context.Context, client *control.Client, id string) (*control.Task, error) {
-		return client.Task(ctx, id)
+	return aboutTask(c, id, func(ctx context.Context, cl *client.Client, id string) (*api.Task, error) {
+		return cl.Task(ctx, id)
 	})
 }
 
@@ -79,8 +80,8 @@ func runTaskCancel(c *call) error {
 	for i, word := range c.words {
 		id, err := c.wholeID(word)
 		if err == nil {
-			err = aboutTask(c, id, func(ctx context.Context, client *control.Client, id string) (*control.Task, error) {
-				return client.Cancel(ctx, id)
+			err = aboutTask(c, id, func(ctx context.Context, cl *client.Client, id string) (*api.Task, error) {
+				return cl.Cancel(ctx, id)
 			})
 		}
 		if err == nil {
@@ -98,12 +99,12 @@ func runTaskRetry(c *call) error {
 	if err != nil {
 		return err
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	got, err := client.Retry(ctx, id, c.Bool("failed"))
+	got, err := cl.Retry(ctx, id, c.Bool("failed"))
 	if err != nil {
 		return err
 	}
@@ -111,13 +112,13 @@ func runTaskRetry(c *call) error {
 }
 
 // aboutTask asks for a task and shows it.
-func aboutTask(c *call, id string, ask func(context.Context, *control.Client, string) (*control.Task, error)) error {
-	ctx, client, done, err := c.asking()
+func aboutTask(c *call, id string, ask func(context.Context, *client.Client, string) (*api.Task, error)) error {
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	task, err := ask(ctx, client, id)
+	task, err := ask(ctx, cl, id)
 	if err != nil {
 		return err
 	}
@@ -128,14 +129,14 @@ func aboutTask(c *call, id string, ask func(context.Context, *control.Client, st
 		return (&render.Table{Rows: [][]string{{task.ID, task.Name, task.Status, orEmpty(task.Reason),
 			strconv.Itoa(len(task.Attempts)), number(task.Exit), commandOf(task.Name, task.Argv, task.Args)}}}).Plain(c.stdout)
 	}
-	if why := whyNoneBegins(ctx, client, task); task.Waiting == nil && why != "" {
+	if why := whyNoneBegins(ctx, cl, task); task.Waiting == nil && why != "" {
 		task.Waiting = &why
 	}
 	return printTask(c, task)
 }
 
 // printTask shows a task on a page: facts, attempts, the ends of its output.
-func printTask(c *call, t *control.Task) error {
+func printTask(c *call, t *api.Task) error {
 	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", commandOf(t.Name, t.Argv, t.Args)}, {"status", t.Status}}
 	add := func(name, value string) {
 		if value != "" {
@@ -211,14 +212,14 @@ func printTask(c *call, t *control.Task) error {
 }
 
 // memoryOf is the most that a task had resident, where that is known.
-func memoryOf(r *control.Result) string {
+func memoryOf(r *api.Result) string {
 	if r.MaxRSS == nil {
 		return "-"
 	}
 	return fmt.Sprintf("%.1f MiB", float64(*r.MaxRSS)/(1<<20))
 }
 
-func printAttempts(c *call, t *control.Task) error {
+func printAttempts(c *call, t *api.Task) error {
 	if len(t.Attempts) == 0 {
 		return nil
 	}
@@ -236,14 +237,14 @@ func printAttempts(c *call, t *control.Task) error {
 }
 
 // printCandidates shows how the members look that a task waits for.
-func printCandidates(c *call, t *control.Task) error {
+func printCandidates(c *call, t *api.Task) error {
 	if len(t.Candidates) == 0 {
 		return nil
 	}
 	if _, err := fmt.Fprintln(c.stdout); err != nil {
 		return err
 	}
-	few, rest := c.nearest(&control.Explanation{Candidates: t.Candidates})
+	few, rest := c.nearest(&api.Explanation{Candidates: t.Candidates})
 	if err := tableOf(few).Write(c.stdout, c.width(), c.color()); err != nil {
 		return err
 	}
@@ -252,10 +253,10 @@ func printCandidates(c *call, t *control.Task) error {
 }
 
 // printElements shows how far each element is, and who has none.
-func printElements(c *call, t *control.Task) error {
+func printElements(c *call, t *api.Task) error {
 	table := &render.Table{Header: []string{"ELEMENT", "NODE", "STATUS", "EXIT"}, Shrink: []int{1}, Paint: 3}
-	lines := slices.ContainsFunc(t.Elements, func(e control.Element) bool { return e.Item != nil })
-	steps := slices.ContainsFunc(t.Elements, func(e control.Element) bool { return e.Step != nil })
+	lines := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Item != nil })
+	steps := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Step != nil })
 	switch {
 	case lines:
 		table.Header, table.Shrink = append(table.Header, "ITEM"), []int{4, 1}

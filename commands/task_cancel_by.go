@@ -9,8 +9,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
-	"hb/core/ledger"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // cancelsAtOnce is how many cancellations are under way at a time, so that they share entries of
@@ -22,11 +22,11 @@ func cancelByUser(c *call, user string) error {
 	if user == "" || len(c.words) > 0 {
 		return usage("hb tasks cancel takes either IDs or --by with the name of a user")
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	open, err := openTasksOf(c, client, user)
+	open, err := openTasksOf(c, cl, user)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func cancelByUser(c *call, user string) error {
 	}
 	slices.Reverse(open) // the newest first, or each would start as the one before it ends
 	for batch := range slices.Chunk(open, cancelsAtOnce) {
-		if err := cancelBatch(c, client, batch); err != nil {
+		if err := cancelBatch(c, cl, batch); err != nil {
 			return err
 		}
 	}
@@ -43,10 +43,10 @@ func cancelByUser(c *call, user string) error {
 }
 
 // openTasksOf returns the IDs of a user's tasks that have not ended, oldest first.
-func openTasksOf(c *call, client *control.Client, user string) (ids []string, err error) {
-	q := control.TaskQuery{By: user, Status: []string{ledger.Held, ledger.Queued, ledger.Assigned, ledger.Running}}
+func openTasksOf(c *call, cl *client.Client, user string) (ids []string, err error) {
+	q := client.TaskQuery{By: user, Status: []string{api.Held, api.Queued, api.Assigned, api.Running}}
 	for {
-		page, err := asked(c, func(ctx context.Context) (*control.Tasks, error) { return client.TaskPage(ctx, q) })
+		page, err := asked(c, func(ctx context.Context) (*api.Tasks, error) { return cl.TaskPage(ctx, q) })
 		if err != nil {
 			return nil, err
 		}
@@ -61,16 +61,16 @@ func openTasksOf(c *call, client *control.Client, user string) (ids []string, er
 }
 
 // cancelBatch cancels tasks concurrently. One that has ended meanwhile is no error.
-func cancelBatch(c *call, client *control.Client, ids []string) error {
+func cancelBatch(c *call, cl *client.Client, ids []string) error {
 	ctx, done, err := c.answerContext()
 	if err != nil {
 		return err
 	}
 	defer done()
-	tasks, errs := make([]*control.Task, len(ids)), make([]error, len(ids))
+	tasks, errs := make([]*api.Task, len(ids)), make([]error, len(ids))
 	var all sync.WaitGroup
 	for i, id := range ids {
-		all.Go(func() { tasks[i], errs[i] = client.Cancel(ctx, id) })
+		all.Go(func() { tasks[i], errs[i] = cl.Cancel(ctx, id) })
 	}
 	all.Wait()
 	var failed error

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/client"
 )
 
 const (
@@ -36,7 +36,7 @@ func (c *call) wholeID(word string) (string, error) {
 	if err != nil {
 		return word, nil
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return "", err
 	}
@@ -44,9 +44,9 @@ func (c *call) wholeID(word string) (string, error) {
 	found := ""
 	// An ID begins with the time at which it was made, so older tasks need not be read.
 	minted := int64(binary.BigEndian.Uint64(least[:]) >> 16)
-	q := control.TaskQuery{Since: time.UnixMilli(minted).Add(-mintSlack)}
+	q := client.TaskQuery{Since: time.UnixMilli(minted).Add(-mintSlack)}
 	for {
-		page, err := client.TaskPage(ctx, q)
+		page, err := cl.TaskPage(ctx, q)
 		if err != nil {
 			return "", err
 		}

@@ -8,7 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 func tasksCommand() *cli.Command {
@@ -123,20 +124,20 @@ func runTaskList(c *call) error {
 	if err != nil {
 		return err
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	q := control.TaskQuery{Status: c.listed("status"), Name: c.String("name"), Node: c.String("node"), By: c.String("by"), Newest: c.Int("limit")}
+	q := client.TaskQuery{Status: c.listed("status"), Name: c.String("name"), Node: c.String("node"), By: c.String("by"), Newest: c.Int("limit")}
 	if c.IsSet("limit") && q.Newest < 1 {
 		return usage("--limit %d: must be 1 or more", q.Newest)
 	}
 	if c.IsSet("since") {
 		q.Since = time.Now().Add(-c.Duration("since"))
 	}
-	whole := &control.Tasks{Schema: "hb.tasks/1", Tasks: []control.TaskRow{}}
+	whole := &api.Tasks{Schema: "hb.tasks/1", Tasks: []api.TaskRow{}}
 	for more := true; more; {
-		page, err := taskPage(c, client, q)
+		page, err := taskPage(c, cl, q)
 		if err != nil {
 			return err
 		}
@@ -156,17 +157,17 @@ func runTaskList(c *call) error {
 }
 
 // taskPage asks for one page, for which the node has as long as for any answer.
-func taskPage(c *call, client *control.Client, q control.TaskQuery) (*control.Tasks, error) {
+func taskPage(c *call, cl *client.Client, q client.TaskQuery) (*api.Tasks, error) {
 	ctx, cancel, err := c.answerContext()
 	if err != nil {
 		return nil, err
 	}
 	defer cancel()
-	return client.TaskPage(ctx, q)
+	return cl.TaskPage(ctx, q)
 }
 
 // printTasks prints a page of the list; one that goes on has no header.
-func printTasks(c *call, list *control.Tasks, goesOn bool) error {
+func printTasks(c *call, list *api.Tasks, goesOn bool) error {
 	t := &render.Table{
 		Header: []string{"ID", "NAME", "STATUS", "NODE", "TRY", "SUBMITTED", "ENDED", "EXIT", "COMMAND"},
 		Shrink: []int{1, 3, 8},

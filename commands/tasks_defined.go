@@ -9,7 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hostlist"
 )
 
@@ -30,12 +31,12 @@ Examples:
 }
 
 func runTaskDefined(c *call) error {
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	list, err := client.Defined(ctx)
+	list, err := cl.Defined(ctx)
 	if err != nil {
 		return err
 	}
@@ -86,13 +87,13 @@ func commandOf(name string, argv, args []string) string {
 
 // specFor makes of words what they run: a task by name if members define such a
 // one, else a command.
-func specFor(ctx context.Context, client *control.Client, words []string) (control.Spec, error) {
-	list, err := client.Defined(ctx)
+func specFor(ctx context.Context, cl *client.Client, words []string) (api.Spec, error) {
+	list, err := cl.Defined(ctx)
 	if err != nil {
-		return control.Spec{}, err
+		return api.Spec{}, err
 	}
 	if list.Has(words[0]) {
-		return control.Spec{Name: words[0], Args: words[1:]}, nil
+		return api.Spec{Name: words[0], Args: words[1:]}, nil
 	}
-	return control.Spec{Argv: words}, nil
+	return api.Spec{Argv: words}, nil
 }

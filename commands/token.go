@@ -14,7 +14,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/enroll"
 	"hb/core/ledger"
 	"hb/core/pki"
@@ -94,7 +95,7 @@ func runTokenCreate(c *call) error {
 	case ttl <= 0 || ttl > ledger.MaxTokenLife:
 		return usage("--ttl must be from 1s to %dd", ledger.MaxTokenLife/(24*time.Hour))
 	}
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func runTokenCreate(c *call) error {
 	if err != nil {
 		return err
 	}
-	all, err := client.AddToken(ctx, control.NewToken{
+	all, err := cl.AddToken(ctx, api.NewToken{
 		ID: token.ID(), Hash: hex.EncodeToString(token.Hash()), TTL: ttl.Seconds(), Uses: uint32(uses),
 		ForgetAfter: c.Duration("forget-after").Seconds(),
 	})
@@ -135,21 +136,21 @@ type madeToken struct {
 }
 
 func runTokenList(c *call) error {
-	ctx, client, done, err := c.asking()
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer done()
-	all, err := client.Tokens(ctx)
+	all, err := cl.Tokens(ctx)
 	if err != nil {
 		return err
 	}
 	return printTokens(c, all)
 }
 
-func printTokens(c *call, all *control.Tokens) error {
+func printTokens(c *call, all *api.Tokens) error {
 	t := &render.Table{Header: []string{"ID", "EXPIRES", "USED", "STATE"}}
-	forgets := slices.ContainsFunc(all.Tokens, func(t control.Token) bool { return t.ForgetAfter != nil })
+	forgets := slices.ContainsFunc(all.Tokens, func(t api.Token) bool { return t.ForgetAfter != nil })
 	if forgets {
 		t.Header = append(t.Header, "FORGETS")
 	}
@@ -191,8 +192,8 @@ func runTokenRevoke(c *call) error {
 	} else if _, err := hex.DecodeString(id); err != nil {
 		return usage("%.20q is neither a token nor the ID of one", id).WithHint("hb token list shows the tokens")
 	}
-	return c.withNode(func(ctx context.Context, client *control.Client) error {
-		_, err := client.RevokeToken(ctx, id)
+	return c.withNode(func(ctx context.Context, cl *client.Client) error {
+		_, err := cl.RevokeToken(ctx, id)
 		return err
 	})
 }

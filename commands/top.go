@@ -10,7 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/ledger"
 )
 
@@ -81,37 +82,37 @@ type topView struct {
 	since    time.Time // when it went
 
 	at      time.Time
-	status  *control.Status
-	members []control.Member
-	tasks   []control.TaskRow // submitted last
+	status  *api.Status
+	members []api.Member
+	tasks   []api.TaskRow // submitted last
 	rates   rates
 
 	following sync.Once
 	mutex     sync.Mutex // of events, which come by themselves
-	events    []control.Event
+	events    []api.Event
 }
 
 // rates are how fast something grows, newest last.
 type rates struct{ tasks, entries []float64 }
 
 // look asks for both lists at once, and begins to follow the events.
-func (v *topView) look(ctx context.Context, client *control.Client) (func(), error) {
-	status, err := client.Status(ctx)
+func (v *topView) look(ctx context.Context, cl *client.Client) (func(), error) {
+	status, err := cl.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
-	list, err := client.Members(ctx)
+	list, err := cl.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
-	tasks := &control.Tasks{}
+	tasks := &api.Tasks{}
 	if v.c.form == "table" {
-		if page, err := client.TaskPage(ctx, control.TaskQuery{Newest: tasksShown}); err == nil {
+		if page, err := cl.TaskPage(ctx, client.TaskQuery{Newest: tasksShown}); err == nil {
 			tasks = page
 		}
 	}
 	at := time.Now()
-	v.following.Do(func() { go v.follow(v.c.Context.Context, client) })
+	v.following.Do(func() { go v.follow(v.c.Context.Context, cl) })
 	return func() {
 		if v.status != nil {
 			v.rates.add(v.status, status, at.Sub(v.at))
@@ -127,9 +128,9 @@ func topEvents() []string {
 }
 
 // follow keeps the last events; when it cannot, the next look says why.
-func (v *topView) follow(ctx context.Context, client *control.Client) {
-	q := control.EventQuery{Since: "0", Follow: true, Kinds: topEvents()}
-	_ = client.Events(ctx, q, func(e *control.Event, _ control.Place) error {
+func (v *topView) follow(ctx context.Context, cl *client.Client) {
+	q := client.EventQuery{Since: "0", Follow: true, Kinds: topEvents()}
+	_ = cl.Events(ctx, q, func(e *api.Event, _ client.Place) error {
 		v.mutex.Lock()
 		defer v.mutex.Unlock()
 		if v.events = append(v.events, *e); len(v.events) > 2*eventsShown {
@@ -148,7 +149,7 @@ func (v *topView) away(err error) {
 
 // add takes up how much has come since the last look. What is less than before
 // was counted by another run of the node.
-func (r *rates) add(before, now *control.Status, passed time.Duration) {
+func (r *rates) add(before, now *api.Status, passed time.Duration) {
 	tasks, entries := endedTasks(now)-endedTasks(before), position(now.Commit)-position(before.Commit)
 	if tasks < 0 || entries < 0 || passed <= 0 {
 		*r = rates{}
@@ -161,7 +162,7 @@ func (r *rates) add(before, now *control.Status, passed time.Duration) {
 	r.tasks, r.entries = push(r.tasks, tasks), push(r.entries, entries)
 }
 
-func endedTasks(s *control.Status) float64 {
+func endedTasks(s *api.Status) float64 {
 	n := uint64(0)
 	for _, k := range s.Tasks.Ended {
 		n += k
@@ -253,11 +254,11 @@ func (v *topView) doc() any {
 		return &list[len(list)-1]
 	}
 	return struct {
-		Schema  string           `json:"schema"`
-		Time    time.Time        `json:"time"`
-		Status  *control.Status  `json:"status"`
-		Members []control.Member `json:"members"`
-		Tasks   *float64         `json:"tasks_per_second"`
-		Entries *float64         `json:"entries_per_second"`
+		Schema  string       `json:"schema"`
+		Time    time.Time    `json:"time"`
+		Status  *api.Status  `json:"status"`
+		Members []api.Member `json:"members"`
+		Tasks   *float64     `json:"tasks_per_second"`
+		Entries *float64     `json:"entries_per_second"`
 	}{"hb.top/1", v.at.UTC(), v.status, v.members, last(v.rates.tasks), last(v.rates.entries)}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/hostlist"
 )
 
@@ -18,8 +18,8 @@ const (
 
 // foldEvents tells what happened to many members at about the same time as one event, at the
 // time of the last. So a rack that fails leaves room for what came before and after.
-func foldEvents(events []control.Event) (folded []control.Event) {
-	var bursts [][]control.Event
+func foldEvents(events []api.Event) (folded []api.Event) {
+	var bursts [][]api.Event
 	latest := map[string]int{} // by kind, a burst
 	for _, e := range events {
 		i, is := latest[e.Kind]
@@ -45,12 +45,12 @@ func foldEvents(events []control.Event) (folded []control.Event) {
 		e.By = nil // of one of them
 		folded = append(folded, e)
 	}
-	slices.SortStableFunc(folded, func(a, b control.Event) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(folded, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
 	return folded
 }
 
 // commonReason is the reason that all events have, if it is the same.
-func commonReason(events []control.Event) string {
+func commonReason(events []api.Event) string {
 	reason := reasonOf(events[0])
 	for _, e := range events {
 		if reasonOf(e) != reason || reason == "" {
@@ -61,7 +61,7 @@ func commonReason(events []control.Event) string {
 }
 
 // reasonOf is an event's detail without who says so, which may stand before a colon.
-func reasonOf(e control.Event) string {
+func reasonOf(e api.Event) string {
 	if _, reason, found := strings.Cut(e.Detail, ": "); found {
 		return reason
 	}

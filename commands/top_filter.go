@@ -3,7 +3,7 @@ package commands
 import (
 	"strings"
 
-	"hb/core/control"
+	"hb/core/api"
 )
 
 // filter is the words that a person types behind /: only members in whose row all of them
@@ -45,7 +45,7 @@ func (f *filter) foot() string {
 }
 
 // keeps reports whether a member is shown.
-func (f *filter) keeps(m *control.Member) bool {
+func (f *filter) keeps(m *api.Member) bool {
 	row := strings.ToLower(strings.Join([]string{m.Name, m.ID, orEmpty(m.Address), statusWords(m), m.Role, orEmpty(m.Version), joined(m.Tags)}, " "))
 	for word := range strings.FieldsSeq(strings.ToLower(f.text)) {
 		if !strings.Contains(row, word) {
@@ -56,7 +56,7 @@ func (f *filter) keeps(m *control.Member) bool {
 }
 
 // statusWords is a member's status, and whether it is drained.
-func statusWords(m *control.Member) string {
+func statusWords(m *api.Member) string {
 	if m.Drained {
 		return m.Status + ",drained"
 	}

@@ -10,7 +10,7 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 // page is how the cluster looks.
@@ -72,7 +72,7 @@ func plural(n int, what string) string {
 
 // endedText is how many tasks ended since the node started, and how many of them
 // not well.
-func endedText(s *control.Status) string {
+func endedText(s *api.Status) string {
 	text := fmt.Sprint(endedTasks(s))
 	if bad := s.Tasks.Ended["failed"] + s.Tasks.Ended["timed-out"] + s.Tasks.Ended["unknown"]; bad > 0 {
 		text += fmt.Sprintf(" (%d not well)", bad)
@@ -148,10 +148,10 @@ func fixed(s string, width int) string { return fmt.Sprintf("%-*s", width, cmp.O
 
 // living says whether a member's figures mean anything: those of one that is dead or
 // has left are the last it had.
-func living(m control.Member) bool { return m.Status != "dead" && m.Status != "left" }
+func living(m api.Member) bool { return m.Status != "dead" && m.Status != "left" }
 
 // stress is the figure with a bar, where the terminal can show one.
-func (v *topView) stress(m control.Member) string {
+func (v *topView) stress(m api.Member) string {
 	const bar = 5
 	switch {
 	case m.Stress == nil || !living(m):
@@ -165,7 +165,7 @@ func (v *topView) stress(m control.Member) string {
 
 // lag is how many entries a member has still to apply, of those that this node
 // knows of.
-func (v *topView) lag(m control.Member) string {
+func (v *topView) lag(m api.Member) string {
 	if m.Applied == nil || !living(m) {
 		return ""
 	}
@@ -191,10 +191,10 @@ func (v *topView) order() string {
 
 // sorted is the members that the filter shows, in the order that is wished: those first that
 // want a look.
-func (v *topView) sorted() []control.Member {
+func (v *topView) sorted() []api.Member {
 	list := slices.Clone(v.members)
 	if v.filter.text != "" {
-		list = slices.DeleteFunc(list, func(m control.Member) bool { return !v.filter.keeps(&m) })
+		list = slices.DeleteFunc(list, func(m api.Member) bool { return !v.filter.keeps(&m) })
 	}
 	known := func(n *int) int {
 		if n == nil {
@@ -202,12 +202,12 @@ func (v *topView) sorted() []control.Member {
 		}
 		return *n
 	}
-	order := map[string]func(a, b control.Member) int{
-		"status": func(a, b control.Member) int { return cmp.Compare(trouble(b), trouble(a)) },
-		"stress": func(a, b control.Member) int { return cmp.Compare(known(b.Stress), known(a.Stress)) },
-		"tasks":  func(a, b control.Member) int { return cmp.Compare(known(b.Tasks.Running), known(a.Tasks.Running)) },
-		"lag":    func(a, b control.Member) int { return cmp.Compare(position(a.Applied), position(b.Applied)) },
-		"rtt": func(a, b control.Member) int {
+	order := map[string]func(a, b api.Member) int{
+		"status": func(a, b api.Member) int { return cmp.Compare(trouble(b), trouble(a)) },
+		"stress": func(a, b api.Member) int { return cmp.Compare(known(b.Stress), known(a.Stress)) },
+		"tasks":  func(a, b api.Member) int { return cmp.Compare(known(b.Tasks.Running), known(a.Tasks.Running)) },
+		"lag":    func(a, b api.Member) int { return cmp.Compare(position(a.Applied), position(b.Applied)) },
+		"rtt": func(a, b api.Member) int {
 			ra, rb := -1.0, -1.0
 			if a.RTT != nil {
 				ra = *a.RTT
@@ -225,7 +225,7 @@ func (v *topView) sorted() []control.Member {
 }
 
 // trouble says how much a member wants a look.
-func trouble(m control.Member) int {
+func trouble(m api.Member) int {
 	if m.Status == "alive" && judge.Unwell(&m) {
 		return 2
 	}
@@ -233,7 +233,7 @@ func trouble(m control.Member) int {
 }
 
 // topDetail is what else is known of a member.
-func topDetail(m control.Member) string {
+func topDetail(m api.Member) string {
 	parts := []string{m.Name, m.ID, orEmpty(m.Address), "hb " + orEmpty(m.Version)}
 	if m.Since != nil {
 		parts = append(parts, m.Status+" since "+m.Since.Local().Format(time.DateTime))

@@ -8,40 +8,41 @@ import (
 	"strings"
 
 	"hb/commands/render"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // runTurns submits a task that goes over the members in turns, and watches it.
-func runTurns(ctx context.Context, c *call, client *control.Client, spec control.Spec, wish <-chan struct{}) error {
+func runTurns(ctx context.Context, c *call, cl *client.Client, spec api.Spec, wish <-chan struct{}) error {
 	turns := turnsOf(c, spec)
 	if len(turns.Check) > 0 {
-		how, err := specFor(ctx, client, turns.Check)
+		how, err := specFor(ctx, cl, turns.Check)
 		if err != nil {
 			return betweenTasks(ctx, err)
 		}
 		turns.Named = len(how.Argv) == 0
 	}
-	got, err := client.SubmitTurns(ctx, turns)
+	got, err := cl.SubmitTurns(ctx, turns)
 	if err != nil {
 		return submitFault(ctx, *spec.Task, err)
 	}
-	defer cancelMeanwhile(ctx, c, client, got.Task, wish)()
+	defer cancelMeanwhile(ctx, c, cl, got.Task, wish)()
 	if !c.quiet && !c.isJSON() {
 		fmt.Fprintf(c.stderr, "hb: task %s continues even if this command ends; hb task wait %s follows it again\n", got.Task, got.Task)
 	}
-	defer c.sayWhyQueued(ctx, client, got.Task)()
-	task, err := onceBegun(ctx, client, got.Task)
+	defer c.sayWhyQueued(ctx, cl, got.Task)()
+	task, err := onceBegun(ctx, cl, got.Task)
 	if err != nil {
 		return waitFault(ctx, got.Task, err)
 	}
 	out := newElements(c, task)
 	if !c.quiet {
-		out.read(ctx, client, out.runStep)
+		out.read(ctx, cl, out.runStep)
 		if err := errors.Join(out.failed, out.printFolded()); err != nil {
 			return waitFault(ctx, got.Task, err)
 		}
 	}
-	if task, err = client.WaitTaken(ctx, got.Task); err != nil {
+	if task, err = cl.WaitTaken(ctx, got.Task); err != nil {
 		return waitFault(ctx, got.Task, err)
 	}
 	if c.isJSON() {
@@ -50,18 +51,18 @@ func runTurns(ctx context.Context, c *call, client *control.Client, spec control
 		}
 	}
 	tellMissing(c, task)
-	tellDrained(ctx, c, client, task)
+	tellDrained(ctx, c, cl, task)
 	return verdictOn(task, !out.short || c.isJSON())
 }
 
 // turnsOf is a task in turns as the flags have it.
-func turnsOf(c *call, spec control.Spec) control.Turns {
-	return control.Turns{Spec: spec, Reboot: c.Bool("reboot"), Check: strings.Fields(c.String("check"))}
+func turnsOf(c *call, spec api.Spec) api.Turns {
+	return api.Turns{Spec: spec, Reboot: c.Bool("reboot"), Check: strings.Fields(c.String("check"))}
 }
 
 // runStep prints what a step of a member's turn prints, and how it ended, if it began.
-func (o *elements) runStep(ctx context.Context, client *control.Client, e *element) {
-	task := o.output(ctx, client, e, true)
+func (o *elements) runStep(ctx context.Context, cl *client.Client, e *element) {
+	task := o.output(ctx, cl, e, true)
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	switch {
@@ -76,17 +77,17 @@ func (o *elements) runStep(ctx context.Context, client *control.Client, e *eleme
 }
 
 // tellDrained names the members that a task in turns has left drained: there it stopped.
-func tellDrained(ctx context.Context, c *call, client *control.Client, task *control.Task) {
+func tellDrained(ctx context.Context, c *call, cl *client.Client, task *api.Task) {
 	if task.Status == "succeeded" || c.quiet {
 		return
 	}
-	members, err := client.Members(ctx)
+	members, err := cl.Members(ctx)
 	if err != nil {
 		report(c.stderr, err, c.quiet)
 		return
 	}
 	for _, m := range members.Members {
-		stopped := slices.ContainsFunc(task.Elements, func(e control.Element) bool {
+		stopped := slices.ContainsFunc(task.Elements, func(e api.Element) bool {
 			return orEmpty(e.Node) == m.Name && e.Status != "succeeded"
 		})
 		if stopped && m.Drained {

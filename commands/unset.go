@@ -3,7 +3,7 @@ package commands
 import (
 	"github.com/urfave/cli/v2"
 
-	"hb/core/control"
+	"hb/core/api"
 )
 
 func unsetCommand() *cli.Command {
@@ -26,5 +26,5 @@ func runUnset(c *call) error {
 	if len(c.words) == 0 {
 		return usage("hb unset takes a key").WithHint("hb get lists them")
 	}
-	return c.change(control.NewValue{Key: c.words[0], IfIndex: c.String("if-index")}, true)
+	return c.change(api.NewValue{Key: c.words[0], IfIndex: c.String("if-index")}, true)
 }

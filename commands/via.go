@@ -22,7 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/client"
 )
 
 // This file is --via: a command asks the node of another machine through ssh(1), with
@@ -74,14 +74,14 @@ func (c *call) needsName() error {
 
 // takeName is needsName for commands that change no other node than the one that is asked:
 // with --via their first argument must be its name, and is taken away.
-func (c *call) takeName(ctx context.Context, client *control.Client) error {
+func (c *call) takeName(ctx context.Context, cl *client.Client) error {
 	if host, err := c.via(); host == "" || err != nil {
 		return err
 	}
 	if err := c.needsName(); err != nil {
 		return err
 	}
-	status, err := client.Status(ctx)
+	status, err := cl.Status(ctx)
 	if err != nil {
 		return err
 	}

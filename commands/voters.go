@@ -10,7 +10,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 func votersCommand() *cli.Command {
@@ -90,7 +91,7 @@ const votersWords = `Lists the members, voters first:
 Without a leader, what only a leader knows is "-".`
 
 func runVoters(c *call) error {
-	return c.withVoters(func(ctx context.Context, client *control.Client) (*control.Voters, error) { return client.Voters(ctx) }, nil)
+	return c.withVoters(func(ctx context.Context, cl *client.Client) (*api.Voters, error) { return cl.Voters(ctx) }, nil)
 }
 
 func runVotersSet(c *call) error {
@@ -101,10 +102,10 @@ func runVotersSet(c *call) error {
 	if err != nil || n != 1 && n != 3 && n != 5 && n != 7 {
 		return usage("hb voters set %s: must be 1, 3, 5 or 7", c.words[0])
 	}
-	return c.withVoters(func(ctx context.Context, client *control.Client) (*control.Voters, error) {
-		return client.SetVoters(ctx, n)
+	return c.withVoters(func(ctx context.Context, cl *client.Client) (*api.Voters, error) {
+		return cl.SetVoters(ctx, n)
 	},
-		func(v *control.Voters) (bool, string) { return settled(v), "" })
+		func(v *api.Voters) (bool, string) { return settled(v), "" })
 }
 
 // wishing says something about one member's vote.
@@ -114,10 +115,10 @@ func wishing(wish string) func(*call) error {
 			return usage("%s needs a member's name or ID", c.name())
 		}
 		who := c.words[0]
-		set := func(ctx context.Context, client *control.Client) (*control.Voters, error) {
-			return client.SetVote(ctx, who, wish, wish == "demoted" && c.Bool("force"))
+		set := func(ctx context.Context, cl *client.Client) (*api.Voters, error) {
+			return cl.SetVote(ctx, who, wish, wish == "demoted" && c.Bool("force"))
 		}
-		return c.withVoters(set, func(v *control.Voters) (bool, string) {
+		return c.withVoters(set, func(v *api.Voters) (bool, string) {
 			for _, m := range v.Members {
 				if m.Name != who && m.ID != who {
 					continue
@@ -130,22 +131,22 @@ func wishing(wish string) func(*call) error {
 	}
 }
 
-func settled(v *control.Voters) bool { return v.Settled != nil && *v.Settled && !v.Changing }
+func settled(v *api.Voters) bool { return v.Settled != nil && *v.Settled && !v.Changing }
 
 // withVoters asks or wishes for something, waits until it is done if done says
 // how to tell, and prints who votes then.
-func (c *call) withVoters(ask func(context.Context, *control.Client) (*control.Voters, error), done func(*control.Voters) (bool, string)) error {
-	ctx, client, release, err := c.asking()
+func (c *call) withVoters(ask func(context.Context, *client.Client) (*api.Voters, error), done func(*api.Voters) (bool, string)) error {
+	ctx, cl, release, err := c.asking()
 	if err != nil {
 		return err
 	}
 	defer release()
-	v, err := ask(ctx, client)
+	v, err := ask(ctx, cl)
 	if err != nil {
 		return err
 	}
 	if done != nil && !c.Bool("no-wait") {
-		if v, err = awaitVoters(ctx, client, v, done); err != nil {
+		if v, err = awaitVoters(ctx, cl, v, done); err != nil {
 			return err
 		}
 	}
@@ -163,7 +164,7 @@ func (c *call) withVoters(ask func(context.Context, *control.Client) (*control.V
 
 // moreVoters says what more voters would be good for; empty where there are enough, or too
 // few members.
-func moreVoters(v *control.Voters) string {
+func moreVoters(v *api.Voters) string {
 	able := ableToVote(v)
 	if v.Voting != 3 || v.Target != 3 || able < 4 {
 		return ""
@@ -176,7 +177,7 @@ func moreVoters(v *control.Voters) string {
 }
 
 // ableToVote counts the members that vote or could.
-func ableToVote(v *control.Voters) (able int) {
+func ableToVote(v *api.Voters) (able int) {
 	for _, m := range v.Members {
 		if m.Wish != "demoted" && orEmpty(m.Agreed) == "up" {
 			able++
@@ -185,7 +186,7 @@ func ableToVote(v *control.Voters) (able int) {
 	return able
 }
 
-func whyFewer(v *control.Voters) string {
+func whyFewer(v *api.Voters) string {
 	able := ableToVote(v)
 	if able >= v.Target {
 		return "more follow as they catch up"
@@ -194,7 +195,7 @@ func whyFewer(v *control.Voters) string {
 }
 
 // awaitVoters asks again and again until what was wished for is done.
-func awaitVoters(ctx context.Context, client *control.Client, v *control.Voters, done func(*control.Voters) (bool, string)) (*control.Voters, error) {
+func awaitVoters(ctx context.Context, cl *client.Client, v *api.Voters, done func(*api.Voters) (bool, string)) (*api.Voters, error) {
 	for {
 		ok, state := done(v)
 		if ok {
@@ -211,7 +212,7 @@ func awaitVoters(ctx context.Context, client *control.Client, v *control.Voters,
 			}
 			return nil, f.WithHint("hb voters list shows what the leader waits for; --timeout waits longer, --no-wait not at all")
 		}
-		again, err := client.Voters(ctx)
+		again, err := cl.Voters(ctx)
 		if err != nil {
 			if ctx.Err() != nil {
 				continue // it says so above
@@ -225,7 +226,7 @@ func awaitVoters(ctx context.Context, client *control.Client, v *control.Voters,
 // votersPause is how often somebody who waits for a change of the voters looks.
 const votersPause = 100 * time.Millisecond
 
-func printVoters(c *call, v *control.Voters) error {
+func printVoters(c *call, v *api.Voters) error {
 	t := &render.Table{
 		Header: []string{"NAME", "ROLE", "MATCH", "APPLIED", "AGREED", "SINCE", "ZONE", "WISH", "WHY"},
 		Shrink: []int{0, 6, 8},

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
+	"hb/core/client"
 	"hb/core/control"
 )
 
@@ -44,8 +45,8 @@ Examples:
 const waitsLong = 10 * time.Second
 
 // sayWaiting tells whoever waits what is there so far.
-func (c *call) sayWaiting(ctx context.Context, client *control.Client, conditions []string) {
-	s, err := client.Status(ctx)
+func (c *call) sayWaiting(ctx context.Context, cl *client.Client, conditions []string) {
+	s, err := cl.Status(ctx)
 	if err != nil {
 		return // the client says itself that the node is away
 	}
@@ -58,12 +59,12 @@ func (c *call) sayWaiting(ctx context.Context, client *control.Client, condition
 }
 
 // waitFor waits until all conditions hold at once.
-func (c *call) waitFor(ctx context.Context, client *control.Client, conditions []string) error {
+func (c *call) waitFor(ctx context.Context, cl *client.Client, conditions []string) error {
 	if !c.quiet {
-		late := time.AfterFunc(waitsLong, func() { c.sayWaiting(ctx, client, conditions) })
+		late := time.AfterFunc(waitsLong, func() { c.sayWaiting(ctx, cl, conditions) })
 		defer late.Stop()
 	}
-	return client.Wait(ctx, conditions)
+	return cl.Wait(ctx, conditions)
 }
 
 func runWait(c *call) error {
@@ -75,13 +76,13 @@ func runWait(c *call) error {
 			return err
 		}
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	if err = c.waitFor(ctx, client, c.words); isTimeout(err) {
+	if err = c.waitFor(ctx, cl, c.words); isTimeout(err) {
 		return core.Faultf(core.CodeTimeout, "this was not true within %v: %s", core.FormatDuration(c.Duration("timeout")), strings.Join(c.words, " ")).
 			WithHint("hb status and hb members show the present state")
 	}

@@ -16,7 +16,7 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/client"
 )
 
 // webPatience is for how long nobody may have had the page open before hb web ends: it
@@ -59,11 +59,11 @@ func runWeb(c *call) error {
 	if port < 0 || port > 65535 {
 		return usage("--port %d: must be from 1 to 65535", port)
 	}
-	client, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	if err := c.withNode(func(ctx context.Context, _ *control.Client) error { _, err := client.Status(ctx); return err }); err != nil {
+	if err := c.withNode(func(ctx context.Context, _ *client.Client) error { _, err := cl.Status(ctx); return err }); err != nil {
 		return err
 	}
 	listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
@@ -72,7 +72,7 @@ func runWeb(c *call) error {
 	}
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	site := (&pageSource{c: c, client: client}).site()
+	site := (&pageSource{c: c, client: cl}).site()
 	site.Patience, site.Closed = webPatience, cancel
 	site.Again = func(link string) {
 		fmt.Fprintf(c.stderr, "hb: the link was used twice, so it no longer works; use this new one:\n%s\n", link)

@@ -9,7 +9,8 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/commands/web"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // This file is what the page of hb web asks for about the cluster and its members.
@@ -17,7 +18,7 @@ import (
 // pageSource has the answers for the page.
 type pageSource struct {
 	c      *call
-	client *control.Client
+	client *client.Client
 }
 
 // site is the page with its answers.
@@ -44,11 +45,11 @@ func (p *pageSource) site() *web.Site {
 
 // glance is what the page asks for again and again.
 type glance struct {
-	Status  *control.Status  `json:"status"`
-	Members []control.Member `json:"members"`
-	Spare   int              `json:"spare"` // voters that may still be lost
-	Events  []control.Event  `json:"events"`
-	Wrong   []judge.Finding  `json:"wrong"`
+	Status  *api.Status     `json:"status"`
+	Members []api.Member    `json:"members"`
+	Spare   int             `json:"spare"` // voters that may still be lost
+	Events  []api.Event     `json:"events"`
+	Wrong   []judge.Finding `json:"wrong"`
 }
 
 // eventsAtFirst is how many events the page gets when it opens.
@@ -56,7 +57,7 @@ const eventsAtFirst = 100
 
 // look gives the cluster as it is, and what has happened since the cursor ?since=.
 func (p *pageSource) look(ctx context.Context, r *http.Request) (any, error) {
-	g := glance{Events: []control.Event{}}
+	g := glance{Events: []api.Event{}}
 	var err error
 	if g.Status, err = p.client.Status(ctx); err != nil {
 		return nil, err
@@ -66,8 +67,8 @@ func (p *pageSource) look(ctx context.Context, r *http.Request) (any, error) {
 		return nil, err
 	}
 	g.Members, g.Spare = members.Members, g.Status.VotersToSpare(members.Members)
-	q := control.EventQuery{Since: cmp.Or(r.FormValue("since"), "0"), Kinds: topEvents()}
-	err = p.client.Events(ctx, q, func(e *control.Event, _ control.Place) error {
+	q := client.EventQuery{Since: cmp.Or(r.FormValue("since"), "0"), Kinds: topEvents()}
+	err = p.client.Events(ctx, q, func(e *api.Event, _ client.Place) error {
 		g.Events = append(g.Events, *e)
 		g.Events[len(g.Events)-1].Detail = eventDetail(e)
 		return nil

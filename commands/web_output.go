@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/commands/web"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 const (
@@ -21,10 +21,10 @@ const (
 
 // webOutput is a line of what the page gets of a task's output. The last one is the end.
 type webOutput struct {
-	Pieces  []control.Output `json:"pieces"`
-	Skipped int              `json:"skipped"` // bytes right before them that were too many
-	Ended   bool             `json:"ended"`
-	Fault   string           `json:"fault"`
+	Pieces  []api.Output `json:"pieces"`
+	Skipped int          `json:"skipped"` // bytes right before them that were too many
+	Ended   bool         `json:"ended"`
+	Fault   string       `json:"fault"`
 }
 
 // output streams what the task ?id= prints, until it ends.
@@ -73,13 +73,13 @@ func (p *pageSource) output(w http.ResponseWriter, r *http.Request) {
 // recent is the end of what was printed since it was last taken.
 type recent struct {
 	mutex   sync.Mutex
-	pieces  []control.Output
+	pieces  []api.Output
 	bytes   int
 	skipped int
 }
 
 // add takes a piece, and drops the oldest bytes that are too many.
-func (r *recent) add(piece *control.Output) error {
+func (r *recent) add(piece *api.Output) error {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.pieces, r.bytes = append(r.pieces, *piece), r.bytes+len(piece.Data)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"hb/commands/doctor/judge"
-	"hb/core/control"
-	"hb/core/ledger"
+	"hb/core/api"
+	"hb/core/client"
 )
 
 // This file is what the page of hb web asks for about tasks and schedules.
@@ -31,7 +31,7 @@ type webTask struct {
 // tasks gives the newest ?limit= tasks, of all or of a ?status= or ?node=.
 func (p *pageSource) tasks(ctx context.Context, r *http.Request) (any, error) {
 	limit, _ := strconv.Atoi(r.FormValue("limit"))
-	page, err := p.client.TaskPage(ctx, control.TaskQuery{Newest: min(max(limit, 1), 2000), Status: r.Form["status"], Node: r.FormValue("node")})
+	page, err := p.client.TaskPage(ctx, client.TaskQuery{Newest: min(max(limit, 1), 2000), Status: r.Form["status"], Node: r.FormValue("node")})
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (p *pageSource) task(ctx context.Context, r *http.Request) (any, error) {
 		return nil, err
 	}
 	out := struct {
-		*control.Task
+		*api.Task
 		Command string         `json:"command"`
 		Counts  map[string]int `json:"counts"` // of elements, by status
 	}{t, commandOf(t.Name, t.Argv, t.Args), map[string]int{}}
@@ -61,8 +61,8 @@ func (p *pageSource) task(ctx context.Context, r *http.Request) (any, error) {
 		out.Counts[e.Status]++
 	}
 	if len(t.Elements) > elementsShown {
-		dull := func(e control.Element) int { return count(e.Status == ledger.Succeeded || e.Status == ledger.Queued) }
-		slices.SortStableFunc(t.Elements, func(a, b control.Element) int { return cmp.Compare(dull(a), dull(b)) })
+		dull := func(e api.Element) int { return count(e.Status == api.Succeeded || e.Status == api.Queued) }
+		slices.SortStableFunc(t.Elements, func(a, b api.Element) int { return cmp.Compare(dull(a), dull(b)) })
 		t.Elements = t.Elements[:elementsShown]
 	}
 	return out, nil
@@ -76,14 +76,14 @@ type webWork struct {
 
 // webSchedule is a schedule in a list.
 type webSchedule struct {
-	Name    string               `json:"name"`
-	When    string               `json:"when"`
-	Command string               `json:"command"`
-	Paused  bool                 `json:"paused"`
-	Next    *time.Time           `json:"next"`
-	Task    *string              `json:"task"`
-	Last    *time.Time           `json:"last"`
-	Ended   *control.ScheduleEnd `json:"ended"`
+	Name    string           `json:"name"`
+	When    string           `json:"when"`
+	Command string           `json:"command"`
+	Paused  bool             `json:"paused"`
+	Next    *time.Time       `json:"next"`
+	Task    *string          `json:"task"`
+	Last    *time.Time       `json:"last"`
+	Ended   *api.ScheduleEnd `json:"ended"`
 }
 
 func (p *pageSource) work(ctx context.Context, _ *http.Request) (any, error) {
@@ -136,7 +136,7 @@ func (p *pageSource) waiting(ctx context.Context, v *vitals) []judge.Finding {
 	if v.status.Tasks.Queued <= len(v.unplaced) { // of which all is said
 		return nil
 	}
-	page, err := p.client.TaskPage(ctx, control.TaskQuery{Status: []string{ledger.Queued}})
+	page, err := p.client.TaskPage(ctx, client.TaskQuery{Status: []string{api.Queued}})
 	if err != nil || len(page.Tasks) == 0 || page.Tasks[0].Submitted == nil {
 		return nil
 	}
@@ -165,7 +165,7 @@ const (
 
 // failed names the tasks that did not end well lately.
 func (p *pageSource) failed(ctx context.Context, now time.Time) []judge.Finding {
-	page, err := p.client.TaskPage(ctx, control.TaskQuery{Newest: failedAsked, Status: []string{ledger.Failed, ledger.TimedOut, ledger.Unknown}})
+	page, err := p.client.TaskPage(ctx, client.TaskQuery{Newest: failedAsked, Status: []string{api.Failed, api.TimedOut, api.Unknown}})
 	if err != nil {
 		return nil
 	}

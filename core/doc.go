@@ -27,6 +27,7 @@
 //	          items       what the elements of a task are for: a line each
 //	          hostlist    lists of machines as people write them: web[01-20],db1
 //	          alloctest   what decoders may allocate, for their tests
+//	          quorum      whether voters have a majority over broken links
 //	floor 1   member      the membership table: which evidence overrides which
 //	          detect      the contract of failure detectors; detect/swim and others fulfil it
 //	          agree       which silent members the log shall call down, and when
@@ -50,7 +51,9 @@
 //	floor 2   node        all of them as one machine; Event, Effect, Request
 //	floor 3   store       write-ahead log and snapshots on a small file system interface
 //	          recovery    what is left of a log whose majority is gone; snapshots taken away
-//	          control     the local HTTP API: server, client, JSON types
+//	          api         the JSON types of the local HTTP API
+//	          client      the Go library for that API; the command line uses it too
+//	          control     the server of that API
 //	          config      TOML to a checked Config
 //	          pki         who may be in: the cluster's authority, nodes' credentials, join tokens
 //	          enroll      how a machine gets credentials: founding, and being let in
@@ -69,6 +72,7 @@
 //
 //	cron         → core    its complaints are Faults
 //	bundle       → core      its complaints are Faults
+//	quorum       → core      voters are NodeIDs
 //	wire         → core      datagrams carry its IDs, statuses and load
 //	detect       → member    evidence is about rows of the table
 //	detect/swim  → detect, detect/relay, member    it fulfils the contract on the table
@@ -91,12 +95,14 @@
 //	recovery     → store     it works on the data directories of nodes that do not run
 //	enroll       → pki, store, config    what is founded or let in is kept on disk, under a
 //	               name that hb.toml would take
+//	client       → api       it sends and receives those types
+//	control      → api, client    it serves those types, and keeps aliases for older importers
 //	control      → node, ledger    its JSON is made from the node's answers, and it
 //	               names the elements of tasks
 //
 // # Where to look
 //
-// `hb X` is commands/x.go; it makes a request of control; control turns it into
+// `hb X` is commands/x.go; it calls client; control turns the request into
 // a node.Request; node answers with a node.Reply. Which bytes are a ping:
 // wire/datagram.go. Where a suspicion is refuted: detect/refute.go. What a
 // log command means: ledger/apply.go. What is on disk: store/doc.go. What the

@@ -20,8 +20,8 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
-	"hb/core/control"
 	"hb/core/pki"
 	"hb/core/proc"
 	"hb/core/runnerd"
@@ -193,10 +193,10 @@ func (g *gathering) lookAtTasks() {
 	if !g.System {
 		return
 	}
-	lacking := map[string]*control.Unable{} // by user
-	lacks := func(user string) *control.Unable {
+	lacking := map[string]*api.Unable{} // by user
+	lacks := func(user string) *api.Unable {
 		if lacking[user] == nil {
-			lacking[user] = &control.Unable{Why: fmt.Sprintf("has no user %s: useradd --system %s", user, user)}
+			lacking[user] = &api.Unable{Why: fmt.Sprintf("has no user %s: useradd --system %s", user, user)}
 		}
 		return lacking[user]
 	}

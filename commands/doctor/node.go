@@ -13,7 +13,8 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/netutil"
 )
 
@@ -105,15 +106,15 @@ func tryPath(path string) (s judge.Socket, pid, uid int) {
 func (g *gathering) askAt(ctx context.Context, s judge.Socket) judge.Socket {
 	ctx, cancel := context.WithTimeout(ctx, nodeLimit)
 	defer cancel()
-	client := control.NewClient(s.Path)
+	cl := client.New(s.Path)
 	n := &judge.Node{}
-	status, err := client.Status(ctx)
+	status, err := cl.Status(ctx)
 	var f *core.Fault
 	switch {
 	case err == nil:
 		n.Status = status
-		n.Members, _ = client.Members(ctx) // without them less is known
-		n.Schedules, _ = client.Schedules(ctx)
+		n.Members, _ = cl.Members(ctx) // without them less is known
+		n.Schedules, _ = cl.Schedules(ctx)
 	case errors.As(err, &f) && f.Code == core.CodeTimeout:
 		s.State, s.Detail = "hangs", f.Message
 		return s
@@ -130,7 +131,7 @@ func (g *gathering) askAt(ctx context.Context, s judge.Socket) judge.Socket {
 }
 
 // others are the members but this one that should answer.
-func (g *gathering) others() (list []control.Member) {
+func (g *gathering) others() (list []api.Member) {
 	if g.facts.Node == nil || g.facts.Node.Members == nil {
 		return nil
 	}
@@ -143,7 +144,7 @@ func (g *gathering) others() (list []control.Member) {
 }
 
 // dead are the members that count as dead. One whose datagrams are lost runs all the same.
-func (g *gathering) dead() (list []control.Member) {
+func (g *gathering) dead() (list []api.Member) {
 	if g.facts.Node != nil && g.facts.Node.Members != nil {
 		for _, m := range g.facts.Node.Members.Members {
 			if !m.Self && m.Status == "dead" {
@@ -155,7 +156,7 @@ func (g *gathering) dead() (list []control.Member) {
 }
 
 // self is this node's own row.
-func (g *gathering) self() (m control.Member, known bool) {
+func (g *gathering) self() (m api.Member, known bool) {
 	if g.facts.Node != nil && g.facts.Node.Members != nil {
 		for _, m := range g.facts.Node.Members.Members {
 			if m.Self {
@@ -187,17 +188,17 @@ func (g *gathering) probeMembers(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()
-	client := control.NewClient(g.socket())
+	cl := client.New(g.socket())
 	var ids []string
 	for _, m := range Sample(others, mostProbed) {
 		ids = append(ids, m.ID)
 	}
-	got, err := client.Probe(ctx, ids)
+	got, err := cl.Probe(ctx, ids)
 	if err != nil {
 		return
 	}
 	deaf := []string{}
-	probes := map[string]control.Probe{}
+	probes := map[string]api.Probe{}
 	for _, p := range got.Results {
 		probes[p.Target] = p
 		if p.TCP.OK && !p.UDP.OK && !p.Heard && p.Out == nil {
@@ -206,7 +207,7 @@ func (g *gathering) probeMembers(ctx context.Context) {
 	}
 	g.facts.Node.Probes = probes
 	if me, known := g.self(); known && len(deaf) > 0 {
-		g.facts.Node.Mesh, _ = client.ProbeMesh(ctx, append(deaf[:min(len(deaf), control.MaxMesh-1)], me.ID))
+		g.facts.Node.Mesh, _ = cl.ProbeMesh(ctx, append(deaf[:min(len(deaf), api.MaxMesh-1)], me.ID))
 	}
 }
 

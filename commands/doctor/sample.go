@@ -5,20 +5,20 @@ import (
 	"slices"
 
 	"hb/commands/doctor/judge"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 // Sample chooses whom to ask where there are too many members to ask all: this node, those
 // that vote, those that are not well, and by chance others. The unwell get no more than half
 // of the places as long as others want them: if only they were asked, and none answered, this
 // node would seem to be cut off. Who has left is not among them.
-func Sample(members []control.Member, most int) []control.Member {
-	there := slices.DeleteFunc(slices.Clone(members), func(m control.Member) bool { return m.Status == "left" })
+func Sample(members []api.Member, most int) []api.Member {
+	there := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Status == "left" })
 	if len(there) <= most {
 		return there
 	}
 	rand.Shuffle(len(there), func(i, j int) { there[i], there[j] = there[j], there[i] })
-	var self, voters, unwell, rest []control.Member
+	var self, voters, unwell, rest []api.Member
 	for _, m := range there {
 		switch {
 		case m.Self:

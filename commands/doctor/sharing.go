@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"hb/core/control"
+	"hb/core/client"
 	"hb/core/ledger"
 )
 
@@ -32,13 +32,13 @@ func (g *gathering) lookAtSharing(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, nodeLimit)
 	defer cancel()
-	client := control.NewClient(g.socket())
-	defined, err := client.Defined(ctx)
+	cl := client.New(g.socket())
+	defined, err := cl.Defined(ctx)
 	if err != nil {
 		return // other checks say why the node does not answer
 	}
 	s.OwnersOnly = defined.OwnersOnly
-	tasks, err := client.TaskPage(ctx, control.TaskQuery{Newest: recentTasks})
+	tasks, err := cl.TaskPage(ctx, client.TaskQuery{Newest: recentTasks})
 	if err != nil {
 		return
 	}

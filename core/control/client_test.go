@@ -48,14 +48,11 @@ func TestAClientNamesEverySocketItTried(t *testing.T) {
 
 func TestAClientTakesTheFirstSocketThatAnswers(t *testing.T) {
 	alive := serve(t, adminServer(backend(example)))
-	got, err := NewClient(filepath.Join(t.TempDir(), "absent"), alive).Appended(soon(t))
+	got, err := NewClient(filepath.Join(t.TempDir(), "absent"), alive).Append(soon(t), []byte("x"))
 	if err != nil || got.Index != "41" {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
-
-// Appended is Append with something to append.
-func (c *Client) Appended(ctx context.Context) (*Appended, error) { return c.Append(ctx, []byte("x")) }
 
 func TestASocketWithoutPermissionIsNotAllowed(t *testing.T) {
 	if os.Getuid() == 0 {
@@ -118,21 +115,6 @@ func TestEveryAnswerComesBackAsItWasSent(t *testing.T) {
 	}
 	if err := c.Leave(ctx); err != nil {
 		t.Errorf("leave: %v", err)
-	}
-}
-
-// A node of an older version refuses the fields that it does not know.
-func TestARequestLeavesOutWhatSaysNothing(t *testing.T) {
-	for want, body := range map[string]any{
-		`{}`: transferBody{}, `null`: nil,
-		`{"argv":["true",""],"escaped":true,"retries":2}`:         Spec{Argv: []string{"true", ""}, Retries: 2, Escaped: true},
-		`{"name":"nightly","spec":{"argv":["true"],"once":true}}`: NewSchedule{Name: "nightly", Spec: Spec{Argv: []string{"true"}, Once: true}},
-		`{"set":{"spare":""}}`:                                    tagsBody{Set: map[string]string{"spare": ""}},
-		`{"session":"0a"}`:                                        NewLock{Session: "0a", Patient: true},
-	} {
-		if b, err := encode(body); err != nil || string(b) != want {
-			t.Errorf("%+v is sent as %s, %v; want %s", body, b, err, want)
-		}
 	}
 }
 
@@ -354,23 +336,5 @@ func TestAFullSocketIsToldAtOnceFromADeadOne(t *testing.T) {
 	_, err = NewClient(path).Members(soon(t))
 	if codeOf(t, err) != core.CodeNoNode || !strings.Contains(err.Error(), path+": a node runs, but accepts no connections") {
 		t.Error(err)
-	}
-}
-
-func TestWhoWaitsForANodeThatIsNotReadyIsToldOnce(t *testing.T) {
-	c := NewClient(serve(t, adminServer(backend(func(node.Request) []node.Reply {
-		return last(core.Faultf(core.CodeNoNode, "the node waits for its clock"))
-	}))))
-	told := 0
-	c.Gone = func(error) { told++ }
-	for range 3 {
-		_, err := c.Members(soon(t))
-		if !c.away(err) {
-			t.Fatalf("a node that does not serve is not away: %v", err)
-		}
-		(&absence{client: c, since: time.Now().Add(-goneAfter)}).pause(soon(t), err)
-	}
-	if told != 1 {
-		t.Errorf("told %d times, want 1", told)
 	}
 }

@@ -2,48 +2,14 @@ package control
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"hb/core"
 	"hb/core/node"
 	"hb/core/wire"
 )
-
-// Definitions is the shape hb.definitions/1: the tasks that can be run by name, and where.
-type Definitions struct {
-	Schema string       `json:"schema"`
-	Tasks  []Definition `json:"tasks"` // by name, and then by digest
-	// Free are the members that run any command.
-	Free []string `json:"free"`
-	// Unable are the tasks that members define, but cannot run.
-	Unable []Unable `json:"unable"`
-	// OwnersOnly are the members whose hb.toml has owners_only = true.
-	OwnersOnly []string `json:"owners_only,omitempty"`
-}
-
-// Unable are the tasks that one member defines, but cannot run.
-type Unable struct {
-	Member string   `json:"member"`
-	Free   bool     `json:"free"`  // any command
-	Tasks  []string `json:"tasks"` // by name
-	Why    string   `json:"why"`   // to be read after the member's name, like: has no user hb
-}
-
-// Definition is a task that members define in their hb.toml. Members that define it
-// differently are in another Definition with the same name.
-type Definition struct {
-	Name    string   `json:"name"`
-	Digest  string   `json:"digest"` // a hash of everything that their hb.toml says about it
-	Args    bool     `json:"args"`   // whoever runs it may add arguments
-	Once    bool     `json:"once"`   // hb never runs it a second time
-	Members []string `json:"members"`
-	// Differs says that other members define it differently.
-	Differs bool `json:"differs"`
-}
 
 // defined lists what the members define, as the log has it.
 func (s server) defined(r *http.Request) (any, error) {
@@ -88,24 +54,4 @@ func unableOf(member string, list []*wire.Unable) []Unable {
 		out = append(out, Unable{Member: member, Free: u.Free, Tasks: append([]string{}, u.Tasks...), Why: u.Why})
 	}
 	return out
-}
-
-// Has says whether any member defines a task of that name, even if it cannot run it.
-func (d *Definitions) Has(name string) bool {
-	return slices.ContainsFunc(d.Tasks, func(t Definition) bool { return t.Name == name }) ||
-		slices.ContainsFunc(d.Unable, func(u Unable) bool { return slices.Contains(u.Tasks, name) })
-}
-
-// Text says what the member cannot run, and why.
-func (u Unable) Text() string {
-	words := u.Tasks
-	if u.Free {
-		words = append([]string{"any command"}, words...)
-	}
-	return fmt.Sprintf("%s %s, and so cannot run %s", u.Member, u.Why, strings.Join(words, ", "))
-}
-
-// Defined lists what may be run by name, and where.
-func (c *Client) Defined(ctx context.Context) (*Definitions, error) {
-	return get[Definitions](ctx, c, "/v1/tasks/defined")
 }

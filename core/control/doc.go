@@ -1,10 +1,10 @@
-// Package control is the local API of a node: HTTP/1.1 with JSON on a Unix
-// socket, the server's half and the client's.
+// Package control serves the local API of a node: HTTP/1.1 with JSON on a Unix socket.
+// The types are in hb/core/api and the client is hb/core/client; aliases.go keeps their
+// former names.
 //
 // It translates and decides nothing. A handler turns an HTTP request into one
 // node.Request, hands it to the Backend (the driver that owns the node) and turns
-// the replies into JSON; the client does the reverse. Both halves share the types of types.go, which are the
-// contract that scripts depend on: fields are only ever added.
+// the replies into JSON.
 //
 // Which paths there are, and who serves each, is in table.go; what each takes and
 // gives is in openapi.json, which a test holds to the types, and in hb-api(7).

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,7 +63,12 @@ func serve(t *testing.T, h http.Handler) string {
 func raw(t *testing.T, b backend, method, path, body string) (int, string) {
 	t.Helper()
 	c := NewClient(serve(t, adminServer(b)))
-	resp, err := c.exchange(soon(t), method, path, []byte(body))
+	req, err := http.NewRequestWithContext(soon(t), method, "http://hb"+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dial := func(context.Context, string, string) (net.Conn, error) { return c.Connect() }
+	resp, err := (&http.Transport{DialContext: dial, DisableCompression: true}).RoundTrip(req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -166,14 +166,6 @@ func (s server) openLeft(r *http.Request) (io.ReadCloser, error) {
 	return f.Left(r.Context(), t, r.URL.Query().Get("path"))
 }
 
-// Target is where a task without a command copies its files.
-type Target struct {
-	To     string `json:"to"`     // the absolute path of a file or directory
-	Owner  string `json:"owner"`  // USER or USER:GROUP; empty: unchanged
-	Mode   uint32 `json:"mode"`   // permissions, as a number; 0: those of the file that was sent
-	Backup bool   `json:"backup"` // keep the replaced file as NAME~
-}
-
 // placeFrom checks where files are to go.
 func placeFrom(s *Spec) (*wire.Place, *core.Fault) {
 	p := s.Place

@@ -24,6 +24,12 @@ func shrinkBuffer(conn net.Conn) {
 	}
 }
 
+// The sizes of the pages in which the server reads a list of tasks.
+const (
+	firstPage = 100
+	nextPage  = 2000
+)
+
 // pageSize returns how many tasks of a list are held in memory at once.
 func pageSize(ctx context.Context) int {
 	if Frugal(ctx) {

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"context"
 	"net/http"
 
 	"hb/core/node"
@@ -35,13 +34,4 @@ func keysOf(v node.KeysView) Keys {
 		out.Missing = append(out.Missing, m.Name)
 	}
 	return out
-}
-
-// Keys lists the keys that datagrams are sealed with, but not the keys
-// themselves.
-func (c *Client) Keys(ctx context.Context) (*Keys, error) { return get[Keys](ctx, c, "/v1/keys") }
-
-// RotateKeys makes the next one.
-func (c *Client) RotateKeys(ctx context.Context) (*Keys, error) {
-	return post[Keys](ctx, c, "/v1/keys/rotate", empty{})
 }

@@ -3,62 +3,11 @@ package control
 import (
 	"fmt"
 	"net/http"
-	"net/url"
-	"strconv"
 	"time"
 
 	"hb/core"
 	"hb/core/ledger"
 )
-
-// TaskQuery says which tasks a list is to have; the zero value is all of them.
-type TaskQuery struct {
-	Status []string
-	Name   string
-	Node   string // a member's name or ID
-	Since  time.Time
-	By     string // a user of any member, or USER@MEMBER
-	// After is where the list goes on; empty: it begins.
-	After string
-	// Newest, if not zero, is how many, of those submitted last.
-	Newest int
-}
-
-// The first page is small, so that something is there at once.
-const (
-	firstPage = 100
-	nextPage  = 2000
-)
-
-func (q TaskQuery) words() url.Values {
-	words := url.Values{}
-	switch {
-	case q.Newest > 0:
-		words.Set("limit", strconv.Itoa(q.Newest))
-		words.Set("newest", "true")
-	case q.After != "":
-		words.Set("limit", strconv.Itoa(nextPage))
-		words.Set("after", q.After)
-	default:
-		words.Set("limit", strconv.Itoa(firstPage))
-	}
-	for _, s := range q.Status {
-		words.Add("status", s)
-	}
-	if q.Name != "" {
-		words.Set("name", q.Name)
-	}
-	if q.Node != "" {
-		words.Set("node", q.Node)
-	}
-	if q.By != "" {
-		words.Set("by", q.By)
-	}
-	if !q.Since.IsZero() {
-		words.Set("since", q.Since.Format(time.RFC3339Nano))
-	}
-	return words
-}
 
 // taskQuery reads the parameters of GET /v1/tasks.
 func (s server) taskQuery(r *http.Request) (q ledger.Query, err error) {

@@ -1,27 +1,16 @@
 package control
 
 import (
-	"context"
 	"net/http"
 	"slices"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/ledger"
 	"hb/core/metric"
 	"hb/core/node"
 	"hb/core/wire"
 )
-
-// LockMove is the body of POST /v1/locks/move.
-type LockMove struct {
-	Name string `json:"name"`
-	// To is the member, by name or ID, whose waiter gets the lock next.
-	To string `json:"to"`
-	// Force moves the lock even if that member is not ready.
-	Force bool `json:"force"`
-	// Forget, instead, drops what the cluster remembers of a lock that is not in use.
-	Forget bool `json:"forget"`
-}
 
 func (s server) renewLock(r *http.Request) (any, error) {
 	var want LockRenewal
@@ -44,13 +33,7 @@ func (s server) moveLock(r *http.Request) (any, error) {
 	if want.Name == "" || want.Forget == (want.To != "") {
 		return nil, core.Faultf(core.CodeUsage, "a lock's name is needed, and either to or forget")
 	}
-	return one[empty](r.Context(), s, node.MoveLock{Name: want.Name, To: want.To, Force: want.Force, Forget: want.Forget})
-}
-
-// MoveLock asks the holder of a lock to hand it over. It returns before that has happened.
-func (c *Client) MoveLock(ctx context.Context, move LockMove) error {
-	_, err := post[empty](ctx, c, "/v1/locks/move", move)
-	return err
+	return one[api.Empty](r.Context(), s, node.MoveLock{Name: want.Name, To: want.To, Force: want.Force, Forget: want.Forget})
 }
 
 // isReady reports whether a waiter may take over; nil if the lock does not ask for that.

@@ -89,10 +89,6 @@ func logRecordFor(ctx context.Context, v node.LogRecord) node.LogRecord {
 	return v
 }
 
-// ScriptPrefix begins the shell program with which hb run --script runs a short script. The
-// command is /bin/sh -c PROGRAM NAME SCRIPT, and more words.
-const ScriptPrefix = `f=$(mktemp) && printf %s "$1" >"$f"`
-
 const (
 	scriptWord = 4          // the index of SCRIPT
 	hidden     = "[hidden]" // replaces what the caller may not see

@@ -13,21 +13,6 @@ import (
 
 // This file is what tasks need of their member, and with how many of their like they run.
 
-// Thing is something that tasks can reserve on a member: bytes of mem, cpus, or pieces of
-// whatever the member's hb.toml names.
-type Thing struct {
-	Name   string  `json:"name"`
-	Amount float64 `json:"amount"`
-	Taken  float64 `json:"taken"` // reserved by tasks; may exceed Amount after the member's hb.toml has changed
-}
-
-// Share is what an attempt has reserved on its member.
-type Share struct {
-	Name   string  `json:"name"`
-	Amount float64 `json:"amount"`
-	Pieces []int   `json:"pieces"` // which ones, counted from 0; empty for mem and cpus
-}
-
 // needsFrom reads the needs and keys of a task in the words of a client.
 func needsFrom(s *Spec, out *wire.Spec) *core.Fault {
 	var err error

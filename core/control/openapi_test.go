@@ -16,6 +16,7 @@ import (
 	"time"
 	"unicode"
 
+	"hb/core/api"
 	"hb/core/metric"
 )
 
@@ -44,7 +45,7 @@ var operations = map[string]operation{
 	"GET /v1/status":            {id: "status", summary: "describe this node and its cluster on one page", answer: Status{}},
 	"GET /v1/load":              {id: "load", summary: "show the load of every member in each minute of the last hour, as far as this node has heard of it", answer: Load{}},
 	"GET /v1/leader":            {id: "leader", summary: "show which member leads, confirmed by a quorum", query: []string{staleQuery}, answer: Leader{}},
-	"POST /v1/leader/transfer":  {id: "transferLeader", summary: "make another voter the leader: the one named in to, or else the best one", body: transferBody{}, answer: Leader{}},
+	"POST /v1/leader/transfer":  {id: "transferLeader", summary: "make another voter the leader: the one named in to, or else the best one", body: api.TransferBody{}, answer: Leader{}},
 	"POST /v1/leader/run":       {id: "holdLeadership", summary: "report for how long this node surely leads, a line for each extension; the stream ends when the client closes the connection", body: NewLock{}, answer: Lock{}, stream: true},
 	"GET /v1/tasks":             {id: "listTasks", summary: "list tasks, a page at a time, from the part of the log that this node has applied", query: []string{"status string*: only tasks with this status", "name string: only tasks with this name", "node string: only tasks whose last attempt was given to this member", "since date-time: only tasks submitted since then", "by string: only tasks that this user submitted, as USER (on any member) or USER@MEMBER", "limit integer: at most this many tasks", "newest boolean: with limit, the newest tasks instead of the oldest", "after string: the next page: the value of next in the previous answer"}, answer: Tasks{}},
 	"POST /v1/tasks":            {id: "submitTask", summary: "submit a task; the answer comes once a majority of the voters has it on disk", body: Spec{}, answer: Submitted{}},
@@ -60,31 +61,31 @@ var operations = map[string]operation{
 	"POST /v1/files":           {id: "keepFiles", summary: "upload files that a task needs, before the task is submitted; the body may have any length", body: octets{}, answer: Blob{}},
 
 	"POST /v1/tasks/{id}/cancel": {id: "cancelTask", summary: "cancel a task", answer: Task{}},
-	"POST /v1/tasks/{id}/retry":  {id: "retryTask", summary: "submit a task that has ended again", body: retryBody{}, answer: Submitted{}},
+	"POST /v1/tasks/{id}/retry":  {id: "retryTask", summary: "submit a task that has ended again", body: api.RetryBody{}, answer: Submitted{}},
 	"POST /v1/explain":           {id: "explainTask", summary: "explain which member would run a task and why, without submitting it", body: Spec{}, answer: Explanation{}},
-	"POST /v1/drain":             {id: "drain", summary: "give a member no new tasks", body: drainBody{}, answer: empty{}},
-	"POST /v1/resume":            {id: "resume", summary: "give a drained member new tasks again", body: drainBody{}, answer: empty{}},
+	"POST /v1/drain":             {id: "drain", summary: "give a member no new tasks", body: api.DrainBody{}, answer: api.Empty{}},
+	"POST /v1/resume":            {id: "resume", summary: "give a drained member new tasks again", body: api.DrainBody{}, answer: api.Empty{}},
 	"GET /v1/events":             {id: "events", summary: "list what happens in the cluster", query: []string{"since integer: only events after this cursor; 0: all that the node still has; if absent: only new events, and the header Hb-Cursor of the answer gives the cursor at which they begin", followQuery, "kind string*: only events of this kind, and of the kind gap, which says that events are missing", "subject string*: only events about this member, task, schedule or key", "detail string*: only events with exactly this detail", "by string*: only events that this user caused, as USER (on any member) or USER@MEMBER"}, answer: Event{}, stream: true},
 	"GET /v1/log":                {id: "log", summary: "list the entries of the replicated log, decoded", query: []string{"from integer: start at the entry with this index; 0: the oldest that this node still has", followQuery}, answer: Entry{}, stream: true},
 	"POST /v1/log":               {id: "appendNote", summary: "write a note to the replicated log; the body is the note, at most 65536 bytes", body: octets{}, answer: Appended{}},
 	"GET /v1/log/positions":      {id: "positions", summary: "show how far the log of each member is", answer: Positions{}},
-	"POST /v1/probe":             {id: "probe", summary: "test whether this node reaches other nodes, by each way that members use", body: probeBody{}, answer: Probed{}},
-	"POST /v1/probe/mesh":        {id: "probeMesh", summary: "have members ping each other, all at the same time", body: probeBody{}, answer: Mesh{}},
-	"GET /v1/wait":               {id: "wait", summary: "wait until all the given conditions hold at the same time", query: []string{"for string*: a condition: ready, leader, quorum, members=N, voters=N, applied=INDEX or gone=NODE"}, answer: empty{}},
-	"POST /v1/tags":              {id: "setTags", summary: "change the tags of this node; they survive a restart", body: tagsBody{}, answer: Tags{}},
-	"POST /v1/leave":             {id: "leave", summary: "remove this node from its cluster; the answer comes once it has left, and then the node stops", answer: empty{}},
+	"POST /v1/probe":             {id: "probe", summary: "test whether this node reaches other nodes, by each way that members use", body: api.ProbeBody{}, answer: Probed{}},
+	"POST /v1/probe/mesh":        {id: "probeMesh", summary: "have members ping each other, all at the same time", body: api.ProbeBody{}, answer: Mesh{}},
+	"GET /v1/wait":               {id: "wait", summary: "wait until all the given conditions hold at the same time", query: []string{"for string*: a condition: ready, leader, quorum, members=N, voters=N, applied=INDEX or gone=NODE"}, answer: api.Empty{}},
+	"POST /v1/tags":              {id: "setTags", summary: "change the tags of this node; they survive a restart", body: api.TagsBody{}, answer: Tags{}},
+	"POST /v1/leave":             {id: "leave", summary: "remove this node from its cluster; the answer comes once it has left, and then the node stops", answer: api.Empty{}},
 	"GET /v1/voters":             {id: "voters", summary: "list the members that vote, and say why the others do not", answer: Voters{}},
-	"POST /v1/voters":            {id: "setVoters", summary: "set how many members vote: 1, 3, 5 or 7", body: votersBody{}, answer: Voters{}},
-	"POST /v1/voters/vote":       {id: "setVote", summary: "make a member a voter, take its vote away, or let the leader decide", body: voteBody{}, answer: Voters{}},
-	"POST /v1/forget":            {id: "forget", summary: "remove a dead member from the cluster for good", body: forgetBody{}, answer: empty{}},
+	"POST /v1/voters":            {id: "setVoters", summary: "set how many members vote: 1, 3, 5 or 7", body: api.VotersBody{}, answer: Voters{}},
+	"POST /v1/voters/vote":       {id: "setVote", summary: "make a member a voter, take its vote away, or let the leader decide", body: api.VoteBody{}, answer: Voters{}},
+	"POST /v1/forget":            {id: "forget", summary: "remove a dead member from the cluster for good", body: api.ForgetBody{}, answer: api.Empty{}},
 	"GET /v1/keys":               {id: "keys", summary: "list the generations of the key that encrypts datagrams, without the key itself", answer: Keys{}},
 	"POST /v1/keys/rotate":       {id: "rotateKeys", summary: "replace the key that encrypts datagrams", answer: Keys{}},
 	"GET /v1/snapshot":           {id: "snapshot", summary: "fetch the state of the cluster as one file", query: []string{staleQuery}, answer: octets{}},
 	"GET /v1/locks":              {id: "locks", summary: "list the locks that are held", answer: Locks{}},
 	"POST /v1/locks":             {id: "holdLock", summary: "get a lock and hold it: each line says for how long it is surely held; closing the connection releases it", body: NewLock{}, answer: Lock{}, stream: true},
 	"POST /v1/locks/renew":       {id: "renewLock", summary: "say that the client of an open session is alive, and learn how much of its lease is left", body: LockRenewal{}, answer: Lock{}},
-	"POST /v1/locks/move":        {id: "moveLock", summary: "choose the next holder of a lock and ask the present one to yield, or forget a lock that is not in use", body: LockMove{}, answer: empty{}},
-	"POST /v1/locks/release":     {id: "releaseLock", summary: "release the lock of a session, or give up waiting for it; the answer comes once the log has that", body: sessionBody{}, answer: empty{}},
+	"POST /v1/locks/move":        {id: "moveLock", summary: "choose the next holder of a lock and ask the present one to yield, or forget a lock that is not in use", body: LockMove{}, answer: api.Empty{}},
+	"POST /v1/locks/release":     {id: "releaseLock", summary: "release the lock of a session, or give up waiting for it; the answer comes once the log has that", body: api.SessionBody{}, answer: api.Empty{}},
 	"GET /v1/values":             {id: "values", summary: "list the shared values that are set, by key, from the part of the log that this node has applied", query: []string{"key string*: only this key; if absent: all keys", "agreed boolean: first wait until this node has applied everything that was committed when the request came"}, answer: Values{}},
 	"GET /v1/values/watch":       {id: "watchValues", summary: "list shared values, and list them again each time that one of them is set or unset", query: []string{"key string*: only this key; if absent: all keys", followQuery}, answer: Values{}, stream: true},
 	"POST /v1/values":            {id: "setValue", summary: "set a shared value; the answer comes once the log has it", body: NewValue{}, answer: Values{}},
@@ -99,10 +100,10 @@ var operations = map[string]operation{
 	"POST /v1/turns/explain":           {id: "explainTurns", summary: "explain which members a task in turns would run on, without submitting it", body: Turns{}, answer: Explanation{}},
 	"POST /v1/schedules/check":         {id: "checkSchedule", summary: "show what adding a schedule would change, without changing anything", body: NewSchedule{}, answer: ScheduleChange{}},
 	"GET /v1/schedules/{name}":         {id: "schedule", summary: "show one schedule", answer: Schedule{}},
-	"POST /v1/schedules/{name}/run":    {id: "runSchedule", summary: "submit the task of a schedule now", body: retryBody{}, answer: Submitted{}},
-	"POST /v1/schedules/{name}/pause":  {id: "pauseSchedule", summary: "make a schedule submit no more tasks", answer: empty{}},
-	"POST /v1/schedules/{name}/resume": {id: "resumeSchedule", summary: "make a paused schedule submit tasks again", answer: empty{}},
-	"POST /v1/schedules/{name}/remove": {id: "removeSchedule", summary: "remove a schedule", answer: empty{}},
+	"POST /v1/schedules/{name}/run":    {id: "runSchedule", summary: "submit the task of a schedule now", body: api.RetryBody{}, answer: Submitted{}},
+	"POST /v1/schedules/{name}/pause":  {id: "pauseSchedule", summary: "make a schedule submit no more tasks", answer: api.Empty{}},
+	"POST /v1/schedules/{name}/resume": {id: "resumeSchedule", summary: "make a paused schedule submit tasks again", answer: api.Empty{}},
+	"POST /v1/schedules/{name}/remove": {id: "removeSchedule", summary: "remove a schedule", answer: api.Empty{}},
 	"GET /metrics":                     {id: "metrics", summary: "serve metrics for Prometheus", answer: words{}},
 	"GET /v1/openapi.json":             {id: "description", summary: "serve this description", answer: map[string]any{}},
 }
@@ -140,7 +141,7 @@ func TestTheDescriptionIsOfEveryRoute(t *testing.T) {
 			t.Errorf("%s is described, and not served", pattern)
 		}
 	}
-	d.schema(reflect.TypeFor[errorBody]())
+	d.schema(reflect.TypeFor[api.ErrorBody]())
 	got, err := json.MarshalIndent(object{
 		"openapi": "3.0.3",
 		"info": object{
@@ -190,7 +191,7 @@ func (d *sketch) operation(path string, op operation, right Right) object {
 	}
 	o["responses"] = object{
 		"200":     object{"description": op.summary, "content": d.content(reflect.TypeOf(op.answer), op.stream)},
-		"default": object{"description": "an error: what failed, and the exit code that the command line would give", "content": d.content(reflect.TypeFor[errorBody](), false)},
+		"default": object{"description": "an error: what failed, and the exit code that the command line would give", "content": d.content(reflect.TypeFor[api.ErrorBody](), false)},
 	}
 	return o
 }
@@ -300,7 +301,7 @@ func comments(t *testing.T) map[string]string {
 	t.Helper()
 	docs := map[string]string{}
 	own := func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }
-	packages, err := parser.ParseDir(token.NewFileSet(), ".", own, parser.ParseComments)
+	packages, err := parser.ParseDir(token.NewFileSet(), "../api", own, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -312,7 +313,7 @@ func comments(t *testing.T) map[string]string {
 		}
 		return ""
 	}
-	for _, file := range packages["control"].Files {
+	for _, file := range packages["api"].Files {
 		ast.Inspect(file, func(n ast.Node) bool {
 			decl, is := n.(*ast.GenDecl)
 			if !is {

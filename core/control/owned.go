@@ -146,7 +146,7 @@ func (s server) scheduleResource(r *http.Request, name string) (*resource, error
 // findSchedule returns the schedule of a name, or nil if there is none.
 func (s server) findSchedule(r *http.Request, name string) (*wire.Schedule, error) {
 	v, err := one[node.SchedulesView](r.Context(), s, node.ListSchedules{Name: name})
-	if isCode(err, core.CodeUnheard) {
+	if f := (*core.Fault)(nil); errors.As(err, &f) && f.Code == core.CodeUnheard {
 		return nil, nil
 	}
 	if err != nil || len(v.Schedules) == 0 {

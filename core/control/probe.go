@@ -5,107 +5,24 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"sync"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/node"
 	"hb/netutil"
 )
 
 // This file is the probes' part of the API: its shapes and both halves of it.
 
-// Probed is the shape hb.probe/1.
-type Probed struct {
-	Schema  string  `json:"schema"`
-	Results []Probe `json:"results"`
-}
-
-// Probe is how one target was reached.
-type Probe struct {
-	Target string `json:"target"`
-	UDP    Reach  `json:"udp"`
-	TCP    Reach  `json:"tcp"`
-	Via    []Via  `json:"via"`
-	// Pings counts the UDP round trips on the direct link.
-	Pings *Pings `json:"pings"`
-	// Out is the direction to the target, Back the other one; null: not measured.
-	Out  *Direction `json:"out"`
-	Back *Direction `json:"back"`
-	// Heard says whether any UDP packet came directly from the target during the probe.
-	Heard bool `json:"heard"`
-	// Unmeasured says why Out and Back cannot be measured with this target; null: they can.
-	Unmeasured *string `json:"unmeasured"`
-	// AnsweredBy is another node that answered at the target's address; null: none did.
-	AnsweredBy *string `json:"answered_by"`
-}
-
-// Reach is one way to a node. RTT is null if the node did not answer, Error if it did.
-type Reach struct {
-	OK    bool     `json:"ok"`
-	RTT   *float64 `json:"rtt_seconds"`
-	Error *string  `json:"error"`
-}
-
-// Via is a way through another member.
-type Via struct {
-	Node string   `json:"node"`
-	OK   bool     `json:"ok"`
-	RTT  *float64 `json:"rtt_seconds"`
-}
-
-// Mesh is the shape hb.mesh/1: which members heard each other when all pinged each other.
-type Mesh struct {
-	Schema  string       `json:"schema"`
-	Members []MeshMember `json:"members"`
-	Pairs   []MeshPair   `json:"pairs"`
-}
-
-// MeshMember is one member of a mesh. If it did not report to this node, Answered is false
-// and much about it is unknown.
-type MeshMember struct {
-	ID       string `json:"id"`
-	Name     string `json:"name"`
-	Self     bool   `json:"self"`
-	Answered bool   `json:"answered"`
-	// Unmeasured says why directions to and from it cannot be measured; null: they can.
-	Unmeasured *string `json:"unmeasured"`
-}
-
-// MeshPair is one direction between two members, by name.
-type MeshPair struct {
-	From string `json:"from"`
-	To   string `json:"to"`
-	// Arrives says whether packets from From arrive at To; null: unknown.
-	Arrives *bool `json:"arrives"`
-	// RTT is the round-trip time of From's ping; null: To did not answer.
-	RTT *float64 `json:"rtt_seconds"`
-	// Status is To's status as From sees it; null: From did not report it.
-	Status *string `json:"status"`
-	// Pings counts the round trips that From began; null: it did not report them.
-	Pings *Pings `json:"pings"`
-	// Packets counts the packets of this direction; null: not measured.
-	Packets *Direction `json:"packets"`
-}
-
-type probeBody struct {
-	Targets []string `json:"targets"`
-}
-
-// maxTargets bounds one call of probe.
-const maxTargets = 1000
-
-// MaxMesh is how many members can ping each other at once.
-const MaxMesh = node.MaxMesh
-
 // probe asks for all targets at once, and answers in their order.
 func (s server) probe(r *http.Request) (any, error) {
-	var want probeBody
+	var want api.ProbeBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
-	if n := len(want.Targets); n == 0 || n > maxTargets {
-		return nil, core.Faultf(core.CodeUsage, "%d targets: expected 1 to %d", n, maxTargets)
+	if n := len(want.Targets); n == 0 || n > api.MaxProbeTargets {
+		return nil, core.Faultf(core.CodeUsage, "%d targets: expected 1 to %d", n, api.MaxProbeTargets)
 	}
 	members, err := one[node.MembersView](r.Context(), s, node.GetMembers{}) // once for all targets
 	if err != nil {
@@ -156,7 +73,7 @@ func probeTarget(ctx context.Context, members *node.MembersView, target string) 
 
 // probeMesh has members ping each other: those named, or all.
 func (s server) probeMesh(r *http.Request) (any, error) {
-	var want probeBody
+	var want api.ProbeBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
@@ -206,22 +123,4 @@ func meshOf(v node.MeshView) Mesh {
 		})
 	}
 	return out
-}
-
-// Probe says how targets (names, IDs, HOST:PORT) can be reached.
-func (c *Client) Probe(ctx context.Context, targets []string) (*Probed, error) {
-	all := &Probed{}
-	for some := range slices.Chunk(targets, maxTargets) {
-		got, err := post[Probed](ctx, c, "/v1/probe", probeBody{some})
-		if err != nil {
-			return nil, err
-		}
-		all.Schema, all.Results = got.Schema, append(all.Results, got.Results...)
-	}
-	return all, nil
-}
-
-// ProbeMesh has members, by name or ID, ping each other; with none, all.
-func (c *Client) ProbeMesh(ctx context.Context, members []string) (*Mesh, error) {
-	return post[Mesh](ctx, c, "/v1/probe/mesh", probeBody{members})
 }

@@ -1,30 +1,15 @@
 package control
 
 import (
-	"context"
 	"net/http"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/ledger"
 	"hb/core/node"
 )
 
 // This file is the voters' and the log's part of the API: both halves of it.
-
-type votersBody struct {
-	Target int `json:"target"`
-}
-
-type voteBody struct {
-	Node  string `json:"node"`
-	Wish  string `json:"wish"` // auto, promoted, demoted
-	Force bool   `json:"force"`
-}
-
-type forgetBody struct {
-	Node  string `json:"node"`
-	Force bool   `json:"force"`
-}
 
 func (s server) voters(r *http.Request) (any, error) {
 	return s.aboutVoters(r, node.GetVoters{})
@@ -39,7 +24,7 @@ func (s server) aboutVoters(r *http.Request, q node.Request) (any, error) {
 }
 
 func (s server) setVoters(r *http.Request) (any, error) {
-	var want votersBody
+	var want api.VotersBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
@@ -50,7 +35,7 @@ func (s server) setVoters(r *http.Request) (any, error) {
 }
 
 func (s server) setVote(r *http.Request) (any, error) {
-	var want voteBody
+	var want api.VoteBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
@@ -69,7 +54,7 @@ func (s server) setVote(r *http.Request) (any, error) {
 }
 
 func (s server) forget(r *http.Request) (any, error) {
-	var want forgetBody
+	var want api.ForgetBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
@@ -77,37 +62,10 @@ func (s server) forget(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return one[empty](r.Context(), s, node.Forget{Node: id, Force: want.Force})
+	return one[api.Empty](r.Context(), s, node.Forget{Node: id, Force: want.Force})
 }
 
 func (s server) positions(r *http.Request) (any, error) {
 	v, err := one[node.PositionsView](r.Context(), s, node.GetPositions{})
 	return positionsOf(v), err
-}
-
-// Voters lists who votes, and why.
-func (c *Client) Voters(ctx context.Context) (*Voters, error) {
-	return get[Voters](ctx, c, "/v1/voters")
-}
-
-// SetVoters says how many members shall vote: 1, 3, 5 or 7.
-func (c *Client) SetVoters(ctx context.Context, target int) (*Voters, error) {
-	return post[Voters](ctx, c, "/v1/voters", votersBody{target})
-}
-
-// SetVote says of a member, by name or ID, whether it shall vote: the wish is
-// auto, promoted or demoted. Force demotes even where nobody can take its place.
-func (c *Client) SetVote(ctx context.Context, who, wish string, force bool) (*Voters, error) {
-	return post[Voters](ctx, c, "/v1/voters/vote", voteBody{who, wish, force})
-}
-
-// Forget takes a member, by name or ID, out for good; with force even a live one.
-func (c *Client) Forget(ctx context.Context, who string, force bool) error {
-	_, err := post[empty](ctx, c, "/v1/forget", forgetBody{who, force})
-	return err
-}
-
-// Positions says how far everybody's log is.
-func (c *Client) Positions(ctx context.Context) (*Positions, error) {
-	return get[Positions](ctx, c, "/v1/log/positions")
 }

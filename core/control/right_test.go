@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/core/api"
 	"hb/core/node"
 )
 
@@ -45,7 +46,7 @@ func passes(pattern string, caller *Caller) bool {
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	denied := w.Code == http.StatusForbidden
-	if denied && (asked || decodeFault(w.Body.Bytes()) == nil || decodeFault(w.Body.Bytes()).Hint == "") {
+	if denied && (asked || api.DecodeError(w.Body.Bytes()) == nil || api.DecodeError(w.Body.Bytes()).Hint == "") {
 		panic(pattern + ": " + w.Body.String())
 	}
 	return !denied

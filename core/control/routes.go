@@ -3,13 +3,12 @@ package control
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"io"
 	"math"
 	"net/http"
-	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
@@ -53,7 +52,7 @@ func (s server) leader(r *http.Request) (any, error) {
 }
 
 func (s server) transfer(r *http.Request) (any, error) {
-	var want transferBody
+	var want api.TransferBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
@@ -169,13 +168,6 @@ func (s server) run(r *http.Request) (any, error) {
 	return s.waitTask(r)
 }
 
-// MintTask makes the ID of a new task.
-func MintTask() core.TaskID {
-	var random [10]byte
-	rand.Read(random[:])
-	return core.MintTaskID(time.Now().UnixMilli(), random)
-}
-
 func (s server) task(r *http.Request) (any, error) {
 	out, err := s.aboutTask(r, func(id core.TaskID) node.Request { return node.GetTask{Task: id} })
 	if err == nil {
@@ -194,7 +186,7 @@ func (s server) cancel(r *http.Request) (any, error) {
 
 // retry submits a task that has ended once more.
 func (s server) retry(r *http.Request) (any, error) {
-	var want retryBody
+	var want api.RetryBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
@@ -227,11 +219,6 @@ func (s server) retry(r *http.Request) (any, error) {
 	}
 	v, err := one[node.Submitted](r.Context(), s, node.RetryTask{Task: id, As: as})
 	return submittedOf(v), err
-}
-
-type retryBody struct {
-	Task   string `json:"task"`
-	Failed bool   `json:"failed"` // only those of its elements that have
 }
 
 func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (*Task, error) {
@@ -296,13 +283,9 @@ func (s server) wait(r *http.Request) (any, error) {
 	if len(await.Conditions) == 0 {
 		return nil, core.Faultf(core.CodeUsage, "there is no condition to wait for").WithHint("conditions are %s", conditionForms)
 	}
-	return one[empty](r.Context(), s, await)
+	return one[api.Empty](r.Context(), s, await)
 }
 
 func (s server) leave(r *http.Request) (any, error) {
-	return one[empty](r.Context(), s, node.Leave{})
-}
-
-type transferBody struct {
-	To string `json:"to"`
+	return one[api.Empty](r.Context(), s, node.Leave{})
 }

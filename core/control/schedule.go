@@ -8,82 +8,13 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/cron"
 	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/timetable"
 	"hb/core/wire"
 )
-
-// NewSchedule is the body of POST /v1/schedules. It has either a cron line or an event.
-type NewSchedule struct {
-	Name    string  `json:"name"`
-	Cron    string  `json:"cron"`     // five fields or a word like @daily, perhaps after CRON_TZ=ZONE
-	Event   string  `json:"event"`    // like agreed-up, agreed-down, or agreed-down:crash,overdue
-	Zone    string  `json:"zone"`     // the time zone of the cron line; empty: UTC
-	Overlap string  `json:"overlap"`  // skip, queue, allow; empty: skip, or allow with an event
-	CatchUp string  `json:"catch_up"` // skip, once, all; empty: once
-	Within  float64 `json:"within"`   // make up only for times in the last so many seconds; 0: no limit
-	Group   string  `json:"group"`    // its group, as of hb schedule apply; empty: unchanged
-	Replace bool    `json:"replace"`
-	Spec    Spec    `json:"spec"`
-}
-
-// Schedules is the shape hb.schedules/1: the schedules by name, from the part of the log
-// that this node has applied.
-type Schedules struct {
-	Schema    string     `json:"schema"`
-	Schedules []Schedule `json:"schedules"`
-}
-
-// Schedule is the shape hb.schedule/1.
-type Schedule struct {
-	Schema  string  `json:"schema"`
-	Name    string  `json:"name"`
-	Cron    *string `json:"cron"`
-	Event   *string `json:"event"`
-	Zone    string  `json:"zone"`
-	Overlap string  `json:"overlap"`
-	CatchUp string  `json:"catch_up"`
-	Paused  bool    `json:"paused"`
-	// Next are the next times at which it is due; empty if it is paused or waits for an event.
-	Next    []time.Time `json:"next"`
-	Set     *time.Time  `json:"set"`
-	Fired   uint64      `json:"fired"`
-	Skipped uint64      `json:"skipped"`
-	Last    *time.Time  `json:"last"` // when its last task was submitted
-	Task    *string     `json:"task"` // the ID of that task
-	// Ended is how the latest of its tasks to end has ended.
-	Ended *ScheduleEnd `json:"ended"`
-	// Cronie is false if the schedule was added with hb 0.1, which reads the days of a cron
-	// line differently from cron. To change that, add the schedule again.
-	Cronie bool     `json:"cronie"`
-	Within *float64 `json:"within"` // make up only for times in the last so many seconds; null: no limit
-	Group  *string  `json:"group"`  // its group, as of hb schedule apply
-	By     *string  `json:"by"`     // who set it, as USER@MEMBER
-	// Foreign is true if the node has owners_only = true and the schedule has another owner than
-	// the caller. Administrators count as one owner.
-	Foreign bool `json:"foreign,omitempty"`
-	Spec    Spec `json:"spec"`
-}
-
-// ScheduleEnd is how a task of a schedule ended.
-type ScheduleEnd struct {
-	Task   string     `json:"task"`
-	Status string     `json:"status"`
-	Exit   int        `json:"exit"`
-	At     *time.Time `json:"at"`
-}
-
-// ScheduleChange is the shape hb.schedule-change/1: what adding a schedule would change.
-type ScheduleChange struct {
-	Schema string `json:"schema"`
-	// Change is added, replaced, joined (only its group changes), removed, or same.
-	Change   string   `json:"change"`
-	Schedule Schedule `json:"schedule"`
-	// FormerOwner is the user who would lose the schedule to the caller, if it is another's.
-	FormerOwner string `json:"former_owner,omitempty"`
-}
 
 // nextTimes is how many times that will be due are told.
 const nextTimes = 5
@@ -255,7 +186,7 @@ func definedSchedule(r *http.Request) (*wire.Command, error) {
 }
 
 func (s server) changeSchedule(r *http.Request, c *wire.Command) (any, error) {
-	return one[empty](r.Context(), s, scheduleRequest(r, c))
+	return one[api.Empty](r.Context(), s, scheduleRequest(r, c))
 }
 
 // scheduleRequest returns the request for a command, with the rights of its caller.
@@ -301,7 +232,7 @@ func (s server) removeSchedule(r *http.Request) (any, error) {
 
 // runSchedule makes the task of a schedule now.
 func (s server) runSchedule(r *http.Request) (any, error) {
-	var want retryBody
+	var want api.RetryBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
@@ -360,40 +291,4 @@ func specFrom(w *wire.Spec) Spec {
 		After: taskIDs(w.After), AfterEnded: taskIDs(w.AfterEnded), At: wallTime(w.AtNanos),
 		Files: blobOf(w.Files), Input: blobOf(w.Input), Items: blobOf(w.Items), Place: placeOf(w.Place),
 	}
-}
-
-func schedulePath(name, rest string) string { return "/v1/schedules/" + segment(name) + rest }
-
-// AddSchedule takes in a schedule. The same definition again changes nothing.
-func (c *Client) AddSchedule(ctx context.Context, s NewSchedule) (*Schedule, error) {
-	return persist(ctx, c, func() (*Schedule, error) { return post[Schedule](ctx, c, "/v1/schedules", s) })
-}
-
-// CheckSchedule says what AddSchedule would change.
-func (c *Client) CheckSchedule(ctx context.Context, s NewSchedule) (*ScheduleChange, error) {
-	return persist(ctx, c, func() (*ScheduleChange, error) {
-		return post[ScheduleChange](ctx, c, "/v1/schedules/check", s)
-	})
-}
-
-// Schedules lists those that the node knows.
-func (c *Client) Schedules(ctx context.Context) (*Schedules, error) {
-	return get[Schedules](ctx, c, "/v1/schedules")
-}
-
-// Schedule gives one.
-func (c *Client) Schedule(ctx context.Context, name string) (*Schedule, error) {
-	return get[Schedule](ctx, c, schedulePath(name, ""))
-}
-
-// ChangeSchedule does to a schedule what the word says: pause, resume or remove.
-func (c *Client) ChangeSchedule(ctx context.Context, name, word string) error {
-	_, err := post[empty](ctx, c, schedulePath(name, "/"+word), nil)
-	return err
-}
-
-// RunSchedule makes the task of a schedule now, under an ID minted here.
-func (c *Client) RunSchedule(ctx context.Context, name string) (*Submitted, error) {
-	body := retryBody{Task: MintTask().String()}
-	return persist(ctx, c, func() (*Submitted, error) { return post[Submitted](ctx, c, schedulePath(name, "/run"), body) })
 }

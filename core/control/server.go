@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -142,7 +143,7 @@ func one[T any](ctx context.Context, s server, q node.Request) (T, error) {
 		case T:
 			return body, nil
 		}
-		if reply.Body == nil && any(none) == any(empty{}) {
+		if reply.Body == nil && any(none) == any(api.Empty{}) {
 			return none, nil
 		}
 		return none, core.Faultf(core.CodeInternal, "the node answered %T with %T", q, reply.Body)
@@ -150,9 +151,6 @@ func one[T any](ctx context.Context, s server, q node.Request) (T, error) {
 		return none, ctx.Err()
 	}
 }
-
-// empty is the answer {}.
-type empty struct{}
 
 // known asks who there is. A node that cannot say leaves nobody.
 func (s server) known(ctx context.Context) node.MembersView {

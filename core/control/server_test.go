@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/alloctest"
+	"hb/core/api"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -26,7 +27,7 @@ func TestAFaultKeepsItsCodeMessageAndHint(t *testing.T) {
 	} {
 		for _, path := range []string{"/v1/members", "/v1/events?follow=true"} {
 			got, body := raw(t, refuses(core.Faultf(code, "so it is").WithHint("do this")), "GET", path, "")
-			var e errorBody
+			var e api.ErrorBody
 			if err := json.Unmarshal([]byte(body), &e); err != nil || e.Error == nil {
 				t.Fatalf("%q: %v", body, err)
 			}
@@ -97,7 +98,7 @@ func TestBadRequestsAreRefusedByName(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, body := raw(t, example, c.method, c.path, c.body)
-			if status != c.status || !strings.Contains(body, c.says) || decodeFault([]byte(body)) == nil {
+			if status != c.status || !strings.Contains(body, c.says) || api.DecodeError([]byte(body)) == nil {
 				t.Errorf("HTTP %d, want %d with %q: %s", status, c.status, c.says, body)
 			}
 		})

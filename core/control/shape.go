@@ -12,7 +12,7 @@ import (
 	"hb/core/wire"
 )
 
-// This file turns the node's answers into the shapes of types.go.
+// This file turns the node's answers into the types of hb/core/api.
 
 // names maps members to what people call them.
 type names map[core.NodeID]string
@@ -160,7 +160,7 @@ func statusOf(v node.StatusView, members node.MembersView) Status {
 		out.Voters = append(out.Voters, Named{ID: known(id.String(), true), Name: text(who[id])})
 	}
 	out.RoundTrip = v.RoundTrip.Seconds()
-	out.setFaults(v.Faults, members)
+	setFaults(&out, v.Faults, members)
 	return out
 }
 
@@ -182,7 +182,7 @@ func survives(voters []core.NodeID, faults node.FaultsView, members node.Members
 	if members.Isolated {
 		s.Health = "isolated"
 	}
-	s.setFaults(faults, members)
+	setFaults(&s, faults, members)
 	return s.Survives
 }
 

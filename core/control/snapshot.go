@@ -1,7 +1,6 @@
 package control
 
 import (
-	"context"
 	"net/http"
 	"strconv"
 
@@ -26,19 +25,4 @@ func (s server) snapshot(w http.ResponseWriter, r *http.Request) {
 	header["Content-Length"] = []string{strconv.FormatInt(wire.SnapshotSize(v.Meta, v.Ledger), 10)}
 	w.WriteHeader(http.StatusOK)
 	_ = wire.WriteSnapshot(w, v.Meta, v.Ledger) // whoever went away does not want it
-}
-
-// Snapshot gives the log's meaning as a file: all that was agreed when asked, or
-// with stale what the node itself has applied.
-func (c *Client) Snapshot(ctx context.Context, stale bool) ([]byte, error) {
-	path := "/v1/snapshot"
-	if stale {
-		path += "?stale=true"
-	}
-	return c.read(ctx, http.MethodGet, path, nil)
-}
-
-// Metrics gives the node's figures, in Prometheus' text.
-func (c *Client) Metrics(ctx context.Context) ([]byte, error) {
-	return c.read(ctx, http.MethodGet, "/metrics", nil)
 }

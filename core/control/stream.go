@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
@@ -63,8 +64,8 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 		return false
 	}
 	if at, is := reply.Body.(node.Position); is && !l.begun {
-		l.w.Header().Set(cursorHeader, number(at.Cursor))
-		l.w.Header().Set(indexHeader, number(at.Index))
+		l.w.Header().Set(api.CursorHeader, number(at.Cursor))
+		l.w.Header().Set(api.IndexHeader, number(at.Index))
 	}
 	l.begin()
 	if reply.Body != nil && l.writeLine(l.line(reply.Body)) != nil {

@@ -1,30 +1,18 @@
 package control
 
 import (
-	"context"
 	"maps"
 	"net/http"
 	"strings"
 	"unicode"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/node"
 )
 
-// Tags is the shape hb.tags/1: the tags of the node that answers.
-type Tags struct {
-	Schema string            `json:"schema"`
-	Tags   map[string]string `json:"tags"`
-}
-
-// tagsBody is the body of POST /v1/tags.
-type tagsBody struct {
-	Set  map[string]string `json:"set"`
-	Drop []string          `json:"drop"`
-}
-
 func (s server) tags(r *http.Request) (any, error) {
-	var want tagsBody
+	var want api.TagsBody
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
@@ -37,10 +25,4 @@ func (s server) tags(r *http.Request) (any, error) {
 	tags := map[string]string{}
 	maps.Copy(tags, v.Tags)
 	return Tags{Schema: "hb.tags/1", Tags: tags}, err
-}
-
-// SetTags changes the tags of the node itself, for good.
-func (c *Client) SetTags(ctx context.Context, set map[string]string, drop []string) (*Tags, error) {
-	body := tagsBody{Set: set, Drop: drop}
-	return persist(ctx, c, func() (*Tags, error) { return post[Tags](ctx, c, "/v1/tags", body) })
 }

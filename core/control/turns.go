@@ -1,26 +1,12 @@
 package control
 
 import (
-	"context"
 	"net/http"
 
 	"hb/core"
 	"hb/core/node"
 	"hb/core/wire"
 )
-
-// Turns is the body of POST /v1/turns: a task that runs on one member after another. Each
-// member is drained before, and resumed after.
-type Turns struct {
-	// Spec is the task. It runs on all members, on Parallel of them at once. With Reboot it
-	// needs no command.
-	Spec   Spec `json:"spec"`
-	Reboot bool `json:"reboot"` // reboot each member once the command has succeeded there
-	// Check is a command that must succeed on a member before the next one has its turn. If
-	// Named is set, it is the name of a defined task and its arguments.
-	Check []string `json:"check"`
-	Named bool     `json:"named"`
-}
 
 // wantedTurns reads the task in turns that a client describes.
 func (s server) wantedTurns(r *http.Request) (*Turns, *wire.Spec, error) {
@@ -70,15 +56,4 @@ func (s server) submitTurns(r *http.Request) (any, error) {
 	out := submittedOf(v)
 	out.Copies = copies
 	return out, err
-}
-
-// ExplainTurns says on which members a task in turns could run, and submits nothing.
-func (c *Client) ExplainTurns(ctx context.Context, t Turns) (*Explanation, error) {
-	return post[Explanation](ctx, c, "/v1/turns/explain", t)
-}
-
-// SubmitTurns makes a task in turns durable. The ID of its spec is the caller's, so that
-// asking again after a lost answer cannot make a second one.
-func (c *Client) SubmitTurns(ctx context.Context, t Turns) (*Submitted, error) {
-	return persist(ctx, c, func() (*Submitted, error) { return post[Submitted](ctx, c, "/v1/turns", t) })
 }

@@ -1,10 +1,8 @@
 package control
 
 import (
-	"context"
 	"encoding/base64"
 	"net/http"
-	"net/url"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -15,56 +13,8 @@ import (
 	"hb/core/wire"
 )
 
-// Values is the shape hb.values/1: the requested values that are set, by key.
-type Values struct {
-	Schema string `json:"schema"`
-	// Age is how many seconds ago this node last knew that these were the cluster's values.
-	Age    float64 `json:"age_seconds"`
-	Values []Value `json:"values"`
-	// Cluster is the cluster's ID, and Applied the last log entry that this node has applied.
-	Cluster *string `json:"cluster"`
-	Applied *string `json:"applied"`
-	// Reverted is set by WatchValues: the keys that the cluster has put back to an older value.
-	Reverted []string `json:"-"`
-}
-
-// Value is one shared value.
-type Value struct {
-	Key string `json:"key"`
-	// Value is its text; if that is not UTF-8, Base64 has the bytes instead. A secret has
-	// neither.
-	Value  *string   `json:"value"`
-	Base64 *string   `json:"base64"`
-	Secret bool      `json:"secret"`
-	Index  string    `json:"index"` // of the log entry that set it
-	Set    time.Time `json:"set"`
-	By     *string   `json:"by"` // the name of the user who set it
-}
-
-// Bytes is the value as it was set.
-func (v *Value) Bytes() []byte {
-	if v.Base64 != nil {
-		b, _ := base64.StdEncoding.DecodeString(*v.Base64)
-		return b
-	}
-	if v.Value == nil {
-		return nil
-	}
-	return []byte(*v.Value)
-}
-
-// NewValue is the body of POST /v1/values; POST /v1/values/unset takes only key and if_index.
-type NewValue struct {
-	Key      string `json:"key"`
-	Value    string `json:"value"`
-	Base64   string `json:"base64"`    // the value, if it is not UTF-8
-	IfIndex  string `json:"if_index"`  // refuse unless the value still has this index
-	IfAbsent bool   `json:"if_absent"` // refuse if the key is set
-	Secret   bool   `json:"secret"`    // only tasks that ask for it may read it
-}
-
-// command is what is to be put in the log.
-func (v *NewValue) command(r *http.Request) (*wire.SetValue, error) {
+// valueCommand is what is to be put in the log.
+func valueCommand(v *NewValue, r *http.Request) (*wire.SetValue, error) {
 	if err := decode(r, v); err != nil {
 		return nil, err
 	}
@@ -91,7 +41,7 @@ func (v *NewValue) command(r *http.Request) (*wire.SetValue, error) {
 
 func (s server) setValue(r *http.Request) (any, error) {
 	v := &NewValue{}
-	c, err := v.command(r)
+	c, err := valueCommand(v, r)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +59,7 @@ func (s server) changeValue(r *http.Request, c *wire.SetValue, secret bool) (any
 }
 
 func (s server) unsetValue(r *http.Request) (any, error) {
-	c, err := (&NewValue{}).command(r)
+	c, err := valueCommand(&NewValue{}, r)
 	if err != nil {
 		return nil, err
 	}
@@ -157,26 +107,4 @@ func valueOf(w *wire.Value) Value {
 		value.Base64 = known(base64.StdEncoding.EncodeToString(w.Value), true)
 	}
 	return value
-}
-
-// Values gives those of some keys, or all; agreed asks a quorum.
-func (c *Client) Values(ctx context.Context, keys []string, agreed bool) (*Values, error) {
-	return get[Values](ctx, c, "/v1/values?"+keyWords(keys, agreed))
-}
-
-func keyWords(keys []string, agreed bool) string {
-	q := url.Values{"key": keys}
-	if agreed {
-		q.Set("agreed", "true")
-	}
-	return q.Encode()
-}
-
-// SetValue sets a value, or with unset takes it away.
-func (c *Client) SetValue(ctx context.Context, v NewValue, unset bool) (*Values, error) {
-	path := "/v1/values"
-	if unset {
-		path += "/unset"
-	}
-	return post[Values](ctx, c, path, v)
 }

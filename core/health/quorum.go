@@ -1,9 +1,8 @@
 package health
 
 import (
-	"slices"
-
 	"hb/core"
+	"hb/core/quorum"
 	"hb/core/wire"
 )
 
@@ -11,52 +10,19 @@ import (
 // or through one relay, when only the members for which present returns true
 // take part.
 func Quorum(voters []core.NodeID, present func(core.NodeID) bool, links []*wire.BrokenLink) bool {
-	broken := func(a, b core.NodeID) *wire.BrokenLink {
-		want := ends{uint64(min(a, b)), uint64(max(a, b))}
-		if i := slices.IndexFunc(links, func(l *wire.BrokenLink) bool { return endsOf(l) == want && !l.UdpOnly }); i >= 0 {
-			return links[i]
-		}
-		return nil
-	}
-	reaches := func(a, b core.NodeID) bool {
-		l := broken(a, b)
-		if l == nil || l.Via != 0 && present(core.NodeID(l.Via)) {
-			return true
-		}
-		// A link for which no relay was found is not expected to get one.
-		return l.Via != 0 && slices.ContainsFunc(voters, func(via core.NodeID) bool {
-			return via != a && via != b && present(via) && broken(a, via) == nil && broken(via, b) == nil
-		})
-	}
-	for _, leader := range voters {
-		votes := 0
-		for _, v := range voters {
-			if present(leader) && present(v) && reaches(leader, v) {
-				votes++
-			}
-		}
-		if votes > len(voters)/2 {
-			return true
-		}
-	}
-	return false
+	return quorum.Exists(voters, present, brokenLinks(links))
 }
 
 // Spare returns how many voters may fail, whichever they are, before the rest
 // have no Quorum. It is negative if they have none now.
 func Spare(voters []core.NodeID, present func(core.NodeID) bool, links []*wire.BrokenLink) int {
-	working := slices.DeleteFunc(slices.Clone(voters), func(id core.NodeID) bool { return !present(id) })
-	spare := len(working) - (len(voters)/2 + 1)
-	if len(links) == 0 || spare < 0 {
-		return spare
+	return quorum.Spare(voters, present, brokenLinks(links))
+}
+
+func brokenLinks(links []*wire.BrokenLink) []quorum.BrokenLink {
+	out := make([]quorum.BrokenLink, len(links))
+	for i, l := range links {
+		out[i] = quorum.BrokenLink{A: core.NodeID(l.A), B: core.NodeID(l.B), Via: core.NodeID(l.Via), UDPOnly: l.UdpOnly}
 	}
-	if !Quorum(voters, present, links) {
-		return -1
-	}
-	for _, lost := range working {
-		if spare > 0 {
-			spare = min(spare, 1+Spare(voters, func(id core.NodeID) bool { return id != lost && present(id) }, links))
-		}
-	}
-	return spare
+	return out
 }

@@ -53,7 +53,7 @@ var exportedDocsRule = rule{
 }
 
 // undocumented lists the exported names of a declaration that nothing explains.
-// One comment may serve a group of constants or variables, not one of types.
+// One comment may serve a group of constants, variables or aliases, not one of types.
 func undocumented(d ast.Decl) (names []*ast.Ident) {
 	switch d := d.(type) {
 	case *ast.FuncDecl:
@@ -64,7 +64,7 @@ func undocumented(d ast.Decl) (names []*ast.Ident) {
 		for _, spec := range d.Specs {
 			switch s := spec.(type) {
 			case *ast.TypeSpec:
-				if s.Name.IsExported() && s.Doc == nil && (d.Doc == nil || d.Lparen != token.NoPos) {
+				if s.Name.IsExported() && s.Doc == nil && (d.Doc == nil || d.Lparen != token.NoPos && s.Assign == token.NoPos) {
 					names = append(names, s.Name)
 				}
 			case *ast.ValueSpec:

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
 )
 
 const (
@@ -128,7 +128,7 @@ func (f *Facts) successor() *Door {
 
 // knownDead says whether a member at an address is dead to the node.
 func (f *Facts) knownDead(addr string) bool {
-	return !f.cut() && f.Node.Members != nil && slices.ContainsFunc(f.Node.Members.Members, func(m control.Member) bool {
+	return !f.cut() && f.Node.Members != nil && slices.ContainsFunc(f.Node.Members.Members, func(m api.Member) bool {
 		return value(m.Address) == addr && m.Status == "dead"
 	})
 }

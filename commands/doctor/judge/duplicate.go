@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/hostlist"
 )
 
@@ -16,7 +16,7 @@ const recentContact = 30 * time.Second
 
 // running reports whether a member's node seems to run, whatever its status. A dead member
 // whose address has passed to a new one does not.
-func (f *Facts) running(m control.Member) bool {
+func (f *Facts) running(m api.Member) bool {
 	if m.Status == "dead" {
 		return f.Node.Probes[m.ID].Heard || m.LastContact != nil && f.Now.Sub(*m.LastContact) < recentContact
 	}
@@ -24,21 +24,21 @@ func (f *Facts) running(m control.Member) bool {
 }
 
 // sharers returns the running members of each address that more than one of them advertises.
-func (f *Facts) sharers() map[string][]control.Member {
-	at := map[string][]control.Member{}
+func (f *Facts) sharers() map[string][]api.Member {
+	at := map[string][]api.Member{}
 	for _, m := range f.Node.Members.Members {
 		if m.Address != nil && f.running(m) {
 			at[*m.Address] = append(at[*m.Address], m)
 		}
 	}
-	maps.DeleteFunc(at, func(_ string, members []control.Member) bool { return len(members) < 2 })
+	maps.DeleteFunc(at, func(_ string, members []api.Member) bool { return len(members) < 2 })
 	return at
 }
 
 // rivals returns the hardware addresses that answer for a member's IP address, if it has
 // more than one machine. A router that answers for several members does proxy ARP, and is
 // no rival. Nor are two answers for a member that works: it may have two interfaces.
-func (f *Facts) rivals(m control.Member) []string {
+func (f *Facts) rivals(m api.Member) []string {
 	at, err := netip.ParseAddrPort(value(m.Address))
 	if err != nil {
 		return nil

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/enroll"
 )
 
@@ -46,7 +46,7 @@ type Facts struct {
 	// ARP has the hardware addresses of the other machines that answer for members' addresses.
 	ARP map[netip.Addr][]string
 	// Unable are tasks that the configuration has, and that no user is there for.
-	Unable  []control.Unable
+	Unable  []api.Unable
 	Sharing Sharing
 }
 
@@ -224,13 +224,13 @@ type Token struct {
 
 // Node is what the running node says.
 type Node struct {
-	Status    *control.Status
-	Members   *control.Members
-	Schedules *control.Schedules
+	Status    *api.Status
+	Members   *api.Members
+	Schedules *api.Schedules
 	// Probes say how each of the others answers, by ID; Mesh who hears whom, where
 	// somebody did not.
-	Probes map[string]control.Probe
-	Mesh   *control.Mesh
+	Probes map[string]api.Probe
+	Mesh   *api.Mesh
 	// Fault is why it told nothing.
 	Fault, Hint string
 }

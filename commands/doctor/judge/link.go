@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"slices"
 
-	"hb/core/control"
+	"hb/core/api"
 )
 
 // linkFaults returns what the measurement of the direct link to a member shows: large
 // packets that are dropped, loss, or a cut of one direction. Each of them also breaks TCP,
 // which then says nothing about a firewall.
-func (f *Facts) linkFaults(m control.Member, p control.Probe) (found []Finding) {
+func (f *Facts) linkFaults(m api.Member, p api.Probe) (found []Finding) {
 	if out, back := p.Out.DropsLarge(), p.Back.DropsLarge(); out || back {
-		found = append(found, bad("mtu", "large packets %s %s are lost, and small ones pass: the MTU of the path is below %d", direction(out, back), m.Name, control.LargePacket).
-			because("the log, tasks and files travel in packets of up to %d bytes, so connections hang while the member seems alive", control.LargePacket).
+		found = append(found, bad("mtu", "large packets %s %s are lost, and small ones pass: the MTU of the path is below %d", direction(out, back), m.Name, api.LargePacket).
+			because("the log, tasks and files travel in packets of up to %d bytes, so connections hang while the member seems alive", api.LargePacket).
 			mend("ip link shows the MTU here and on "+m.Name+"; compare it with that of each switch, bridge and tunnel in between",
-				fmt.Sprintf("raise it there to %d or more, or lower the MTU of both machines to that of the path", control.LargePacket)))
+				fmt.Sprintf("raise it there to %d or more, or lower the MTU of both machines to that of the path", api.LargePacket)))
 	}
 	if p.Pings.Lossy() || p.Out.Lossy() || p.Back.Lossy() {
 		found = append(found, warn("loss", "packet loss on the link to %s: %s", m.Name, losses(p)).
@@ -48,7 +48,7 @@ func direction(out, back bool) string {
 }
 
 // losses gives the loss of each direction, or of round trips where only that is known.
-func losses(p control.Probe) string {
+func losses(p api.Probe) string {
 	percent := func(sent, arrived int) int { return 100 * (sent - arrived) / max(sent, 1) }
 	if p.Out == nil || p.Back == nil {
 		return fmt.Sprintf("%d%% of round trips fail, in a direction that cannot be measured", percent(p.Pings.Sent, p.Pings.Answered))
@@ -57,7 +57,7 @@ func losses(p control.Probe) string {
 }
 
 // explained reports whether a duplicate address accounts for whatever a probe of a member shows.
-func (f *Facts) explained(m control.Member, sharers map[string][]control.Member) bool {
+func (f *Facts) explained(m api.Member, sharers map[string][]api.Member) bool {
 	return f.running(m) && sharers[value(m.Address)] != nil || len(f.rivals(m)) > 0
 }
 
@@ -66,7 +66,7 @@ func (f *Facts) knownFaulty(addr string) bool {
 	if !f.answers() || f.Node.Members == nil {
 		return false
 	}
-	return slices.ContainsFunc(f.Node.Members.Members, func(m control.Member) bool {
+	return slices.ContainsFunc(f.Node.Members.Members, func(m api.Member) bool {
 		return m.Self && len(f.rivals(m)) > 0 || value(m.Address) == addr && len(f.linkFaults(m, f.Node.Probes[m.ID]))+len(f.rivals(m)) > 0
 	})
 }

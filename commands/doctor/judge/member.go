@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/hostlist"
 )
 
@@ -142,7 +142,7 @@ func (f *Facts) listed() string {
 
 // namesakes are the members that live and that the cluster does not count, because another
 // has their name.
-func namesakes(members []control.Member) (list []control.Member) {
+func namesakes(members []api.Member) (list []api.Member) {
 	up := map[string]bool{}
 	for _, m := range members {
 		up[m.Name] = up[m.Name] || m.Status == "alive" && value(m.Agreed) == "up"
@@ -156,12 +156,12 @@ func namesakes(members []control.Member) (list []control.Member) {
 }
 
 // Troubles names the members that are not well, by what they are.
-func Troubles(members []control.Member) string {
+func Troubles(members []api.Member) string {
 	by, twice := map[string][]string{}, namesakes(members)
 	for _, m := range members {
 		state, name := m.Status, m.Name
 		switch {
-		case slices.ContainsFunc(twice, func(other control.Member) bool { return other.ID == m.ID }):
+		case slices.ContainsFunc(twice, func(other api.Member) bool { return other.ID == m.ID }):
 			state, name = "has the name of another member", m.Name+" at "+cmp.Or(value(m.Address), m.ID)
 		case m.Status == "alive" && value(m.Agreed) == "down":
 			state = "answers, but still counts as down"
@@ -181,13 +181,13 @@ func Troubles(members []control.Member) string {
 
 // Unfit reports whether a member is there and cannot start tasks: its disk is full, its
 // runner process is frozen, or the like.
-func Unfit(m *control.Member) bool {
+func Unfit(m *api.Member) bool {
 	return m.Status == "alive" && m.Tasks.Slots != nil && *m.Tasks.Slots == 0
 }
 
 // Unwell reports whether a member wants a look: it is not there, gets no tasks, or is
 // overloaded. Who has left is not missed.
-func Unwell(m *control.Member) bool {
+func Unwell(m *api.Member) bool {
 	if m.Status != "alive" {
 		return m.Status != "left"
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/hostlist"
 )
 
@@ -62,13 +62,13 @@ func (f *Facts) reach() (found []Finding) {
 }
 
 // runs reports whether a member that counts as dead answers all the same, by TCP alone.
-func (f *Facts) runs(m control.Member) bool {
+func (f *Facts) runs(m api.Member) bool {
 	p := f.Node.Probes[m.ID]
 	return p.TCP.OK && !p.UDP.OK
 }
 
 // unreached tells of a member that does not answer as it should.
-func (f *Facts) unreached(m control.Member, p control.Probe) Finding {
+func (f *Facts) unreached(m api.Member, p api.Probe) Finding {
 	switch {
 	case p.AnsweredBy != nil:
 		return bad("address-taken", "%s answers at the address of %s, %s", *p.AnsweredBy, m.Name, value(m.Address)).
@@ -83,7 +83,7 @@ func (f *Facts) unreached(m control.Member, p control.Probe) Finding {
 			finding = finding.mend(f.Firewall.let()...)
 		}
 		return finding
-	case slices.ContainsFunc(p.Via, func(v control.Via) bool { return v.OK }):
+	case slices.ContainsFunc(p.Via, func(v api.Via) bool { return v.OK }):
 		return bad("cut", "%s does not answer this node, but answers other members", m.Name).
 			because("something between the two drops their packets").
 			mend(there(m.Name, "TCP and UDP "+port(value(m.Address))), "hb probe --mesh shows which other members cannot reach each other")
@@ -146,7 +146,7 @@ func (f *Facts) noStreams(names []string) Finding {
 
 // udpLost says where the datagrams between this node and a member that answers by
 // TCP get lost, as far as that was found out.
-func (f *Facts) udpLost(m control.Member) Finding {
+func (f *Facts) udpLost(m api.Member) Finding {
 	out, in := f.arrives(m)
 	finding := bad("udp", "%s answers by TCP, but not by UDP", m.Name)
 	const cause = "the usual cause is a firewall that lets TCP pass and blocks UDP"
@@ -161,7 +161,7 @@ func (f *Facts) udpLost(m control.Member) Finding {
 }
 
 // arrives says whether datagrams get through in each direction; nil: unknown.
-func (f *Facts) arrives(m control.Member) (out, in *bool) {
+func (f *Facts) arrives(m api.Member) (out, in *bool) {
 	if p := f.Node.Probes[m.ID]; p.Heard {
 		return new(false), new(true)
 	} else if p.Out != nil {

@@ -1,12 +1,14 @@
-package control
+package client
 
 import (
 	"fmt"
 	"testing"
+
+	"hb/core/api"
 )
 
 func TestAWatcherNeverGoesBack(t *testing.T) {
-	w := valueWatcher{newest: map[string]Value{}, reverted: map[string]string{}}
+	w := valueWatcher{newest: map[string]api.Value{}, reverted: map[string]string{}}
 	for _, c := range []struct {
 		what, cluster, applied, index, want string
 	}{
@@ -19,7 +21,10 @@ func TestAWatcherNeverGoesBack(t *testing.T) {
 		{"the key is set again", "a", "5002", "5002", "5002 []"},
 		{"another cluster", "b", "3", "2", "2 []"},
 	} {
-		v := &Values{Cluster: text(c.cluster), Applied: text(c.applied), Values: []Value{{Key: "x", Index: c.index}}}
+		v := &api.Values{Cluster: new(c.cluster), Applied: new(c.applied), Values: []api.Value{{Key: "x", Index: c.index}}}
+		if c.cluster == "" {
+			v.Cluster, v.Applied = nil, nil
+		}
 		fresh, err := w.take(v)
 		got := "nothing"
 		if fresh {

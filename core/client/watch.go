@@ -1,4 +1,4 @@
-package control
+package client
 
 import (
 	"context"
@@ -7,18 +7,19 @@ import (
 	"strconv"
 
 	"hb/core"
+	"hb/core/api"
 )
 
 // WatchValues calls each with the values of some keys whenever one of them changes, over
 // restarts of the node, until the context ends. It never passes a value that is older than
 // one it has passed: if a restore brings one back, each gets the newer one again, and the
 // key in Reverted.
-func (c *Client) WatchValues(ctx context.Context, keys []string, each func(*Values) error) error {
+func (c *Client) WatchValues(ctx context.Context, keys []string, each func(*api.Values) error) error {
 	path := "/v1/values/watch?follow=true&" + keyWords(keys, false)
 	f := follower{client: c, method: http.MethodGet, path: func() string { return path }}
-	w := valueWatcher{newest: map[string]Value{}, reverted: map[string]string{}}
+	w := valueWatcher{newest: map[string]api.Value{}, reverted: map[string]string{}}
 	return f.run(ctx, func(line []byte) error {
-		var v Values
+		var v api.Values
 		if err := json.Unmarshal(line, &v); err != nil {
 			return err
 		}
@@ -32,12 +33,12 @@ func (c *Client) WatchValues(ctx context.Context, keys []string, each func(*Valu
 // valueWatcher is what WatchValues remembers.
 type valueWatcher struct {
 	mark     core.Watermark
-	newest   map[string]Value
+	newest   map[string]api.Value
 	reverted map[string]string // by key, the index of the older value that was reported
 }
 
 // take replaces older values in v, and reports whether v is to be passed on.
-func (w *valueWatcher) take(v *Values) (fresh bool, err error) {
+func (w *valueWatcher) take(v *api.Values) (fresh bool, err error) {
 	cluster, applied := "", uint64(0)
 	if v.Cluster != nil && v.Applied != nil {
 		cluster = *v.Cluster

@@ -1,4 +1,4 @@
-package control
+package client
 
 import (
 	"context"
@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"hb/core/node"
+	"hb/core/api"
 )
 
 // Place is how far somebody has heard the events of the log: an entry, and how many
@@ -18,17 +18,10 @@ type Place struct {
 	Seen  int
 }
 
-// The headers of /v1/events that say where the events of now begin. With them a
-// follower that has heard of nothing yet misses nothing when it must connect again.
-const (
-	cursorHeader = "Hb-Cursor"
-	indexHeader  = "Hb-Index"
-)
-
 // beginningOf reads them. A node of before feature level 5 sends none.
 func beginningOf(h http.Header) (cursor string, behind Place, known bool) {
-	cursor = h.Get(cursorHeader)
-	index, err := strconv.ParseUint(h.Get(indexHeader), 10, 64)
+	cursor = h.Get(api.CursorHeader)
+	index, err := strconv.ParseUint(h.Get(api.IndexHeader), 10, 64)
 	return cursor, Place{Index: index + 1}, cursor != "" && err == nil
 }
 
@@ -41,12 +34,12 @@ type memory struct {
 }
 
 // fresh says whether an event is new, and remembers it.
-func (h *memory) fresh(e *Event) (bool, error) {
+func (h *memory) fresh(e *api.Event) (bool, error) {
 	cursor, err := strconv.ParseUint(e.Cursor, 10, 64)
 	if err != nil {
 		return false, fmt.Errorf("an event with the cursor %q: %w", e.Cursor, err)
 	}
-	if node.StartOf(cursor) != node.StartOf(h.cursor) {
+	if cursor>>api.CursorInstanceBits != h.cursor>>api.CursorInstanceBits {
 		h.until, h.again = h.Place, 0
 	}
 	h.cursor = cursor
@@ -72,7 +65,7 @@ func (h *memory) fresh(e *Event) (bool, error) {
 }
 
 // Events hands every event that is wanted to each, with the place behind it.
-func (c *Client) Events(ctx context.Context, q EventQuery, each func(*Event, Place) error) error {
+func (c *Client) Events(ctx context.Context, q EventQuery, each func(*api.Event, Place) error) error {
 	known := memory{Place: q.After}
 	known.cursor, _ = strconv.ParseUint(q.Since, 10, 64)
 	path := func() string { return "/v1/events?" + q.words().Encode() }
@@ -89,7 +82,7 @@ func (c *Client) Events(ctx context.Context, q EventQuery, each func(*Event, Pla
 		return q.Begun(cursor, behind)
 	}
 	return follower{client: c, path: path, begun: begun}.run(ctx, func(line []byte) error {
-		var event Event
+		var event api.Event
 		if err := json.Unmarshal(line, &event); err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-package control
+package client
 
 import (
 	"os"
@@ -25,7 +25,7 @@ func TestASocketThatANodeIsOpeningKeepsNobodyOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]core.Code{socket: core.CodeNoNode, filepath.Join(opened, "hb.sock"): core.CodeDenied} {
-		if f := NewClient(path).noNode(&unreached{[]string{path}, []error{syscall.EACCES}}); f.Code != want {
+		if f := New(path).noNode(&unreached{[]string{path}, []error{syscall.EACCES}}); f.Code != want {
 			t.Errorf("%s: %v, exit %d, want %d", path, f, f.Code, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package control
+package client
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 )
 
 // refusalTime is how long a client waits for a node to refuse a body before it sends it.
@@ -18,14 +19,14 @@ const refusalTime = time.Second
 // Keep has members keep what write writes, for the spec of a task. Size is how much that
 // is, so that a node may refuse it before anything is sent; -1: nobody knows. Write may be
 // called once more when the node went away, unless the size is -1.
-func (c *Client) Keep(ctx context.Context, size int64, write func(io.Writer) error) (*Blob, error) {
+func (c *Client) Keep(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
 	if size < 0 {
 		return c.keep(ctx, size, write)
 	}
-	return persist(ctx, c, func() (*Blob, error) { return c.keep(ctx, size, write) })
+	return persist(ctx, c, func() (*api.Blob, error) { return c.keep(ctx, size, write) })
 }
 
-func (c *Client) keep(ctx context.Context, size int64, write func(io.Writer) error) (*Blob, error) {
+func (c *Client) keep(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
 	r, w := io.Pipe()
 	tried, written := tally{to: w}, make(chan error, 1)
 	go func() {
@@ -64,7 +65,7 @@ func (t *tally) Write(b []byte) (int, error) {
 	return t.to.Write(b)
 }
 
-func (c *Client) upload(ctx context.Context, size int64, body io.Reader) (*Blob, error) {
+func (c *Client) upload(ctx context.Context, size int64, body io.Reader) (*api.Blob, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://hb/v1/files", body)
 	if err != nil {
 		return nil, err
@@ -80,12 +81,12 @@ func (c *Client) upload(ctx context.Context, size int64, body io.Reader) (*Blob,
 	}
 	c.met.Store(true)
 	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
+	b, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorBody))
 	if err != nil {
 		return nil, c.broken(ctx, err)
 	}
-	out := new(Blob)
-	switch fault := decodeFault(b); {
+	out := new(api.Blob)
+	switch fault := api.DecodeError(b); {
 	case fault != nil && fault.Code == core.CodeNoNode:
 		return nil, lost{fault}
 	case fault != nil:

@@ -1,4 +1,4 @@
-package control
+package client
 
 import (
 	"bufio"
@@ -13,26 +13,27 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 )
 
 // Output hands every piece of a task's output to each, in order and once, and
 // gives the task at the end. With follow that is when it has ended.
-func (c *Client) Output(ctx context.Context, id string, follow bool, each func(*Output) error) (*Task, error) {
+func (c *Client) Output(ctx context.Context, id string, follow bool, each func(*api.Output) error) (*api.Task, error) {
 	return c.output(ctx, id, follow, false, each)
 }
 
 // OutputOfTaken is Output of a task that the cluster has taken, and so knows for sure: it
 // waits while there is no leader.
-func (c *Client) OutputOfTaken(ctx context.Context, id string, follow bool, each func(*Output) error) (*Task, error) {
+func (c *Client) OutputOfTaken(ctx context.Context, id string, follow bool, each func(*api.Output) error) (*api.Task, error) {
 	return c.output(ctx, id, follow, true, each)
 }
 
-func (c *Client) output(ctx context.Context, id string, follow, taken bool, each func(*Output) error) (*Task, error) {
+func (c *Client) output(ctx context.Context, id string, follow, taken bool, each func(*api.Output) error) (*api.Task, error) {
 	path := taskPath(id, "/output?follow="+strconv.FormatBool(follow))
 	seen := map[uint32]uint64{}
-	var task *Task
+	var task *api.Task
 	err := follower{client: c, path: func() string { return path }, leaderless: taken}.run(ctx, func(line []byte) error {
-		var piece Output
+		var piece api.Output
 		if err := json.Unmarshal(line, &piece); err != nil {
 			return err
 		}
@@ -94,12 +95,12 @@ func (q EventQuery) words() url.Values {
 
 // Log hands every entry from an index on to each; 0 is the oldest there is.
 // Without follow it ends with what the node has.
-func (c *Client) Log(ctx context.Context, from uint64, follow bool, each func(*Entry) error) error {
+func (c *Client) Log(ctx context.Context, from uint64, follow bool, each func(*api.Entry) error) error {
 	path := func() string {
 		return "/v1/log?follow=" + strconv.FormatBool(follow) + "&from=" + strconv.FormatUint(from, 10)
 	}
 	return follower{client: c, path: path}.run(ctx, func(line []byte) error {
-		var entry Entry
+		var entry api.Entry
 		if err := json.Unmarshal(line, &entry); err != nil {
 			return err
 		}
@@ -164,7 +165,7 @@ func (f follower) once(ctx context.Context, each func(line []byte) error) (begun
 		if err != nil {
 			return true, f.client.broken(ctx, err)
 		}
-		if fault := decodeFault(line); fault != nil {
+		if fault := api.DecodeError(line); fault != nil {
 			return true, fault
 		}
 		if err := each(line); err != nil {

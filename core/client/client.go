@@ -1,4 +1,4 @@
-package control
+package client
 
 import (
 	"bytes"
@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"reflect"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 )
 
 // retryPause is how long a client waits before it asks a node again that was
@@ -25,6 +25,9 @@ const retryPause = 200 * time.Millisecond
 // goneAfter is how long a node is away before whoever waits for it is told: a restart
 // takes less.
 const goneAfter = 3 * time.Second
+
+// maxErrorBody is how many bytes of an error response the client reads.
+const maxErrorBody = 256 << 10
 
 // Client asks a node over the first of its sockets that answers. Its methods
 // give a *core.Fault: CodeNoNode when nobody is there, CodeTimeout when the
@@ -51,9 +54,9 @@ type Client struct {
 	Starting func() string
 }
 
-// NewClient makes a client for the sockets, tried in this order. It connects
+// New makes a client for the sockets, tried in this order. It connects
 // when it is first asked something.
-func NewClient(sockets ...string) *Client {
+func New(sockets ...string) *Client {
 	c := &Client{sockets: sockets}
 	dial := func(context.Context, string, string) (net.Conn, error) { return c.dial() }
 	c.transport = &http.Transport{DialContext: dial, DisableCompression: true}
@@ -65,118 +68,6 @@ type lost struct{ *core.Fault }
 
 // Unwrap shows the fault.
 func (l lost) Unwrap() error { return l.Fault }
-
-// Members lists the members.
-func (c *Client) Members(ctx context.Context) (*Members, error) {
-	return get[Members](ctx, c, "/v1/members")
-}
-
-// Agreed lists them, too; what was agreed on is no older than the question.
-func (c *Client) Agreed(ctx context.Context) (*Members, error) {
-	return get[Members](ctx, c, "/v1/members?agreed=true")
-}
-
-// Status describes the node itself.
-func (c *Client) Status(ctx context.Context) (*Status, error) {
-	return get[Status](ctx, c, "/v1/status")
-}
-
-// Leader tells who leads, confirmed by a quorum unless stale.
-func (c *Client) Leader(ctx context.Context, stale bool) (*Leader, error) {
-	if stale {
-		return get[Leader](ctx, c, "/v1/leader?stale=true")
-	}
-	return get[Leader](ctx, c, "/v1/leader")
-}
-
-// Transfer hands leadership to a member by name or ID, or to whoever is best.
-func (c *Client) Transfer(ctx context.Context, to string) (*Leader, error) {
-	return post[Leader](ctx, c, "/v1/leader/transfer", transferBody{to})
-}
-
-// Tasks lists the tasks that the node knows.
-func (c *Client) Tasks(ctx context.Context) (*Tasks, error) {
-	return get[Tasks](ctx, c, "/v1/tasks")
-}
-
-// TaskPage lists the tasks of a query, as many as are there at once; Next of the
-// page is the After of the query for those that follow.
-func (c *Client) TaskPage(ctx context.Context, q TaskQuery) (*Tasks, error) {
-	return get[Tasks](ctx, c, "/v1/tasks?"+q.words().Encode())
-}
-
-// Task gives one task.
-func (c *Client) Task(ctx context.Context, id string) (*Task, error) {
-	return get[Task](ctx, c, taskPath(id, ""))
-}
-
-// WaitTask gives a task when it has ended.
-func (c *Client) WaitTask(ctx context.Context, id string) (*Task, error) {
-	return persist(ctx, c, func() (*Task, error) { return get[Task](ctx, c, taskPath(id, "/wait")) })
-}
-
-// WaitTaken gives one that the cluster has taken, and so knows for sure, when it has ended.
-func (c *Client) WaitTaken(ctx context.Context, id string) (*Task, error) {
-	return outlast(ctx, c, func() (*Task, error) { return get[Task](ctx, c, taskPath(id, "/wait")) })
-}
-
-// TakenTask gives one as it is now.
-func (c *Client) TakenTask(ctx context.Context, id string) (*Task, error) {
-	return outlast(ctx, c, func() (*Task, error) { return c.Task(ctx, id) })
-}
-
-// Cancel asks for the end of a task.
-func (c *Client) Cancel(ctx context.Context, id string) (*Task, error) {
-	return post[Task](ctx, c, taskPath(id, "/cancel"), nil)
-}
-
-// Submit makes a task durable. Its ID is minted here, so that asking again
-// after a lost answer cannot make a second one.
-func (c *Client) Submit(ctx context.Context, s Spec) (*Submitted, error) {
-	if s.Task == nil {
-		s.Task = known(MintTask().String(), true)
-	}
-	got, err := persist(ctx, c, func() (*Submitted, error) { return post[Submitted](ctx, c, "/v1/tasks", s) })
-	if isLost(err) || isCode(err, core.CodeTimeout) {
-		var f *core.Fault
-		errors.As(err, &f)
-		return nil, core.Faultf(f.Code, "%s; the task may or may not have been submitted", f.Message).WithHint("hb task show %s", *s.Task)
-	}
-	return got, err
-}
-
-// Append puts an entry of one's own into the log.
-func (c *Client) Append(ctx context.Context, entry []byte) (*Appended, error) {
-	return call[Appended](ctx, c, http.MethodPost, "/v1/log", entry)
-}
-
-// Leave makes the node leave its cluster and end.
-func (c *Client) Leave(ctx context.Context) error {
-	_, err := post[empty](ctx, c, "/v1/leave", nil)
-	return err
-}
-
-// Wait returns when all conditions hold at once. It also waits for the node:
-// only when none has answered by the deadline does it say so.
-func (c *Client) Wait(ctx context.Context, conditions []string) error {
-	path, absence := "/v1/wait?"+url.Values{"for": conditions}.Encode(), absence{client: c}
-	for away := false; ; {
-		_, err := get[empty](ctx, c, path)
-		away = away || c.away(err)
-		if err == nil || !isCode(err, core.CodeNoNode) {
-			return err
-		}
-		if absence.pause(ctx, err) {
-			continue
-		}
-		if away {
-			return ended(ctx)
-		}
-		return err
-	}
-}
-
-func taskPath(id, rest string) string { return "/v1/tasks/" + segment(id) + rest }
 
 func get[T any](ctx context.Context, c *Client, path string) (*T, error) {
 	return call[T](ctx, c, http.MethodGet, path, nil)
@@ -266,11 +157,11 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte) (*htt
 		return resp, nil
 	}
 	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
+	b, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorBody))
 	if err != nil {
 		return nil, c.broken(ctx, err)
 	}
-	switch f := decodeFault(b); {
+	switch f := api.DecodeError(b); {
 	case f == nil:
 	case f.Code == core.CodeNoNode: // it is about to go away
 		return nil, lost{f}

@@ -1,10 +1,13 @@
-package control
+package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
+	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -12,7 +15,6 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/netutil"
 )
 
 // unreached says why no socket could be connected to, each by its path.
@@ -96,10 +98,7 @@ func admittance(socket string) string {
 	if stat == nil || stat.Gid == 0 || stat.Mode&0o070 == 0 {
 		return "only root and the user who runs the node may use it"
 	}
-	group := strconv.Itoa(int(stat.Gid))
-	if g, err := netutil.FindGroup(group); err == nil {
-		group = g.Name
-	}
+	group := groupName(strconv.Itoa(int(stat.Gid)))
 	return fmt.Sprintf("join the group %s (usermod -aG %s YOU, then log in again), or use sudo", group, group)
 }
 
@@ -130,4 +129,19 @@ func (c *Client) dial() (net.Conn, error) {
 		u.paths, u.errs = append(u.paths, path), append(u.errs, err)
 	}
 	return nil, &u
+}
+
+// groupName returns the name of a group, or else its number. A static program reads only
+// /etc/group, so getent is asked for groups from LDAP and the like.
+func groupName(gid string) string {
+	if g, err := user.LookupGroupId(gid); err == nil {
+		return g.Name
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), opensWithin)
+	defer cancel()
+	entry, err := exec.CommandContext(ctx, "getent", "group", gid).Output()
+	if name, _, ok := strings.Cut(string(entry), ":"); err == nil && ok {
+		return name
+	}
+	return gid
 }

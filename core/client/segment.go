@@ -1,4 +1,4 @@
-package control
+package client
 
 import (
 	"net/url"

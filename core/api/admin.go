@@ -1,0 +1,58 @@
+package api
+
+// DrainBody is the body of POST /v1/drain and /v1/resume.
+type DrainBody struct {
+	// Node is a member's name or ID; if it is empty: the node that answers.
+	Node string `json:"node"`
+	// Wait delays the answer until no task runs there.
+	Wait bool `json:"wait"`
+	// KillAfter is after how many seconds tasks that still run there are ended; null: never.
+	KillAfter *float64 `json:"kill_after_seconds"`
+	// Cluster is for /v1/resume only, without a node: it ends the pause of a cluster that was
+	// restored with --paused.
+	Cluster bool `json:"cluster,omitempty"`
+}
+
+// VotersBody is the body of POST /v1/voters.
+type VotersBody struct {
+	Target int `json:"target"`
+}
+
+// VoteBody is the body of POST /v1/voters/vote.
+type VoteBody struct {
+	Node  string `json:"node"`
+	Wish  string `json:"wish"` // auto, promoted, demoted
+	Force bool   `json:"force"`
+}
+
+// ForgetBody is the body of POST /v1/forget.
+type ForgetBody struct {
+	Node  string `json:"node"`
+	Force bool   `json:"force"`
+}
+
+// RetryBody is the body of POST /v1/tasks/{id}/retry and /v1/schedules/{name}/run.
+type RetryBody struct {
+	Task   string `json:"task"`
+	Failed bool   `json:"failed"` // only those of its elements that have
+}
+
+// TransferBody is the body of POST /v1/leader/transfer.
+type TransferBody struct {
+	To string `json:"to"`
+}
+
+// Empty is the answer {}.
+type Empty struct{}
+
+// Tags is the shape hb.tags/1: the tags of the node that answers.
+type Tags struct {
+	Schema string            `json:"schema"`
+	Tags   map[string]string `json:"tags"`
+}
+
+// TagsBody is the body of POST /v1/tags.
+type TagsBody struct {
+	Set  map[string]string `json:"set"`
+	Drop []string          `json:"drop"`
+}

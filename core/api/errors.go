@@ -1,0 +1,36 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"hb/core"
+)
+
+// DecodeError reads an error; nil when the bytes are none.
+func DecodeError(b []byte) *core.Fault {
+	if !bytes.HasPrefix(b, []byte(`{"error":`)) {
+		return nil
+	}
+	var body ErrorBody
+	if err := json.Unmarshal(b, &body); err != nil || body.Error == nil || body.Error.Code == 0 {
+		return nil
+	}
+	f := &core.Fault{Code: core.Code(body.Error.Code), Message: body.Error.Message}
+	if body.Error.Hint != nil {
+		f.Hint = *body.Error.Hint
+	}
+	return f
+}
+
+// ErrorBody is the answer to a request that failed.
+type ErrorBody struct {
+	Error *ErrorDetail `json:"error"`
+}
+
+// ErrorDetail is an error, with the exit code that the command line gives for it.
+type ErrorDetail struct {
+	Code    int     `json:"code"`
+	Message string  `json:"message"`
+	Hint    *string `json:"hint"`
+}

@@ -1,0 +1,152 @@
+package api
+
+import (
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hb/core"
+)
+
+// MintTask makes the ID of a new task.
+func MintTask() core.TaskID {
+	var random [10]byte
+	rand.Read(random[:])
+	return core.MintTaskID(time.Now().UnixMilli(), random)
+}
+
+// ScriptPrefix begins the shell program with which hb run --script runs a short script. The
+// command is /bin/sh -c PROGRAM NAME SCRIPT, and more words.
+const ScriptPrefix = `f=$(mktemp) && printf %s "$1" >"$f"`
+
+// Definitions is the shape hb.definitions/1: the tasks that can be run by name, and where.
+type Definitions struct {
+	Schema string       `json:"schema"`
+	Tasks  []Definition `json:"tasks"` // by name, and then by digest
+	// Free are the members that run any command.
+	Free []string `json:"free"`
+	// Unable are the tasks that members define, but cannot run.
+	Unable []Unable `json:"unable"`
+	// OwnersOnly are the members whose hb.toml has owners_only = true.
+	OwnersOnly []string `json:"owners_only,omitempty"`
+}
+
+// Unable are the tasks that one member defines, but cannot run.
+type Unable struct {
+	Member string   `json:"member"`
+	Free   bool     `json:"free"`  // any command
+	Tasks  []string `json:"tasks"` // by name
+	Why    string   `json:"why"`   // to be read after the member's name, like: has no user hb
+}
+
+// Definition is a task that members define in their hb.toml. Members that define it
+// differently are in another Definition with the same name.
+type Definition struct {
+	Name    string   `json:"name"`
+	Digest  string   `json:"digest"` // a hash of everything that their hb.toml says about it
+	Args    bool     `json:"args"`   // whoever runs it may add arguments
+	Once    bool     `json:"once"`   // hb never runs it a second time
+	Members []string `json:"members"`
+	// Differs says that other members define it differently.
+	Differs bool `json:"differs"`
+}
+
+// Has says whether any member defines a task of that name, even if it cannot run it.
+func (d *Definitions) Has(name string) bool {
+	return slices.ContainsFunc(d.Tasks, func(t Definition) bool { return t.Name == name }) ||
+		slices.ContainsFunc(d.Unable, func(u Unable) bool { return slices.Contains(u.Tasks, name) })
+}
+
+// Text says what the member cannot run, and why.
+func (u Unable) Text() string {
+	words := u.Tasks
+	if u.Free {
+		words = append([]string{"any command"}, words...)
+	}
+	return fmt.Sprintf("%s %s, and so cannot run %s", u.Member, u.Why, strings.Join(words, ", "))
+}
+
+// Ended is the shape hb.ended/1: elements of a task that have ended, in the order of their
+// ends.
+type Ended struct {
+	Schema   string         `json:"schema"`
+	Elements []EndedElement `json:"elements"`
+	// Next is the value of ?after= with which the next request continues.
+	Next int `json:"next"`
+	// Task is the whole task; null until it has ended and no element is left to be listed.
+	Task *Task `json:"task"`
+}
+
+// EndedElement is an element that has ended, with what its last attempt printed.
+type EndedElement struct {
+	N       uint32     `json:"n"`
+	Status  string     `json:"status"`
+	Reason  *string    `json:"reason"`
+	Exit    *int       `json:"exit"` // as in Task
+	Node    *string    `json:"node"` // null: no member ever had it
+	Attempt uint32     `json:"attempt"`
+	Started *time.Time `json:"started"`
+	Ended   *time.Time `json:"ended"`
+	Error   *string    `json:"error"`
+	Stdout  []byte     `json:"stdout"` // the last part of it, in base64
+	Stderr  []byte     `json:"stderr"`
+	// Truncated says that some output is left out: GET /v1/tasks/ID.N/output has all of it.
+	Truncated bool `json:"truncated"`
+}
+
+// Thing is something that tasks can reserve on a member: bytes of mem, cpus, or pieces of
+// whatever the member's hb.toml names.
+type Thing struct {
+	Name   string  `json:"name"`
+	Amount float64 `json:"amount"`
+	Taken  float64 `json:"taken"` // reserved by tasks; may exceed Amount after the member's hb.toml has changed
+}
+
+// Share is what an attempt has reserved on its member.
+type Share struct {
+	Name   string  `json:"name"`
+	Amount float64 `json:"amount"`
+	Pieces []int   `json:"pieces"` // which ones, counted from 0; empty for mem and cpus
+}
+
+// Turns is the body of POST /v1/turns: a task that runs on one member after another. Each
+// member is drained before, and resumed after.
+type Turns struct {
+	// Spec is the task. It runs on all members, on Parallel of them at once. With Reboot it
+	// needs no command.
+	Spec   Spec `json:"spec"`
+	Reboot bool `json:"reboot"` // reboot each member once the command has succeeded there
+	// Check is a command that must succeed on a member before the next one has its turn. If
+	// Named is set, it is the name of a defined task and its arguments.
+	Check []string `json:"check"`
+	Named bool     `json:"named"`
+}
+
+// The statuses of a task. The last five are final.
+const (
+	Held       = "held" // it waits for other tasks, or for its time
+	Queued     = "queued"
+	Running    = "running"  // a task with elements, not all of which have ended
+	Assigned   = "assigned" // to a member, where it runs or is about to
+	Cancelling = "cancelling"
+	Succeeded  = "succeeded"
+	Failed     = "failed"
+	TimedOut   = "timed-out"
+	Cancelled  = "cancelled"
+	Unknown    = "unknown" // its member was lost
+)
+
+// IsFinal reports whether a task with this status has ended.
+func IsFinal(status string) bool {
+	return status == Succeeded || status == Failed || status == TimedOut || status == Cancelled || status == Unknown
+}
+
+// Target is where a task without a command copies its files.
+type Target struct {
+	To     string `json:"to"`     // the absolute path of a file or directory
+	Owner  string `json:"owner"`  // USER or USER:GROUP; empty: unchanged
+	Mode   uint32 `json:"mode"`   // permissions, as a number; 0: those of the file that was sent
+	Backup bool   `json:"backup"` // keep the replaced file as NAME~
+}

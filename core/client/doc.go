@@ -1,0 +1,2 @@
+// Package client talks to the hb node on this machine.
+package client

@@ -1,0 +1,43 @@
+package client
+
+import (
+	"context"
+
+	"hb/core/api"
+)
+
+func schedulePath(name, rest string) string { return "/v1/schedules/" + segment(name) + rest }
+
+// AddSchedule takes in a schedule. The same definition again changes nothing.
+func (c *Client) AddSchedule(ctx context.Context, s api.NewSchedule) (*api.Schedule, error) {
+	return persist(ctx, c, func() (*api.Schedule, error) { return post[api.Schedule](ctx, c, "/v1/schedules", s) })
+}
+
+// CheckSchedule says what AddSchedule would change.
+func (c *Client) CheckSchedule(ctx context.Context, s api.NewSchedule) (*api.ScheduleChange, error) {
+	return persist(ctx, c, func() (*api.ScheduleChange, error) {
+		return post[api.ScheduleChange](ctx, c, "/v1/schedules/check", s)
+	})
+}
+
+// Schedules lists those that the node knows.
+func (c *Client) Schedules(ctx context.Context) (*api.Schedules, error) {
+	return get[api.Schedules](ctx, c, "/v1/schedules")
+}
+
+// Schedule gives one.
+func (c *Client) Schedule(ctx context.Context, name string) (*api.Schedule, error) {
+	return get[api.Schedule](ctx, c, schedulePath(name, ""))
+}
+
+// ChangeSchedule does to a schedule what the word says: pause, resume or remove.
+func (c *Client) ChangeSchedule(ctx context.Context, name, word string) error {
+	_, err := post[api.Empty](ctx, c, schedulePath(name, "/"+word), nil)
+	return err
+}
+
+// RunSchedule makes the task of a schedule now, under an ID minted here.
+func (c *Client) RunSchedule(ctx context.Context, name string) (*api.Submitted, error) {
+	body := api.RetryBody{Task: api.MintTask().String()}
+	return persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, schedulePath(name, "/run"), body) })
+}

@@ -1,0 +1,149 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"strconv"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+)
+
+// TaskQuery says which tasks a list is to have; the zero value is all of them.
+type TaskQuery struct {
+	Status []string
+	Name   string
+	Node   string // a member's name or ID
+	Since  time.Time
+	By     string // a user of any member, or USER@MEMBER
+	// After is where the list goes on; empty: it begins.
+	After string
+	// Newest, if not zero, is how many, of those submitted last.
+	Newest int
+}
+
+// The first page is small, so that something is there at once.
+const (
+	firstPage = 100
+	nextPage  = 2000
+)
+
+func (q TaskQuery) words() url.Values {
+	words := url.Values{}
+	switch {
+	case q.Newest > 0:
+		words.Set("limit", strconv.Itoa(q.Newest))
+		words.Set("newest", "true")
+	case q.After != "":
+		words.Set("limit", strconv.Itoa(nextPage))
+		words.Set("after", q.After)
+	default:
+		words.Set("limit", strconv.Itoa(firstPage))
+	}
+	for _, s := range q.Status {
+		words.Add("status", s)
+	}
+	if q.Name != "" {
+		words.Set("name", q.Name)
+	}
+	if q.Node != "" {
+		words.Set("node", q.Node)
+	}
+	if q.By != "" {
+		words.Set("by", q.By)
+	}
+	if !q.Since.IsZero() {
+		words.Set("since", q.Since.Format(time.RFC3339Nano))
+	}
+	return words
+}
+
+// Explain says how a task would be placed, and submits nothing.
+func (c *Client) Explain(ctx context.Context, s api.Spec) (*api.Explanation, error) {
+	return post[api.Explanation](ctx, c, "/v1/explain", s)
+}
+
+// Retry submits a task that has ended once more, or only what has failed of it, under an ID
+// minted here.
+func (c *Client) Retry(ctx context.Context, id string, failed bool) (*api.Submitted, error) {
+	body := api.RetryBody{Task: api.MintTask().String(), Failed: failed}
+	return persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, taskPath(id, "/retry"), body) })
+}
+
+// Tasks lists the tasks that the node knows.
+func (c *Client) Tasks(ctx context.Context) (*api.Tasks, error) {
+	return get[api.Tasks](ctx, c, "/v1/tasks")
+}
+
+// TaskPage lists the tasks of a query, as many as are there at once; Next of the
+// page is the After of the query for those that follow.
+func (c *Client) TaskPage(ctx context.Context, q TaskQuery) (*api.Tasks, error) {
+	return get[api.Tasks](ctx, c, "/v1/tasks?"+q.words().Encode())
+}
+
+// Task gives one task.
+func (c *Client) Task(ctx context.Context, id string) (*api.Task, error) {
+	return get[api.Task](ctx, c, taskPath(id, ""))
+}
+
+// WaitTask gives a task when it has ended.
+func (c *Client) WaitTask(ctx context.Context, id string) (*api.Task, error) {
+	return persist(ctx, c, func() (*api.Task, error) { return get[api.Task](ctx, c, taskPath(id, "/wait")) })
+}
+
+// WaitTaken gives one that the cluster has taken, and so knows for sure, when it has ended.
+func (c *Client) WaitTaken(ctx context.Context, id string) (*api.Task, error) {
+	return outlast(ctx, c, func() (*api.Task, error) { return get[api.Task](ctx, c, taskPath(id, "/wait")) })
+}
+
+// TakenTask gives one as it is now.
+func (c *Client) TakenTask(ctx context.Context, id string) (*api.Task, error) {
+	return outlast(ctx, c, func() (*api.Task, error) { return c.Task(ctx, id) })
+}
+
+// Cancel asks for the end of a task.
+func (c *Client) Cancel(ctx context.Context, id string) (*api.Task, error) {
+	return post[api.Task](ctx, c, taskPath(id, "/cancel"), nil)
+}
+
+// Submit makes a task durable. Its ID is minted here, so that asking again
+// after a lost answer cannot make a second one.
+func (c *Client) Submit(ctx context.Context, s api.Spec) (*api.Submitted, error) {
+	if s.Task == nil {
+		s.Task = new(api.MintTask().String())
+	}
+	got, err := persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, "/v1/tasks", s) })
+	if isLost(err) || isCode(err, core.CodeTimeout) {
+		var f *core.Fault
+		errors.As(err, &f)
+		return nil, core.Faultf(f.Code, "%s; the task may or may not have been submitted", f.Message).WithHint("hb task show %s", *s.Task)
+	}
+	return got, err
+}
+
+func taskPath(id, rest string) string { return "/v1/tasks/" + segment(id) + rest }
+
+// Defined lists what may be run by name, and where.
+func (c *Client) Defined(ctx context.Context) (*api.Definitions, error) {
+	return get[api.Definitions](ctx, c, "/v1/tasks/defined")
+}
+
+// Ended gives the elements of a task that have ended, behind so many of them. It waits for
+// the next one, or for the end of the task.
+func (c *Client) Ended(ctx context.Context, id string, after int) (*api.Ended, error) {
+	path := taskPath(id, "/ended?after="+strconv.Itoa(after))
+	return outlast(ctx, c, func() (*api.Ended, error) { return get[api.Ended](ctx, c, path) })
+}
+
+// ExplainTurns says on which members a task in turns could run, and submits nothing.
+func (c *Client) ExplainTurns(ctx context.Context, t api.Turns) (*api.Explanation, error) {
+	return post[api.Explanation](ctx, c, "/v1/turns/explain", t)
+}
+
+// SubmitTurns makes a task in turns durable. The ID of its spec is the caller's, so that
+// asking again after a lost answer cannot make a second one.
+func (c *Client) SubmitTurns(ctx context.Context, t api.Turns) (*api.Submitted, error) {
+	return persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, "/v1/turns", t) })
+}

@@ -1,0 +1,30 @@
+package client
+
+import (
+	"context"
+	"net/url"
+
+	"hb/core/api"
+)
+
+func keyWords(keys []string, agreed bool) string {
+	q := url.Values{"key": keys}
+	if agreed {
+		q.Set("agreed", "true")
+	}
+	return q.Encode()
+}
+
+// Values gives those of some keys, or all; agreed asks a quorum.
+func (c *Client) Values(ctx context.Context, keys []string, agreed bool) (*api.Values, error) {
+	return get[api.Values](ctx, c, "/v1/values?"+keyWords(keys, agreed))
+}
+
+// SetValue sets a value, or with unset takes it away.
+func (c *Client) SetValue(ctx context.Context, v api.NewValue, unset bool) (*api.Values, error) {
+	path := "/v1/values"
+	if unset {
+		path += "/unset"
+	}
+	return post[api.Values](ctx, c, path, v)
+}
