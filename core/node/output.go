@@ -90,7 +90,9 @@ func (f *follower) serve(n *Node) core.Instant {
 		case n.unreachableRunner(t.Attempts[f.attempt]), f.repeats >= outputRepeats && n.stuckRunner(t.Attempts[f.attempt]):
 			f.pull, f.repeats, f.attempt, f.from = 0, 0, f.attempt+1, 0
 		case n.now >= f.again: // under the same ID, so that a late answer counts
-			f.repeats++
+			if n.routes.Unreachable(n.now, core.NodeID(t.Attempts[f.attempt].Node)) == 0 {
+				f.repeats++ // one that had no path says nothing of the runner
+			}
 			n.sendPull(f, t.Attempts[f.attempt])
 		}
 	}
@@ -157,11 +159,11 @@ func (n *Node) sendPull(f *follower, a *wire.Attempt) {
 	n.askOutput(a, pull)
 }
 
-// repeatPulls has the pulls from a member repeated at once.
+// repeatPulls has the pulls from a member repeated at once, on a new path.
 func (n *Node) repeatPulls(from core.NodeID) {
 	for f := range waitersOf[*follower](n) {
 		if t, ok := n.ledger.Task(f.task); ok && f.pull != 0 && f.attempt < len(t.Attempts) && core.NodeID(t.Attempts[f.attempt].Node) == from {
-			f.again = n.now
+			f.again, f.repeats = n.now, 0
 		}
 	}
 }
