@@ -130,9 +130,12 @@ func (k *holder) start(role hold.Role) {
 		if !k.options.Service {
 			k.ends(role, l.about(3*time.Second), "")
 		}
-	case role == hold.Check && k.sick == k.running[hold.Command], role == hold.Ready && l.luck.IntN(4) == 0:
+	case role == hold.Check && k.sick == k.running[hold.Command], role == hold.Ready && (l.luck.IntN(4) == 0 || l.behind(k.host)):
 		k.ends(role, l.about(50*time.Millisecond), "exit status 1")
 	case role == hold.Check || role == hold.Ready:
+		if role == hold.Ready {
+			l.caughtUp[k.host] = true
+		}
 		k.ends(role, l.about(50*time.Millisecond), "")
 	}
 }

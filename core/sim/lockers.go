@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -18,6 +19,9 @@ const (
 	// machine has the address. It allows for a holder that is slow to stop, a new leader, a
 	// lease that expires, and an address that does.
 	serviceWithin = 30 * time.Second
+	// expiryWithin is how long a new leader may take to pass on the lock of a holder that is
+	// gone. It cannot know when its predecessor renewed the lease, and counts from the start.
+	expiryWithin = core.Lease + core.LeaseGrace + 5*time.Second
 )
 
 // lockers are the clients that run hb lock and hb leader run during Run.
@@ -30,6 +34,12 @@ type lockers struct {
 	working   []*holder      // whose command runs, or whose address is in use
 	addresses map[int]moment // by host: until when its kernel has the shared address
 	served    moment         // when a fit machine last had the address
+	term      uint64         // the latest that had a leader
+	restarted moment         // when a new leader last began to count the lease of a holder that is gone
+	services  []*holder
+
+	primary  *holder      // the last whose service ran, if that has a readiness check
+	caughtUp map[int]bool // the hosts whose readiness check has passed
 }
 
 // Tenure is how somebody had a lock, as Seen.Answer of the node.HoldLock by which he got it.
@@ -41,7 +51,7 @@ type Tenure struct {
 }
 
 func newLockers(w *World) *lockers {
-	return &lockers{w: w, luck: w.chance("lockers"), addresses: map[int]moment{}}
+	return &lockers{w: w, luck: w.chance("lockers"), addresses: map[int]moment{}, caughtUp: map[int]bool{}}
 }
 
 // enter starts n clients that come and go, and with them a service on two or three hosts.
@@ -131,8 +141,24 @@ func (l *lockers) serve(host int, lease time.Duration, needsReady bool) {
 	k := l.newHolder(host, serviceRequest(lease, needsReady), o, func() {
 		l.w.after(3*time.Second, func() { l.serve(host, lease, needsReady) })
 	})
+	l.services = append(l.services, k)
 	k.mishap(l.about(40 * time.Second))
 	k.watchService(0)
+}
+
+// orphaned reports whether the log gives the service's lock to a session that no client has.
+func (l *lockers) orphaned() bool {
+	if l.w.referee.ledger == nil {
+		return false
+	}
+	for _, lock := range l.w.referee.ledger.Locks() {
+		if x := ledger.Holder(lock); x != nil && lock.Name == serviceLock {
+			return !slices.ContainsFunc(l.services, func(k *holder) bool {
+				return !k.gone && k.session != nil && k.session.ask.Session == ledger.LockSession(x.Session)
+			})
+		}
+	}
+	return false
 }
 
 // watchService checks, each second, that a fit machine has the address soon. That is
@@ -147,7 +173,12 @@ func (k *holder) watchService(waitsSince moment) {
 	case k.fit() && k.hasAddress && l.addresses[k.host] > w.now:
 		l.served = w.now
 	}
-	if waitsSince != 0 && k.options.Checks.Ready == "" && w.now-max(waitsSince, l.served) > serviceWithin {
+	if term := w.referee.leaders.latest; term != l.term {
+		if l.term = term; l.orphaned() {
+			l.restarted = w.now
+		}
+	}
+	if waitsSince != 0 && k.options.Checks.Ready == "" && w.now-max(waitsSince, l.served) > serviceWithin && w.now-l.restarted > expiryWithin {
 		w.fail("a fit machine has the address soon", "n%d is fit and has waited since %v, and no fit machine has had the address since %v", k.host+1, waitsSince, l.served)
 		return
 	}
@@ -176,7 +207,17 @@ func (l *lockers) startsWork(k *holder) {
 		}
 	}
 	l.working = append(l.working, k)
+	if k.options.Checks.Ready == "" {
+		return
+	}
+	if last := l.primary; last != nil && last.host != k.host && !l.caughtUp[k.host] {
+		l.w.fail("only a ready standby takes over", "n%d follows n%d, though its check has never passed", k.host+1, last.host+1)
+	}
+	l.primary = k
 }
+
+// behind reports whether the readiness check of a host always fails, as that of every third does.
+func (l *lockers) behind(host int) bool { return (l.w.options.Seed+uint64(host))%3 == 0 }
 
 // setAddress checks that no other machine has the address that a host's kernel is given.
 func (l *lockers) setAddress(host int, until moment) {

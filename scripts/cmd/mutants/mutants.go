@@ -97,6 +97,11 @@ var mutants = []mutant{
 		"		m.giveUp(problem)\n		m.removeAddress()\n",
 		"		m.removeAddress()\n",
 	}}},
+	{"holder: a standby that is not ready takes over", []change{{
+		"core/ledger/succession.go",
+		"	return l.Succession.GetLast() == 0 || ",
+		"	return node != 0 || ",
+	}}},
 	{"a read is answered without a quorum", []change{{
 		"core/node/read.go",
 		"		n.replogStep(replog.Read{Ticket: r.ticket})\n",
