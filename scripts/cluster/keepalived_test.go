@@ -29,11 +29,12 @@ func testKeepalived(t *testing.T) {
 		t.Skip("SKIPPED: no keepalived here (Debian package keepalived), so that is NOT tested beside hb in this run")
 	}
 	l := newLAN(t, 3)
+	l.addServiceNetwork()
 	var all []contender
 	for i := range l.count {
 		k := &keeper{t: t, l: l, netns: l.host(i), dir: t.TempDir()}
 		// Without nopreempt the address would move back after each fault, too.
-		text := fmt.Sprintf("global_defs {\n  router_id m%d\n}\nvrrp_instance web {\n  state BACKUP\n  nopreempt\n  interface eth0\n"+
+		text := fmt.Sprintf("global_defs {\n  router_id m%d\n}\nvrrp_instance web {\n  state BACKUP\n  nopreempt\n  interface eth1\n"+
 			"  virtual_router_id 51\n  priority %d\n  advert_int 1\n  virtual_ipaddress {\n    %s/24\n  }\n}\n", i, 100+i, sharedAddress)
 		if err := os.WriteFile(filepath.Join(k.dir, "conf"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -56,7 +57,7 @@ func (k *keeper) begin() {
 	k.seen.Stdout, k.seen.Stderr = log, log
 	k.seen.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	// A machine without power has lost the address, too.
-	exec.Command("ip", "-n", k.netns, "addr", "del", sharedAddress+"/24", "dev", "eth0").Run()
+	exec.Command("ip", "-n", k.netns, "addr", "del", sharedAddress+"/24", "dev", "eth1").Run()
 	if err := k.seen.Start(); err != nil {
 		k.t.Fatal(err)
 	}
@@ -81,7 +82,7 @@ func (k *keeper) settled() {
 	untilTrue(k.t, "one machine alone has the address", func() bool {
 		have := 0
 		for i := range k.l.count {
-			out, err := exec.Command("ip", "-n", k.l.host(i), "addr", "show", "dev", "eth0", "to", sharedAddress).Output()
+			out, err := exec.Command("ip", "-n", k.l.host(i), "addr", "show", "dev", "eth1", "to", sharedAddress).Output()
 			have += strings.Count(string(out), sharedAddress)
 			if err != nil {
 				k.t.Fatal(err)

@@ -29,13 +29,35 @@ var addressFaults = flag.Int("addresses", 0, "lose the machine that has an addre
 // sharedAddress is the address that moves, and askARP names it for a process that asks the
 // neighbours again and again who has it.
 const (
-	sharedAddress = "10.77.0.100"
+	sharedAddress = "10.77.1.100"
 	askARP        = "HB_TEST_ASK_ARP"
 )
 
+// addServiceNetwork connects all hosts to a second bridge, for the shared address.
+func (l *lan) addServiceNetwork() {
+	l.ip("-n", l.name, "link", "add", "br1", "up", "type", "bridge")
+	for i := range l.count {
+		l.addServiceInterface(i)
+	}
+}
+
+// addServiceInterface gives a host an eth1 on that bridge, with the address 10.77.1.i+1.
+func (l *lan) addServiceInterface(i int) {
+	port := fmt.Sprintf("s%d", i)
+	l.ip("-n", l.name, "link", "add", port, "type", "veth", "peer", "name", "eth1", "netns", l.host(i))
+	l.ip("-n", l.name, "link", "set", port, "master", "br1", "up")
+	l.ip("-n", l.host(i), "addr", "add", fmt.Sprintf("10.77.1.%d/24", i+1), "dev", "eth1")
+	l.ip("-n", l.host(i), "link", "set", "eth1", "up")
+}
+
+// plugService gives a host's eth1 its carrier, or takes it away.
+func (l *lan) plugService(i int, on bool) {
+	l.ip("-n", l.name, "link", "set", fmt.Sprintf("s%d", i), map[bool]string{true: "up", false: "down"}[on])
+}
+
 // askNeighbours prints, for each question that is answered, when it was asked and by whom.
 func askNeighbours(address string) int {
-	eth, err := net.InterfaceByName("eth0")
+	eth, err := net.InterfaceByName("eth1")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -49,7 +71,7 @@ func askNeighbours(address string) int {
 	short := unix.NsecToTimeval((2 * time.Millisecond).Nanoseconds())
 	unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &short)
 	question := append([]byte{0, 1, 8, 0, 6, 4, 0, 1}, eth.HardwareAddr...)
-	question = append(question, 10, 77, 0, 0, 0, 0, 0, 0, 0, 0)
+	question = append(question, 10, 77, 1, 0, 0, 0, 0, 0, 0, 0)
 	question = append(question, netip.MustParseAddr(address).AsSlice()...)
 	all := &unix.SockaddrLinklayer{Ifindex: eth.Index, Protocol: protocol & 0xffff, Halen: 6, Addr: [8]byte{255, 255, 255, 255, 255, 255}}
 	for packet := make([]byte, 64); ; {
@@ -117,6 +139,7 @@ func watchNeighbours(t *testing.T, l *lan) *sightings {
 		t.Fatal(err)
 	}
 	asker := nodes.Command(l.more(l.count), self)
+	l.addServiceInterface(l.count)
 	asker.Env, asker.Stderr = append(os.Environ(), askARP+"="+sharedAddress), os.Stderr
 	asker.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := asker.StdoutPipe()
@@ -166,7 +189,7 @@ type candidate struct {
 }
 
 func (m *candidate) ask() {
-	m.hold = nodes.Command(m.Netns, binary(m.c.t), "--socket", m.Socket, "lock", "web", "--address", sharedAddress+"/24@eth0")
+	m.hold = nodes.Command(m.Netns, binary(m.c.t), "--socket", m.Socket, "lock", "web", "--address", sharedAddress+"/24@eth1")
 	m.hold.Stderr = os.Stderr
 	if testing.Short() || !testing.Verbose() {
 		m.hold.Stderr = nil
@@ -211,6 +234,7 @@ func TestAnAddressIsOnOneMachineAndMovesWhenThatIsLost(t *testing.T) {
 	t.Run("hb lock", func(t *testing.T) {
 		t.Parallel()
 		l, c := lanCluster(t, 3)
+		l.addServiceNetwork()
 		c.startAll()
 		var all []contender
 		for _, n := range c.nodes {
@@ -234,25 +258,30 @@ func TestAnAddressIsOnOneMachineAndMovesWhenThatIsLost(t *testing.T) {
 func loseMachines(t *testing.T, l *lan, all []contender) *sightings {
 	var macs []string
 	for i := range all {
-		mac, err := exec.Command("ip", "netns", "exec", l.host(i), "cat", "/sys/class/net/eth0/address").Output()
+		mac, err := exec.Command("ip", "netns", "exec", l.host(i), "cat", "/sys/class/net/eth1/address").Output()
 		if err != nil {
 			t.Fatal(err)
 		}
 		macs = append(macs, strings.TrimSpace(string(mac)))
 	}
 	seen := watchNeighbours(t, l)
+	plug := func(at int, on bool) { l.plug(at, on); l.plugService(at, on) }
 	losses := []struct {
 		name string
 		lose func(at int) (back func())
 	}{
 		{"without power", func(at int) func() {
-			l.plug(at, false)
+			plug(at, false)
 			all[at].end()
-			return func() { l.plug(at, true); all[at].begin() }
+			return func() { plug(at, true); all[at].begin() }
 		}},
 		{"cut off", func(at int) func() {
-			l.plug(at, false)
-			return func() { l.plug(at, true) }
+			plug(at, false)
+			return func() { plug(at, true) }
+		}},
+		{"without carrier for the address alone", func(at int) func() {
+			l.plugService(at, false)
+			return func() { l.plugService(at, true) }
 		}},
 		{"stopped", func(at int) func() {
 			stopped := all[at].processes()
