@@ -59,7 +59,7 @@ address, hb releases the lock at once, and asks again when that is repaired. The
 kernel removes the address when the lease ends, even if hb and the node are
 killed or stopped. While another machine answers for the address, hb waits, and
 after twelve seconds exits 125. When a machine fails, another has its address
-about three seconds later, even if the failed machine was the leader. An IPv6
+about three seconds later, or four if the failed machine was the leader. An IPv6
 address takes up to two seconds more, for duplicate address detection.
 
 The COMMAND of --check runs every second (--check-interval), and is killed after

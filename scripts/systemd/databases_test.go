@@ -78,7 +78,7 @@ type pairs struct {
 // The pairs of hb-jobs(7), set up as printed, keep what the page promises.
 func TestDatabasePairsKeepTheirCommits(t *testing.T) {
 	if *pairReboots+*pairFaults == 0 {
-		t.Skip("scripts/soak databases runs this")
+		t.Skip("SKIPPED: the database pairs take long, so they are NOT tested in this run; scripts/soak databases does")
 	}
 	p := newPairs(t)
 	for i := range *pairReboots {
