@@ -48,6 +48,8 @@ type Node struct {
 	Slots int
 	// AllowExec lets commands run here that Tasks does not define.
 	AllowExec bool
+	// AllowSetuid lets the programs of all tasks gain rights from their files.
+	AllowSetuid bool
 	// RunAs is whom such commands run as: RunAsShared or RunAsSubmitter.
 	RunAs string
 	// RunOnce says that no task of the cluster is run a second time by itself, unless

@@ -7,10 +7,10 @@ import (
 )
 
 // tooMany says so of tasks of which there are more than a member may say that it runs:
-// then others would hear of none.
-func (r *reader) tooMany(tree map[string]any) {
+// then others would hear of none. Earlier is how many the files before this one define.
+func (r *reader) tooMany(tree map[string]any, earlier int) {
 	tasks, _ := tree[tasksSection].(map[string]any)
-	if n := len(tasks); n > wire.MaxDefinitions {
+	if n := earlier + len(tasks); len(tasks) > 0 && n > wire.MaxDefinitions {
 		r.report(tasksSection, fmt.Sprintf("defines %d tasks", n), fmt.Sprintf("expected at most %d; one task that takes arguments (args = true) can replace many", wire.MaxDefinitions))
 	}
 }

@@ -28,10 +28,8 @@ const (
 	wantSyntax = `expected TOML, like key = "text", key = 3 or key = ["a", "b"]`
 )
 
-// Load reads and checks a file. The Config is never nil: what is faulty keeps
-// its default. Whoever reads a default path that need not exist asks first
-// whether it does; a file that cannot be read is a finding.
-func Load(path string) (*Config, []Finding) {
+// LoadFile is like Load, but reads no drop-ins.
+func LoadFile(path string) (*Config, []Finding) {
 	data, err := textfile.Read(path, maxFile)
 	if err != nil {
 		return New(), []Finding{{File: path, Problem: "cannot be read: " + err.Error(), Want: wantFile}}
@@ -43,20 +41,26 @@ func Load(path string) (*Config, []Finding) {
 // in the order of the file, all at once.
 func Parse(name string, data []byte) (*Config, []Finding) {
 	r := &reader{file: name, config: New()}
+	r.read(data)
+	return r.config, r.findings
+}
+
+// read checks the bytes of a file and sets its keys.
+func (r *reader) read(data []byte) {
 	tree, data, ok := r.open(data, maxFile)
 	if !ok {
-		return r.config, r.findings
+		return
 	}
+	earlier := len(r.config.Tasks)
 	r.tree(tree)
-	r.tooMany(tree)
+	r.tooMany(tree, earlier)
 	r.portClashes()
 	if r.full() {
-		r.findings = append(r.findings, Finding{File: name, Line: bytes.Count(data, []byte("\n")) + 1, Problem: "may have more faults", Want: "correct these first"})
+		r.findings = append(r.findings, Finding{File: r.file, Line: bytes.Count(data, []byte("\n")) + 1, Problem: "may have more faults", Want: "correct these first"})
 	}
 	slices.SortStableFunc(r.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Col, b.Col), cmp.Compare(a.Key, b.Key))
 	})
-	return r.config, r.findings
 }
 
 // Tree reads TOML that is no hb.toml, of at most so many bytes: its keys, and what in it is
@@ -99,6 +103,8 @@ type reader struct {
 	places   map[string]place
 	config   *Config
 	findings []Finding
+	// definedIn is the file of each task so far; nil unless this is a drop-in.
+	definedIn map[string]string
 }
 
 // full says that nothing more is looked for.

@@ -36,6 +36,8 @@ type Task struct {
 	Need Amounts
 	// KeepChildren says that what it has started goes on when it has ended.
 	KeepChildren bool
+	// AllowSetuid lets its programs gain rights from their files.
+	AllowSetuid bool
 	// Secrets are the keys of the shared secrets that it gets.
 	Secrets []string
 	// AcceptFiles is the key accept_files, and AcceptFilesSet whether the file has it. See
@@ -102,6 +104,9 @@ func taskKeys(name string) []key {
 		{section, "keep_children", flag, `false`, "true or false", nil,
 			"If true, processes that the task leaves running go on after its normal end, such as a server that it restarts; they need an output of their own, like >/dev/null 2>&1. If false, they end with the task.",
 			func(c *Config) any { return &at(c).KeepChildren }},
+		{section, "allow_setuid", flag, `false`, "true or false", nil,
+			"If true, this task may run setuid programs such as sendmail and sudo, also where allow_setuid under [node] is false.",
+			func(c *Config) any { return &at(c).AllowSetuid }},
 		{section, "secrets", list, `[]`, `keys that hb set --secret has set, like ["db-password"]`, checkSecret,
 			"Secrets that the task gets. Each is a file of that name in the directory $CREDENTIALS_DIRECTORY, kept in memory, readable only by the task's user, and gone when the task ends.",
 			func(c *Config) any { return &at(c).Secrets }},
@@ -124,6 +129,11 @@ func (r *reader) taskSections(values map[string]any) {
 		case problem != "":
 			r.report(path, problem, `a name of letters, digits, "." "_" "-", at most 63`)
 			continue
+		case r.definedIn[name] != "":
+			r.report(path, "is already defined in "+r.definedIn[name], "remove one of the two")
+			continue
+		case r.definedIn != nil:
+			r.definedIn[name] = r.file
 		}
 		if r.config.Tasks == nil {
 			r.config.Tasks = map[string]*Task{}

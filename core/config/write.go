@@ -105,9 +105,9 @@ const manualHead = `hb.toml 5 "" hb "hb manual"
 hb.toml - configuration of an hb node
 
 # SYNOPSIS
-/etc/hb/hb.toml
+/etc/hb/hb.toml, /etc/hb/hb.d/\*.toml
 
-$XDG_CONFIG_HOME/hb/hb.toml
+$XDG_CONFIG_HOME/hb/hb.toml, $XDG_CONFIG_HOME/hb/hb.d/\*.toml
 
 # DESCRIPTION
 Each node has one such file, in TOML. A node that root runs reads /etc/hb/hb.toml; one
@@ -115,6 +115,11 @@ that another user runs reads $XDG_CONFIG_HOME/hb/hb.toml (~/.config/hb/hb.toml i
 variable is not set). **--config** and **HB_CONFIG** name another file. The file may be
 missing: every key has a default. If a setting is given more than once, a flag overrides the
 environment, the environment overrides the file, and the file overrides the default.
+
+The files NAME.toml in the directory hb.d beside it, at most 1000, are read after it in the
+order of their names, so that a package or a configuration manager can add a task with one
+file. They take the same keys. A key overrides that of an earlier file, a whole list or table
+included. A task that two files define is an error.
 
 **hb init** and **hb join** write a commented file, as **hb config default** prints it. After
 a change:

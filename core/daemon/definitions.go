@@ -27,6 +27,7 @@ import (
 // nothing else is.
 type definitions struct {
 	free   bool     // any command
+	setuid bool     // all tasks run without no_new_privs
 	into   []string // directories that hb copy may write to
 	named  string   // whom tasks run as that name no user; empty: this process's own
 	owner  string   // the name of the user who runs the node
@@ -63,7 +64,7 @@ type account struct {
 func openDefinitions(o *Options, log func(bool, string)) definitions {
 	d := definitions{
 		free: o.Config.Node.AllowExec || o.Dev, into: o.Config.Copy.Into, byName: map[string]*definition{}, has: hasOf(&o.Config),
-		once: o.Config.Node.RunOnce, reboot: o.Config.Node.Reboot,
+		once: o.Config.Node.RunOnce, reboot: o.Config.Node.Reboot, setuid: o.Config.Node.AllowSetuid,
 		owner: netutil.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly,
 	}
 	if !o.Dev && os.Geteuid() == 0 {
@@ -158,6 +159,7 @@ func (d *definitions) complete(e *wire.RunnerExec, spec *wire.Spec) (account, er
 	if spec.GetTurns().GetReboot() {
 		return d.rebooting(e)
 	}
+	e.AllowSetuid = d.setuid
 	if len(spec.GetArgv()) > 0 {
 		if !d.free {
 			return account{}, errors.New("this member runs only the tasks that its hb.toml defines: allow_exec is false there")
@@ -183,7 +185,7 @@ func (d *definitions) complete(e *wire.RunnerExec, spec *wire.Spec) (account, er
 		return account{}, fmt.Errorf("this member's task %s takes no %s", spec.Name, why)
 	}
 	e.Argv, e.Stdin, e.User = raw(slices.Concat(def.Command, spec.Args)), spec.Stdin, def.as.credential
-	e.KeepChildren = def.KeepChildren
+	e.KeepChildren, e.AllowSetuid = def.KeepChildren, d.setuid || def.AllowSetuid
 	if limit := int64(def.TimeLimit); limit > 0 && (e.LimitNanos == 0 || limit < e.LimitNanos) {
 		e.LimitNanos = limit
 	}
@@ -295,6 +297,9 @@ func (d *definition) digest() uint64 {
 	said := fmt.Appendf(nil, "%q %v %q %v %v %d %d %d %d", d.Command, d.Args, d.User, d.Idempotent, d.TimeLimit, d.MemoryBytes(), d.CPU, d.Processes, d.Files)
 	if d.KeepChildren { // members of an older hb have the same digest for what they can say
 		said = append(said, " keep_children"...)
+	}
+	if d.AllowSetuid {
+		said = append(said, " allow_setuid"...)
 	}
 	if len(d.Need) > 0 {
 		said = fmt.Appendf(said, " %q", d.Need)

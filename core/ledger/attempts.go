@@ -148,6 +148,8 @@ func Ending(r *wire.Result) string {
 		return "cancelled"
 	case r.TimedOut:
 		return "its time limit"
+	case r.OutOfMemory:
+		return "killed at its memory limit"
 	case r.Error != "":
 		return r.Error
 	case r.Signal != 0:
@@ -177,12 +179,16 @@ func cut(r *wire.Result, most int) *wire.Result {
 		StartedNanos: r.StartedNanos, EndedNanos: r.EndedNanos,
 		StdoutTail: tail(r.StdoutTail), StderrTail: tail(r.StderrTail),
 		Truncated: truncated, CpuNanos: r.CpuNanos, MaxRssBytes: r.MaxRssBytes, OutputLost: r.OutputLost, Unlimited: r.Unlimited,
-		EndedChildren: r.EndedChildren,
+		EndedChildren: r.EndedChildren, OutOfMemory: r.OutOfMemory,
 	}
 }
 
 // Tellable is what the log takes of a result: the rest only once all members know it.
 func (s *State) Tellable(r *wire.Result) *wire.Result {
+	if r.GetOutOfMemory() && s.features < core.FeaturesOutOfMemory {
+		r = proto.CloneOf(r)
+		r.OutOfMemory = false
+	}
 	if s.features >= core.FeaturesEndDetails || r.GetUnlimited() == nil && r.GetEndedChildren() == 0 {
 		return r
 	}

@@ -35,6 +35,7 @@ type surroundings struct {
 	slack   time.Duration // of the timers of tasks
 	boot    string
 	nothing int // to read
+	clean   cleanThread
 	family  *family
 	cgroups *cgroups
 	started func(*wire.Started)
@@ -68,6 +69,8 @@ func (a *attempt) run() {
 	result := &wire.Result{StartedNanos: time.Now().UnixNano(), Unlimited: unbound(a.exec, a.cgroups.limits)}
 	if bad := a.live(result); bad != nil {
 		result.Exit, result.Error = int32(bad.code), bad.why
+	} else {
+		a.explainFailure(result)
 	}
 	result.EndedNanos = time.Now().UnixNano()
 	if err := a.sealWorkDir(); err != nil {
@@ -152,6 +155,7 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 	a.mu.Lock()
 	byItself := !a.wished
 	a.mu.Unlock()
+	outOfMemory := a.cgroup.outOfMemory()
 	stays, empty := byItself && a.exec.KeepChildren, false
 	if stays {
 		a.family.leave(a)
@@ -185,6 +189,7 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 		return nil
 	}
 	account(result, status, &usage)
+	result.OutOfMemory = outOfMemory && result.Exit != 0
 	return nil
 }
 

@@ -128,10 +128,10 @@ func (a *attempt) command(stdout, stderr int) (*process, *refusal) {
 		path, argv = in.limited(e.Limits, path, argv)
 	}
 	in.enter(attr.Sys)
-	p, err := fork(path, argv, attr, a.slack)
+	p, err := a.fork(path, argv, attr)
 	if errors.Is(err, syscall.ENOEXEC) && isText(at) {
 		path, argv = byShell(path, argv)
-		p, err = fork(path, argv, attr, a.slack)
+		p, err = a.fork(path, argv, attr)
 	}
 	switch {
 	case err != nil && in != nil && !in.exists():

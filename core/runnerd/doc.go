@@ -52,7 +52,8 @@
 // What cannot begin for a reason of this machine is given back, to begin elsewhere or
 // later; only what is the command's own fault is its end (126, 127).
 //
-// No attempt gains privileges by what it executes (no_new_privs). Whom it runs as
+// No attempt gains privileges by what it executes (no_new_privs), unless its order says
+// allow_setuid. Whom it runs as
 // and what it may use, the daemon says (RunnerExec). Memory, processor time and
 // processes are limited by its cgroup. Where that has no controller for one of them,
 // the limit does not bind, and the result says so; processes are then counted by their

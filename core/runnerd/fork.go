@@ -39,6 +39,20 @@ func fork(path string, argv []string, attr *syscall.ProcAttr, slack time.Duratio
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return nil, err
 	}
+	return forkHere(path, argv, attr, slack)
+}
+
+// fork starts the process of an attempt, with no_new_privs unless its order allows setuid.
+func (a *attempt) fork(path string, argv []string, attr *syscall.ProcAttr) (p *process, err error) {
+	if !a.exec.AllowSetuid {
+		return fork(path, argv, attr, a.slack)
+	}
+	a.clean.do(func() { p, err = forkHere(path, argv, attr, a.slack) })
+	return p, err
+}
+
+// forkHere forks on the calling thread, to which the goroutine must be locked.
+func forkHere(path string, argv []string, attr *syscall.ProcAttr, slack time.Duration) (p *process, err error) {
 	netutil.SetSlack(slack)
 	pidfd := -1
 	attr.Sys.Pdeathsig, attr.Sys.PidFD = syscall.SIGKILL, &pidfd

@@ -139,7 +139,7 @@ func open(o Options) (*runner, *core.Fault) {
 	r.around = surroundings{
 		dataDir: r.options.DataDir,
 		slack:   netutil.UsualSlack(),
-		boot:    boot, family: newFamily(), cgroups: places, nothing: nothing,
+		boot:    boot, family: newFamily(), cgroups: places, nothing: nothing, clean: startCleanThread(),
 		started: func(s *wire.Started) { r.tell(supervise.Forked{Started: s}) },
 		ended:   func(f core.Fence, res *wire.Result) { r.tell(supervise.Ended{Fence: f, Result: res}) },
 	}

@@ -76,14 +76,15 @@ func TestNothingIsTakenFromTheDaemonThatItsTasksNeed(t *testing.T) {
 	for setting, why := range map[string]string{
 		`(Protect|Private)\w+|(ReadOnly|Inaccessible)Paths|TemporaryFileSystem`: "a namespace of mounts hides what tasks mount from the machine",
 		`SystemCall\w+|Restrict\w+|LockPersonality|MemoryDenyWriteExecute`:      "a filter of system calls breaks programs in tasks",
-		`CapabilityBoundingSet|DevicePolicy|IPAddress\w+`:                       "root's tasks do what root does",
-		`Limit\w+|Memory\w+|CPUQuota`:                                           "a limit of the daemon would be one of all tasks together",
+		`NoNewPrivileges`: "a task with allow_setuid could not run sendmail",
+		`CapabilityBoundingSet|DevicePolicy|IPAddress\w+`: "root's tasks do what root does",
+		`Limit\w+|Memory\w+|CPUQuota`:                     "a limit of the daemon would be one of all tasks together",
 	} {
 		if found := regexp.MustCompile(`(?m)^(` + setting + `)=.*`).Find(text); found != nil {
 			t.Errorf("%s: %s", found, why)
 		}
 	}
-	for _, setting := range []string{"KillMode=process", "RestartKillSignal=SIGUSR1", "Delegate=yes", "OOMPolicy=continue", "TasksMax=infinity", "NotifyAccess=main", "NoNewPrivileges=yes"} {
+	for _, setting := range []string{"KillMode=process", "RestartKillSignal=SIGUSR1", "Delegate=yes", "OOMPolicy=continue", "TasksMax=infinity", "NotifyAccess=main"} {
 		if !strings.Contains(string(text), "\n"+setting+"\n") {
 			t.Errorf("it does not say %s", setting)
 		}

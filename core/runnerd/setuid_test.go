@@ -1,0 +1,73 @@
+package runnerd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core/wire"
+)
+
+func TestOnlyAnAttemptThatAllowsSetuidRunsWithoutNoNewPrivs(t *testing.T) {
+	if set, err := unix.PrctlRetInt(unix.PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0); err != nil || set != 0 {
+		t.Skip("SKIPPED: this process has no_new_privs itself, so allow_setuid is NOT tested in this run")
+	}
+	w := newWorkshop(t)
+	for i := range 20 {
+		allow := i%2 == 1
+		w.send(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: &wire.RunnerExec{
+			Fence: uint64(i+1) << 20, AllowSetuid: allow, Argv: [][]byte{[]byte("/bin/grep"), []byte("NoNewPrivs"), []byte("/proc/self/status")},
+		}}})
+		if r := w.result(); strings.HasSuffix(string(r.StdoutTail), "0\n") != allow || r.Exit != 0 {
+			t.Fatalf("attempt %d, allowed %v: %v", i, allow, r)
+		}
+	}
+}
+
+func TestTheProgramThatLackedItsRightsIsFound(t *testing.T) {
+	dir := t.TempDir()
+	for name, mode := range map[string]os.FileMode{"sudo": 0o755 | os.ModeSetuid, "ping": 0o755, "tool": 0o755 | os.ModeSetuid} {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, nil, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Chmod(path, mode); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct{ argv, stderr, want string }{
+		{"tool -x", "", "tool"},
+		{"sh -c true;sudo id", "", "sudo"},
+		{"script", `sudo: The "no new privileges" flag is set`, "sudo"},
+		{"ping host", "", ""},
+		{"script", "pseudo-sudo failed", ""},
+	} {
+		got := privilegedProgram(strings.Fields(c.argv), []string{"PATH=" + dir}, "", c.stderr)
+		if strings.TrimPrefix(got, dir+"/") != c.want {
+			t.Errorf("%q, %q: got %q, want %q", c.argv, c.stderr, got, c.want)
+		}
+	}
+}
+
+func TestOnlyAKillAtTheOwnLimitIsOutOfMemory(t *testing.T) {
+	dir, err := os.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	for events, want := range map[string]bool{
+		"low 0\nhigh 0\nmax 35\noom 1\noom_kill 2\noom_group_kill 1\n": true,
+		"low 0\nhigh 0\nmax 35\noom 0\noom_kill 0\noom_group_kill 0\n": false, // it was reclaimed
+		"low 0\nhigh 0\nmax 0\noom 0\noom_kill 1\noom_group_kill 1\n":  false, // the machine ran out
+	} {
+		if err := os.WriteFile(filepath.Join(dir.Name(), "memory.events"), []byte(events), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if got := (&cgroup{dir: dir, narrow: true}).outOfMemory(); got != want {
+			t.Errorf("%q: got %v", events, got)
+		}
+	}
+}
