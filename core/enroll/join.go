@@ -32,6 +32,9 @@ type Joining struct {
 	// Find gives the addresses of members to ask, HOST:PORT. It is asked again,
 	// while ctx lasts, if some of them may let the machine in later.
 	Find func(ctx context.Context) ([]string, error)
+	// Waiting, unless nil, has Join ask again while ctx lasts if no member answers or none is
+	// found. It is called with the reason before each new try.
+	Waiting func(why *core.Fault)
 }
 
 // Join gets credentials for a machine and keeps them in its data directory. What
@@ -129,35 +132,48 @@ func identityIn(data string) (*wire.Identity, error) {
 func askAll(ctx context.Context, j Joining, a Application) (*Admitted, error) {
 	var before *core.Fault // of the last whole round
 	for {
-		addrs, err := j.Find(ctx)
-		if err != nil {
-			return nil, err
+		got, final, err := askOnce(ctx, j, a)
+		if final {
+			return got, err
 		}
-		if len(addrs) == 0 {
-			return nil, core.Faultf(core.CodeNoNode, "found no member of any cluster on the local network").
-				WithHint("name a member: hb join TOKEN HOST:PORT; firewalls must allow TCP 7117 and UDP 7117-7118 between the machines; hb doctor finds out what is wrong")
-		}
-		var round refusals
-		for _, addr := range addrs {
-			got, final, err := Ask(ctx, addr, a)
-			if err == nil {
-				got.By = addr
-				return got, nil
-			}
-			if final {
-				return nil, err
-			}
-			round.add(addr, asFault(err))
-		}
-		why := round.fault()
-		switch {
-		case ctx.Err() != nil && before != nil: // this round was cut short, which says nothing of the members
+		why := asFault(err)
+		if ctx.Err() != nil && before != nil { // this round was cut short, which says nothing of the members
 			return nil, before
-		case !passing(why.Code) || !pause(ctx):
+		}
+		waits := j.Waiting != nil && why.Code == core.CodeNoNode
+		if waits {
+			j.Waiting(why)
+		}
+		if !waits && !passing(why.Code) || !pause(ctx) {
 			return nil, why
 		}
 		before = why
 	}
+}
+
+// askOnce asks each member once. Final reports that the cluster has given its answer.
+func askOnce(ctx context.Context, j Joining, a Application) (got *Admitted, final bool, err error) {
+	addrs, err := j.Find(ctx)
+	if err != nil {
+		return nil, asFault(err).Code != core.CodeNoNode, err
+	}
+	if len(addrs) == 0 {
+		return nil, false, core.Faultf(core.CodeNoNode, "found no member of any cluster on the local network").
+			WithHint("name a member: hb join TOKEN HOST:PORT; firewalls must allow TCP 7117 and UDP 7117-7118 between the machines; hb doctor finds out what is wrong")
+	}
+	var round refusals
+	for _, addr := range addrs {
+		got, final, err := Ask(ctx, addr, a)
+		if err == nil {
+			got.By = addr
+			return got, true, nil
+		}
+		if final {
+			return nil, true, err
+		}
+		round.add(addr, asFault(err))
+	}
+	return nil, false, round.fault()
 }
 
 // refusals are why none of several members let a machine in.

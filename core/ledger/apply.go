@@ -42,6 +42,10 @@ func (s *State) Apply(index uint64, e *wire.Entry) []Outcome {
 
 // apply carries out one command.
 func (s *State) apply(o *Outcome) {
+	if fire := o.Command.GetFire(); fire.GetOverdue() && len(fire.Task) == 0 && s.features >= core.FeaturesJobState && !s.paused {
+		s.markOverdue(o, fire)
+		return
+	}
 	if o.Verdict = s.whilePaused(o.Command); o.Verdict != nil {
 		return
 	}

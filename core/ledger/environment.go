@@ -12,6 +12,7 @@ const (
 	EnvScheduledTime = "HB_SCHEDULED_TIME" // in Unix seconds
 	EnvEventKind     = "HB_EVENT_KIND"
 	EnvEventSubject  = "HB_EVENT_SUBJECT"
+	EnvEventName     = "HB_EVENT_NAME" // the schedule or task that the event is of
 	EnvEventDetail   = "HB_EVENT_DETAIL"
 )
 
@@ -20,7 +21,7 @@ const (
 func TellsWhy(name string) bool {
 	switch name {
 	case EnvArrayIndex, EnvArrayID, EnvArrayItem, EnvFailedTask, EnvFailedName, EnvFailedStatus,
-		EnvSchedule, EnvScheduledTime, EnvEventKind, EnvEventSubject, EnvEventDetail:
+		EnvSchedule, EnvScheduledTime, EnvEventKind, EnvEventSubject, EnvEventName, EnvEventDetail:
 		return true
 	}
 	return false

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,7 +44,7 @@ const (
 // Behind agreed-down may stand a colon and those of DownDetails that count, and behind
 // the ends of tasks stands whose: names of tasks or schedules.
 func ScheduleEvents() []string {
-	return []string{"agreed-up", "agreed-down", Drained, Resumed, EndSucceeded, EndFailed, ValueSet}
+	return []string{"agreed-up", "agreed-down", Drained, Resumed, EndSucceeded, EndFailed, JobOverdue, JobRecovered, ValueSet}
 }
 
 // checkEvent returns an error unless a schedule can wait for that.
@@ -52,7 +53,7 @@ func checkEvent(word string) error {
 	if !slices.Contains(ScheduleEvents(), kind) {
 		return fmt.Errorf("no event %q stands in the log: there is %s", kind, strings.Join(ScheduleEvents(), ", "))
 	}
-	if kind == EndSucceeded || kind == EndFailed {
+	if kind == EndSucceeded || kind == EndFailed || kind == JobOverdue || kind == JobRecovered {
 		if slices.Contains(strings.Split(details, ","), "") {
 			return fmt.Errorf("an event %s is of a task or a schedule: %s:NAME", kind, kind)
 		}
@@ -80,14 +81,28 @@ func (s *State) waitsFor(sc *wire.Schedule, ev Event) bool {
 	return kind == ev.Kind && (ev.Detail != Restart || s.features < core.FeaturesDownDetails)
 }
 
-// waitsForEnd reports whether a schedule makes a task of the end of one.
-func waitsForEnd(sc *wire.Schedule, kind string, t *wire.Task) bool {
-	names, is := strings.CutPrefix(sc.Event, kind+":")
-	if !is || separated(sc.Spec, t.Spec) {
+// jobEvent is an event of a task or a schedule.
+type jobEvent struct {
+	Event
+	schedule string     // that it is of, or that made the task; may be empty
+	task     string     // the task's name, if it is the end of one
+	spec     *wire.Spec // tells the owner
+	chain    []string   // the schedules that led to it
+}
+
+// waitsForJob reports whether a schedule makes a task of an event. AnyJob does not stand for
+// the waiting schedule itself.
+func (s *State) waitsForJob(sc *wire.Schedule, ev jobEvent) bool {
+	names, is := strings.CutPrefix(sc.Event, ev.Kind+":")
+	if !is || separated(sc.Spec, ev.spec) {
 		return false
 	}
 	all := strings.Split(names, ",")
-	return slices.Contains(all, t.Spec.Name) || t.Schedule != "" && slices.Contains(all, t.Schedule)
+	if slices.Contains(all, AnyJob) && s.features >= core.FeaturesJobState && ev.schedule != sc.Name &&
+		(ev.schedule != "" || len(ev.spec.Argv) == 0 && s.defines(ev.task)) {
+		return true
+	}
+	return slices.Contains(all, ev.task) || slices.Contains(all, ev.schedule) // no name is empty
 }
 
 // answerEvents makes the tasks of the schedules that wait for what a command has
@@ -107,23 +122,35 @@ func (s *State) answerEvents(o *Outcome) {
 
 // answerEnd makes the tasks of the schedules that wait for the end of a task.
 func (s *State) answerEnd(o *Outcome, t *wire.Task) {
-	if t.N > 0 || t.Status == Cancelled || s.features < core.FeaturesTaskEvents {
+	if t.N > 0 || len(s.schedules) == 0 || s.features < core.FeaturesTaskEvents {
+		return
+	}
+	if s.noteRun(o, t); t.Status == Cancelled {
 		return
 	}
 	kind := EndFailed
 	if t.Status == Succeeded {
 		kind = EndSucceeded
 	}
+	s.answerJob(o, jobEvent{Event{kind, core.TaskID(t.Id).String(), endDetail(t)}, t.Schedule, t.Spec.Name, t.Spec, t.Chain})
+}
+
+// answerJob makes the tasks of the schedules that wait for an event of a task or a schedule.
+func (s *State) answerJob(o *Outcome, ev jobEvent) {
+	var env []string
+	if s.features >= core.FeaturesJobState {
+		env = []string{EnvEventName + "=" + oneLine(cmp.Or(ev.schedule, ev.task))}
+	}
 	for _, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
-		if sc.Paused || !waitsForEnd(sc, kind, t) {
+		if sc.Paused || !s.waitsForJob(sc, ev) {
 			continue
 		}
 		why := ""
 		switch {
-		case slices.Contains(t.Chain, sc.Name):
-			why = "it would go round in a circle: " + strings.Join(append(slices.Clone(t.Chain), sc.Name), ", ")
-		case len(t.Chain) >= maxChain:
-			why = fmt.Sprintf("%d schedules have led to this, one after the other: no more do", len(t.Chain))
+		case slices.Contains(ev.chain, sc.Name):
+			why = "it would go round in a circle: " + strings.Join(append(slices.Clone(ev.chain), sc.Name), ", ")
+		case len(ev.chain) >= maxChain:
+			why = fmt.Sprintf("%d schedules have led to this, one after the other: no more do", len(ev.chain))
 		case o.made >= maxMade:
 			why = fmt.Sprintf("%d tasks were made at once: no more are", o.made)
 		}
@@ -131,7 +158,7 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 			s.skip(o, sc, why)
 			continue
 		}
-		s.answerEvent(o, sc, Event{kind, core.TaskID(t.Id).String(), strings.TrimSuffix(t.Status+": "+t.Reason, ": ")}, t.Chain)
+		s.answerEvent(o, sc, ev.Event, ev.chain, env...)
 	}
 }
 
@@ -139,7 +166,7 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 const madeByEvent = 1 << 63
 
 // answerEvent makes a schedule's task; chain is what led to the event.
-func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []string) {
+func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []string, env ...string) {
 	o.made++
 	targets, missing := s.split(sc.Spec)
 	why := s.objection(sc)
@@ -151,7 +178,7 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 		return
 	}
 	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00%d\x00%d\x00%d", sc.Name, sc.Order, o.Fence, o.made))
-	spec := s.scheduledSpec(sc, 0, EnvEventKind+"="+ev.Kind, EnvEventSubject+"="+ev.Subject, EnvEventDetail+"="+ev.Detail)
+	spec := s.scheduledSpec(sc, 0, append([]string{EnvEventKind + "=" + ev.Kind, EnvEventSubject + "=" + ev.Subject, EnvEventDetail + "=" + ev.Detail}, env...)...)
 	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By}
 	s.fired(o, sc, t)
 	before := o.Task

@@ -52,7 +52,7 @@ func TestASchedulesTaskFollowsTheEndOfAnother(t *testing.T) {
 	b.yes(submit(1, spec("extract")))
 	b.runs(b.task(1), exit(0))
 	made := b.lastOf("load")
-	env := []string{"HB_SCHEDULE=load", "HB_EVENT_KIND=succeeded", "HB_EVENT_SUBJECT=" + tid(1).String(), "HB_EVENT_DETAIL=succeeded"}
+	env := []string{"HB_SCHEDULE=load", "HB_EVENT_KIND=succeeded", "HB_EVENT_SUBJECT=" + tid(1).String(), "HB_EVENT_DETAIL=succeeded", "HB_EVENT_NAME=extract"}
 	if !slices.Equal(made.Spec.Env, env) || made.Status != Queued {
 		t.Fatalf("it made %v", made)
 	}

@@ -164,6 +164,7 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 		want.Task, want.FiredNanos, want.Fired, want.Skipped, want.Paused = old.Task, old.FiredNanos, old.Fired, old.Skipped, old.Paused
 		want.Ended = old.Ended
 	}
+	s.inheritState(want, old)
 	s.keepSchedule(want)
 }
 
@@ -172,7 +173,7 @@ func definition(sc *wire.Schedule) *wire.Schedule {
 	return &wire.Schedule{
 		Name: sc.GetName(), Cron: sc.GetCron(), Zone: sc.GetZone(), Event: sc.GetEvent(),
 		Overlap: sc.GetOverlap(), CatchUp: sc.GetCatchUp(), Spec: sc.GetSpec(), Reading: sc.GetReading(),
-		WithinNanos: sc.GetWithinNanos(),
+		WithinNanos: sc.GetWithinNanos(), OverdueAfterNanos: sc.GetOverdueAfterNanos(),
 	}
 }
 
@@ -197,6 +198,9 @@ func (s *State) judgeSchedule(sc *wire.Schedule) *wire.Verdict {
 	}
 	if sc.WithinNanos != 0 && s.features < core.FeaturesWithin {
 		return refuse(core.CodeBusy, "schedule %q: not every member's hb supports --within yet", sc.Name)
+	}
+	if watchesState(sc) && s.features < core.FeaturesJobState {
+		return refuse(core.CodeBusy, "schedule %q: not every member's hb knows of overdue and recovered schedules yet", sc.Name)
 	}
 	one := [len(core.TaskID{})]byte{1}
 	if v := s.judgeSpec(&wire.Submit{Task: one[:], Spec: sc.Spec}); v != nil {
@@ -228,6 +232,8 @@ func checkDefinition(sc *wire.Schedule) error {
 		return fmt.Errorf("catch-up %q: there is skip, once and all", sc.CatchUp)
 	case sc.WithinNanos < 0, sc.WithinNanos > 0 && (sc.Event != "" || sc.CatchUp == CatchUpSkip):
 		return fmt.Errorf("it is made good within %d ns, and never", sc.WithinNanos)
+	case sc.OverdueAfterNanos < 0:
+		return fmt.Errorf("the time after which it is overdue is negative")
 	case sc.Spec == nil:
 		return fmt.Errorf("it says nothing to run")
 	case sc.Spec.Key != "":
@@ -314,6 +320,9 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 // skip notes that a schedule was due and made no task.
 func (s *State) skip(o *Outcome, sc *wire.Schedule, why string) {
 	sc.Skipped++
+	if s.features >= core.FeaturesJobState {
+		sc.SkippedSince++
+	}
 	s.keepSchedule(sc)
 	o.Events = append(o.Events, Event{"schedule-skipped", sc.Name, why})
 }
@@ -329,7 +338,7 @@ func (s *State) repeated(o *Outcome, task []byte) bool {
 
 // fired notes the last task of a schedule.
 func (s *State) fired(o *Outcome, sc *wire.Schedule, t *wire.Task) {
-	sc.Task, sc.FiredNanos = t.Id, s.wall
+	sc.Task, sc.FiredNanos, sc.SkippedSince = t.Id, s.wall, 0
 	sc.Fired++
 	s.keepSchedule(sc)
 	o.Events = append(o.Events, Event{"schedule-fired", sc.Name, core.TaskID(t.Id).String()})

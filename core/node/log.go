@@ -122,6 +122,7 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		for _, ev := range o.Events {
 			n.emitAt(Record{Wall: wall, Index: index, Kind: ev.Kind, Subject: ev.Subject, Detail: ev.Detail, By: o.By})
 			n.notices.wanted = n.notices.wanted || urgent(ev.Kind)
+			scheduling = scheduling || ev.Kind == ledger.ScheduleRecovered // it can become overdue again
 		}
 		for _, m := range o.Members {
 			n.agreedChanged(m)

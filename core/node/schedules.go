@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/cron"
+	"hb/core/ledger"
 	"hb/core/timetable"
 	"hb/core/wire"
 )
@@ -40,6 +41,9 @@ func scheduleText(c *wire.Command) string {
 		}
 		return fmt.Sprintf("schedule %s: resume", b.PauseSchedule.Name)
 	case *wire.Command_Fire:
+		if b.Fire.Overdue {
+			return fmt.Sprintf("schedule %s: overdue", b.Fire.Name)
+		}
 		if b.Fire.Rewind {
 			return fmt.Sprintf("schedule %s: rewind", b.Fire.Name)
 		}
@@ -114,6 +118,8 @@ func (n *Node) unknownSchedule(sc *wire.Schedule) *core.Fault {
 		return unknownYet("how to tell events by their details")
 	case sc.WithinNanos != 0 && level < core.FeaturesWithin:
 		return unknownYet("how late a schedule is made good")
+	case ledger.NeedsJobState(sc) && level < core.FeaturesJobState:
+		return unknownYet("overdue and recovered schedules, and events for any job")
 	case sc.Group != "" && level < core.FeaturesGroups:
 		return unknownYet("groups of schedules")
 	}

@@ -1,5 +1,5 @@
-// Package timetable is the leader's look at the clock: which schedules are due, and
-// which tasks may begin that were to wait for a time (held.go).
+// Package timetable is the leader's look at the clock: which schedules are due or overdue
+// (overdue.go), and which tasks may begin that were to wait for a time (held.go).
 //
 // It runs on the leader only, reads the schedules in the ledger, and proposes a
 // Fire for each time that is due. The ledger makes the task, under an ID that

@@ -83,6 +83,7 @@ type Machine struct {
 	lines     map[string]line
 	flying    map[string]flight       // by name: what was proposed
 	late      map[string]core.Instant // by name: when what is made good may begin
+	overdue   map[string]flight       // by name: the proposal that it is overdue
 	// releasing is the Release on its way through the log, for the time of NextDue.
 	releasing flight
 	effects   []Effect
@@ -113,6 +114,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	switch ev := ev.(type) {
 	case Led:
 		m.leading, m.releasing = true, flight{}
+		m.overdue = map[string]flight{}
 		m.lines, m.flying, m.late = map[string]line{}, map[string]flight{}, map[string]core.Instant{}
 	case Deposed:
 		m.leading, m.next, m.lines, m.flying, m.late = false, core.Never, nil, nil, nil
@@ -141,6 +143,7 @@ func (m *Machine) look(now core.Instant) {
 	var late []dueTime
 	for _, sc := range m.opt.Ledger().Schedules() {
 		there[sc.Name] = true
+		m.next = core.Earlier(m.next, m.watch(now, sc))
 		l := m.line(sc)
 		if l.bad || sc.Paused {
 			delete(m.late, sc.Name)
@@ -169,6 +172,7 @@ func (m *Machine) look(now core.Instant) {
 	for name := range m.lines { // in any order: each is judged by itself
 		if !there[name] {
 			delete(m.lines, name)
+			delete(m.overdue, name)
 			delete(m.flying, name)
 			delete(m.late, name)
 		}

@@ -1,0 +1,147 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// This file keeps the present state of each schedule: its last runs, and whether it is failing
+// or overdue. The state changes only with a log entry, so each change is one event for the
+// whole cluster.
+
+// KeepRuns is how many ended runs a schedule remembers.
+const KeepRuns = 20
+
+// Events of a schedule that another schedule can wait for, as overdue:NAME and recovered:NAME.
+const (
+	JobOverdue   = "overdue"   // it has not succeeded within the time that it states
+	JobRecovered = "recovered" // it has succeeded after a failure, or after it was overdue
+)
+
+// AnyJob in the place of a name stands for every schedule, and for every task that a member's
+// hb.toml defines.
+const AnyJob = "*"
+
+// Kinds of events that report a change in the state of a schedule, which is their subject.
+const (
+	ScheduleFailed    = "schedule-failed" // only the first failure after a success
+	ScheduleOverdue   = "schedule-overdue"
+	ScheduleRecovered = "schedule-recovered"
+)
+
+// OverdueAt returns the Unix time, in nanoseconds, from which a schedule is overdue unless it
+// succeeds before. It returns false if the schedule states no such time.
+func OverdueAt(sc *wire.Schedule) (int64, bool) {
+	since := max(sc.SucceededNanos, sc.WatchedNanos)
+	at := since + sc.OverdueAfterNanos
+	return at, sc.OverdueAfterNanos > 0 && at > since
+}
+
+// NeedsJobState reports whether a definition uses something of core.FeaturesJobState.
+func NeedsJobState(sc *wire.Schedule) bool {
+	kind, names, _ := strings.Cut(sc.Event, ":")
+	return watchesState(sc) || (kind == EndFailed || kind == EndSucceeded) && slices.Contains(strings.Split(names, ","), AnyJob)
+}
+
+// watchesState reports whether a definition is one that older members refuse. They accept
+// AnyJob, as a name.
+func watchesState(sc *wire.Schedule) bool {
+	kind, _, _ := strings.Cut(sc.Event, ":")
+	return sc.OverdueAfterNanos != 0 || kind == JobOverdue || kind == JobRecovered
+}
+
+// inheritState gives a new definition the state of the one that it replaces, if any. A
+// replacement does not restart the time within which the schedule must succeed.
+func (s *State) inheritState(sc, old *wire.Schedule) {
+	sc.Runs, sc.SucceededNanos, sc.Failing = old.GetRuns(), old.GetSucceededNanos(), old.GetFailing()
+	if sc.OverdueAfterNanos == 0 {
+		return
+	}
+	sc.WatchedNanos = cmp.Or(old.GetWatchedNanos(), s.wall)
+	at, _ := OverdueAt(sc)
+	sc.Overdue = old.GetOverdue() && at <= s.wall
+	sc.Failing = sc.Failing || old.GetOverdue() && !sc.Overdue // the next success is still a recovery
+}
+
+// markOverdue records that a schedule has not succeeded in time. A paused one is overdue like
+// any other: a forgotten pause is one of the reasons why a job does not run.
+func (s *State) markOverdue(o *Outcome, c *wire.Fire) {
+	sc := s.knownSchedule(o, c.Name)
+	if sc == nil {
+		return
+	}
+	if at, watched := OverdueAt(sc); !watched || sc.Overdue || s.wall < at {
+		o.Verdict = refuse(core.CodeNo, "schedule %q has not become overdue", sc.Name)
+		return
+	}
+	sc = proto.CloneOf(sc)
+	sc.Overdue = true
+	s.keepSchedule(sc)
+	detail := "no success for " + core.FormatDuration(time.Duration(sc.OverdueAfterNanos))
+	if why := s.overdueReason(sc); why != "" {
+		detail += ": " + why
+	}
+	o.Events = append(o.Events, Event{ScheduleOverdue, sc.Name, detail})
+	s.answerJob(o, jobEvent{Event: Event{JobOverdue, sc.Name, detail}, schedule: sc.Name, spec: sc.Spec})
+}
+
+// overdueReason returns why a schedule has not succeeded, as far as the ledger shows it.
+func (s *State) overdueReason(sc *wire.Schedule) string {
+	switch last := s.lookup(sc.Task); {
+	case sc.Paused:
+		return "it is paused"
+	case last != nil && !IsFinal(last.status()):
+		return "its last task is " + last.status()
+	case sc.Failing:
+		return "its last run failed"
+	}
+	return ""
+}
+
+// noteRun adds an ended task to the runs of its schedule, and reports a change of state.
+func (s *State) noteRun(o *Outcome, t *wire.Task) {
+	old, known := s.Schedule(t.Schedule)
+	if !known || s.features < core.FeaturesJobState {
+		return
+	}
+	sc := proto.CloneOf(old)
+	sc.Runs = append(sc.Runs[max(0, len(sc.Runs)+1-KeepRuns):], s.runOf(t))
+	switch t.Status {
+	case Cancelled:
+	case Succeeded:
+		sc.SucceededNanos, sc.Failing, sc.Overdue = s.wall, false, false
+	default:
+		sc.Failing = true
+	}
+	s.keepSchedule(sc)
+	id := core.TaskID(t.Id).String()
+	switch {
+	case sc.Failing && !old.Failing:
+		o.Events = append(o.Events, Event{ScheduleFailed, sc.Name, endDetail(t) + ", task " + id})
+	case t.Status == Succeeded && (old.Failing || old.Overdue):
+		o.Events = append(o.Events, Event{ScheduleRecovered, sc.Name, "task " + id})
+		s.answerJob(o, jobEvent{Event: Event{JobRecovered, id, Succeeded}, schedule: sc.Name, spec: t.Spec, chain: t.Chain})
+	}
+}
+
+// runOf returns what a schedule remembers of an ended task.
+func (s *State) runOf(t *wire.Task) *wire.LastEnd {
+	run := &wire.LastEnd{Task: t.Id, Status: t.Status, Exit: cmp.Or(t.Result.GetExit(), t.Worst), Nanos: t.EndedNanos}
+	if t.Elements > 0 {
+		run.TookNanos = max(0, t.EndedNanos-t.SubmittedNanos)
+	} else if n := len(t.Attempts); n > 0 {
+		run.Member = s.nameOf(core.NodeID(t.Attempts[n-1].Node))
+		run.TookNanos = max(0, t.Result.GetEndedNanos()-t.Result.GetStartedNanos())
+	}
+	return run
+}
+
+// endDetail returns how a task has ended, like "failed: exit 3".
+func endDetail(t *wire.Task) string { return strings.TrimSuffix(t.Status+": "+t.Reason, ": ") }
