@@ -1,8 +1,7 @@
 package runnerd
 
 import (
-	"bytes"
-	"crypto/sha256"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,9 +12,8 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"hb/core"
+	"hb/core/replace"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -73,7 +71,7 @@ func place(args []string, out io.Writer) error {
 		if into {
 			to = filepath.Join(to, file.Name())
 		}
-		written, err := p.file(file.Name(), to)
+		written, notes, err := p.file(file.Name(), to)
 		if err != nil {
 			return err
 		}
@@ -81,7 +79,11 @@ func place(args []string, out io.Writer) error {
 		if written {
 			word = "wrote"
 		}
-		fmt.Fprintln(out, word, p.shown(to))
+		line := word + " " + p.shown(to)
+		if len(notes) > 0 {
+			line += " (" + strings.Join(notes, "; ") + ")"
+		}
+		fmt.Fprintln(out, line)
 		_ = os.Remove(file.Name()) // else it would be kept here for days, as what the task has left
 	}
 	return nil
@@ -136,150 +138,61 @@ func (p *placing) findOwner(word string) error {
 	return nil
 }
 
-// file puts one into its place: written beside it, synced, and renamed, so that nobody ever
-// sees a part. Written is false where the same was there already.
-func (p *placing) file(from, to string) (written bool, err error) {
+// file replaces the file to by the file from, unless it is the same already. The notes say what
+// has changed besides its contents.
+func (p *placing) file(from, to string) (written bool, notes []string, err error) {
 	in, err := os.OpenFile(from, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if errors.Is(err, syscall.ELOOP) {
-		return false, core.Faultf(core.CodeBadInput, "%s was sent as a link, and only files are copied", from)
+		return false, nil, core.Faultf(core.CodeBadInput, "%s was sent as a link, and only files are copied", from)
 	}
 	if err != nil {
-		return false, err
+		return false, nil, err
 	}
 	defer in.Close()
 	info, err := in.Stat()
 	if err != nil {
-		return false, err
+		return false, nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return false, core.Faultf(core.CodeBadInput, "%s is not a file", from).WithHint("use hb run --send for directories")
+		return false, nil, core.Faultf(core.CodeBadInput, "%s is not a file", from).WithHint("use hb run --send for directories")
 	}
-	p.clear(to)
-	mode, uid, gid := info.Mode().Perm(), p.uid, p.gid
-	if p.mode != 0 {
-		mode = p.mode
-	}
-	there, err := p.below.Lstat(to)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-	case err != nil:
-		return false, err
-	case there.Mode()&fs.ModeSymlink != 0:
-		target, _ := p.below.Readlink(to)
-		return false, core.Faultf(core.CodeBadInput, "%s is a link to %s", p.shown(to), target).WithHint("to replace the file that it points to, name that one")
-	case !there.Mode().IsRegular():
-		return false, core.Faultf(core.CodeBadInput, "%s exists, but is not a file", p.shown(to))
-	default:
-		had := there.Sys().(*syscall.Stat_t)
-		if uid < 0 {
-			uid = int(had.Uid)
+	mode := cmp.Or(p.mode, info.Mode().Perm())
+	if old, err := p.below.Lstat(to); err == nil && old.Mode().IsRegular() {
+		was := old.Sys().(*syscall.Stat_t)
+		sameOwner := (p.uid < 0 || p.uid == int(was.Uid)) && (p.gid < 0 || p.gid == int(was.Gid))
+		if mode == old.Mode().Perm() && sameOwner && replace.Equal(in, p.below, to) {
+			return false, nil, nil
 		}
-		if gid < 0 {
-			gid = int(had.Gid)
-		}
-		if mode == there.Mode().Perm() && uid == int(had.Uid) && gid == int(had.Gid) && p.equal(in, info.Size(), to, there.Size()) {
-			return false, nil
+		if oldMode := was.Mode & 0o7777; oldMode != uint32(mode) {
+			notes = append(notes, fmt.Sprintf("mode %03o, was %03o", uint32(mode), oldMode))
 		}
 	}
-	return true, p.replace(in, to, there != nil, mode, uid, gid)
+	lost, err := p.write(in, to, mode)
+	if len(lost) > 0 {
+		notes = append(notes, "without "+strings.Join(lost, ", "))
+	}
+	return true, notes, err
 }
 
-// equal reports whether an open file has the contents of another.
-func (p *placing) equal(in *os.File, size int64, to string, there int64) bool {
-	if size != there {
-		return false
-	}
-	other, err := p.below.OpenFile(to, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may have become a pipe
+// write replaces the file to, and returns what the new file could not take over from the old.
+func (p *placing) write(in io.Reader, to string, mode fs.FileMode) (lost []string, err error) {
+	next, err := replace.Create(p.below, to, p.shown(to), 0o600)
 	if err != nil {
-		return false
+		return nil, err
 	}
-	defer other.Close()
-	a, b := sha256.New(), sha256.New()
-	_, err = io.Copy(a, io.NewSectionReader(in, 0, size))
-	_, bad := io.Copy(b, other)
-	return err == nil && bad == nil && bytes.Equal(a.Sum(nil), b.Sum(nil))
-}
-
-// besides is how the name of a file begins that is being written beside another.
-func besides(to string) string { return "." + filepath.Base(to) + ".hb-" }
-
-// clear removes what others have left beside a file that were killed while they wrote it: whoever
-// still writes has a lock.
-func (p *placing) clear(to string) {
-	dir := filepath.Dir(to)
-	files, err := fs.ReadDir(p.below.FS(), dir)
+	defer next.Discard()
+	if _, err := io.Copy(next.File, in); err != nil {
+		return nil, core.Faultf(core.CodeIO, "cannot write %s: %v", p.shown(to), netutil.Reason(err))
+	}
+	options := replace.Options{Mode: &mode, Owner: &replace.Owner{UID: p.uid, GID: p.gid}}
+	if p.backup {
+		options.Backup = replace.SimpleBackup
+	}
+	result, err := next.Commit(options)
 	if err != nil {
-		return // whoever writes there says why not
+		return nil, err
 	}
-	for _, file := range files {
-		number, is := strings.CutPrefix(file.Name(), besides(to))
-		if _, err := strconv.Atoi(number); !is || err != nil || !file.Type().IsRegular() {
-			continue
-		}
-		path := filepath.Join(dir, file.Name())
-		if left, err := p.below.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0); err == nil {
-			if unix.Flock(int(left.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
-				_ = p.below.Remove(path)
-			}
-			left.Close()
-		}
-	}
-}
-
-// beside makes the file that gets a name later, and locks it.
-func (p *placing) beside(to string) (path string, file *os.File, err error) {
-	path = filepath.Join(filepath.Dir(to), besides(to)+strconv.Itoa(os.Getpid()))
-	for {
-		if file, err = p.below.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
-			return "", nil, err
-		}
-		if err = unix.Flock(int(file.Fd()), unix.LOCK_EX); err != nil {
-			break
-		}
-		// Somebody may have taken it for left behind before it was locked.
-		mine, err := file.Stat()
-		if there, gone := p.below.Lstat(path); err == nil && gone == nil && os.SameFile(mine, there) {
-			return path, file, nil
-		}
-		file.Close()
-	}
-	file.Close()
-	_ = p.below.Remove(path)
-	return "", nil, err
-}
-
-func (p *placing) replace(in *os.File, to string, there bool, mode fs.FileMode, uid, gid int) error {
-	beside, next, err := p.beside(to)
-	if err != nil {
-		return err
-	}
-	defer p.below.Remove(beside) // unless it has its name by then
-	defer next.Close()
-	if _, err = io.Copy(next, in); err == nil {
-		err = next.Chown(uid, gid)
-	}
-	if err == nil {
-		err = next.Chmod(mode)
-	}
-	if err == nil {
-		err = next.Sync()
-	}
-	if err == nil && there && p.backup {
-		_ = p.below.Remove(to + "~")
-		err = p.below.Link(to, to+"~")
-	}
-	if err == nil {
-		err = p.below.Rename(beside, to)
-	}
-	if err != nil {
-		return err
-	}
-	parent, err := p.below.Open(filepath.Dir(to))
-	if err != nil {
-		return err
-	}
-	defer parent.Close()
-	return parent.Sync()
+	return result.Lost, replace.SyncDir(p.below)
 }
 
 // placeMain is the program as PlaceCommand begins it.

@@ -111,8 +111,8 @@ func TestTheNextCopyClearsWhatAKilledOneHasLeft(t *testing.T) {
 		t.Cleanup(func() { file.Close() })
 		return file
 	}
-	write(".conf.hb-999999999").Close()
-	if err := unix.Flock(int(write(".conf.hb-999999998").Fd()), unix.LOCK_EX); err != nil {
+	write(".conf.hb-1").Close()
+	if err := unix.Flock(int(write(".conf.hb-0").Fd()), unix.LOCK_EX); err != nil {
 		t.Fatal(err)
 	}
 	others := []string{".conf.hb-notes", ".conf2.hb-7"}
@@ -123,7 +123,18 @@ func TestTheNextCopyClearsWhatAKilledOneHasLeft(t *testing.T) {
 		t.Fatalf("%s, %v", said, err)
 	}
 	files, err := filepath.Glob(dir + "/.*")
-	if err != nil || len(files) != 1+len(others) || slices.Contains(files, dir+"/.conf.hb-999999999") {
+	if err != nil || len(files) != 1+len(others) || slices.Contains(files, dir+"/.conf.hb-1") {
 		t.Errorf("%v are there, %v", files, err)
+	}
+}
+
+func TestCopySaysWhenAModeChanges(t *testing.T) {
+	to := t.TempDir() + "/conf"
+	if err := os.WriteFile(to, []byte("old"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	said, err := placed(t, map[string]string{"new": "x"}, "/", &wire.Place{To: to, Mode: 0o644})
+	if err != nil || !strings.HasSuffix(said, "/conf (mode 644, was 600)\n") {
+		t.Errorf("%q, %v", said, err)
 	}
 }

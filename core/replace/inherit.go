@@ -1,0 +1,129 @@
+package replace
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// accessACL is the extended attribute that holds a file's POSIX ACL.
+const accessACL = "system.posix_acl_access"
+
+// inherit gives the new file the owner, attributes and mode of old, which may be nil, unless o
+// names others. It returns what it could not take over.
+func (f *File) inherit(old fs.FileInfo, o Options) (lost []string, err error) {
+	owner, mode := Owner{-1, -1}, o.Mode
+	if o.Owner != nil {
+		owner = *o.Owner
+	}
+	if old != nil {
+		was := old.Sys().(*syscall.Stat_t)
+		if owner.UID < 0 {
+			owner.UID = int(was.Uid)
+		}
+		if owner.GID < 0 {
+			owner.GID = int(was.Gid)
+		}
+		if mode == nil {
+			mode = new(old.Mode().Perm())
+		}
+		if lost, err = f.copyAttributes(); err != nil {
+			return nil, err
+		}
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	is := info.Sys().(*syscall.Stat_t)
+	for _, id := range []struct {
+		what     string
+		differs  bool
+		uid, gid int
+	}{
+		{"its group", owner.GID >= 0 && owner.GID != int(is.Gid), -1, owner.GID},
+		{"its owner", owner.UID >= 0 && owner.UID != int(is.Uid), owner.UID, -1},
+	} {
+		if !id.differs {
+			continue
+		}
+		if err := f.Chown(id.uid, id.gid); err != nil && o.Owner != nil {
+			return nil, err
+		} else if err != nil {
+			lost = append(lost, id.what)
+		}
+	}
+	if mode != nil && *mode != info.Mode().Perm() {
+		err = f.Chmod(*mode) // last: with an ACL it sets the mask
+	}
+	return lost, err
+}
+
+// copyAttributes copies the extended attributes of the old file, and returns those that it could
+// not. Failing to copy an ACL is an error: without it the file's group would get the mask's rights.
+func (f *File) copyAttributes() (lost []string, err error) {
+	old, err := openOld(f.dir, f.name)
+	if errors.Is(err, fs.ErrPermission) {
+		return []string{"any ACL or extended attribute"}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = old.Close() }() // nothing was written
+	list, err := readAttribute(func(b []byte) (int, error) { return unix.Flistxattr(int(old.Fd()), b) })
+	if errors.Is(err, unix.ENOTSUP) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	names := strings.FieldsFunc(string(list), func(r rune) bool { return r == 0 })
+	for _, name := range names {
+		switch name {
+		case accessACL: // last: it may take away the right to set the others
+		case "security.ima", "security.evm": // hashes of the old contents
+		case "security.capability": // like setuid, a privilege of the old program
+			lost = append(lost, "its capabilities")
+		default:
+			if copyAttribute(f.File, old, name) != nil {
+				lost = append(lost, "its extended attribute "+name)
+			}
+		}
+	}
+	if slices.Contains(names, accessACL) {
+		err = copyAttribute(f.File, old, accessACL)
+	} else if _, absent := unix.Fgetxattr(int(f.Fd()), accessACL, nil); absent == nil {
+		err = unix.Fremovexattr(int(f.Fd()), accessACL) // from the directory's default ACL
+	}
+	if err != nil {
+		return nil, fmt.Errorf("its ACL cannot be kept: %w", err)
+	}
+	return lost, nil
+}
+
+func copyAttribute(to, from *os.File, name string) error {
+	value, err := readAttribute(func(b []byte) (int, error) { return unix.Fgetxattr(int(from.Fd()), name, b) })
+	if err != nil {
+		return err
+	}
+	return unix.Fsetxattr(int(to.Fd()), name, value, 0)
+}
+
+// readAttribute calls get for the size, and then for the bytes.
+func readAttribute(get func([]byte) (int, error)) ([]byte, error) {
+	size, err := get(nil)
+	if err != nil || size == 0 {
+		return nil, err
+	}
+	b := make([]byte, size)
+	if size, err = get(b); err != nil {
+		return nil, err
+	}
+	return b[:size], nil
+}

@@ -1,0 +1,298 @@
+// Package replace replaces a file so that readers, and a machine that loses power, see either
+// all of the old contents or all of the new.
+//
+// Create opens a temporary file beside the target, and so on its file system. Commit gives that
+// file the owner, mode, ACL and extended attributes of the target, syncs it and renames it.
+// SyncDir makes the renames in a directory durable.
+//
+// The package follows no symbolic link: the caller opens the directory that it means.
+package replace
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core"
+)
+
+const (
+	// maxStem is how many bytes of a name its temporary name repeats. Names have at most 255.
+	maxStem = 100
+	// maxTries bounds the search for a temporary name or a backup name that is free.
+	maxTries = 10000
+)
+
+// File is the new version of a file. The caller writes to it and calls Commit or Discard.
+type File struct {
+	*os.File
+	dir        *os.Root
+	name, temp string
+	shown      string
+}
+
+// Create starts a new version of the file called name in dir. If there is no such file yet, it
+// gets perm less the umask. Errors call the file shown.
+func Create(dir *os.Root, name, shown string, perm fs.FileMode) (*File, error) {
+	f := &File{dir: dir, name: name, shown: shown}
+	old, err := f.Old()
+	if err != nil {
+		return nil, err
+	}
+	if old != nil {
+		perm = 0o600 // the old file may be private
+	}
+	stem := strings.ToValidUTF8(name[:min(len(name), maxStem)], "")
+	for n := range maxTries {
+		f.temp = fmt.Sprintf(".%s.hb-%d", stem, n)
+		f.File, err = createLocked(dir, f.temp, perm)
+		if errors.Is(err, fs.ErrExist) && removeAbandoned(dir, f.temp) {
+			f.File, err = createLocked(dir, f.temp, perm)
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	if err != nil {
+		return nil, f.fault(err)
+	}
+	return f, nil
+}
+
+// createLocked creates a file and locks it, which tells other processes that it is in use.
+func createLocked(dir *os.Root, name string, perm fs.FileMode) (*os.File, error) {
+	file, err := dir.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, perm)
+	if err != nil {
+		return nil, err
+	}
+	// Another process may have taken it for abandoned meanwhile. Where locks do not work, none does.
+	err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	if errors.Is(err, unix.EWOULDBLOCK) || !hasName(file, dir, name) {
+		return nil, errors.Join(fs.ErrExist, file.Close())
+	}
+	return file, nil
+}
+
+// removeAbandoned removes a temporary file whose writer was killed, and reports whether it did.
+func removeAbandoned(dir *os.Root, name string) bool {
+	if info, err := dir.Lstat(name); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	file, err := openOld(dir, name)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }() // nothing was written
+	return unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil && hasName(file, dir, name) && dir.Remove(name) == nil
+}
+
+func hasName(file *os.File, dir *os.Root, name string) bool {
+	open, err := file.Stat()
+	named, gone := dir.Lstat(name)
+	return err == nil && gone == nil && os.SameFile(open, named)
+}
+
+// openOld opens a file for reading, without blocking if it has become a pipe.
+func openOld(dir *os.Root, name string) (*os.File, error) {
+	return dir.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+}
+
+// Old returns the file that Commit would replace now, or nil if there is none. It is an error
+// if anything but a regular file has the name.
+func (f *File) Old() (fs.FileInfo, error) {
+	old, err := f.dir.Lstat(f.name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil:
+		return nil, f.fault(err)
+	case old.Mode().Type() == fs.ModeSymlink:
+		target, err := f.dir.Readlink(f.name)
+		if err != nil {
+			return nil, f.fault(err)
+		}
+		return nil, core.Faultf(core.CodeBadInput, "%s is a link to %s", f.shown, target).WithHint("to replace the file that it points to, name that one")
+	case !old.Mode().IsRegular():
+		return nil, core.Faultf(core.CodeBadInput, "%s exists, but is not a file", f.shown)
+	}
+	return old, nil
+}
+
+// Equal reports whether the file called name in dir can be read and has the contents of file.
+func Equal(file *os.File, dir *os.Root, name string) bool {
+	other, err := openOld(dir, name)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = other.Close() }() // nothing was written
+	mine, err := file.Stat()
+	theirs, otherErr := other.Stat()
+	if err != nil || otherErr != nil || !theirs.Mode().IsRegular() || mine.Size() != theirs.Size() {
+		return false
+	}
+	size := mine.Size()
+	a, b := make([]byte, min(size, 64<<10)), make([]byte, min(size, 64<<10))
+	for at := int64(0); at < size; at += int64(len(a)) {
+		n := min(int64(len(a)), size-at)
+		_, err := file.ReadAt(a[:n], at)
+		_, otherErr := io.ReadFull(other, b[:n])
+		if err != nil || otherErr != nil || !bytes.Equal(a[:n], b[:n]) {
+			return false
+		}
+	}
+	return true
+}
+
+// Backup says whether Commit keeps the old file, and under which name.
+type Backup int
+
+// The names of backups are those of GNU cp.
+const (
+	NoBackup       Backup = iota
+	SimpleBackup          // NAME~, which replaces an earlier one
+	NumberedBackup        // NAME.~N~, with the first number that is free
+)
+
+// Owner is a user and a group. An ID of -1 stands for that of the old file.
+type Owner struct{ UID, GID int }
+
+// Options says how the new file differs from the old one, apart from its contents.
+type Options struct {
+	Mode   *fs.FileMode // nil: the permissions of the old file
+	Owner  *Owner       // nil: that of the old file, if this process may give files away
+	Backup Backup
+}
+
+// Result is what Commit has to tell the user.
+type Result struct {
+	Backup string   // the path of the old file; empty if it was not kept
+	Lost   []string // what the new file could not take over from the old, like "its owner"
+}
+
+// Commit syncs the file, gives it its name and closes it. After an error the old file is intact.
+func (f *File) Commit(o Options) (Result, error) {
+	defer f.Discard()
+	old, err := f.Old()
+	if err != nil {
+		return Result{}, err
+	}
+	var result Result
+	if result.Lost, err = f.inherit(old, o); err != nil {
+		return Result{}, f.fault(err)
+	}
+	if err := f.Sync(); err != nil {
+		return Result{}, f.fault(err)
+	}
+	if old != nil && f.isMountPoint() {
+		return Result{}, f.fault(unix.EBUSY) // before an earlier backup is removed
+	}
+	if old != nil && o.Backup != NoBackup {
+		name, err := f.backUp(o.Backup, old)
+		if err != nil {
+			return Result{}, core.Faultf(core.CodeIO, "cannot make a backup of %s: %v", f.shown, cause(err))
+		}
+		result.Backup = filepath.Join(filepath.Dir(f.shown), name)
+	}
+	if err := f.dir.Rename(f.temp, f.name); err != nil {
+		return Result{}, f.fault(err)
+	}
+	f.temp = ""
+	return result, nil
+}
+
+// Discard closes the file and removes it, unless it was committed. It may be called twice.
+func (f *File) Discard() {
+	if f.temp != "" {
+		_ = f.dir.Remove(f.temp) // else the next Create removes it
+		f.temp = ""
+	}
+	_ = f.Close() // it is synced, or not needed
+}
+
+func (f *File) isMountPoint() bool {
+	old, err := openOld(f.dir, f.name)
+	if err != nil {
+		return false // the rename will tell
+	}
+	defer func() { _ = old.Close() }() // nothing was written
+	var st unix.Statx_t
+	return unix.Statx(int(old.Fd()), "", unix.AT_EMPTY_PATH, 0, &st) == nil && st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+}
+
+// backUp gives the old file a second name, and returns it.
+func (f *File) backUp(kind Backup, old fs.FileInfo) (name string, err error) {
+	if kind == SimpleBackup {
+		name = f.name + "~"
+		if err := f.dir.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return "", err
+		}
+		return name, f.linkOrCopy(name, old)
+	}
+	for n := 1; n <= maxTries; n++ {
+		name = fmt.Sprintf("%s.~%d~", f.name, n)
+		if err = f.linkOrCopy(name, old); !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	return name, err
+}
+
+// linkOrCopy links the old file to name, or copies it on a file system without hard links.
+func (f *File) linkOrCopy(name string, old fs.FileInfo) (err error) {
+	if err := f.dir.Link(f.name, name); err == nil || errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	from, err := openOld(f.dir, f.name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = from.Close() }() // nothing was written
+	to, err := f.dir.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, old.Mode().Perm()&0o700)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(to, from)
+	if err = errors.Join(err, to.Sync(), to.Close()); err != nil {
+		return errors.Join(err, f.dir.Remove(name))
+	}
+	return nil
+}
+
+// SyncDir makes the names in a directory durable.
+func SyncDir(dir *os.Root) error {
+	file, err := dir.Open(".")
+	if err != nil {
+		return err
+	}
+	if err = file.Sync(); errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTSUP) {
+		err = nil // some network file systems cannot
+	}
+	return errors.Join(err, file.Close())
+}
+
+func (f *File) fault(err error) error {
+	if errors.Is(err, unix.EBUSY) {
+		return core.Faultf(core.CodeIO, "cannot replace %s: it is a mount point", f.shown).
+			WithHint("replace the file that is mounted there, or mount its directory instead of the file")
+	}
+	return core.Faultf(core.CodeIO, "cannot write %s: %v", f.shown, cause(err))
+}
+
+// cause strips the temporary name from an error.
+func cause(err error) error {
+	switch e := err.(type) {
+	case *fs.PathError:
+		return e.Err
+	case *os.LinkError:
+		return e.Err
+	}
+	return err
+}
