@@ -37,9 +37,9 @@ const End = 2 * blockSize
 // carriedBits are those of a file's mode that arrive.
 const carriedBits = fs.ModePerm | fs.ModeSticky
 
-// leadsOut reports whether a symbolic link called name may lead out of the bundle. Behind
+// LeadsOut reports whether a symbolic link called name may lead out of the bundle. Behind
 // a name, which may be a link itself, nobody can say where ".." leads: it counts as out.
-func leadsOut(name, target string) bool {
+func LeadsOut(name, target string) bool {
 	if path.IsAbs(target) {
 		return true
 	}

@@ -9,8 +9,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"hb/core"
 )
@@ -31,6 +34,11 @@ type Item struct {
 	// User, unless 0, is the ID of the user for whom root packs. A file that this user does not
 	// own is refused unless everybody may read it: it may have been linked or moved there.
 	User int
+	// Filter, unless nil, selects what is packed of a directory. It sees paths below In, or
+	// without In the names by which files arrive.
+	Filter *Filter
+	// Results, unless nil, says that In is the directory of a task.
+	Results *Results
 }
 
 // Size is how many bytes Pack will write if nothing changes. No contents are read.
@@ -54,8 +62,7 @@ type packer struct {
 	items  map[string]bool  // the names of all items
 	linked map[inode]string // the first name of each file that has several
 
-	checkout bool // of the item that is packed
-	user     int  // likewise
+	Item // that is packed now
 }
 
 type inode struct{ device, number uint64 }
@@ -73,7 +80,8 @@ func (p *packer) all(items []Item) error {
 		p.items[name] = true
 	}
 	for _, item := range items {
-		item.Name, p.checkout, p.user = path.Clean(item.Name), item.Checkout, item.User
+		item.Name = path.Clean(item.Name)
+		p.Item = item
 		if err := p.item(item); err != nil {
 			return err
 		}
@@ -89,43 +97,68 @@ func (p *packer) item(item Item) error {
 	if item.Path == "" {
 		return p.header(&tar.Header{Typeflag: tar.TypeDir, Name: item.Name + "/", Mode: 0o755, ModTime: time.Unix(0, 0)})
 	}
-	in, at := item.In, item.Path
-	if in == nil {
-		real, err := filepath.EvalSymlinks(item.Path)
-		if err != nil {
-			return failed("read", item.Path, err)
-		}
-		if in, err = os.OpenRoot(filepath.Dir(real)); err != nil {
-			return failed("read", item.Path, err)
-		}
-		defer in.Close()
-		at = filepath.Base(real)
-		if filepath.Dir(real) == real {
-			at = "."
-		}
+	var in source = anywhere{}
+	if item.In != nil {
+		in = item.In
 	}
-	info, err := in.Stat(at)
+	info, err := in.Stat(item.Path)
 	if err != nil {
 		return failed("read", item.Path, err)
 	}
 	if item.Name == "." && !info.IsDir() {
 		return core.Faultf(core.CodeUsage, "%s is not a directory, so it needs a name", item.Path)
 	}
-	return p.add(in, at, item.Path, item.Name, info)
+	return p.add(in, item.Path, item.Path, item.Name, info)
+}
+
+// source is where files are read from: an *os.Root, or anywhere.
+type source interface {
+	Stat(name string) (fs.FileInfo, error)
+	Readlink(name string) (string, error)
+	OpenRoot(name string) (*os.Root, error)
+	OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error)
+}
+
+// anywhere is the whole file system.
+type anywhere struct{}
+
+// Stat is os.Stat.
+func (anywhere) Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }
+
+// Readlink is os.Readlink.
+func (anywhere) Readlink(name string) (string, error) { return os.Readlink(name) }
+
+// OpenRoot is os.OpenRoot.
+func (anywhere) OpenRoot(name string) (*os.Root, error) { return os.OpenRoot(name) }
+
+// OpenFile is os.OpenFile.
+func (anywhere) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
+	return os.OpenFile(name, flag, perm)
+}
+
+// refuse returns the fault of a file of which nothing has been written, or notes it in the bundle
+// if the item allows that.
+func (p *packer) refuse(err error) error {
+	if p.Results == nil || !p.Results.Skip {
+		return err
+	}
+	why := strings.ToValidUTF8(err.Error(), "\uFFFD")
+	return p.header(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{commentKey: skippedComment + why}})
 }
 
 // add packs what is at a path below a directory. Shown is how the user knows it.
-func (p *packer) add(in *os.Root, at, shown, name string, info fs.FileInfo) error {
+func (p *packer) add(in source, at, shown, name string, info fs.FileInfo) error {
 	h := &tar.Header{Name: name, Mode: int64(info.Mode().Perm()), ModTime: info.ModTime()}
 	if info.Mode()&fs.ModeSticky != 0 {
 		h.Mode |= syscall.S_ISVTX
 	}
-	if p.checkout {
+	if p.Checkout {
 		h.ModTime, h.Mode = time.Unix(0, 0), 0o644
 		if info.Mode()&0o111 != 0 {
 			h.Mode = 0o755
 		}
 	}
+	p.Results.annotate(h, path.Clean(shown), info)
 	switch info.Mode().Type() {
 	case 0:
 		return p.file(in, at, shown, h, info)
@@ -134,16 +167,22 @@ func (p *packer) add(in *os.Root, at, shown, name string, info fs.FileInfo) erro
 	case fs.ModeSymlink:
 		target, err := in.Readlink(at)
 		if err != nil {
-			return vanished("read", shown, err)
+			return p.refuse(vanished("read", shown, err))
 		}
-		if leadsOut(name, target) {
-			return core.Faultf(core.CodeBadInput, "%s is a link to %s, which lies outside of the files to be sent", shown, target)
+		h.Typeflag, h.Linkname = tar.TypeSymlink, p.Results.relative(shown, target)
+		if LeadsOut(name, h.Linkname) {
+			return p.refuse(core.Faultf(core.CodeBadInput, "%s is a link to %s, which lies outside of the files to be sent", shown, target).WithHint(excludeHint))
 		}
-		h.Typeflag, h.Linkname = tar.TypeSymlink, target
 		return p.header(h)
 	}
-	return core.Faultf(core.CodeBadInput, "%s is %s: only files, directories and links can be packed", shown, kind(info.Mode()))
+	fault := core.Faultf(core.CodeBadInput, "%s is %s: only files, directories and links can be packed", shown, kind(info.Mode()))
+	if name != p.Name {
+		fault.Hint = excludeHint
+	}
+	return p.refuse(fault)
 }
+
+const excludeHint = "--exclude PATTERN leaves files out"
 
 func kind(mode fs.FileMode) string {
 	switch {
@@ -157,7 +196,7 @@ func kind(mode fs.FileMode) string {
 	return "of an unknown kind"
 }
 
-func (p *packer) directory(in *os.Root, at, shown string, h *tar.Header) error {
+func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 	name := h.Name
 	if name != "." {
 		h.Typeflag, h.Name = tar.TypeDir, name+"/"
@@ -167,21 +206,31 @@ func (p *packer) directory(in *os.Root, at, shown string, h *tar.Header) error {
 	}
 	dir, err := in.OpenRoot(at)
 	if err != nil {
-		return vanished("read", shown, err)
+		return p.refuse(vanished("read", shown, err))
 	}
 	defer dir.Close()
 	entries, err := fs.ReadDir(dir.FS(), ".") // in the order of their names
 	if err != nil {
-		return failed("read", shown, err)
+		return p.refuse(failed("read", shown, err))
 	}
 	for _, e := range entries {
 		shown, name := filepath.Join(shown, e.Name()), path.Join(name, e.Name())
-		if p.items[name] {
+		takes, below := p.Filter.Takes(p.Name, name)
+		if p.In != nil {
+			takes, below = p.Filter.Takes(p.Path, shown)
+		}
+		switch {
+		case !takes && !(below && e.IsDir()):
+			continue
+		case p.items[name]:
 			return twice(name)
 		}
 		info, err := dir.Lstat(e.Name())
 		if err != nil {
-			return vanished("read", shown, err)
+			if err := p.refuse(vanished("read", shown, err)); err != nil {
+				return err
+			}
+			continue
 		}
 		if err := p.add(dir, e.Name(), shown, name, info); err != nil {
 			return err
@@ -190,25 +239,28 @@ func (p *packer) directory(in *os.Root, at, shown string, h *tar.Header) error {
 	return nil
 }
 
-func (p *packer) file(in *os.Root, at, shown string, h *tar.Header, info fs.FileInfo) error {
+func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileInfo) error {
 	stat := info.Sys().(*syscall.Stat_t)
-	if p.user != 0 && int(stat.Uid) != p.user && info.Mode()&0o004 == 0 {
-		return core.Faultf(core.CodeDenied, "%s is a private file of another user than the task's", shown)
+	if p.User != 0 && int(stat.Uid) != p.User && info.Mode()&0o004 == 0 {
+		return p.refuse(core.Faultf(core.CodeDenied, "%s is a private file of another user than the task's", shown))
 	}
-	if stat.Nlink > 1 {
-		id := inode{uint64(stat.Dev), stat.Ino}
-		if first, again := p.linked[id]; again {
-			h.Typeflag, h.Linkname = tar.TypeLink, first
-			return p.header(h)
-		}
-		p.linked[id] = h.Name
+	id := inode{uint64(stat.Dev), stat.Ino}
+	if first, again := p.linked[id]; again {
+		h.Typeflag, h.Linkname = tar.TypeLink, first
+		return p.header(h)
 	}
 	// It may have become a pipe, on which a plain open would wait.
 	f, err := in.OpenFile(at, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return vanished("read", shown, err)
+		return p.refuse(vanished("read", shown, err))
 	}
 	defer f.Close()
+	if stat.Blocks == 0 && isVirtual(f) {
+		return core.Faultf(core.CodeBadInput, "%s is a file of the kernel, whose size is not known", shown).WithHint("send a copy of it, or use --stdin")
+	}
+	if stat.Nlink > 1 {
+		p.linked[id] = h.Name
+	}
 	if same(f, info) {
 		h.Typeflag, h.Size = tar.TypeReg, info.Size()
 		if data := dataOf(f, stat); data != nil {
@@ -224,6 +276,12 @@ func (p *packer) file(in *os.Root, at, shown string, h *tar.Header, info fs.File
 		return failed("read", shown, err)
 	}
 	return err
+}
+
+// isVirtual reports whether a file lies in /proc or /sys, where sizes mean nothing.
+func isVirtual(f *os.File) bool {
+	var st unix.Statfs_t
+	return unix.Fstatfs(int(f.Fd()), &st) == nil && (st.Type == unix.PROC_SUPER_MAGIC || st.Type == unix.SYSFS_MAGIC || st.Type == unix.CGROUP2_SUPER_MAGIC)
 }
 
 // same reports whether an open file is what it was, with the same contents.
@@ -259,7 +317,7 @@ func encode(h *tar.Header) ([]byte, error) {
 	h.Format = tar.FormatPAX
 	var b bytes.Buffer
 	err := tar.NewWriter(&b).WriteHeader(h)
-	return b.Bytes(), err
+	return append(b.Bytes(), make([]byte, padding(int64(b.Len())))...), err // a global header comes unpadded
 }
 
 // contents writes parts of a file, and fills the last block.

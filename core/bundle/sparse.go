@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"strconv"
 	"strings"
@@ -76,7 +77,9 @@ func (p *packer) sparse(f *os.File, h *tar.Header, data []extent) error {
 
 	// archive/tar drops records called GNU.sparse: they get that name afterwards. They
 	// stand before all others, behind the block that announces them.
+	others := h.PAXRecords
 	h.PAXRecords = map[string]string{"HB_.sparse.major": hbMajor, "HB_.sparse.minor": "0", "HB_.sparse.realsize": strconv.FormatInt(size, 10)}
+	maps.Copy(h.PAXRecords, others)
 	b, err := encode(h)
 	if err != nil {
 		return err

@@ -3,13 +3,11 @@ package bundle
 import (
 	"archive/tar"
 	"bufio"
-	"errors"
 	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -29,8 +27,23 @@ type Owner struct{ UID, GID int }
 //
 // Any tar archive is taken, but for its owners, and sparse files that Pack has not written.
 func Unpack(r io.Reader, into *os.Root, owner *Owner) error {
-	u := unpacker{into: into, owner: owner, made: map[string]directory{".": {}}}
-	if err := each(r, u.entry); err != nil {
+	return Unpacker{Owner: owner}.Unpack(r, into)
+}
+
+// Unpacker is Unpack with options.
+type Unpacker struct {
+	Owner *Owner
+	// Reserve, unless nil, is called before each entry with the bytes that it will take. An error
+	// ends the unpacking.
+	Reserve func(bytes int64) error
+	// Sent, unless nil, records each file and link.
+	Sent *Manifest
+}
+
+// Unpack is like the function Unpack.
+func (o Unpacker) Unpack(r io.Reader, into *os.Root) error {
+	u := unpacker{Unpacker: o, into: into, made: map[string]directory{".": {}}}
+	if err := Walk(r, u.entry); err != nil {
 		return err
 	}
 	return u.finish()
@@ -39,19 +52,14 @@ func Unpack(r io.Reader, into *os.Root, owner *Owner) error {
 // Contents writes what is in the only file of a bundle, its holes as zeros.
 func Contents(w io.Writer, r io.Reader) error {
 	files := 0
-	err := each(r, func(h *tar.Header, contents io.Reader) error {
-		if files++; files > 1 || h.Typeflag != tar.TypeReg {
-			return core.Faultf(core.CodeBadInput, "%s is not a file", path.Clean(h.Name))
+	err := Walk(r, func(e *Entry) error {
+		switch files++; {
+		case e.Skipped != "":
+			return core.Faultf(core.CodeBadInput, "%s", e.Skipped)
+		case files > 1:
+			return core.Faultf(core.CodeBadInput, "%s is not a file", e.Name)
 		}
-		sparse, known := isSparse(h)
-		switch {
-		case !known:
-			return unknownSparse(h.Name)
-		case sparse:
-			return expand(w, h, contents)
-		}
-		_, err := io.Copy(w, contents)
-		return err
+		return e.Print(w)
 	})
 	if err == nil && files == 0 {
 		err = core.Faultf(core.CodeBadInput, "the archive is empty")
@@ -59,8 +67,8 @@ func Contents(w io.Writer, r io.Reader) error {
 	return err
 }
 
-// each calls a function for all that an archive has, and reads it to its end.
-func each(r io.Reader, entry func(h *tar.Header, contents io.Reader) error) error {
+// eachHeader calls a function for all that an archive has, and reads it to its end.
+func eachHeader(r io.Reader, entry func(h *tar.Header, contents io.Reader) error) error {
 	in := &stream{from: bufio.NewReaderSize(r, 64<<10)}
 	archive := tar.NewReader(in)
 	for {
@@ -75,9 +83,6 @@ func each(r io.Reader, entry func(h *tar.Header, contents io.Reader) error) erro
 			return err
 		case err != nil:
 			return core.Faultf(core.CodeBadInput, "this is not a tar archive, or it is damaged")
-		}
-		if h.Typeflag == tar.TypeXGlobalHeader {
-			continue
 		}
 		err = entry(h, archive)
 		switch {
@@ -114,8 +119,8 @@ func (s *stream) Read(b []byte) (int, error) {
 }
 
 type unpacker struct {
-	into  *os.Root
-	owner *Owner
+	Unpacker
+	into *os.Root
 	// made are the directories by their names. They get their modes and times when all is
 	// in them.
 	made map[string]directory
@@ -126,45 +131,47 @@ type directory struct {
 	modified time.Time // zero: it is left
 }
 
-func (u *unpacker) entry(h *tar.Header, contents io.Reader) error {
-	name, info := path.Clean(h.Name), h.FileInfo()
-	switch {
-	case !filepath.IsLocal(h.Name):
-		return core.Faultf(core.CodeBadInput, "%s would lie outside of the directory into which the archive is unpacked", h.Name)
-	case name == "." && h.Typeflag == tar.TypeDir:
-		return nil // as "tar -C DIR -c ." has it
-	case name == ".":
-		return core.Faultf(core.CodeBadInput, "the archive has a file without a name")
+func (u *unpacker) entry(e *Entry) error {
+	if e.Skipped != "" {
+		return core.Faultf(core.CodeBadInput, "%s", e.Skipped)
 	}
-	if err := u.parents(path.Dir(name)); err != nil {
+	if u.Reserve != nil {
+		if err := u.Reserve(e.Size()); err != nil {
+			return err
+		}
+	}
+	if err := u.parents(path.Dir(e.Name)); err != nil {
 		return err
 	}
-	switch h.Typeflag {
-	case tar.TypeDir:
-		return u.directory(name, directory{info.Mode() & carriedBits, h.ModTime})
-	case tar.TypeReg, tar.TypeGNUSparse:
-		return u.file(name, h, contents)
-	case tar.TypeSymlink:
-		if leadsOut(name, h.Linkname) {
-			return outside(name, h.Linkname)
-		}
-		if err := u.into.Symlink(h.Linkname, name); err != nil {
-			return failed("make", name, err)
-		}
-		return u.settle(name, h.ModTime)
-	case tar.TypeLink:
-		return u.hardLink(name, h.Linkname)
+	if err := u.make(e); err != nil || u.Sent == nil || e.Mode.IsDir() {
+		return err
 	}
-	return core.Faultf(core.CodeBadInput, "%s is %s: only files, directories and links are unpacked", name, kind(info.Mode()))
+	info, err := u.into.Lstat(e.Name)
+	if err != nil {
+		return failed("read", e.Name, err)
+	}
+	u.Sent.add(e.Name, info)
+	return nil
+}
+
+func (u *unpacker) make(e *Entry) error {
+	switch {
+	case e.Mode.IsDir():
+		return u.directory(e.Name, directory{e.Mode & carriedBits, e.Modified})
+	case e.SameAs != "":
+		return u.hardLink(e.Name, e.SameAs)
+	case e.Mode.IsRegular():
+		return u.file(e)
+	}
+	if err := u.into.Symlink(e.Link, e.Name); err != nil {
+		return failed("make", e.Name, err)
+	}
+	return u.settle(e.Name, e.Modified)
 }
 
 // hardLink gives a second name to something that was unpacked before. The target of a
 // symbolic link is relative to its name, so it is checked again for the new name.
 func (u *unpacker) hardLink(name, first string) error {
-	if !filepath.IsLocal(first) {
-		return outside(name, first)
-	}
-	first = path.Clean(first)
 	info, err := u.into.Lstat(first)
 	if err != nil {
 		return failed("make", name, err)
@@ -174,7 +181,7 @@ func (u *unpacker) hardLink(name, first string) error {
 		if err != nil {
 			return failed("read", first, err)
 		}
-		if leadsOut(name, target) {
+		if LeadsOut(name, target) {
 			return outside(name, target)
 		}
 	}
@@ -211,34 +218,22 @@ func (u *unpacker) directory(name string, d directory) error {
 	return nil
 }
 
-func (u *unpacker) file(name string, h *tar.Header, contents io.Reader) error {
-	sparse, known := isSparse(h)
-	if !known {
-		return unknownSparse(name)
-	}
-	f, err := u.into.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+func (u *unpacker) file(e *Entry) error {
+	f, err := u.into.OpenFile(e.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return failed("make", name, err)
+		return failed("make", e.Name, err)
 	}
 	defer f.Close()
-	if sparse {
-		err = writeSparse(f, h, contents)
-	} else {
-		_, err = io.Copy(f, contents)
-	}
-	switch {
-	case errors.Is(err, errList):
-		return core.Faultf(core.CodeBadInput, "%s: %v", name, err)
-	case err != nil:
-		return failed("write", name, err)
-	}
-	if err := f.Close(); err != nil {
-		return failed("write", name, err)
-	}
-	if err := u.settle(name, h.ModTime); err != nil {
+	if err := e.Save(f); err != nil {
 		return err
 	}
-	return u.chmod(name, h.FileInfo().Mode())
+	if err := f.Close(); err != nil {
+		return failed("write", e.Name, err)
+	}
+	if err := u.settle(e.Name, e.Modified); err != nil {
+		return err
+	}
+	return u.chmod(e.Name, e.Mode)
 }
 
 func unknownSparse(name string) error {
@@ -269,8 +264,8 @@ func (u *unpacker) chmod(name string, mode fs.FileMode) error {
 
 // settle gives a file, directory or link to its owner, and its time of modification.
 func (u *unpacker) settle(name string, modified time.Time) error {
-	if u.owner != nil {
-		if err := u.into.Lchown(name, u.owner.UID, u.owner.GID); err != nil {
+	if u.Owner != nil {
+		if err := u.into.Lchown(name, u.Owner.UID, u.Owner.GID); err != nil {
 			return failed("change the owner of", name, err)
 		}
 	}

@@ -1,0 +1,92 @@
+package bundle
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"hb/core"
+)
+
+// Filter selects files by their paths in a task's directory. Patterns are those of path.Match,
+// and the name ** stands for any number of directories. A nil Filter takes everything.
+type Filter struct {
+	// Pattern, unless empty, takes only what matches it and what lies below a match.
+	Pattern string
+	// Exclude leaves out what matches. A pattern without a slash matches a name at any depth.
+	Exclude []string
+}
+
+// IsPattern reports whether a word has a wildcard and is a well-formed pattern.
+func IsPattern(word string) bool {
+	return strings.ContainsAny(word, "*?[") && CheckPattern(word) == nil
+}
+
+// CheckPattern returns an error if a pattern is malformed or can match no path.
+func CheckPattern(pattern string) error {
+	names := split(pattern)
+	if len(names) == 0 || slices.Contains(names, "..") {
+		return core.Faultf(core.CodeUsage, "%q matches nothing inside the task's directory", pattern)
+	}
+	for _, name := range names {
+		if _, err := path.Match(name, ""); err != nil {
+			return core.Faultf(core.CodeUsage, "%q is not a valid pattern", pattern).WithHint(`write \[ for a bracket`)
+		}
+	}
+	return nil
+}
+
+// QuoteMeta returns a pattern that matches only text.
+func QuoteMeta(text string) string {
+	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(text)
+}
+
+// Takes reports whether the filter takes a path, and whether it may take something below it.
+// Root is the directory that was asked for by name: Exclude applies only below it.
+func (f *Filter) Takes(root, name string) (takes, below bool) {
+	if f == nil {
+		return true, true
+	}
+	names := split(name)
+	for n := len(split(root)) + 1; n <= len(names); n++ {
+		if slices.ContainsFunc(f.Exclude, func(pattern string) bool { return excludes(pattern, names[:n]) }) {
+			return false, false
+		}
+	}
+	matches, below := match(split(f.Pattern), names)
+	takes = slices.Contains(matches, true)
+	return takes, takes || below
+}
+
+func excludes(pattern string, names []string) bool {
+	if !strings.Contains(strings.TrimRight(pattern, "/"), "/") {
+		names = names[len(names)-1:]
+	}
+	matches, _ := match(split(pattern), names)
+	return matches[len(names)]
+}
+
+// match reports for each n whether pattern matches the first n names, and whether it could match
+// with more names behind them.
+func match(pattern, names []string) (matches []bool, longer bool) {
+	matches = make([]bool, len(names)+1)
+	matches[0] = true
+	for _, word := range pattern {
+		next := make([]bool, len(names)+1)
+		for n := range next {
+			switch {
+			case word == "**":
+				next[n] = matches[n] || n > 0 && next[n-1]
+			case n > 0 && matches[n-1]:
+				next[n], _ = path.Match(word, names[n-1]) // a malformed pattern matches nothing
+			}
+		}
+		longer = longer || matches[len(names)] || word == "**" && next[len(names)]
+		matches = next
+	}
+	return matches, longer
+}
+
+func split(name string) []string {
+	return slices.DeleteFunc(strings.Split(name, "/"), func(s string) bool { return s == "" || s == "." })
+}
