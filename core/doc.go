@@ -24,6 +24,9 @@
 //	          wire        every message, log command and disk record, to bytes and back
 //	          textfile    files as people save them
 //	          bundle      files and directories as one stream, and back
+//	          replace     replaces a file: whole, synced, with its ACL and attributes
+//	          fetch       where the results of a task go on the user's machine, and how
+//	          space       the blocks and inodes of a disk, and the log's reserve
 //	          items       what the elements of a task are for: a line each
 //	          hostlist    lists of machines as people write them: web[01-20],db1
 //	          alloctest   what decoders may allocate, for their tests
@@ -51,6 +54,7 @@
 //	floor 2   node        all of them as one machine; Event, Effect, Request
 //	floor 3   store       write-ahead log and snapshots on a small file system interface
 //	          recovery    what is left of a log whose majority is gone; snapshots taken away
+//	          history     the records of ended tasks, on disk
 //	          api         the JSON types of the local HTTP API
 //	          client      the Go library for that API; the command line uses it too
 //	          control     the server of that API
@@ -72,6 +76,8 @@
 //
 //	cron         → core    its complaints are Faults
 //	bundle       → core      its complaints are Faults
+//	replace      → core      its complaints are Faults
+//	fetch        → core, bundle, items, replace    it writes what bundles bring, for each line
 //	quorum       → core      voters are NodeIDs
 //	wire         → core      datagrams carry its IDs, statuses and load
 //	detect       → member    evidence is about rows of the table

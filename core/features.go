@@ -75,5 +75,6 @@ const (
 	FeaturesJobState    Features = 6 // schedules keep their last runs, become overdue and recover; events may be for any job
 	FeaturesOutOfMemory Features = 6 // a result says that the task was killed at its memory limit
 	FeaturesHistory     Features = 6 // ended tasks have an expiry, and move from the ledger to the members' histories
+	FeaturesFetchPlan   Features = 6 // a task says where its results go
 	FeaturesLinkProbes  Features = 6 // members answer datagrams that measure links
 )

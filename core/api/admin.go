@@ -35,6 +35,8 @@ type ForgetBody struct {
 type RetryBody struct {
 	Task   string `json:"task"`
 	Failed bool   `json:"failed"` // only those of its elements that have
+	// Elements are run again too, whatever their result; the others are not.
+	Elements []uint32 `json:"elements,omitempty"`
 }
 
 // TransferBody is the body of POST /v1/leader/transfer.

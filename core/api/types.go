@@ -197,6 +197,8 @@ type Spec struct {
 	Input *Blob `json:"input"`
 	// Place is where Files are copied to; such a task has no command.
 	Place *Target `json:"place"`
+	// Fetch is stored with the task once all members run hb 0.3, and ignored before.
+	Fetch *FetchPlan `json:"fetch,omitempty"`
 }
 
 // Blob is the answer of POST /v1/files: bytes that members store for tasks.
@@ -211,7 +213,8 @@ type Element struct {
 	Node   *string `json:"node"` // null: no member has it yet
 	Status string  `json:"status"`
 	Exit   *int    `json:"exit"`
-	Item   *string `json:"item"` // as in Task
+	Item   *string `json:"item"`             // as in Task
+	ItemN  uint32  `json:"item_n,omitempty"` // as in Task
 	// Step is what it does on its member if the task runs on one after another: command,
 	// reboot or check.
 	Step *string `json:"step"`
@@ -316,6 +319,10 @@ type Task struct {
 	// also for each of Elements. ItemLost is why the lines are not known.
 	Item     *string `json:"item"`
 	ItemLost *string `json:"item_lost"`
+	// ItemN is the number of that line, or of an array's element, which a retry keeps.
+	ItemN uint32 `json:"item_n,omitempty"`
+	// Fetch is as in Spec. Only the user who submitted the task sees it.
+	Fetch *FetchPlan `json:"fetch,omitempty"`
 }
 
 // Attempt is one attempt to run a task on a member.
@@ -387,6 +394,8 @@ type Output struct {
 	Gap     uint64 `json:"gap_bytes"` // bytes that are missing just before Data
 	Data    []byte `json:"data"`      // base64
 	Task    *Task  `json:"task"`
+	// Raw is how many bytes follow the line, in the place of Data. Only ?raw=true sets it.
+	Raw int `json:"raw_bytes,omitempty"`
 }
 
 // Event is the shape hb.event/1.

@@ -128,3 +128,9 @@ func ParseManifest(b []byte) *Manifest {
 	}
 	return m
 }
+
+// Unchanged reports whether a file was unpacked under this name, with this size and time.
+func (m *Manifest) Unchanged(name string, info fs.FileInfo) bool {
+	sent, was := m.files[xxhash.Sum64String(name)]
+	return was && sent == stampOf(info)
+}

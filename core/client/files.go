@@ -101,9 +101,16 @@ func (c *Client) upload(ctx context.Context, size int64, body io.Reader) (*api.B
 // it, or the file or directory at a path. While there is no leader it waits, as whoever waits
 // for the task does.
 func (c *Client) Left(ctx context.Context, task, path string) (io.ReadCloser, error) {
-	query := ""
+	return c.left(ctx, task, path, url.Values{})
+}
+
+func (c *Client) left(ctx context.Context, task, path string, words url.Values) (io.ReadCloser, error) {
 	if path != "" {
-		query = "?" + url.Values{"path": {path}}.Encode()
+		words.Set("path", path)
+	}
+	query := ""
+	if len(words) > 0 {
+		query = "?" + words.Encode()
 	}
 	resp, err := outlast(ctx, c, func() (*http.Response, error) {
 		return c.do(ctx, http.MethodGet, taskPath(task, "/files")+query, nil)

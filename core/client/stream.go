@@ -16,6 +16,13 @@ import (
 	"hb/core/api"
 )
 
+const (
+	// lineBuffer is how much of a stream is read at a time.
+	lineBuffer = 32 << 10
+	// maxRawPiece is far more than a node sends in one piece of output.
+	maxRawPiece = 16 << 20
+)
+
 // Output hands every piece of a task's output to each, in order and once, and
 // gives the task at the end. With follow that is when it has ended.
 func (c *Client) Output(ctx context.Context, id string, follow bool, each func(*api.Output) error) (*api.Task, error) {
@@ -29,10 +36,11 @@ func (c *Client) OutputOfTaken(ctx context.Context, id string, follow bool, each
 }
 
 func (c *Client) output(ctx context.Context, id string, follow, taken bool, each func(*api.Output) error) (*api.Task, error) {
-	path := taskPath(id, "/output?follow="+strconv.FormatBool(follow))
+	path := taskPath(id, "/output?follow="+strconv.FormatBool(follow)+"&raw=true") // older nodes ignore raw
 	seen := map[uint32]uint64{}
 	var task *api.Task
-	err := follower{client: c, path: func() string { return path }, leaderless: taken}.run(ctx, func(line []byte) error {
+	f := follower{client: c, path: func() string { return path }, leaderless: taken, in: bufio.NewReaderSize(nil, lineBuffer)}
+	err := f.run(ctx, func(line []byte) error {
 		var piece api.Output
 		if err := json.Unmarshal(line, &piece); err != nil {
 			return err
@@ -40,6 +48,15 @@ func (c *Client) output(ctx context.Context, id string, follow, taken bool, each
 		if piece.Task != nil {
 			task = piece.Task
 			return nil
+		}
+		if piece.Raw < 0 || piece.Raw > maxRawPiece {
+			return core.Faultf(core.CodeInternal, "the node announces %d bytes of output at once", piece.Raw)
+		}
+		if piece.Raw > 0 {
+			piece.Data, piece.Raw = make([]byte, piece.Raw), 0
+			if _, err := io.ReadFull(f.in, piece.Data); err != nil {
+				return c.broken(ctx, err)
+			}
 		}
 		// After a reconnection the output begins anew.
 		if done := seen[piece.Attempt]; piece.Offset < done {
@@ -121,6 +138,7 @@ type follower struct {
 	method string // empty: GET
 	body   []byte
 	begun  func(http.Header) error // at each connection; nil: nobody asks
+	in     *bufio.Reader           // reads the stream, for a caller that needs what follows a line; may be nil
 
 	leaderless bool // waits also while there is no leader, as in outlast
 }
@@ -156,7 +174,11 @@ func (f follower) once(ctx context.Context, each func(line []byte) error) (begun
 			return true, err
 		}
 	}
-	r := bufio.NewReaderSize(resp.Body, 32<<10)
+	r := f.in
+	if r == nil {
+		r = bufio.NewReaderSize(nil, lineBuffer)
+	}
+	r.Reset(resp.Body)
 	for {
 		line, err := r.ReadBytes('\n')
 		if errors.Is(err, io.EOF) && len(line) == 0 {

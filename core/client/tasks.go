@@ -68,7 +68,13 @@ func (c *Client) Explain(ctx context.Context, s api.Spec) (*api.Explanation, err
 // Retry submits a task that has ended once more, or only what has failed of it, under an ID
 // minted here.
 func (c *Client) Retry(ctx context.Context, id string, failed bool) (*api.Submitted, error) {
-	body := api.RetryBody{Task: api.MintTask().String(), Failed: failed}
+	return c.RetryElements(ctx, id, failed, nil)
+}
+
+// RetryElements is like Retry, but runs only the given elements, whatever their result, and with
+// failed also those that have failed.
+func (c *Client) RetryElements(ctx context.Context, id string, failed bool, elements []uint32) (*api.Submitted, error) {
+	body := api.RetryBody{Task: api.MintTask().String(), Failed: failed, Elements: elements}
 	return persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, taskPath(id, "/retry"), body) })
 }
 
@@ -115,6 +121,10 @@ func (c *Client) Submit(ctx context.Context, s api.Spec) (*api.Submitted, error)
 		s.Task = new(api.MintTask().String())
 	}
 	got, err := persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, "/v1/tasks", s) })
+	if IsOlder(err) && s.Fetch != nil {
+		s.Fetch = nil
+		return c.Submit(ctx, s)
+	}
 	if isLost(err) || isCode(err, core.CodeTimeout) {
 		var f *core.Fault
 		errors.As(err, &f)

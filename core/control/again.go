@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/items"
 	"hb/core/ledger"
 	"hb/core/node"
@@ -15,8 +16,9 @@ import (
 // onlyFailed makes of a task that has ended one of what has failed of it: of an array, or of
 // lines, the elements that did not succeed, by their numbers, and those that were never begun;
 // of a task for all members those where it failed, and those that it did not reach. What may
-// run still is left out.
-func (s server) onlyFailed(ctx context.Context, id core.TaskID) (*wire.Spec, error) {
+// run still is left out. The elements that want names count as failed; without want.Failed no
+// others do.
+func (s server) onlyFailed(ctx context.Context, id core.TaskID, want api.RetryBody) (*wire.Spec, error) {
 	t, err := one[*wire.Task](ctx, s, node.GetTask{Task: id})
 	if err != nil {
 		return nil, err
@@ -27,6 +29,12 @@ func (s server) onlyFailed(ctx context.Context, id core.TaskID) (*wire.Spec, err
 	}
 	if spec.Turns != nil && callerOf(ctx).Right < Admin {
 		return nil, core.Faultf(core.CodeDenied, "task %v drains members: only administrators may run it", id)
+	}
+	named := map[uint32]bool{}
+	for _, n := range want.Elements {
+		if named[n] = true; n == 0 || n > t.Elements {
+			return nil, core.Faultf(core.CodeUnheard, "task %v has no element %d", id, n)
+		}
 	}
 	if spec.Array == 0 && !spec.All {
 		if hasSucceeded(t) || mayRun(t) {
@@ -40,7 +48,7 @@ func (s server) onlyFailed(ctx context.Context, id core.TaskID) (*wire.Spec, err
 	}
 	var again []*wire.Task
 	for _, e := range v.Tasks {
-		if !hasSucceeded(e) && !mayRun(e) {
+		if (named[e.N] || want.Failed && !hasSucceeded(e)) && !mayRun(e) {
 			again = append(again, e)
 		}
 	}
@@ -50,17 +58,23 @@ func (s server) onlyFailed(ctx context.Context, id core.TaskID) (*wire.Spec, err
 			spec.Among = append(spec.Among, e.Target)
 		}
 		for _, m := range t.Missing {
-			spec.Among = append(spec.Among, m.Node)
+			if want.Failed {
+				spec.Among = append(spec.Among, m.Node)
+			}
 		}
 		if len(spec.Among) == 0 {
 			return nil, nothingFailed(id, !slices.ContainsFunc(v.Tasks, mayRun))
 		}
 		return spec, nil
 	}
-	if len(again) == 0 && len(v.Tasks) == int(spec.Array) {
+	begun := uint32(len(v.Tasks))
+	if !want.Failed {
+		begun = spec.Array
+	}
+	if len(again) == 0 && begun == spec.Array {
 		return nil, nothingFailed(id, !slices.ContainsFunc(v.Tasks, mayRun))
 	}
-	return spec, s.onlyItems(ctx, spec, again, uint32(len(v.Tasks)))
+	return spec, s.onlyItems(ctx, spec, again, begun)
 }
 
 // nothingFailed says of a task why none of it is run again.

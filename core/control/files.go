@@ -24,9 +24,8 @@ type Files interface {
 	Share(ctx context.Context, spec *wire.Spec) (copies int, err error)
 	// Stored says what this member keeps.
 	Stored() Stored
-	// Left opens, as a tar archive, what an attempt has left in its directory, or only what
-	// is at a path in there.
-	Left(ctx context.Context, t *wire.Task, path string) (io.ReadCloser, error)
+	// Left opens, as a tar archive, what an attempt has left in its directory.
+	Left(ctx context.Context, t *wire.Task, q FileQuery) (io.ReadCloser, error)
 	// Items gives the items of a task.
 	Items(ctx context.Context, blob *wire.Blob) (*items.List, error)
 }
@@ -163,7 +162,7 @@ func (s server) openLeft(r *http.Request) (io.ReadCloser, error) {
 	if !callerOf(r.Context()).owns(t.GetSpec()) {
 		return nil, notYours(t, "left")
 	}
-	return f.Left(r.Context(), t, r.URL.Query().Get("path"))
+	return f.Left(r.Context(), t, ParseFileQuery(r.URL.Query()))
 }
 
 // placeFrom checks where files are to go.

@@ -34,23 +34,23 @@ func (s server) addItems(ctx context.Context, t *Task) {
 	}
 	if _, element, is := strings.Cut(t.ID, "."); is {
 		n, _ := strconv.ParseUint(element, 10, 32)
-		t.Item = itemText(all, uint32(n))
+		t.Item, t.ItemN = itemText(all, uint32(n))
 	}
 	for i := range t.Elements {
-		t.Elements[i].Item = itemText(all, t.Elements[i].N)
+		t.Elements[i].Item, t.Elements[i].ItemN = itemText(all, t.Elements[i].N)
 	}
 }
 
 // itemText is the item of an element, as JSON can have it: its line, or the number that it
-// had in the array of which the failed elements run again.
-func itemText(all *items.List, n uint32) *string {
+// had in the array of which the failed elements run again. It also returns that number.
+func itemText(all *items.List, n uint32) (*string, uint32) {
 	i, is := all.At(n)
 	if !is {
-		return nil
+		return nil, 0
 	}
 	line := strconv.FormatUint(uint64(i.N), 10)
 	if i.Line != nil {
 		line = strings.ToValidUTF8(string(i.Line), "\uFFFD")
 	}
-	return &line
+	return &line, i.N
 }

@@ -49,6 +49,11 @@ func (s server) mayRead(ctx context.Context, id core.TaskID) error {
 // forCaller is a task's record without what belongs to others.
 func forCaller(ctx context.Context, t *wire.Task) *wire.Task {
 	c := callerOf(ctx)
+	// Not even administrators get another user's plan: hb fetch would write where that user says.
+	if t.GetSpec().GetFetch() != nil && t.Spec.By != c.name() {
+		t = proto.CloneOf(t)
+		t.Spec.Fetch = nil
+	}
 	if c.Right >= Admin || !c.hidesPartOf(t.GetSpec()) && (c.Output || t.GetResult() == nil) || c.owns(t.GetSpec()) {
 		return t
 	}

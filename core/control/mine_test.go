@@ -15,7 +15,7 @@ import (
 // leaving has files, and gives what a task has left.
 type leaving struct{ filing }
 
-func (leaving) Left(context.Context, *wire.Task, string) (io.ReadCloser, error) {
+func (leaving) Left(context.Context, *wire.Task, FileQuery) (io.ReadCloser, error) {
 	return io.NopCloser(strings.NewReader("left")), nil
 }
 

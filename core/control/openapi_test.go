@@ -53,11 +53,11 @@ var operations = map[string]operation{
 	"GET /v1/tasks/defined":     {id: "definedTasks", summary: "list the tasks that can be run by name, and the members that define them", answer: Definitions{}},
 	"GET /v1/tasks/{id}":        {id: "task", summary: "show one task", answer: Task{}},
 	"GET /v1/tasks/{id}/wait":   {id: "waitTask", summary: "wait until a task has ended, and show it", answer: Task{}},
-	"GET /v1/tasks/{id}/output": {id: "taskOutput", summary: "print what a task has printed; the last line is the task itself", query: []string{followQuery, "from integer: skip this many bytes of the output"}, answer: Output{}, stream: true},
+	"GET /v1/tasks/{id}/output": {id: "taskOutput", summary: "print what a task has printed; the last line is the task itself", query: []string{followQuery, "from integer: skip this many bytes of the output", "raw boolean: instead of data in base64, each line has raw_bytes, and that many bytes follow its newline"}, answer: Output{}, stream: true},
 
 	"GET /v1/tasks/{id}/ended": {id: "endedElements", summary: "list the elements of a task that have ended, in the order in which they ended; waits until there is one, or until none is left", query: []string{"after integer: skip this many elements: the value of next in the previous answer"}, answer: Ended{}},
 
-	"GET /v1/tasks/{id}/files": {id: "taskFiles", summary: "fetch the files that the last attempt of a task has left in its directory, as a tar archive", query: []string{"path string: only this file or directory, relative to the task's directory"}, answer: octets{}},
+	"GET /v1/tasks/{id}/files": {id: "taskFiles", summary: "fetch the files that the last attempt of a task has left in its directory, as a tar archive", query: []string{"path string: only this file or directory, relative to the task's directory", "match string: only what matches this pattern", "exclude string: leave out what matches this pattern; may be repeated", "skip boolean: note files that cannot be sent in the comment of a global header, instead of failing"}, answer: octets{}},
 	"POST /v1/files":           {id: "keepFiles", summary: "upload files that a task needs, before the task is submitted; the body may have any length", body: octets{}, answer: Blob{}},
 
 	"POST /v1/tasks/{id}/cancel": {id: "cancelTask", summary: "cancel a task", answer: Task{}},

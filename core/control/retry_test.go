@@ -22,7 +22,7 @@ type filing struct {
 
 func (filing) Keep(io.Reader, int64) (*wire.Blob, error)        { return nil, errKeepsNone }
 func (f filing) Share(context.Context, *wire.Spec) (int, error) { return 1, f.lost }
-func (filing) Left(context.Context, *wire.Task, string) (io.ReadCloser, error) {
+func (filing) Left(context.Context, *wire.Task, FileQuery) (io.ReadCloser, error) {
 	return nil, errKeepsNone
 }
 func (filing) Stored() Stored                                         { return Stored{} }

@@ -203,8 +203,8 @@ func (s server) retry(r *http.Request) (any, error) {
 	if err := s.mayRetry(r.Context(), id); err != nil {
 		return nil, err
 	}
-	if want.Failed {
-		spec, err := s.onlyFailed(r.Context(), id)
+	if want.Failed || len(want.Elements) > 0 {
+		spec, err := s.onlyFailed(r.Context(), id, want)
 		if err != nil {
 			return nil, err
 		}

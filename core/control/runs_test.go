@@ -39,8 +39,8 @@ func working(asked *ledger.Query) backend {
 	}
 }
 
-// fetch reads what GET answers.
-func fetch[T any](t *testing.T, b backend, path string) (v T) {
+// answerTo reads what GET answers.
+func answerTo[T any](t *testing.T, b backend, path string) (v T) {
 	t.Helper()
 	if status, body := raw(t, b, "GET", path, ""); status != 200 || json.Unmarshal([]byte(body), &v) != nil {
 		t.Fatalf("%s: HTTP %d: %s", path, status, body)
@@ -60,7 +60,7 @@ func TestWhatRunsIsToldFromWhatIsOnlyAssigned(t *testing.T) {
 		"/v1/tasks?status=assigned&newest=true&limit=1":   first + " assigned, ",
 		"/v1/tasks?status=running&status=queued&limit=10": second + " running, ",
 	} {
-		list := fetch[Tasks](t, working(&asked), path)
+		list := answerTo[Tasks](t, working(&asked), path)
 		got := ""
 		for _, row := range list.Tasks {
 			got += row.ID + " " + row.Status + ", "
@@ -72,10 +72,10 @@ func TestWhatRunsIsToldFromWhatIsOnlyAssigned(t *testing.T) {
 			t.Errorf("%s: the node was asked for %d, of which some may not be wanted", path, asked.Limit)
 		}
 	}
-	if got := fetch[Task](t, working(&asked), "/v1/tasks/"+second); got.Status != ledger.Running || got.Attempts[0].Started == nil {
+	if got := answerTo[Task](t, working(&asked), "/v1/tasks/"+second); got.Status != ledger.Running || got.Attempts[0].Started == nil {
 		t.Errorf("the task: %+v", got)
 	}
-	if got := fetch[Task](t, working(&asked), "/v1/tasks/"+first); got.Status != ledger.Assigned || got.Attempts[0].Started != nil {
+	if got := answerTo[Task](t, working(&asked), "/v1/tasks/"+first); got.Status != ledger.Assigned || got.Attempts[0].Started != nil {
 		t.Errorf("the task: %+v", got)
 	}
 }

@@ -77,6 +77,9 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 	return !flush || l.control.Flush() == nil
 }
 
+// rawOutput is a piece whose bytes follow its line as they are.
+type rawOutput Output
+
 // writeLine writes a document, unless it is nil.
 func (l *lines) writeLine(v any) error {
 	switch v := v.(type) {
@@ -84,6 +87,14 @@ func (l *lines) writeLine(v any) error {
 		return nil
 	case *longList:
 		return v.writeTo(l.w)
+	case rawOutput:
+		data := v.Data
+		v.Data, v.Raw = nil, len(data)
+		if err := l.writeLine(Output(v)); err != nil {
+			return err
+		}
+		_, err := l.w.Write(data)
+		return err
 	}
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -119,6 +130,10 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	raw, err := yesNo(r, "raw")
+	if err != nil {
+		return nil, nil, err
+	}
 	if err := s.mayRead(r.Context(), id); err != nil {
 		return nil, nil, err
 	}
@@ -137,6 +152,9 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 			skip -= cut
 			if v.Data = v.Data[cut:]; len(v.Data) == 0 {
 				return nil
+			}
+			if raw {
+				return rawOutput(outputOf(v, at+cut, gap))
 			}
 			return outputOf(v, at+cut, gap)
 		case *wire.Task:

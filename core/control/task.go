@@ -73,6 +73,7 @@ func taskOf(t *wire.Task, who names, runs node.RunsView) *Task {
 		Input:      blobOf(spec.GetInput()),
 		Items:      blobOf(spec.GetItems()),
 		By:         text(t.By),
+		Fetch:      fetchPlanOf(spec.GetFetch()),
 	}
 	for _, m := range t.Missing {
 		out.Missing = append(out.Missing, Missing{Node: m.Name, Why: m.Why, Since: wallTime(m.SinceNanos)})
@@ -216,6 +217,9 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		return nil, fault
 	}
 	if out.Place, fault = placeFrom(s); fault != nil {
+		return nil, fault
+	}
+	if out.Fetch, fault = fetchPlanFrom(s.Fetch); fault != nil {
 		return nil, fault
 	}
 	if out.Place != nil { // the words by which lists show it

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"hb/core"
@@ -13,6 +12,7 @@ import (
 	"hb/core/bundle"
 	"hb/core/node"
 	"hb/core/runnerd"
+	"hb/core/space"
 	"hb/core/wire"
 )
 
@@ -22,24 +22,26 @@ const giveBackAfter = 3 * time.Second
 
 // bring brings the files of an attempt to this machine, for whom it runs as.
 func (f *files) bring(g *wire.Grant, as account) {
-	f.bringBy(core.Fence(g.Fence), func(ctx context.Context) error { return f.prepare(ctx, core.Fence(g.Fence), g.Spec, as) })
+	f.bringBy(g, func(ctx context.Context) error { return f.prepare(ctx, core.Fence(g.Fence), g.Spec, as) })
 }
 
 // bringBy has a function get what an attempt needs, and tells the node what came of it. It is
 // ended when the attempt is given back.
-func (f *files) bringBy(fence core.Fence, prepare func(context.Context) error) {
+func (f *files) bringBy(g *wire.Grant, prepare func(context.Context) error) {
+	fence := core.Fence(g.Fence)
 	ctx, cancel := context.WithCancel(f.ctx)
 	f.mu.Lock()
 	f.under[fence] = cancel
 	f.mu.Unlock()
 	f.spawn(func() {
-		got := outcome(fence, prepare(ctx))
+		began := time.Now()
+		got, pause := f.withRoom(ctx, g, prepare)
 		if got.Why != "" { // half of them are of no use, and the disk may be full
-			_ = os.RemoveAll(runnerd.WorkDir(f.dataDir, fence))
+			_ = runnerd.RemoveWorkDir(f.dataDir, fence)
 		}
 		if got.Why != "" && !got.Lost {
 			select {
-			case <-time.After(giveBackAfter):
+			case <-time.After(pause - time.Since(began)):
 			case <-ctx.Done():
 			}
 		}
@@ -47,7 +49,7 @@ func (f *files) bringBy(fence core.Fence, prepare func(context.Context) error) {
 		delete(f.under, fence)
 		f.mu.Unlock()
 		if ctx.Err() != nil { // nobody wants them any more
-			_ = os.RemoveAll(runnerd.WorkDir(f.dataDir, fence))
+			_ = runnerd.RemoveWorkDir(f.dataDir, fence)
 			return
 		}
 		cancel()
@@ -112,20 +114,27 @@ func (f *files) prepare(ctx context.Context, fence core.Fence, spec *wire.Spec, 
 		return nil
 	}
 	if len(spec.Files.Id) == 0 {
-		return f.unpack(nil, fence, as)
+		return f.unpack(nil, 0, fence, as)
 	}
 	r, err := f.store.Read(blobs.ID(spec.Files.Id))
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	return f.unpack(whileNeeded{ctx, r}, fence, as)
+	return f.unpack(whileNeeded{ctx, r}, spec.Files.Size, fence, as)
 }
 
-// unpack makes the directory of an attempt, with what is in a bundle; nil: nothing.
-func (f *files) unpack(r io.Reader, fence core.Fence, as account) error {
+// unpack makes the directory of an attempt, with what is in a bundle of that size; nil: nothing.
+// It takes no blocks or inodes of the log's reserve.
+func (f *files) unpack(r io.Reader, size uint64, fence core.Fence, as account) error {
 	if as.pending != nil {
 		as = as.pending()
+	}
+	room := f.budget.Begin(f.dataDir)
+	defer room.Release()
+	reserve := func(bytes int64) error { return room.Next(space.Amount{Bytes: bytes, Inodes: 1}) }
+	if err := reserve(int64(min(size, blobs.MaxSize))); err != nil {
+		return err
 	}
 	root, err := runnerd.MakeWorkDir(f.dataDir, fence, as.credential != nil)
 	if err != nil {
@@ -137,7 +146,11 @@ func (f *files) unpack(r io.Reader, fence core.Fence, as account) error {
 		owner = &bundle.Owner{UID: int(as.credential.Uid), GID: int(as.credential.Gid)}
 	}
 	if r != nil {
-		if err := bundle.Unpack(r, root, owner); err != nil {
+		var sent bundle.Manifest
+		if err := (bundle.Unpacker{Owner: owner, Reserve: reserve, Sent: &sent}).Unpack(r, root); err != nil {
+			return err
+		}
+		if err := runnerd.WriteManifest(f.dataDir, fence, &sent); err != nil {
 			return err
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"hb/core/blobs"
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/space"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -51,6 +52,9 @@ type files struct {
 	spawn   func(func())
 	self    atomic.Pointer[netip.AddrPort] // where other members call this one
 	bytes   atomic.Int64                   // that the store takes
+	budget  space.Budget
+	stalls  stalls
+	sweep   func() // makes old results give way soon, if the disk is short of space
 
 	mu    sync.Mutex
 	under map[core.Fence]context.CancelFunc // attempts whose files are on their way
@@ -61,6 +65,7 @@ func newFiles(dataDir string, d *daemon) *files {
 		dataDir: dataDir, store: blobs.Open(filepath.Join(dataDir, "blobs")), ask: d.Ask, tell: d.queue.tell, log: d.logger.line,
 		ctx: d.ctx, spawn: d.group.Go, under: map[core.Fence]context.CancelFunc{},
 	}
+	f.sweep = func() {}
 	at := d.place.now
 	f.self.Store(&at)
 	f.fetcher = blobs.NewFetcher(f.store, func() netip.AddrPort { return *f.self.Load() }, d.network.routes.call)

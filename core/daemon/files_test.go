@@ -14,6 +14,7 @@ import (
 
 	"hb/core"
 	"hb/core/blobs"
+	"hb/core/control"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -69,7 +70,7 @@ func TestNobodyWaitsForEverForAMemberThatHangs(t *testing.T) {
 	kept, left := make(chan error, 1), make(chan error, 1)
 	go func() { kept <- f.keep(id, member{hangs.ID, hangs.Addr}) }()
 	go func() {
-		_, err := f.left(t.Context(), hangs.ID, 1, "")
+		_, err := f.left(t.Context(), hangs.ID, 1, control.FileQuery{})
 		left <- err
 	}()
 	<-called

@@ -2,13 +2,13 @@ package daemon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +17,7 @@ import (
 	"hb/core"
 	"hb/core/blobs"
 	"hb/core/bundle"
+	"hb/core/control"
 	"hb/core/node"
 	"hb/core/runnerd"
 	"hb/core/wire"
@@ -24,7 +25,7 @@ import (
 )
 
 // Left is control.Files'.
-func (d *daemon) Left(ctx context.Context, t *wire.Task, path string) (io.ReadCloser, error) {
+func (d *daemon) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (io.ReadCloser, error) {
 	attempts := t.GetAttempts()
 	switch {
 	case t.GetSpec().GetFiles() == nil:
@@ -32,11 +33,11 @@ func (d *daemon) Left(ctx context.Context, t *wire.Task, path string) (io.ReadCl
 	case len(attempts) == 0:
 		return nil, core.Faultf(core.CodeUnheard, "task %s has left no files: it has not started", core.TaskID(t.Id))
 	}
-	if path != "" && !filepath.IsLocal(path) {
-		return nil, notBelow(path)
+	if q.Path != "" && !filepath.IsLocal(q.Path) {
+		return nil, notBelow(q.Path)
 	}
 	last := attempts[len(attempts)-1]
-	return d.luggage.left(ctx, core.NodeID(last.Node), core.Fence(last.Fence), path)
+	return d.luggage.left(ctx, core.NodeID(last.Node), core.Fence(last.Fence), q)
 }
 
 func notBelow(path string) error {
@@ -47,11 +48,11 @@ var (
 	// errGone is of a directory that is not kept any more, and errAbsent of one without that
 	// file.
 	errGone   = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them for 14 days, if their disks have room")
-	errAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID copies all that it has left")
+	errAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left")
 )
 
 // left opens what an attempt of a member has left.
-func (f *files) left(ctx context.Context, at core.NodeID, fence core.Fence, path string) (io.ReadCloser, error) {
+func (f *files) left(ctx context.Context, at core.NodeID, fence core.Fence, q control.FileQuery) (io.ReadCloser, error) {
 	others, _, _, err := f.others(ctx, blobs.ID{})
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func (f *files) left(ctx context.Context, at core.NodeID, fence core.Fence, path
 		if status, is := reply.Body.(node.StatusView); !is || status.ID != at {
 			return nil, f.missing(ctx, at)
 		}
-		return f.openLeft(fence, path)
+		return f.openLeft(fence, q)
 	}
 	ctx, cancel := f.whileUp(ctx, others[there])
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/left/%v", others[there].at, fence), nil)
@@ -70,7 +71,7 @@ func (f *files) left(ctx context.Context, at core.NodeID, fence core.Fence, path
 		cancel()
 		return nil, err
 	}
-	r.URL.RawQuery = "path=" + url.QueryEscape(path)
+	r.URL.RawQuery = q.Encode()
 	answer, err := f.fetcher.Client().Do(r)
 	switch {
 	case err != nil:
@@ -117,10 +118,8 @@ func (b *leftBody) Close() error {
 }
 
 // openLeft packs what an attempt has left on this machine.
-func (f *files) openLeft(fence core.Fence, path string) (io.ReadCloser, error) {
-	if path == "" {
-		path = "."
-	}
+func (f *files) openLeft(fence core.Fence, q control.FileQuery) (io.ReadCloser, error) {
+	path := cmp.Or(q.Path, ".")
 	if !filepath.IsLocal(path) {
 		return nil, notBelow(path)
 	}
@@ -140,7 +139,9 @@ func (f *files) openLeft(fence core.Fence, path string) (io.ReadCloser, error) {
 		root.Close()
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
-	items := []bundle.Item{{Path: path, In: root, Name: filepath.Base(path), User: runnerd.WorkDirUser(dir)}}
+	results := &bundle.Results{Skip: q.Skip, Sent: runnerd.ReadManifest(f.dataDir, fence)}
+	results.Dir, _ = filepath.EvalSymlinks(root.Name()) // as the task saw it; if unknown, no link is rewritten
+	items := []bundle.Item{{Path: path, In: root, Name: filepath.Base(path), User: runnerd.WorkDirUser(dir), Filter: &q.Filter, Results: results}}
 	if _, err := bundle.Size(items); err != nil { // what cannot be packed is named before anything is sent
 		root.Close()
 		return nil, err
@@ -160,7 +161,7 @@ func (f *files) giveLeft(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "expected a fence", http.StatusBadRequest)
 		return
 	}
-	body, err := f.openLeft(core.Fence(fence), r.URL.Query().Get("path"))
+	body, err := f.openLeft(core.Fence(fence), control.ParseFileQuery(r.URL.Query()))
 	if err != nil {
 		status := http.StatusInternalServerError
 		if err == errGone || err == errAbsent {

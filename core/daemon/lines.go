@@ -176,7 +176,7 @@ func (d *daemon) Items(ctx context.Context, blob *wire.Blob) (*items.List, error
 
 // bring brings what an attempt of an element needs to this machine.
 func (l *lines) bring(g *wire.Grant, as account) {
-	l.files.bringBy(core.Fence(g.Fence), func(ctx context.Context) error { return l.prepare(ctx, core.Fence(g.Fence), g.Spec, as) })
+	l.files.bringBy(g, func(ctx context.Context) error { return l.prepare(ctx, core.Fence(g.Fence), g.Spec, as) })
 }
 
 // prepare gets what an attempt of an element needs: its item, and of the files of its
@@ -216,7 +216,7 @@ func (l *lines) unpackFor(ctx context.Context, fence core.Fence, own *wire.Blob,
 	}
 	switch {
 	case i.Size == 0 && common == 0:
-		return l.files.unpack(nil, fence, as)
+		return l.files.unpack(nil, 0, fence, as)
 	case i.Size == 0: // then what is for all ends the archive
 		common += bundle.End
 	}
@@ -232,5 +232,5 @@ func (l *lines) unpackFor(ctx context.Context, fence core.Fence, own *wire.Blob,
 		defer r.Close()
 		parts = append(parts, r)
 	}
-	return l.files.unpack(whileNeeded{ctx, io.MultiReader(parts...)}, fence, as)
+	return l.files.unpack(whileNeeded{ctx, io.MultiReader(parts...)}, common+i.Size, fence, as)
 }

@@ -83,7 +83,7 @@ func TestTheFilesOfALineAreTheirUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Close()
-	if err := f.unpack(r, core.Fence(9), as); err != nil {
+	if err := f.unpack(r, 0, core.Fence(9), as); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{".", "sub", "sub/in"} {

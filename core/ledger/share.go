@@ -28,9 +28,28 @@ func (s shared) of(spec *wire.Spec) *wire.Spec {
 	return spec
 }
 
-// sameWork reports whether two specs want the same, whoever has submitted them.
+// sameWork reports whether two specs want the same, whoever has submitted them and wherever
+// their results go.
 func sameWork(a, b *wire.Spec) bool {
-	return proto.Equal(a, signedLike(b, a))
+	return proto.Equal(withoutFetchPlan(a), withoutFetchPlan(signedLike(b, a)))
+}
+
+// StripFetchPlan removes from a command what members below core.FeaturesFetchPlan cannot read.
+func StripFetchPlan(c *wire.Command) {
+	if submit := c.GetSubmit(); submit != nil {
+		submit.Spec = withoutFetchPlan(submit.Spec)
+	}
+	if sc := c.GetSetSchedule().GetSchedule(); sc != nil {
+		sc.Spec = withoutFetchPlan(sc.Spec)
+	}
+}
+
+func withoutFetchPlan(spec *wire.Spec) *wire.Spec {
+	if spec.GetFetch() != nil {
+		spec = proto.CloneOf(spec)
+		spec.Fetch = nil
+	}
+	return spec
 }
 
 // sameSchedule is the same of schedules.

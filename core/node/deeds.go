@@ -18,6 +18,9 @@ func (n *Node) signed(id uint64, c *wire.Command) *wire.Command {
 	if n.ledger.Features() < core.FeaturesOwners {
 		ledger.StripRights(c)
 	}
+	if n.ledger.Features() < core.FeaturesFetchPlan {
+		ledger.StripFetchPlan(c)
+	}
 	return c
 }
 

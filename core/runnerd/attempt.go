@@ -36,6 +36,8 @@ type surroundings struct {
 	boot    string
 	nothing int // to read
 	clean   cleanThread
+	disk    diskGuard
+	inputs  sharedInputs
 	family  *family
 	cgroups *cgroups
 	started func(*wire.Started)
@@ -67,14 +69,23 @@ func (a *attempt) startTicks() uint64 {
 // run is the life of an attempt.
 func (a *attempt) run() {
 	result := &wire.Result{StartedNanos: time.Now().UnixNano(), Unlimited: unbound(a.exec, a.cgroups.limits)}
+	hasDir := a.exec.Cwd == WorkDir(a.dataDir, a.fence)
+	if hasDir {
+		a.disk.watch(a)
+	}
 	if bad := a.live(result); bad != nil {
 		result.Exit, result.Error = int32(bad.code), bad.why
 	} else {
 		a.explainFailure(result)
 	}
 	result.EndedNanos = time.Now().UnixNano()
+	if hasDir {
+		a.disk.release(a, result)
+	}
 	if err := a.sealWorkDir(); err != nil {
 		a.spool.write(2, []byte("hb: this task's directory stays open to its user: "+netutil.Reason(err).Error()+"\n"))
+	} else if hasDir && !a.exec.KeepChildren {
+		a.inputs.share(a.dataDir, a.fence)
 	}
 	printed := !a.spool.empty()
 	if printed && (result.Exit != 0 || result.Signal != 0) {

@@ -16,6 +16,8 @@
 //	elder.go    a runner process of hb 0.1 that still has tasks
 //	spool.go    the output of one attempt, in files; segments.go
 //	work.go     the directories of attempts that bring files, or leave some
+//	inputs.go   what was sent into them, kept once if it is unchanged
+//	runaway.go  stops an attempt that fills the disk
 //	clear.go    how long both are kept
 //	proc.go     processes by /proc
 //

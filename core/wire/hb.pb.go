@@ -8052,9 +8052,10 @@ type Spec struct {
 	NoTruncate bool      `protobuf:"varint,481,opt,name=no_truncate,json=noTruncate,proto3" json:"no_truncate,omitempty"` // it is held back where its output has no room, as long as somebody reads that; since feature level 5
 	// What the submitter's machine says about the submitter. Like by, it is no part of what is
 	// run. Since feature level 6.
-	Admin         bool     `protobuf:"varint,620,opt,name=admin,proto3" json:"admin,omitempty"`                             // an administrator
-	Groups        []string `protobuf:"bytes,621,rep,name=groups,proto3" json:"groups,omitempty"`                            // those of the submitter's groups that a Definition.who names
-	OwnersOnly    bool     `protobuf:"varint,622,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // its key and its end mean nothing to other users' tasks and schedules
+	Admin         bool       `protobuf:"varint,620,opt,name=admin,proto3" json:"admin,omitempty"`                             // an administrator
+	Groups        []string   `protobuf:"bytes,621,rep,name=groups,proto3" json:"groups,omitempty"`                            // those of the submitter's groups that a Definition.who names
+	OwnersOnly    bool       `protobuf:"varint,622,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // its key and its end mean nothing to other users' tasks and schedules
+	Fetch         *FetchPlan `protobuf:"bytes,970,opt,name=fetch,proto3" json:"fetch,omitempty"`                              // no part of what is run; since feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8383,6 +8384,74 @@ func (x *Spec) GetOwnersOnly() bool {
 	return false
 }
 
+func (x *Spec) GetFetch() *FetchPlan {
+	if x != nil {
+		return x.Fetch
+	}
+	return nil
+}
+
+// FetchPlan is where the submitter wants a task's results (core/fetch).
+type FetchPlan struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Paths         []string               `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"` // PATH[:TO]
+	Exclude       []string               `protobuf:"bytes,2,rep,name=exclude,proto3" json:"exclude,omitempty"`
+	SentNanos     int64                  `protobuf:"varint,3,opt,name=sent_nanos,json=sentNanos,proto3" json:"sent_nanos,omitempty"` // when the files were sent: Unix time of the submitter's machine
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FetchPlan) Reset() {
+	*x = FetchPlan{}
+	mi := &file_hb_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FetchPlan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FetchPlan) ProtoMessage() {}
+
+func (x *FetchPlan) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
+func (*FetchPlan) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *FetchPlan) GetPaths() []string {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *FetchPlan) GetExclude() []string {
+	if x != nil {
+		return x.Exclude
+	}
+	return nil
+}
+
+func (x *FetchPlan) GetSentNanos() int64 {
+	if x != nil {
+		return x.SentNanos
+	}
+	return 0
+}
+
 // Turns is how a task for all members goes over them (core/ledger, turns.go): each is drained,
 // does its steps, and is resumed.
 type Turns struct {
@@ -8397,7 +8466,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8409,7 +8478,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8422,7 +8491,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Turns) GetBare() bool {
@@ -8465,7 +8534,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8477,7 +8546,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8490,7 +8559,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Amount) GetName() string {
@@ -8520,7 +8589,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8532,7 +8601,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8545,7 +8614,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Share) GetName() string {
@@ -8583,7 +8652,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8595,7 +8664,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8608,7 +8677,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Place) GetTo() string {
@@ -8658,7 +8727,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8670,7 +8739,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8683,7 +8752,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Blob) GetId() []byte {
@@ -8714,7 +8783,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8726,7 +8795,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8739,7 +8808,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -8789,7 +8858,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8801,7 +8870,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8814,7 +8883,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -8853,7 +8922,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8865,7 +8934,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8878,7 +8947,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -8929,7 +8998,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8941,7 +9010,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8954,7 +9023,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -8996,7 +9065,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9008,7 +9077,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9021,7 +9090,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -9048,7 +9117,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9060,7 +9129,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9073,7 +9142,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -9109,7 +9178,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9121,7 +9190,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9134,7 +9203,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Result) GetExit() int32 {
@@ -9276,7 +9345,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9288,7 +9357,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9301,7 +9370,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -9431,7 +9500,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9443,7 +9512,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9456,7 +9525,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -9484,7 +9553,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9496,7 +9565,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9509,7 +9578,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -9540,7 +9609,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9552,7 +9621,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9565,7 +9634,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -9622,7 +9691,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9634,7 +9703,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9647,7 +9716,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -9759,7 +9828,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9771,7 +9840,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9784,7 +9853,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -10005,7 +10074,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10017,7 +10086,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10030,7 +10099,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -10090,7 +10159,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10102,7 +10171,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10115,7 +10184,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Lock) GetName() string {
@@ -10171,7 +10240,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10183,7 +10252,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10196,7 +10265,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -10231,7 +10300,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10243,7 +10312,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10256,7 +10325,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -10335,7 +10404,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10347,7 +10416,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10360,7 +10429,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -10411,7 +10480,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10423,7 +10492,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10436,7 +10505,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -10529,7 +10598,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10541,7 +10610,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10554,7 +10623,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -10622,7 +10691,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10634,7 +10703,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10647,7 +10716,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Task) GetId() []byte {
@@ -10859,7 +10928,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10871,7 +10940,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10884,7 +10953,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -10933,7 +11002,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10945,7 +11014,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10958,7 +11027,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -11050,7 +11119,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11062,7 +11131,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11075,7 +11144,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -11275,7 +11344,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11287,7 +11356,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11300,7 +11369,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -11431,7 +11500,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11443,7 +11512,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11456,7 +11525,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -11499,7 +11568,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11511,7 +11580,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11524,7 +11593,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -11563,7 +11632,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11575,7 +11644,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11588,7 +11657,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -11701,7 +11770,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11713,7 +11782,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11726,7 +11795,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -11763,7 +11832,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11775,7 +11844,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11788,7 +11857,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -11829,7 +11898,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11841,7 +11910,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11854,7 +11923,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -11882,7 +11951,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11894,7 +11963,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11907,7 +11976,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -11937,7 +12006,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11949,7 +12018,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11962,7 +12031,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -12014,7 +12083,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12026,7 +12095,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12039,7 +12108,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -12094,7 +12163,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12106,7 +12175,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12119,7 +12188,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -12820,7 +12889,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
-	"\x03met\x18\xb7\a \x03(\fR\x03met\"\xf1\b\n" +
+	"\x03met\x18\xb7\a \x03(\fR\x03met\"\x97\t\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -12871,7 +12940,13 @@ const file_hb_proto_rawDesc = "" +
 	"\x05admin\x18\xec\x04 \x01(\bR\x05admin\x12\x17\n" +
 	"\x06groups\x18\xed\x04 \x03(\tR\x06groups\x12 \n" +
 	"\vowners_only\x18\xee\x04 \x01(\bR\n" +
-	"ownersOnlyJ\x04\b4\x105J\x04\b5\x106\"_\n" +
+	"ownersOnly\x12$\n" +
+	"\x05fetch\x18\xca\a \x01(\v2\r.hb.FetchPlanR\x05fetchJ\x04\b4\x105J\x04\b5\x106\"Z\n" +
+	"\tFetchPlan\x12\x14\n" +
+	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x18\n" +
+	"\aexclude\x18\x02 \x03(\tR\aexclude\x12\x1d\n" +
+	"\n" +
+	"sent_nanos\x18\x03 \x01(\x03R\tsentNanos\"_\n" +
 	"\x05Turns\x12\x12\n" +
 	"\x04bare\x18\x01 \x01(\bR\x04bare\x12\x16\n" +
 	"\x06reboot\x18\x02 \x01(\bR\x06reboot\x12\x14\n" +
@@ -13222,7 +13297,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 133)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 134)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
@@ -13315,48 +13390,49 @@ var file_hb_proto_goTypes = []any{
 	(*Definition)(nil),      // 88: hb.Definition
 	(*Submit)(nil),          // 89: hb.Submit
 	(*Spec)(nil),            // 90: hb.Spec
-	(*Turns)(nil),           // 91: hb.Turns
-	(*Amount)(nil),          // 92: hb.Amount
-	(*Share)(nil),           // 93: hb.Share
-	(*Place)(nil),           // 94: hb.Place
-	(*Blob)(nil),            // 95: hb.Blob
-	(*Assign)(nil),          // 96: hb.Assign
-	(*Finish)(nil),          // 97: hb.Finish
-	(*Requeue)(nil),         // 98: hb.Requeue
-	(*Drain)(nil),           // 99: hb.Drain
-	(*Cancel)(nil),          // 100: hb.Cancel
-	(*Expire)(nil),          // 101: hb.Expire
-	(*Result)(nil),          // 102: hb.Result
-	(*Record)(nil),          // 103: hb.Record
-	(*Mark)(nil),            // 104: hb.Mark
-	(*Intent)(nil),          // 105: hb.Intent
-	(*Started)(nil),         // 106: hb.Started
-	(*Identity)(nil),        // 107: hb.Identity
-	(*Ledger)(nil),          // 108: hb.Ledger
-	(*HeldKey)(nil),         // 109: hb.HeldKey
-	(*Lock)(nil),            // 110: hb.Lock
-	(*Succession)(nil),      // 111: hb.Succession
-	(*LockSession)(nil),     // 112: hb.LockSession
-	(*Tombstone)(nil),       // 113: hb.Tombstone
-	(*Agreed)(nil),          // 114: hb.Agreed
-	(*TurnState)(nil),       // 115: hb.TurnState
-	(*Task)(nil),            // 116: hb.Task
-	(*Missing)(nil),         // 117: hb.Missing
-	(*Attempt)(nil),         // 118: hb.Attempt
-	(*ToRunner)(nil),        // 119: hb.ToRunner
-	(*FromRunner)(nil),      // 120: hb.FromRunner
-	(*RunnerHello)(nil),     // 121: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 122: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 123: hb.RunnerExec
-	(*RunnerUser)(nil),      // 124: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 125: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 126: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 127: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 128: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 129: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 130: hb.RunnerNote
-	nil,                     // 131: hb.Row.TagsEntry
-	nil,                     // 132: hb.Identity.TagsEntry
+	(*FetchPlan)(nil),       // 91: hb.FetchPlan
+	(*Turns)(nil),           // 92: hb.Turns
+	(*Amount)(nil),          // 93: hb.Amount
+	(*Share)(nil),           // 94: hb.Share
+	(*Place)(nil),           // 95: hb.Place
+	(*Blob)(nil),            // 96: hb.Blob
+	(*Assign)(nil),          // 97: hb.Assign
+	(*Finish)(nil),          // 98: hb.Finish
+	(*Requeue)(nil),         // 99: hb.Requeue
+	(*Drain)(nil),           // 100: hb.Drain
+	(*Cancel)(nil),          // 101: hb.Cancel
+	(*Expire)(nil),          // 102: hb.Expire
+	(*Result)(nil),          // 103: hb.Result
+	(*Record)(nil),          // 104: hb.Record
+	(*Mark)(nil),            // 105: hb.Mark
+	(*Intent)(nil),          // 106: hb.Intent
+	(*Started)(nil),         // 107: hb.Started
+	(*Identity)(nil),        // 108: hb.Identity
+	(*Ledger)(nil),          // 109: hb.Ledger
+	(*HeldKey)(nil),         // 110: hb.HeldKey
+	(*Lock)(nil),            // 111: hb.Lock
+	(*Succession)(nil),      // 112: hb.Succession
+	(*LockSession)(nil),     // 113: hb.LockSession
+	(*Tombstone)(nil),       // 114: hb.Tombstone
+	(*Agreed)(nil),          // 115: hb.Agreed
+	(*TurnState)(nil),       // 116: hb.TurnState
+	(*Task)(nil),            // 117: hb.Task
+	(*Missing)(nil),         // 118: hb.Missing
+	(*Attempt)(nil),         // 119: hb.Attempt
+	(*ToRunner)(nil),        // 120: hb.ToRunner
+	(*FromRunner)(nil),      // 121: hb.FromRunner
+	(*RunnerHello)(nil),     // 122: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 123: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 124: hb.RunnerExec
+	(*RunnerUser)(nil),      // 125: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 126: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 127: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 128: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 129: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 130: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 131: hb.RunnerNote
+	nil,                     // 132: hb.Row.TagsEntry
+	nil,                     // 133: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -13401,7 +13477,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	131, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	132, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 43: hb.Page.digest:type_name -> hb.Digest
 	48,  // 44: hb.Propose.command:type_name -> hb.Command
 	53,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -13412,22 +13488,22 @@ var file_hb_proto_depIdxs = []int32{
 	28,  // 50: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 51: hb.LinkCounts.back:type_name -> hb.LinkDirection
 	90,  // 52: hb.Grant.spec:type_name -> hb.Spec
-	93,  // 53: hb.Grant.has:type_name -> hb.Share
+	94,  // 53: hb.Grant.has:type_name -> hb.Share
 	90,  // 54: hb.Explain.spec:type_name -> hb.Spec
 	37,  // 55: hb.Explained.candidates:type_name -> hb.Candidate
-	102, // 56: hb.Done.result:type_name -> hb.Result
+	103, // 56: hb.Done.result:type_name -> hb.Result
 	53,  // 57: hb.Enrolled.refused:type_name -> hb.Verdict
 	48,  // 58: hb.Entry.commands:type_name -> hb.Command
 	54,  // 59: hb.Command.member_up:type_name -> hb.MemberUp
 	55,  // 60: hb.Command.member_down:type_name -> hb.MemberDown
 	89,  // 61: hb.Command.submit:type_name -> hb.Submit
-	96,  // 62: hb.Command.assign:type_name -> hb.Assign
-	97,  // 63: hb.Command.finish:type_name -> hb.Finish
-	100, // 64: hb.Command.cancel:type_name -> hb.Cancel
+	97,  // 62: hb.Command.assign:type_name -> hb.Assign
+	98,  // 63: hb.Command.finish:type_name -> hb.Finish
+	101, // 64: hb.Command.cancel:type_name -> hb.Cancel
 	85,  // 65: hb.Command.note:type_name -> hb.Note
-	98,  // 66: hb.Command.requeue:type_name -> hb.Requeue
-	101, // 67: hb.Command.expire:type_name -> hb.Expire
-	99,  // 68: hb.Command.drain:type_name -> hb.Drain
+	99,  // 66: hb.Command.requeue:type_name -> hb.Requeue
+	102, // 67: hb.Command.expire:type_name -> hb.Expire
+	100, // 68: hb.Command.drain:type_name -> hb.Drain
 	56,  // 69: hb.Command.set_voters:type_name -> hb.SetVoters
 	57,  // 70: hb.Command.set_vote:type_name -> hb.SetVote
 	59,  // 71: hb.Command.forget:type_name -> hb.Forget
@@ -13465,67 +13541,68 @@ var file_hb_proto_depIdxs = []int32{
 	81,  // 103: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
 	88,  // 104: hb.Offer.tasks:type_name -> hb.Definition
 	87,  // 105: hb.Offer.unable:type_name -> hb.Unable
-	92,  // 106: hb.Offer.has:type_name -> hb.Amount
-	92,  // 107: hb.Definition.need:type_name -> hb.Amount
+	93,  // 106: hb.Offer.has:type_name -> hb.Amount
+	93,  // 107: hb.Definition.need:type_name -> hb.Amount
 	90,  // 108: hb.Submit.spec:type_name -> hb.Spec
-	95,  // 109: hb.Spec.files:type_name -> hb.Blob
-	95,  // 110: hb.Spec.input:type_name -> hb.Blob
-	94,  // 111: hb.Spec.place:type_name -> hb.Place
-	92,  // 112: hb.Spec.need:type_name -> hb.Amount
-	92,  // 113: hb.Spec.at_most:type_name -> hb.Amount
-	95,  // 114: hb.Spec.items:type_name -> hb.Blob
-	91,  // 115: hb.Spec.turns:type_name -> hb.Turns
-	102, // 116: hb.Finish.result:type_name -> hb.Result
-	105, // 117: hb.Record.intent:type_name -> hb.Intent
-	106, // 118: hb.Record.started:type_name -> hb.Started
-	41,  // 119: hb.Record.ended:type_name -> hb.Done
-	104, // 120: hb.Record.mark:type_name -> hb.Mark
-	30,  // 121: hb.Intent.grant:type_name -> hb.Grant
-	132, // 122: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	114, // 123: hb.Ledger.members:type_name -> hb.Agreed
-	116, // 124: hb.Ledger.tasks:type_name -> hb.Task
-	113, // 125: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	71,  // 126: hb.Ledger.schedules:type_name -> hb.Schedule
-	83,  // 127: hb.Ledger.tokens:type_name -> hb.JoinToken
-	84,  // 128: hb.Ledger.credentials:type_name -> hb.Credential
-	82,  // 129: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	110, // 130: hb.Ledger.locks:type_name -> hb.Lock
-	51,  // 131: hb.Ledger.values:type_name -> hb.Value
-	50,  // 132: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 133: hb.Ledger.health:type_name -> hb.Health
-	109, // 134: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	112, // 135: hb.Lock.sessions:type_name -> hb.LockSession
-	111, // 136: hb.Lock.succession:type_name -> hb.Succession
-	63,  // 137: hb.Lock.move:type_name -> hb.MoveLock
-	61,  // 138: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 139: hb.Agreed.row:type_name -> hb.Row
-	86,  // 140: hb.Agreed.offer:type_name -> hb.Offer
-	115, // 141: hb.Agreed.turn_state:type_name -> hb.TurnState
-	90,  // 142: hb.Task.spec:type_name -> hb.Spec
-	118, // 143: hb.Task.attempts:type_name -> hb.Attempt
-	102, // 144: hb.Task.result:type_name -> hb.Result
-	117, // 145: hb.Task.missing:type_name -> hb.Missing
-	102, // 146: hb.Attempt.result:type_name -> hb.Result
-	93,  // 147: hb.Attempt.has:type_name -> hb.Share
-	121, // 148: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	122, // 149: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	123, // 150: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	126, // 151: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	127, // 152: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	128, // 153: hb.ToRunner.read:type_name -> hb.RunnerRead
-	121, // 154: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	106, // 155: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 156: hb.FromRunner.ended:type_name -> hb.Done
-	129, // 157: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	130, // 158: hb.FromRunner.note:type_name -> hb.RunnerNote
-	106, // 159: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	124, // 160: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	125, // 161: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	162, // [162:162] is the sub-list for method output_type
-	162, // [162:162] is the sub-list for method input_type
-	162, // [162:162] is the sub-list for extension type_name
-	162, // [162:162] is the sub-list for extension extendee
-	0,   // [0:162] is the sub-list for field type_name
+	96,  // 109: hb.Spec.files:type_name -> hb.Blob
+	96,  // 110: hb.Spec.input:type_name -> hb.Blob
+	95,  // 111: hb.Spec.place:type_name -> hb.Place
+	93,  // 112: hb.Spec.need:type_name -> hb.Amount
+	93,  // 113: hb.Spec.at_most:type_name -> hb.Amount
+	96,  // 114: hb.Spec.items:type_name -> hb.Blob
+	92,  // 115: hb.Spec.turns:type_name -> hb.Turns
+	91,  // 116: hb.Spec.fetch:type_name -> hb.FetchPlan
+	103, // 117: hb.Finish.result:type_name -> hb.Result
+	106, // 118: hb.Record.intent:type_name -> hb.Intent
+	107, // 119: hb.Record.started:type_name -> hb.Started
+	41,  // 120: hb.Record.ended:type_name -> hb.Done
+	105, // 121: hb.Record.mark:type_name -> hb.Mark
+	30,  // 122: hb.Intent.grant:type_name -> hb.Grant
+	133, // 123: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	115, // 124: hb.Ledger.members:type_name -> hb.Agreed
+	117, // 125: hb.Ledger.tasks:type_name -> hb.Task
+	114, // 126: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	71,  // 127: hb.Ledger.schedules:type_name -> hb.Schedule
+	83,  // 128: hb.Ledger.tokens:type_name -> hb.JoinToken
+	84,  // 129: hb.Ledger.credentials:type_name -> hb.Credential
+	82,  // 130: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	111, // 131: hb.Ledger.locks:type_name -> hb.Lock
+	51,  // 132: hb.Ledger.values:type_name -> hb.Value
+	50,  // 133: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 134: hb.Ledger.health:type_name -> hb.Health
+	110, // 135: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	113, // 136: hb.Lock.sessions:type_name -> hb.LockSession
+	112, // 137: hb.Lock.succession:type_name -> hb.Succession
+	63,  // 138: hb.Lock.move:type_name -> hb.MoveLock
+	61,  // 139: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 140: hb.Agreed.row:type_name -> hb.Row
+	86,  // 141: hb.Agreed.offer:type_name -> hb.Offer
+	116, // 142: hb.Agreed.turn_state:type_name -> hb.TurnState
+	90,  // 143: hb.Task.spec:type_name -> hb.Spec
+	119, // 144: hb.Task.attempts:type_name -> hb.Attempt
+	103, // 145: hb.Task.result:type_name -> hb.Result
+	118, // 146: hb.Task.missing:type_name -> hb.Missing
+	103, // 147: hb.Attempt.result:type_name -> hb.Result
+	94,  // 148: hb.Attempt.has:type_name -> hb.Share
+	122, // 149: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	123, // 150: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	124, // 151: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	127, // 152: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	128, // 153: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	129, // 154: hb.ToRunner.read:type_name -> hb.RunnerRead
+	122, // 155: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	107, // 156: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 157: hb.FromRunner.ended:type_name -> hb.Done
+	130, // 158: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	131, // 159: hb.FromRunner.note:type_name -> hb.RunnerNote
+	107, // 160: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	125, // 161: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	126, // 162: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	163, // [163:163] is the sub-list for method output_type
+	163, // [163:163] is the sub-list for method input_type
+	163, // [163:163] is the sub-list for extension type_name
+	163, // [163:163] is the sub-list for extension extendee
+	0,   // [0:163] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -13608,7 +13685,7 @@ func file_hb_proto_init() {
 		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
 	}
-	file_hb_proto_msgTypes[103].OneofWrappers = []any{
+	file_hb_proto_msgTypes[104].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -13617,7 +13694,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[119].OneofWrappers = []any{
+	file_hb_proto_msgTypes[120].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -13630,7 +13707,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[120].OneofWrappers = []any{
+	file_hb_proto_msgTypes[121].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -13645,7 +13722,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   133,
+			NumMessages:   134,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

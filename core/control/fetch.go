@@ -1,0 +1,60 @@
+package control
+
+import (
+	"net/url"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/bundle"
+	"hb/core/fetch"
+	"hb/core/wire"
+)
+
+func fetchPlanOf(p *wire.FetchPlan) *api.FetchPlan {
+	if p == nil {
+		return nil
+	}
+	return &api.FetchPlan{Paths: list(p.Paths), Exclude: list(p.Exclude), Sent: wallTime(p.SentNanos)}
+}
+
+func fetchPlanFrom(p *api.FetchPlan) (*wire.FetchPlan, *core.Fault) {
+	if p == nil {
+		return nil, nil
+	}
+	for _, word := range p.Paths {
+		if _, err := fetch.ParseRule(word); err != nil {
+			return nil, faultOf(err)
+		}
+	}
+	for _, pattern := range p.Exclude {
+		if err := bundle.CheckPattern(pattern); err != nil {
+			return nil, faultOf(err)
+		}
+	}
+	out := &wire.FetchPlan{Paths: p.Paths, Exclude: p.Exclude}
+	if p.Sent != nil {
+		out.SentNanos = p.Sent.UnixNano()
+	}
+	return out, nil
+}
+
+// FileQuery selects what is fetched of a task's directory.
+type FileQuery struct {
+	Path string // empty: all of it
+	bundle.Filter
+	Skip bool // as in bundle.Results
+}
+
+// ParseFileQuery reads the query of GET /v1/tasks/{id}/files, which members also send each other.
+func ParseFileQuery(v url.Values) FileQuery {
+	return FileQuery{v.Get("path"), bundle.Filter{Pattern: v.Get("match"), Exclude: v["exclude"]}, v.Get("skip") == "true"}
+}
+
+// Encode returns the query that ParseFileQuery reads.
+func (q FileQuery) Encode() string {
+	v := url.Values{"path": {q.Path}, "match": {q.Pattern}, "exclude": q.Exclude}
+	if q.Skip {
+		v.Set("skip", "true")
+	}
+	return v.Encode()
+}

@@ -1,0 +1,237 @@
+package fetch
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core"
+	"hb/core/bundle"
+	"hb/core/replace"
+)
+
+// arrival is a file or link that is about to get its name.
+type arrival struct {
+	*transfer
+	entry  *bundle.Entry
+	name   string // below the transfer's top
+	source string // in the task's directory
+	dir    *os.Root
+	file   *replace.File // nil for a symbolic link
+}
+
+func (a *arrival) discard() {
+	if a.file != nil {
+		a.file.Discard()
+	}
+	_ = a.dir.Close() // finish syncs it
+}
+
+// receive writes an entry beside its place. It returns only errors that end the transfer.
+func (x *transfer) receive(e *bundle.Entry, name, source string) error {
+	dir, err := x.top.OpenRoot(path.Dir(name))
+	if err != nil {
+		x.fail(unwritable(x.shown(name), err))
+		return nil
+	}
+	a := &arrival{transfer: x, entry: e, name: name, source: source, dir: dir}
+	var done bool
+	switch {
+	case e.SameAs != "":
+		done, err = a.hardLink()
+	case e.Mode.IsRegular():
+		if a.file, err = replace.Create(dir, path.Base(name), x.shown(name), e.Mode.Perm()); err != nil {
+			break
+		}
+		if err := e.Save(a.file.File); err != nil { // the stream, or the disk
+			a.discard()
+			return err
+		}
+	}
+	if err != nil {
+		x.fail(err)
+	}
+	if err != nil || done {
+		a.discard()
+		return nil
+	}
+	x.held = a
+	return nil
+}
+
+// release commits the entry that was received last, in the background.
+func (x *transfer) release() {
+	a := x.held
+	if a == nil {
+		return
+	}
+	x.held = nil
+	x.slots <- struct{}{}
+	x.commits.Go(func() {
+		defer func() { <-x.slots }()
+		defer a.discard()
+		if err := a.commit(); err != nil {
+			x.fail(err)
+		}
+	})
+}
+
+// hardLink gives an earlier file of the bundle a second name, and reports true. If that name is
+// taken, it starts a copy instead, which is judged like any other file.
+func (a *arrival) hardLink() (done bool, err error) {
+	a.commits.Wait()
+	first, err := a.relative(a.entry.SameAs)
+	if err != nil || !a.here[first] {
+		return false, core.Faultf(core.CodeBadInput, "%s is a hard link to %s, which was not fetched", a.source, a.entry.SameAs).WithHint("fetch it by its name")
+	}
+	if a.top.Link(first, a.name) == nil {
+		return true, nil
+	}
+	from, err := a.top.Open(first)
+	if err != nil {
+		return false, unwritable(a.shown(a.name), err)
+	}
+	defer func() { _ = from.Close() }() // nothing was written
+	if a.file, err = replace.Create(a.dir, path.Base(a.name), a.shown(a.name), a.entry.Mode.Perm()); err != nil {
+		return false, err
+	}
+	if _, err := io.Copy(a.file.File, from); err != nil {
+		return false, unwritable(a.shown(a.name), err)
+	}
+	return false, nil
+}
+
+// commit puts the entry into its place, unless another result or a file of the user's is there
+// that has to stay.
+func (a *arrival) commit() error {
+	base, shown := path.Base(a.name), a.shown(a.name)
+	dir, err := a.dir.Stat(".")
+	if err != nil {
+		return unwritable(shown, err)
+	}
+	stat := dir.Sys().(*syscall.Stat_t)
+	at, me := place{uint64(stat.Dev), stat.Ino, base}, author{a.result.Task, a.source}
+	earlier, unlock := a.lock(at)
+	defer unlock()
+	old, err := a.dir.Lstat(base)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return unwritable(shown, err)
+	}
+	todo, why, same := overwrite, "", old != nil && a.equals(old)
+	switch {
+	case same && (earlier != author{} || a.file == nil || !a.entry.Modified.After(old.ModTime())):
+		todo = keep // make(1) needs a newer time, even with the same contents
+	case same, old == nil:
+	case earlier != author{} && earlier != me:
+		return core.Faultf(core.CodeBadInput, "%s is not fetched: %s already has %s of task %s", a.source, shown, earlier.path, earlier.task).
+			WithHint("--fetch PATH:TO gives each result a place of its own")
+	default:
+		todo, why = a.conflict(old).decide()
+	}
+	if todo == keep && !same && a.Force {
+		todo, why = backUp, "--force"
+	}
+	switch {
+	case todo == keep && !same:
+		a.notify("kept %s: %s (hb fetch --force replaces it)", shown, why)
+		return nil
+	case todo == keep:
+	case a.file == nil:
+		err = a.symlink(old, todo, why)
+	default:
+		err = a.replace(todo, why)
+	}
+	if err == nil {
+		a.record(at, cmp.Or(earlier, me))
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.here[a.name] = a.file != nil
+	}
+	return err
+}
+
+func (a *arrival) equals(old fs.FileInfo) bool {
+	if a.file == nil {
+		target, err := a.dir.Readlink(path.Base(a.name))
+		return err == nil && target == a.entry.Link
+	}
+	return old.Mode().IsRegular() && replace.Equal(a.file.File, a.dir, path.Base(a.name))
+}
+
+func (a *arrival) conflict(old fs.FileInfo) conflict {
+	e, r := a.entry, a.result
+	changed := time.Unix(old.Sys().(*syscall.Stat_t).Ctim.Unix()) // which mv and cp -p do not keep
+	return conflict{
+		origin: e.Origin, modified: e.Modified, sent: e.Sent, partial: r.Partial,
+		old:      r.HasInputs && e.Modified.Before(r.Started.Add(-fileClockLag)),
+		samePath: filepath.Clean(a.shown(a.name)) == a.source || a.target.To == a.target.Path,
+		sameSize: old.Size() == e.Size(), localModified: old.ModTime(), localTouched: changed.After(r.Submitted),
+	}
+}
+
+// fileClockLag is how far the kernel's clock for files may be behind the real one.
+const fileClockLag = 10 * time.Millisecond
+
+func (a *arrival) replace(todo action, why string) error {
+	_ = setTime(a.dir, filepath.Base(a.file.Name()), a.entry.Modified) // some file systems keep no such time
+	var options replace.Options
+	if todo == backUp {
+		options.Backup = replace.NumberedBackup
+	}
+	result, err := a.file.Commit(options)
+	if result.Backup != "" {
+		a.notify("replaced %s, and kept the old file as %s: %s", a.shown(a.name), result.Backup, why)
+	}
+	if len(result.Lost) > 0 {
+		a.notify("replaced %s, but could not keep %s", a.shown(a.name), strings.Join(result.Lost, ", "))
+	}
+	return err
+}
+
+// symlink makes a symbolic link. It replaces only another link.
+func (a *arrival) symlink(old fs.FileInfo, todo action, why string) error {
+	base, shown, target := path.Base(a.name), a.shown(a.name), a.entry.Link
+	if top, err := os.Lstat(a.topPath); bundle.LeadsOut(a.name, target) && (err != nil || !top.IsDir()) {
+		return core.Faultf(core.CodeBadInput, "%s is a link, so the link %s in it would lead elsewhere than it did for the task", a.topPath, a.name).
+			WithHint("fetch into an empty directory: --to DIR")
+	}
+	if old != nil {
+		was, err := a.dir.Readlink(base)
+		if err != nil {
+			return core.Faultf(core.CodeBadInput, "%s exists, and hb does not replace it by a link to %s", shown, target)
+		}
+		if err := a.dir.Remove(base); err != nil {
+			return unwritable(shown, err)
+		}
+		if todo == backUp {
+			a.notify("replaced %s, which was a link to %s: %s", shown, was, why)
+		}
+	}
+	if err := a.dir.Symlink(target, base); err != nil {
+		return unwritable(shown, err)
+	}
+	_ = setTime(a.dir, base, a.entry.Modified) // some file systems keep no such time
+	return nil
+}
+
+// setTime sets the time of modification of a file or link.
+func setTime(dir *os.Root, name string, modified time.Time) error {
+	at, err := unix.TimeToTimespec(modified)
+	if err != nil {
+		return err
+	}
+	parent, err := dir.Open(".")
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.UtimesNanoAt(int(parent.Fd()), name, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW), parent.Close())
+}

@@ -1,0 +1,52 @@
+package fetch
+
+import (
+	"time"
+
+	"hb/core/bundle"
+)
+
+// conflict describes a result, and a file here with other contents that it would replace.
+type conflict struct {
+	origin   bundle.Origin
+	modified time.Time // of the result
+	sent     time.Time // of a changed input: the time that it was sent with
+	partial  bool      // the task has not succeeded
+	old      bool      // the result is older than its attempt, which had inputs
+
+	samePath      bool // the file here is where the input came from, as far as its name tells
+	sameSize      bool
+	localModified time.Time
+	localTouched  bool // the file here has changed since the task was submitted
+}
+
+// action is what happens to the file here.
+type action int
+
+const (
+	overwrite action = iota
+	backUp           // it is replaced, and kept under another name
+	keep             // the result is not written
+)
+
+// decide returns what to do about a conflict, and the reason for the user.
+func (c conflict) decide() (action, string) {
+	newer := c.localModified.After(c.modified)
+	switch {
+	case c.origin == bundle.Unchanged && c.sameSize && c.localModified.Equal(c.modified):
+		return backUp, "its contents differ, although its size and time do not"
+	case c.origin == bundle.Unchanged && (c.samePath || c.localTouched):
+		return keep, "the task has not changed the copy that it was sent"
+	case c.origin == bundle.Unknown && c.old && newer:
+		return keep, "it is newer than the copy that the task seems to have been sent"
+	case c.partial && newer:
+		return keep, "it is newer than the copy of a task that has not succeeded"
+	case c.partial:
+		return backUp, "the new one may be incomplete"
+	case c.origin == bundle.Unchanged, c.origin == bundle.Unknown && c.old:
+		return backUp, "the new one is a copy of what was sent"
+	case c.localTouched, c.origin == bundle.Changed && c.samePath && !c.localModified.Equal(c.sent):
+		return backUp, "it has changed here since the task was submitted"
+	}
+	return overwrite, ""
+}

@@ -1,0 +1,15 @@
+// Package fetch brings what tasks have left in their directories to the user's machine.
+//
+//	plan.go      where each result goes; pure
+//	decide.go    whether it may replace the file that is there; pure
+//	session.go   one run of a command that fetches: asks for results, and tells the user
+//	transfer.go  one bundle, on its way into the file system
+//	arrival.go   one file of it
+//
+// A Plan is what --fetch and --exclude say. It is stored with the task, so that a later fetch,
+// or that of a retry, finds the same places.
+//
+// Each file replaces the old one by package replace. Symbolic links are followed in the
+// destination that the user has typed, and never below it. A file that cannot be had or written
+// does not keep the others from arriving.
+package fetch

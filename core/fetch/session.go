@@ -1,0 +1,137 @@
+package fetch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"hb/core"
+	"hb/core/bundle"
+)
+
+// Source opens the bundle of a path in a task's directory. It may apply the filter, which saves
+// bytes on the way. A fault with core.CodeUnheard says that there is no such file, or no directory.
+type Source func(ctx context.Context, task, path string, filter bundle.Filter) (io.ReadCloser, error)
+
+// Result describes the task, or the element, whose files are fetched.
+type Result struct {
+	Task      string // ID or ID.N
+	Partial   bool   // it has not succeeded
+	HasInputs bool   // files were sent with it
+	// Submitted is when the task, or the one that it retries, was submitted; Started when its last
+	// attempt began, by its member's clock.
+	Submitted, Started time.Time
+}
+
+// Session fetches results, and remembers where it has put them, so that none replaces another.
+// Its methods may be called concurrently.
+type Session struct {
+	Source  Source
+	Exclude []string
+	Stdout  io.Writer
+	// Force replaces the files here that would be kept, with a backup.
+	Force bool
+	// Notify gets a sentence about each file that was kept, backed up, or has lost an attribute.
+	// It is called by one goroutine at a time.
+	Notify func(string)
+
+	mu      sync.Mutex // guards written, and is held during Notify
+	written map[place]author
+	seed    maphash.Seed
+	locks   [64]sync.Mutex // by place: held while a file is compared and replaced
+	stdout  sync.Mutex
+}
+
+// place names a file by its directory's identity, whatever links lead there.
+type place struct {
+	device, inode uint64
+	name          string
+}
+
+// author is the file of a task that has arrived at a place.
+type author struct{ task, path string }
+
+// Incomplete says that some files of a target have not arrived, while the others have.
+type Incomplete struct{ Faults []error }
+
+// Error returns the first reason.
+func (e *Incomplete) Error() string { return e.Faults[0].Error() }
+
+// Unwrap returns the reason for each file.
+func (e *Incomplete) Unwrap() []error { return e.Faults }
+
+// Fetch brings one target of a result here. It may be called again after an error.
+func (s *Session) Fetch(ctx context.Context, r Result, t Target) error {
+	first := s.fetch(ctx, r, t)
+	if !isAbsent(first) {
+		return first
+	}
+	for _, other := range t.Else {
+		if err := s.fetch(ctx, r, other); !isAbsent(err) {
+			return err
+		}
+	}
+	if fault, _ := errors.AsType[*core.Fault](first); t.Path != "." {
+		return &core.Fault{Code: fault.Code, Message: t.Path + ": " + fault.Message, Hint: fault.Hint}
+	}
+	return first
+}
+
+func isAbsent(err error) bool {
+	fault, is := err.(*core.Fault)
+	return is && fault.Code == core.CodeUnheard
+}
+
+func (s *Session) fetch(ctx context.Context, r Result, t Target) (err error) {
+	filter := bundle.Filter{Pattern: t.Pattern, Exclude: s.Exclude}
+	if t.Printed() {
+		s.stdout.Lock()
+		defer s.stdout.Unlock()
+	}
+	body, err := s.Source(ctx, r.Task, t.Path, filter)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = body.Close() }() // nothing was written
+	x := &transfer{Session: s, result: r, target: t, filter: &filter}
+	if err := x.run(body); err != nil {
+		return err
+	}
+	if t.Pattern != "" && !x.matched {
+		return core.Faultf(core.CodeUnheard, "nothing matches %s", filepath.Clean(t.Pattern))
+	}
+	return nil
+}
+
+func (s *Session) notify(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.Notify != nil {
+		s.Notify(fmt.Sprintf(format, args...))
+	}
+}
+
+// lock locks a place until unlock is called, and returns who has written there, if anybody.
+func (s *Session) lock(p place) (earlier author, unlock func()) {
+	s.mu.Lock()
+	if s.written == nil {
+		s.written, s.seed = map[place]author{}, maphash.MakeSeed()
+	}
+	lock := &s.locks[maphash.Comparable(s.seed, p)%uint64(len(s.locks))]
+	s.mu.Unlock()
+	lock.Lock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.written[p], lock.Unlock
+}
+
+func (s *Session) record(p place, a author) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.written[p] = a
+}

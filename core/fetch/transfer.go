@@ -1,0 +1,291 @@
+package fetch
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"hb/core"
+	"hb/core/bundle"
+	"hb/core/replace"
+)
+
+// maxCommits is how many files of one transfer are synced at a time. A file system serves
+// concurrent syncs with one write to its journal.
+const maxCommits = 32
+
+// transfer writes one bundle to its target. Names in it are relative to top.
+type transfer struct {
+	*Session
+	result  Result
+	target  Target
+	filter  *bundle.Filter
+	matched bool
+
+	top     *os.Root
+	topPath string
+	dirs    map[string]*directory // those that the bundle has named, or that files need
+	opened  []*directory          // those that exist here, parents first
+
+	held    *arrival // written, but not yet known to be whole
+	slots   chan struct{}
+	commits sync.WaitGroup
+
+	mu     sync.Mutex
+	faults []error
+	here   map[string]bool // files that have the contents of their entries
+}
+
+// directory is one at the target or below it.
+type directory struct {
+	name     string
+	mode     fs.FileMode // from the bundle
+	modified time.Time   // from the bundle; zero: it has no entry
+	ready    bool
+	failed   bool
+	created  bool
+	restore  *fs.FileMode // its mode before it was made writable
+}
+
+func (x *transfer) run(body io.Reader) error {
+	x.dirs, x.here, x.slots = map[string]*directory{}, map[string]bool{}, make(chan struct{}, maxCommits)
+	err := bundle.Walk(body, x.entry)
+	if err == nil {
+		x.release()
+	} else if x.held != nil {
+		x.held.discard()
+	}
+	x.commits.Wait()
+	x.finish()
+	switch {
+	case err != nil:
+		return err
+	case len(x.faults) > 0:
+		return &Incomplete{x.faults}
+	}
+	return nil
+}
+
+func (x *transfer) fail(err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.faults = append(x.faults, err)
+}
+
+// relative returns an entry's name below the target, which is "." for the target itself.
+func (x *transfer) relative(name string) (string, error) {
+	base := path.Base(x.target.Path)
+	rest, below := strings.CutPrefix(name+"/", base+"/")
+	switch {
+	case base == ".":
+		return name, nil
+	case !below:
+		return "", core.Faultf(core.CodeBadInput, "the member has sent %s instead of %s", name, base)
+	}
+	return path.Clean(rest), nil
+}
+
+func (x *transfer) entry(e *bundle.Entry) error {
+	x.release()
+	if e.Skipped != "" {
+		x.matched = true
+		x.fail(core.Faultf(core.CodeBadInput, "%s", e.Skipped))
+		return nil
+	}
+	name, err := x.relative(e.Name)
+	if err != nil {
+		return err
+	}
+	if e.Mode.IsDir() && x.dirs[name] == nil {
+		x.dirs[name] = &directory{name: name, mode: e.Mode, modified: e.Modified}
+	}
+	if takes, _ := x.filter.Takes(x.target.Path, path.Join(x.target.Path, name)); !takes {
+		return nil
+	}
+	x.matched = true
+	switch {
+	case x.target.Printed():
+		return e.Print(x.Stdout)
+	case name == "." && !e.Mode.IsDir():
+		return x.onlyFile(e)
+	case x.top == nil:
+		if err := x.openTop(x.target.To, true); err != nil {
+			return err
+		}
+	}
+	if e.Mode.IsDir() {
+		x.makeDir(name)
+	} else if x.makeDir(path.Dir(name)) {
+		return x.receive(e, name, path.Join(x.target.Path, name))
+	}
+	return nil
+}
+
+// onlyFile receives a target that is a file. It goes into a directory that has its name.
+func (x *transfer) onlyFile(e *bundle.Entry) error {
+	if x.top != nil || !e.Mode.IsRegular() || e.SameAs != "" {
+		return core.Faultf(core.CodeBadInput, "%s is neither a file nor a directory", x.target.Path)
+	}
+	to := x.target.To
+	if info, err := os.Stat(to); err == nil && info.IsDir() {
+		to += "/" + path.Base(x.target.Path)
+	}
+	to, err := followLink(to)
+	if err != nil {
+		return err
+	}
+	dir, name := filepath.Split(to)
+	if err := x.openTop(cmp.Or(dir, "."), false); err != nil {
+		return err
+	}
+	return x.receive(e, name, x.target.Path)
+}
+
+// followLink returns the path of the file that a destination means.
+func followLink(to string) (string, error) {
+	info, err := os.Stat(to) // the kernel refuses links that it protects from
+	if err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+		return "", core.Faultf(core.CodeUsage, "%s exists, but is not a file", to).WithHint("write - instead of that name, and hb prints the file")
+	}
+	if link, absent := os.Lstat(to); absent != nil || link.Mode().Type() != fs.ModeSymlink {
+		return to, nil
+	}
+	if err != nil {
+		return "", core.Faultf(core.CodeIO, "%s is a link that cannot be followed: %v", to, cause(err))
+	}
+	target, err := filepath.EvalSymlinks(to)
+	if err != nil {
+		return "", unwritable(to, err)
+	}
+	if again, err := os.Lstat(target); err != nil || !os.SameFile(info, again) {
+		return "", core.Faultf(core.CodeIO, "%s was replaced while hb opened it", to)
+	}
+	return target, nil
+}
+
+// openTop opens the directory that the user has typed, and creates it if needed. Fetched says
+// that it is the result itself, and does not only hold it.
+func (x *transfer) openTop(dir string, fetched bool) (err error) {
+	d := cmp.Or(x.dirs["."], &directory{name: ".", mode: 0o777})
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		parent, _ := filepath.Split(strings.TrimRight(dir, "/"))
+		if err := os.MkdirAll(cmp.Or(parent, "."), 0o777); err != nil {
+			return unwritable(dir, err)
+		}
+		err := os.Mkdir(dir, d.mode.Perm()|0o700)
+		if d.created = err == nil; err != nil && !errors.Is(err, fs.ErrExist) {
+			return unwritable(dir, err)
+		}
+	}
+	if x.top, err = os.OpenRoot(dir); err != nil {
+		return unwritable(dir, err)
+	}
+	x.topPath, x.dirs["."], x.opened, d.ready = dir, d, append(x.opened, d), true
+	if info, err := x.top.Stat("."); err == nil && fetched && !d.modified.IsZero() {
+		x.makeWritable(d, info)
+	}
+	return nil
+}
+
+// makeWritable opens a directory that an earlier fetch has left read-only, until finish.
+func (x *transfer) makeWritable(d *directory, info fs.FileInfo) {
+	if info.Mode()&0o700 != 0o700 && d.mode&0o200 == 0 && x.top.Chmod(d.name, info.Mode()|0o700) == nil {
+		d.restore = new(info.Mode())
+	}
+}
+
+// makeDir reports whether a directory exists or could be made, with no link on the way to it.
+func (x *transfer) makeDir(name string) bool {
+	d := x.dirs[name]
+	if d == nil {
+		d = &directory{name: name, mode: 0o777}
+		x.dirs[name] = d
+	}
+	if d.ready || d.failed || !x.makeDir(path.Dir(name)) {
+		return d.ready
+	}
+	err := x.top.Mkdir(name, d.mode.Perm()|0o700)
+	if d.created = err == nil; err != nil {
+		switch info, absent := x.top.Lstat(name); {
+		case absent != nil:
+			err = unwritable(x.shown(name), err)
+		case info.IsDir():
+			err = nil
+			x.makeWritable(d, info)
+		case info.Mode().Type() == fs.ModeSymlink:
+			err = core.Faultf(core.CodeBadInput, "%s is a link, which hb follows only if you name it", x.shown(name)).
+				WithHint("--fetch %s", path.Join(x.target.Path, name))
+		default:
+			err = core.Faultf(core.CodeBadInput, "%s exists, but is not a directory", x.shown(name))
+		}
+	}
+	if d.ready, d.failed = err == nil, err != nil; d.failed {
+		x.fail(err)
+		return false
+	}
+	x.opened = append(x.opened, d)
+	return true
+}
+
+func (x *transfer) shown(name string) string { return filepath.Join(x.topPath, name) }
+
+// finish syncs the directories, and gives the new ones their modes and times.
+func (x *transfer) finish() {
+	for _, d := range slices.Backward(x.opened) {
+		if err := x.finishDir(d); err != nil {
+			x.fail(unwritable(x.shown(d.name), err))
+		}
+	}
+	if x.top != nil {
+		_ = x.top.Close() // it is synced
+	}
+}
+
+func (x *transfer) finishDir(d *directory) (err error) {
+	dir, err := x.top.OpenRoot(d.name)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	if err := replace.SyncDir(dir); err != nil {
+		return err
+	}
+	if d.restore != nil {
+		return dir.Chmod(".", *d.restore)
+	}
+	if !d.created || d.modified.IsZero() {
+		return nil
+	}
+	info, err := dir.Stat(".")
+	if err != nil {
+		return err
+	}
+	_ = dir.Chtimes(".", d.modified, d.modified) // some file systems keep no such time
+	if mode := info.Mode()&^0o700 | d.mode&(0o700|fs.ModeSticky); mode != info.Mode() {
+		return dir.Chmod(".", mode)
+	}
+	return nil
+}
+
+func unwritable(path string, err error) *core.Fault {
+	return core.Faultf(core.CodeIO, "cannot write %s: %v", path, cause(err))
+}
+
+// cause strips the paths from an error.
+func cause(err error) error {
+	if e, is := errors.AsType[*fs.PathError](err); is {
+		return e.Err
+	}
+	if e, is := errors.AsType[*os.LinkError](err); is {
+		return e.Err
+	}
+	return err
+}
