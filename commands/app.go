@@ -11,6 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/cmdline"
+	"hb/commands/console"
 	"hb/commands/doctor"
 	"hb/commands/render"
 	"hb/core"
@@ -152,37 +154,37 @@ func Main(version string, args []string) int {
 }
 
 func run(app *cli.App, args []string) int {
-	line, err := arrange(app, args)
-	if err != nil || len(line.path) == 0 { // what is said then may be about any command
+	line, err := cmdline.Arrange(app, args)
+	if err != nil || len(line.Path) == 0 { // what is said then may be about any command
 		app = whole(app)
-		line, err = arrange(app, args)
+		line, err = cmdline.Arrange(app, args)
 	}
 	if err != nil {
-		return checkCode(line, app.Writer, err, report(app.ErrWriter, err, false))
+		return checkCode(line, app.Writer, err, console.Report(app.ErrWriter, err, false))
 	}
 	quiet := false
 	switch {
-	case line.version:
+	case line.Version:
 		err = printVersion(app.Writer, app.Version)
-	case line.shortHelp:
-		err = printShortHelp(checked{app.Writer}, app, line.path)
-	case line.help:
-		err = printHelp(checked{app.Writer}, app, line.path)
-	case len(line.path) == 0:
+	case line.ShortHelp:
+		err = printShortHelp(console.Checked(app.Writer), app, line.Path)
+	case line.Help:
+		err = printHelp(console.Checked(app.Writer), app, line.Path)
+	case len(line.Path) == 0:
 		printHelp(app.ErrWriter, app, nil)
 		return int(core.CodeUsage)
 	default:
-		quiet = isQuiet(line.args)
-		for _, warning := range line.warnings {
+		quiet = isQuiet(line.Args)
+		for _, warning := range line.Warnings {
 			if !quiet {
 				fmt.Fprintln(app.ErrWriter, "hb:", render.Safe(warning))
 			}
 		}
-		err = app.RunContext(context.Background(), line.args)
+		err = app.RunContext(context.Background(), line.Args)
 	}
-	code := checkCode(line, app.Writer, err, report(app.ErrWriter, err, quiet))
-	if errors.As(err, new(interrupted)) {
-		raiseInterrupt()
+	code := checkCode(line, app.Writer, err, console.Report(app.ErrWriter, err, quiet))
+	if errors.As(err, new(console.Interrupted)) {
+		console.RaiseInterrupt()
 	}
 	return code
 }
@@ -200,6 +202,6 @@ func isQuiet(args []string) bool {
 }
 
 func printVersion(w io.Writer, version string) error {
-	_, err := io.WriteString(checked{w}, "hb "+version+"\n")
+	_, err := io.WriteString(console.Checked(w), "hb "+version+"\n")
 	return err
 }

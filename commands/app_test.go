@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"hb/commands/cmdline"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -38,13 +40,13 @@ func FuzzArrangeWithFewCommands(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, line string) {
 		words := append([]string{"hb"}, strings.Fields(line)...)
-		few, err := arrange(appWith("", func(name string) bool { return slices.Contains(words[1:], name) }), words)
-		if err != nil || len(few.path) == 0 {
+		few, err := cmdline.Arrange(appWith("", func(name string) bool { return slices.Contains(words[1:], name) }), words)
+		if err != nil || len(few.Path) == 0 {
 			return // it is arranged again
 		}
-		all, err := arrange(App(""), words)
-		if err != nil || !slices.Equal(few.args, all.args) || !slices.EqualFunc(few.path, all.path, func(a, b *cli.Command) bool { return a.Name == b.Name }) {
-			t.Errorf("%q: %q with few, %q with all: %v", line, few.args, all.args, err)
+		all, err := cmdline.Arrange(App(""), words)
+		if err != nil || !slices.Equal(few.Args, all.Args) || !slices.EqualFunc(few.Path, all.Path, func(a, b *cli.Command) bool { return a.Name == b.Name }) {
+			t.Errorf("%q: %q with few, %q with all: %v", line, few.Args, all.Args, err)
 		}
 	})
 }

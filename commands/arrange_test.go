@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"hb/commands/cmdline"
+	"hb/commands/console"
+	"hb/commands/render"
 	"hb/core"
 )
 
@@ -37,11 +40,11 @@ func TestFlagsComeBeforeArgumentsWhereverTheyStood(t *testing.T) {
 		"members members":                    "hb members -- members",
 		"submit --wait --time-limit 5s -- x": "hb submit --wait --time-limit=5s -- -- x",
 	} {
-		got, err := arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
+		got, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
 		if err != nil {
 			t.Errorf("%q: %v", line, err)
-		} else if strings.Join(got.args, " ") != want {
-			t.Errorf("%q became %q, want %q", line, strings.Join(got.args, " "), want)
+		} else if strings.Join(got.Args, " ") != want {
+			t.Errorf("%q became %q, want %q", line, strings.Join(got.Args, " "), want)
 		}
 	}
 }
@@ -70,7 +73,7 @@ func TestWhatCannotBeMeantIsAUsageErrorWithAGuess(t *testing.T) {
 		"members -o":                     {"-o needs a value", ""},
 		"set offset -5":                  {"unknown flag -5", "a value that begins with a dash stands behind --: hb set offset -- VALUE"},
 	} {
-		_, err := arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
+		_, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
 		var fault *core.Fault
 		if !errors.As(err, &fault) || fault.Code != core.CodeUsage {
 			t.Errorf("%q: %v is no usage fault", line, err)
@@ -91,13 +94,13 @@ func TestAHintForTheDashesIsTheLineThatWorks(t *testing.T) {
 		"schedule add x @daily tar --zstd /a":  "hb schedule add x @daily -- tar --zstd /a",
 		"submit --on a backup --full -- --x y": "hb submit --on=a -- backup --full -- --x y",
 	} {
-		_, err := arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
+		_, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
 		var fault *core.Fault
 		if !errors.As(err, &fault) || fault.Hint != "a command and its own flags stand behind --: "+want {
 			t.Errorf("%q: %+v, want %s", line, err, want)
 			continue
 		}
-		if _, err := arrange(App(""), strings.Fields(want)); err != nil {
+		if _, err := cmdline.Arrange(App(""), strings.Fields(want)); err != nil {
 			t.Errorf("%q: the hint does not work: %v", want, err)
 		}
 	}
@@ -112,7 +115,7 @@ func TestAnEmptyWordIsNotNoWord(t *testing.T) {
 		for i := range words {
 			words[i] = strings.ReplaceAll(words[i], "_", "")
 		}
-		_, err := arrange(App(""), append([]string{"hb"}, words...))
+		_, err := cmdline.Arrange(App(""), append([]string{"hb"}, words...))
 		if refused != (err != nil) || refused && !strings.Contains(err.Error(), "empty word") {
 			t.Errorf("hb %s: %v", line, err)
 		}
@@ -121,9 +124,9 @@ func TestAnEmptyWordIsNotNoWord(t *testing.T) {
 
 func TestHelpIsAskedForAnywhereButBehindTheDashes(t *testing.T) {
 	for line, want := range map[string]bool{"-h": true, "members --help": true, "help": false, "members x -h": true, "run -- x -h": false} {
-		got, err := arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
-		if err != nil || got.help != want {
-			t.Errorf("%q: help %v, %v", line, got.help, err)
+		got, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
+		if err != nil || got.Help != want {
+			t.Errorf("%q: help %v, %v", line, got.Help, err)
 		}
 	}
 }
@@ -145,7 +148,7 @@ func TestAnErrorIsOneLineAndAHint(t *testing.T) {
 		{errors.New("odd"), false, 70, "hb: odd\n"},
 	} {
 		var out strings.Builder
-		if code := report(&out, c.err, c.quiet); code != c.code || out.String() != c.want {
+		if code := console.Report(&out, c.err, c.quiet); code != c.code || out.String() != c.want {
 			t.Errorf("%v: code %d, %q; want %d, %q", c.err, code, out.String(), c.code, c.want)
 		}
 	}
@@ -158,7 +161,7 @@ func TestAShellReadsACommandLineAsTheSameWords(t *testing.T) {
 		`echo 'it'\''s' '$HOME;'`:  {"echo", "it's", "$HOME;"},
 		"env A=b '~' '*' /x/y_z.1": {"env", "A=b", "~", "*", "/x/y_z.1"},
 	} {
-		if got := commandLine(argv); got != want {
+		if got := render.CommandLine(argv); got != want {
 			t.Errorf("%q: %s, want %s", argv, got, want)
 		}
 	}
@@ -186,18 +189,18 @@ func FuzzArrange(f *testing.F) {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {
-		once, err := arrange(App(""), append([]string{"hb"}, strings.Split(line, " ")...))
+		once, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Split(line, " ")...))
 		if err != nil {
 			return
 		}
-		twice, err := arrange(App(""), once.args)
+		twice, err := cmdline.Arrange(App(""), once.Args)
 		if err != nil {
-			t.Fatalf("%q became %q, which is refused: %v", line, once.args, err)
+			t.Fatalf("%q became %q, which is refused: %v", line, once.Args, err)
 		}
 		// The "--" of the first time is the user's own at the second.
-		i := slices.Index(twice.args, "--")
-		if i < 0 || !slices.Equal(slices.Delete(twice.args, i, i+1), once.args) {
-			t.Errorf("%q became %q and then %q", line, once.args, twice.args)
+		i := slices.Index(twice.Args, "--")
+		if i < 0 || !slices.Equal(slices.Delete(twice.Args, i, i+1), once.Args) {
+			t.Errorf("%q became %q and then %q", line, once.Args, twice.Args)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -49,16 +50,16 @@ func runAndWait(c *call, cl *client.Client, spec api.Spec, brought *cargo) error
 	defer cancel()
 	ctx, detach := context.WithCancelCause(limited)
 	defer detach(nil)
-	surviveReaders()
+	console.SurviveSIGPIPE()
 	wish := make(chan struct{})
 	defer followSignals(ctx, wish, detach)()
 	err := runUnlessInterrupted(ctx, c, cl, spec, brought, wish)
 	select {
 	case <-wish:
 		if err == nil {
-			return byInterrupt
+			return console.ErrInterrupted
 		}
-		return interrupted{err}
+		return console.Interrupted{Err: err}
 	default:
 		return err
 	}
@@ -69,7 +70,7 @@ func runAndWait(c *call, cl *client.Client, spec api.Spec, brought *cargo) error
 // SIGINT because of the key; where there is no terminal it is meant for the job.
 func followSignals(ctx context.Context, wish chan<- struct{}, detach context.CancelCauseFunc) (end func()) {
 	signals := make(chan os.Signal, 4)
-	heed(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	console.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	if !holdd.HasTerminal() {
 		signal.Notify(signals, syscall.SIGINT)
 	}
@@ -119,7 +120,7 @@ func runUnlessInterrupted(ctx context.Context, c *call, cl *client.Client, spec 
 	} else {
 		err = awaitTask(ctx, c, cl, got.Task)
 	}
-	if errors.Is(err, errUnread) {
+	if errors.Is(err, console.ErrUnread) {
 		return leaveUnread(ctx, c, cl, got.Task, wish)
 	}
 	return err
@@ -167,7 +168,7 @@ func cancelFor(c *call, cl *client.Client, id string) {
 		fmt.Fprintf(c.stderr, "hb: cancelling task %s; ^C again leaves it alone\n", id)
 	}
 	if err := <-answer; err != nil {
-		report(c.stderr, err, c.quiet)
+		console.Report(c.stderr, err, c.quiet)
 	}
 }
 
@@ -183,7 +184,7 @@ func leaveUnread(ctx context.Context, c *call, cl *client.Client, id string, wis
 		if _, err := cl.WaitTaken(ctx, id); err != nil {
 			return waitFault(ctx, id, err)
 		}
-		return errUnread
+		return console.ErrUnread
 	case <-time.After(besideTime):
 	}
 	asked, cancel := context.WithTimeout(ctx, cancelTime)
@@ -191,7 +192,7 @@ func leaveUnread(ctx context.Context, c *call, cl *client.Client, id string, wis
 	if task, err := cl.Task(asked, id); err == nil && task.Ended == nil && !c.quiet {
 		fmt.Fprintf(c.stderr, "hb: the program that read the output has ended, but task %s continues\nhint: hb task cancel %s\n", id, id)
 	}
-	return errUnread
+	return console.ErrUnread
 }
 
 // awaitTask prints what a task prints and gives its exit code as an error.
@@ -303,10 +304,10 @@ func forShell(argv []string) string {
 	}
 	if len(argv) > 1 {
 		if argv[0] == "-c" { // as with flock(1)
-			return "a line for a shell needs one: sh " + commandLine(argv)
+			return "a line for a shell needs one: sh " + render.CommandLine(argv)
 		}
 		if name, _, assigns := strings.Cut(argv[0], "="); assigns && !strings.ContainsAny(name, "/ ") {
-			return "a variable needs env: " + commandLine(append([]string{"env"}, argv...))
+			return "a variable needs env: " + render.CommandLine(append([]string{"env"}, argv...))
 		}
 	}
 	return ""
@@ -318,9 +319,9 @@ func isLine(argv []string) bool { return len(argv) == 1 && strings.ContainsAny(a
 // asCommand is what to write behind -- for words that were meant as a command.
 func asCommand(words []string) string {
 	if isLine(words) {
-		return "sh -c " + commandLine(words)
+		return "sh -c " + render.CommandLine(words)
 	}
-	return commandLine(words)
+	return render.CommandLine(words)
 }
 
 // processes is a number of processes in words.

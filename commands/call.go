@@ -13,7 +13,10 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"hb/commands/cmdline"
+	"hb/commands/console"
 	"hb/commands/render"
+	"hb/commands/sshrelay"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -47,10 +50,7 @@ func action(max int, run func(*call) error) cli.ActionFunc {
 		if i := slices.Index(k.words, "--"); i >= 0 {
 			k.words, k.behind, k.dashed = k.words[:i], k.words[i+1:], true
 		}
-		k.stdout = checked{c.App.Writer}
-		if k.width() > 0 && !isUTF8() {
-			k.stdout = asciiCuts{k.stdout}
-		}
+		k.stdout = console.Output(c.App.Writer)
 		if k.quiet {
 			k.stdout = io.Discard
 		}
@@ -62,10 +62,10 @@ func action(max int, run func(*call) error) cli.ActionFunc {
 		}
 		if max >= 0 && len(k.words) > max {
 			fault := usage("%s takes no further argument: %q", k.name(), k.words[max])
-			if takesCommand(c.Command) {
-				own := ownWords(c.Command, k.name())
+			if cmdline.TakesCommand(c.Command) {
+				own := cmdline.OwnArgs(c.Command, k.name())
 				line := append(strings.Fields(k.name()), k.words[:own]...)
-				return fault.WithHint("a command stands behind --: %s -- %s", commandLine(line), asCommand(k.words[own:]))
+				return fault.WithHint("a command stands behind --: %s -- %s", render.CommandLine(line), asCommand(k.words[own:]))
 			}
 			return fault
 		}
@@ -105,40 +105,21 @@ func (c *call) chooseForm() error {
 // isJSON says whether the output is for programs that read JSON.
 func (c *call) isJSON() bool { return c.form == "json" || c.form == "jsonl" }
 
-// width is the terminal's, or 0 without one.
-func (c *call) width() int {
-	f, is := c.App.Writer.(*os.File)
-	if !is || !term.IsTerminal(int(f.Fd())) {
-		return 0
+// console returns the streams of the call, for the subpackages that print.
+func (c *call) console() *console.Console {
+	file, _ := c.App.Writer.(*os.File)
+	return &console.Console{
+		Stdin: c.App.Reader, Stdout: c.stdout, Stderr: c.stderr, File: file,
+		Form: c.form, Quiet: c.quiet, NoColor: c.Bool("no-color"),
 	}
-	if w, _, err := term.GetSize(int(f.Fd())); err == nil && w > 0 {
-		return w
-	}
-	return 80 // a serial console does not know
 }
 
-// color says whether to paint: a terminal whose user has not said no.
-func (c *call) color() bool {
-	return c.width() > 0 && !c.Bool("no-color") && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
-}
+func (c *call) width() int  { return c.console().Width() }
+func (c *call) color() bool { return c.console().Color() }
 
-// print shows one document: as JSON, each of its records as a line of JSON, or
-// its table.
+// print prints doc as JSON, its records as lines of JSON, or its table.
 func (c *call) print(doc any, records []any, t *render.Table) error {
-	switch c.form {
-	case "json":
-		return render.JSON(c.stdout, doc)
-	case "jsonl":
-		for _, r := range records {
-			if err := render.JSON(c.stdout, r); err != nil {
-				return err
-			}
-		}
-		return nil
-	case "plain":
-		return t.Plain(c.stdout)
-	}
-	return t.Write(c.stdout, c.width(), c.color())
+	return c.console().Print(doc, records, t)
 }
 
 // answerContext ends when a node should have answered long ago.
@@ -196,10 +177,9 @@ func (c *call) client() (*client.Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		way := &tunnel{host: host, socket: c.String("socket"), limit: cmp.Or(limit, answerTime)}
-		way.begin()
+		tunnel := sshrelay.Open(host, c.String("socket"), cmp.Or(limit, answerTime))
 		cl := client.New()
-		cl.Dial, cl.Gone = way.dial, c.sayGone
+		cl.Dial, cl.Gone = tunnel.Dial, c.sayGone
 		return cl, nil
 	}
 	sockets, err := c.sockets()
@@ -299,19 +279,4 @@ func (c *call) isTerminal() bool {
 	return is && term.IsTerminal(int(in.Fd())) && c.width() > 0
 }
 
-// orEmpty is what a pointer points to; unknown is empty.
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
-
-func joined(tags map[string]string) string {
-	var words []string
-	for k, v := range tags {
-		words = append(words, k+"="+v)
-	}
-	slices.Sort(words)
-	return strings.Join(words, ",")
-}
+func orEmpty(s *string) string { return render.Text(s) }

@@ -1,8 +1,6 @@
 package commands
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,11 +11,10 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"hb/commands/check"
+	"hb/commands/cmdline"
 	"hb/commands/render"
-	"hb/core"
-	"hb/core/client"
 	"hb/core/config"
-	"hb/core/metric"
 )
 
 func checkCommand() *cli.Command {
@@ -65,7 +62,7 @@ warns or is critical:
     certificate     days until this node's certificate expires
     disk            MiB free for the data directory, if hb check can see it
 
-` + defaultWords() + `
+` + strings.Join(fill([]string{check.DefaultsText()}, 80), "\n") + `
 
 Ranges follow the plugin guidelines: 10 means 0 to 10, 10: means 10 or more,
 ~:10 means 10 or less, 10:20 means between, and @10:20 means not between. An
@@ -96,33 +93,47 @@ Examples:
 // after which Nagios and others end a plugin, and do not hear what it found.
 const checkTime = 5 * time.Second
 
+// checkLocksTime is how long hb check then waits for the list of locks.
+const checkLocksTime = 2 * time.Second
+
 func runCheck(c *call) error {
-	limits, err := c.limits()
+	limits := check.DefaultLimits()
+	for flag, level := range map[string]check.State{"warning": check.Warning, "critical": check.Critical} {
+		for _, word := range c.StringSlice(flag) {
+			if err := limits.Set(level, word); err != nil {
+				return err
+			}
+		}
+	}
+	ctx, cl, done, err := c.askingWithin(checkTime)
 	if err != nil {
 		return err
 	}
-	v, err := c.vitals()
+	defer done()
+	facts, err := check.Gather(ctx, cl, c.diskLeft())
 	if err != nil {
 		return err
 	}
-	s := v.judge(limits)
-	if v.led {
-		s.addStoppedRuns(v.members.Members)
-		if err := c.checkLocks(s); err != nil {
+	s := facts.Judge(limits)
+	if facts.HasLeader() {
+		ctx, done, err := c.answerWithin(checkLocksTime)
+		if err != nil {
 			return err
 		}
+		defer done()
+		s.AddLocks(ctx, cl, c.StringSlice("lock"))
 	}
 	switch {
 	case c.Bool("prometheus"):
-		_, err = c.stdout.Write(s.prometheus())
+		_, err = c.stdout.Write(s.Prometheus())
 	case c.isJSON():
 		err = render.JSON(c.stdout, s)
 	case c.form == "plain":
 		_, err = fmt.Fprintf(c.stdout, "%s\t%s\n", s.Status, render.Safe(s.Summary))
 	default:
-		text := s.line()
+		text := s.Line()
 		if c.Bool("verbose") {
-			text += s.details()
+			text += s.Details()
 		}
 		_, err = fmt.Fprintln(c.stdout, text)
 	}
@@ -130,101 +141,6 @@ func runCheck(c *call) error {
 		return err
 	}
 	return exit(s.Code)
-}
-
-// limits are the ranges of all figures, with those that the call gives.
-func (c *call) limits() (map[string]limit, error) {
-	limits := defaultLimits()
-	for flag, level := range map[string]state{"warning": warning, "critical": critical} {
-		for _, word := range c.StringSlice(flag) {
-			name, text, is := strings.Cut(word, "=")
-			if !slices.Contains(figureNames(), name) || !is {
-				return nil, usage("--%s %s: expected FIGURE=RANGE, like dead=0", flag, word).WithHint("the figures are %s", strings.Join(figureNames(), ", "))
-			}
-			r, err := parseSpan(text)
-			if err != nil {
-				return nil, usage("--%s %s: %v", flag, word, err)
-			}
-			l := limits[name]
-			if level == warning {
-				l.warning = r
-			} else {
-				l.critical = r
-			}
-			limits[name] = l
-		}
-	}
-	return limits, nil
-}
-
-// vitals asks the node how it is.
-func (c *call) vitals() (*vitals, error) {
-	ctx, cl, done, err := c.askingWithin(checkTime)
-	if err != nil {
-		return nil, err
-	}
-	defer done()
-	v := &vitals{now: time.Now(), disk: c.diskLeft()}
-	if v.status, v.fault = cl.Status(ctx); v.fault != nil {
-		return v, nil
-	}
-	if v.members, v.fault = cl.Members(ctx); v.fault != nil {
-		return v, nil
-	}
-	if err := v.confirm(ctx, cl); err != nil || !v.led {
-		return v, err
-	}
-	v.unplaced = unplaced(ctx, cl, v)
-	if voters, err := cl.Voters(ctx); err == nil {
-		v.clocks = voters.WrongClocks
-	}
-	if all, err := cl.Schedules(ctx); err == nil { // an older node has none to tell of
-		v.schedules = all.Schedules
-	}
-	return v, nil
-}
-
-const (
-	// unplacedAfter is how long a task must have waited before it is asked why, and
-	// unplacedAsked of how many at most.
-	unplacedAfter = time.Minute
-	unplacedAsked = 20
-)
-
-// unplaced names tasks that wait because no member may run them. Those that were
-// submitted first are asked about.
-func unplaced(ctx context.Context, cl *client.Client, v *vitals) (names []string) {
-	if v.status.Tasks.Queued == 0 {
-		return nil
-	}
-	page, err := cl.TaskPage(ctx, client.TaskQuery{Status: []string{"queued"}})
-	if err != nil {
-		return nil
-	}
-	for _, t := range page.Tasks[:min(len(page.Tasks), unplacedAsked)] {
-		if t.Submitted == nil || v.now.Sub(*t.Submitted) < unplacedAfter {
-			continue
-		}
-		// core/dispatch words it so where it is not for want of a free slot.
-		if full, err := cl.Task(ctx, t.ID); err == nil && strings.HasPrefix(orEmpty(full.Waiting), "no member may run it") {
-			names = append(names, t.Name)
-		}
-	}
-	return names
-}
-
-// confirm asks whether a quorum stands behind the leader.
-func (v *vitals) confirm(ctx context.Context, cl *client.Client) error {
-	leader, err := cl.Leader(ctx, false)
-	var fault *core.Fault
-	switch {
-	case err == nil:
-		v.led = leader.Confirmed
-		return nil
-	case errors.As(err, &fault): // no quorum, or too late to say
-		return nil
-	}
-	return err
 }
 
 // diskLeft is what the data directory's file system has left, in MiB; negative: it
@@ -253,29 +169,17 @@ func (c *call) diskLeft() float64 {
 	return float64(st.Bavail*uint64(st.Bsize)) / (1 << 20)
 }
 
-// prometheus is the whole of it as families of metrics.
-func (s *checkup) prometheus() []byte {
-	families := []metric.Family{metric.Gauge("hb_check_status", "What hb check found: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.", float64(s.Code))}
-	for _, f := range s.Figures {
-		families = append(families, metric.Gauge("hb_check_"+f.Name, f.help, f.Value))
-		if f.base != "" {
-			families = append(families, metric.Gauge("hb_check_"+f.base, f.help, f.Value*f.factor))
-		}
-	}
-	return metric.Text(families)
-}
-
 // checkCode makes the exit code of hb check one of Nagios': what is wrong with the
 // call, or with hb, is UNKNOWN, which Nagios reads on the standard output.
-func checkCode(line arranged, stdout io.Writer, err error, code int) int {
+func checkCode(line cmdline.Line, stdout io.Writer, err error, code int) int {
 	switch {
-	case len(line.path) == 0 || line.path[0].Name != "check":
+	case len(line.Path) == 0 || line.Path[0].Name != "check":
 		return code
-	case err == nil && (line.help || line.version): // nothing was checked
-		return int(unknown)
-	case code <= int(unknown):
+	case err == nil && (line.Help || line.Version): // nothing was checked
+		return int(check.Unknown)
+	case code <= int(check.Unknown):
 		return code
 	}
-	fmt.Fprintln(stdout, (&checkup{Status: unknown.String(), Summary: err.Error()}).line())
-	return int(unknown)
+	fmt.Fprintln(stdout, (&check.Result{Status: check.Unknown.String(), Summary: err.Error()}).Line())
+	return int(check.Unknown)
 }

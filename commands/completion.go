@@ -3,6 +3,8 @@ package commands
 import (
 	"fmt"
 
+	"hb/commands/cmdline"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -46,7 +48,11 @@ func runCompletion(c *call) error {
 	if c.words[0] != "words" {
 		return usage("hb completion %s: must be bash, zsh or fish", c.words[0])
 	}
-	for _, line := range complete(c, c.behind) {
+	from := cmdline.Sources{MemberStatuses: memberStatuses(), TaskStatuses: taskStatuses(), Sockets: func() []string {
+		sockets, _ := c.sockets() // without a socket the node offers no candidates
+		return sockets
+	}}
+	for _, line := range cmdline.Complete(whole(c.App), from, c.behind) {
 		if _, err := fmt.Fprintln(c.stdout, line); err != nil {
 			return err
 		}

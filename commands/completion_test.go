@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/cmdline"
 	"hb/core/control"
 )
 
@@ -127,8 +128,8 @@ func TestOnlyWordsThatAreTakenAreOffered(t *testing.T) {
 	check := func(flags []cli.Flag, command string) {
 		for _, f := range flags {
 			name := f.Names()[0]
-			_, meaning := describe(f)
-			for _, word := range flagWords(name, command) {
+			_, meaning := cmdline.Describe(f)
+			for _, word := range (cmdline.Sources{TaskStatuses: taskStatuses()}).FlagWords(name, command) {
 				offered[name] = true
 				if name == "status" {
 					continue // the commands check by the same list
@@ -152,7 +153,7 @@ func TestOnlyWordsThatAreTakenAreOffered(t *testing.T) {
 	if len(offered) != 7 {
 		t.Errorf("the flags with words are %v", offered)
 	}
-	for _, line := range conditions() {
+	for _, line := range cmdline.Conditions() {
 		word, _, _ := strings.Cut(line, "\t")
 		if _, err := control.ParseCondition(strings.Replace(word, "=", "=1", 1)); err != nil {
 			t.Errorf("hb wait %s is offered: %v", word, err)

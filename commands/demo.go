@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/console"
 	"hb/core"
 	"hb/core/api"
 )
@@ -47,7 +48,7 @@ func runDemo(c *call) error {
 	if n < 3 || n > 15 {
 		return usage("--nodes %d: from 3, of which one can be lost, to 15", n)
 	}
-	ctx, stop := signal.NotifyContext(c.Context.Context, heeded(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)...)
+	ctx, stop := signal.NotifyContext(c.Context.Context, console.NotIgnored(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)...)
 	defer stop()
 	d, err := newDemo(ctx, c)
 	if err != nil {

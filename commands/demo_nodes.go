@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -98,7 +99,7 @@ func (d *demo) environment() []string {
 // startNode runs `hb node --dev` and waits until it is usable.
 func (d *demo) startNode(name string, flags ...string) error {
 	args := append([]string{"node", "--dev", "--name", name}, flags...)
-	d.say("$ hb %s &", commandLine(args))
+	d.say("$ hb %s &", render.CommandLine(args))
 	n := &demoNode{name: name, log: filepath.Join(d.dir, name+".log"), ended: make(chan struct{})}
 	log, err := os.Create(n.log)
 	if err != nil {
@@ -152,14 +153,14 @@ func (d *demo) ask(name string) {
 
 // hb runs one command as typed, its output on ours.
 func (d *demo) hb(args ...string) error {
-	d.say("$ hb %s", commandLine(args))
+	d.say("$ hb %s", render.CommandLine(args))
 	cmd := d.command(args...)
 	cmd.Stdout, cmd.Stderr = d.App.Writer, d.stderr
 	if d.quiet {
 		cmd.Stdout = nil
 	}
 	if err := cmd.Run(); err != nil {
-		return demoFault("hb %s: %v", commandLine(args), err)
+		return demoFault("hb %s: %v", render.CommandLine(args), err)
 	}
 	return nil
 }
@@ -175,7 +176,7 @@ func (d *demo) command(args ...string) *exec.Cmd {
 
 // submit puts the same command into the log, times over, and gives the IDs.
 func (d *demo) submit(times int, words ...string) ([]string, error) {
-	d.say("$ for i in $(seq %d); do hb submit -- %s; done", times, commandLine(words))
+	d.say("$ for i in $(seq %d); do hb submit -- %s; done", times, render.CommandLine(words))
 	began := time.Now()
 	var ids []string
 	for range times {

@@ -12,6 +12,7 @@ import (
 
 	"hb/commands/doctor"
 	"hb/commands/doctor/judge"
+	"hb/commands/probe"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/config"
@@ -196,7 +197,7 @@ func (c *call) doctorToken(p *doctor.Plan) error {
 
 // neighbours are the nodes that answer on the local network.
 func (c *call) neighbours(conf *config.Config) (list []judge.Neighbour, err error) {
-	nodes, err := takeCensus(conf, censusTime)
+	nodes, err := probe.Census(conf, probe.CensusTime)
 	for _, n := range nodes {
 		list = append(list, judge.Neighbour{Name: n.Name, Address: n.Address, Cluster: orEmpty(n.Cluster), Version: n.Version})
 	}

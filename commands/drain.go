@@ -1,12 +1,14 @@
 package commands
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
+	"hb/core/client"
 )
 
 func drainCommand() *cli.Command {
@@ -60,7 +62,7 @@ func runDrain(c *call) error {
 	})
 	defer long.Stop()
 	err = cl.Drain(ctx, first(c.words), !c.Bool("no-wait"), kill)
-	if isTimeout(err) && !c.Bool("no-wait") {
+	if errors.Is(err, client.ErrTimeout) && !c.Bool("no-wait") {
 		return core.Faultf(core.CodeTimeout, "gave up waiting; the tasks there continue, and the member gets no new ones if the order is in the log already").
 			WithHint("hb drain waits again; hb resume gives the member new tasks again")
 	}

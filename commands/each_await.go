@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -33,7 +34,7 @@ type lineResults struct {
 	begun  time.Time
 
 	screen                sync.Mutex // held while something is printed, and of what follows
-	bar                   *bar
+	bar                   *console.Bar
 	runs                  time.Time // since when lines run, as far as those that have ended tell
 	done, failed, started int
 	short                 bool // some of the output was missing
@@ -77,14 +78,14 @@ func awaitLines(ctx context.Context, c *call, cl *client.Client, id string, line
 		return notOfTask(missed, true)
 	}
 	if missed != nil {
-		report(c.stderr, missed, c.quiet)
+		console.Report(c.stderr, missed, c.quiet)
 	}
 	return end
 }
 
 func newLineResults(c *call, cl *client.Client, id string) *lineResults {
 	return &lineResults{
-		c: c, client: cl, id: id, bar: newBar(c), begun: time.Now(),
+		c: c, client: cl, id: id, bar: c.console().NewBar(), begun: time.Now(),
 		next: 1, early: map[uint32]*api.EndedElement{}, slots: make(chan struct{}, fetchesAtOnce),
 	}
 }
@@ -93,7 +94,7 @@ func newLineResults(c *call, cl *client.Client, id string) *lineResults {
 // and with follow those that do so later. Whole is false when some of it is missing.
 func logLines(ctx context.Context, c *call, cl *client.Client, task *api.Task, follow bool) (whole bool, err error) {
 	r := newLineResults(c, cl, task.ID)
-	r.order, r.bar.width = true, 0
+	r.order, r.bar = true, new(console.Bar)
 	ended := 0
 	for _, e := range task.Elements {
 		if api.IsFinal(e.Status) {
@@ -119,7 +120,7 @@ func logLines(ctx context.Context, c *call, cl *client.Client, task *api.Task, f
 func (r *lineResults) Write(b []byte) (int, error) {
 	r.screen.Lock()
 	defer r.screen.Unlock()
-	r.bar.clear()
+	r.bar.Clear()
 	return r.c.stderr.Write(b)
 }
 
@@ -156,7 +157,7 @@ func (r *lineResults) take(ctx context.Context, page *api.Ended) error {
 // keepProgress shows on a terminal how far the lines are, also while none ends, until the
 // function that it gives is called.
 func (r *lineResults) keepProgress() (end func()) {
-	if r.bar.width <= 0 {
+	if !r.bar.Visible() {
 		return func() {}
 	}
 	over, gone := make(chan struct{}), make(chan struct{})
@@ -176,7 +177,7 @@ func (r *lineResults) keepProgress() (end func()) {
 	return func() {
 		close(over)
 		<-gone
-		r.bar.clear()
+		r.bar.Clear()
 	}
 }
 
@@ -234,7 +235,7 @@ func (r *lineResults) print(ctx context.Context, e *api.EndedElement) error {
 		return r.printRecord(ctx, e)
 	}
 	if len(e.Stdout) > 0 || len(e.Stderr) > 0 || e.Truncated || e.Status != "succeeded" {
-		r.bar.clear()
+		r.bar.Clear()
 	}
 	if err := r.output(ctx, e, r.c.copyOutput); err != nil {
 		return err
@@ -335,7 +336,7 @@ func (r *lineResults) fetch(ctx context.Context, e *api.EndedElement) {
 	r.fetching.Go(func() {
 		defer func() { <-r.slots }()
 		for _, f := range wanted {
-			err := fetchOne(ctx, r.c, r.client, r.element(e), f.from, f.to, &moving{bar: &bar{c: r.c}})
+			err := fetchOne(ctx, r.c, r.client, r.element(e), f.from, f.to, new(console.Transfer))
 			switch {
 			case err == nil || ctx.Err() != nil:
 			case isAway(err):
@@ -359,7 +360,7 @@ type lateFile struct {
 func (r *lineResults) fetchLate(ctx context.Context) {
 	until := time.Now().Add(returnTime)
 	for _, f := range r.late {
-		err := fetchUntil(ctx, r.c, r.client, until, r.element(f.line), f.from, f.to, &moving{bar: &bar{c: r.c}})
+		err := fetchUntil(ctx, r.c, r.client, until, r.element(f.line), f.from, f.to, new(console.Transfer))
 		if err != nil && ctx.Err() == nil {
 			r.missed(f.line, err)
 		}
@@ -387,7 +388,7 @@ func (r *lineResults) missed(e *api.EndedElement, err error) {
 
 // progress shows how far the lines are, and when all should be done.
 func (r *lineResults) progress() {
-	if r.bar.width <= 0 || time.Since(r.begun) < barAfter {
+	if !r.bar.Visible() || time.Since(r.begun) < console.BarDelay {
 		return
 	}
 	all := r.lines.count()
@@ -397,9 +398,9 @@ func (r *lineResults) progress() {
 	}
 	if !r.runs.IsZero() {
 		left := time.Duration(float64(time.Since(r.runs)) / float64(r.done) * float64(all-r.done))
-		text += ", " + ago(left) + " left"
+		text += ", " + render.Duration(left) + " left"
 	}
-	r.bar.show(float64(r.done)/float64(all), text)
+	r.bar.Show(float64(r.done)/float64(all), text)
 }
 
 // sum says at the end what did not succeed, and how to run that again.
@@ -420,7 +421,7 @@ func (r *lineResults) forShell(argv []string) string {
 		return ""
 	}
 	line := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(argv[0])
-	return "a line for a shell needs one: sh -c " + commandLine([]string{line, "sh", "{}"})
+	return "a line for a shell needs one: sh -c " + render.CommandLine([]string{line, "sh", "{}"})
 }
 
 // retry is a line for a shell that runs again what did not succeed, and gets its files, if
@@ -431,5 +432,5 @@ func (r *lineResults) retry() string {
 	if len(fetched) != 1 || strings.Contains(fetched[0], ":") || strings.Contains(fetched[0], "{#}") {
 		return line
 	}
-	return fmt.Sprintf("id=$(%s); hb task wait $id; hb fetch $id %s", line, commandLine(fetched))
+	return fmt.Sprintf("id=$(%s); hb task wait $id; hb fetch $id %s", line, render.CommandLine(fetched))
 }

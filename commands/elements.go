@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -148,24 +149,11 @@ func downFor(task *api.Task, nodes ...string) string {
 	if len(times) == 0 {
 		return ""
 	}
-	least, most := ago(slices.Min(times)), ago(slices.Max(times))
+	least, most := render.Duration(slices.Min(times)), render.Duration(slices.Max(times))
 	if least == most {
 		return " " + least
 	}
 	return " " + least + " to " + most
-}
-
-// ago is a duration as people say it.
-func ago(d time.Duration) string {
-	switch {
-	case d < time.Minute:
-		return fmt.Sprintf("%d s", max(0, int(d.Seconds())))
-	case d < time.Hour:
-		return fmt.Sprintf("%d min", int(d.Minutes()))
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%d h", int(d.Hours()))
-	}
-	return fmt.Sprintf("%d days", int(d.Hours()/24))
 }
 
 // read has the output of all elements read.
@@ -275,9 +263,9 @@ func exitWords(t *api.Task) string {
 // stream is where people get what was printed on stdout (0) or stderr (1).
 func (o *elements) stream(n int) io.Writer {
 	if n == 1 {
-		return checked{o.c.stderr}
+		return console.Checked(o.c.stderr)
 	}
-	return o.c.verbatim()
+	return o.c.console().Verbatim()
 }
 
 // write prints whole lines, or keeps them.

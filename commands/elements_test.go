@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/render"
 	"hb/core/control"
 )
 
@@ -18,7 +19,7 @@ func TestAgesAreSaidAsPeopleSayThem(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		-time.Second: "0 s", 59 * time.Second: "59 s", 4 * time.Minute: "4 min", 3 * time.Hour: "3 h", 72 * time.Hour: "3 days",
 	} {
-		if got := ago(d); got != want {
+		if got := render.Duration(d); got != want {
 			t.Errorf("%v is said as %q, not %q", d, got, want)
 		}
 	}

@@ -100,7 +100,7 @@ file, CMD gets one event twice.
 
 // eventKinds are all kinds of events.
 func eventKinds() []string {
-	return append(memberKinds(), "leader", "voters", "task-submitted", "task-assigned", "task-done", "schedule-fired", "schedule-skipped", "value-set", "value-unset",
+	return append(render.MemberEventKinds(), "leader", "voters", "task-submitted", "task-assigned", "task-done", "schedule-fired", "schedule-skipped", "value-set", "value-unset",
 		ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked, ledger.Administered, "health", "gap")
 }
 
@@ -183,20 +183,6 @@ func eventLine(e *api.Event) string {
 		form = "2006-01-02T15:04:05" // one column, for awk
 	}
 	line := fmt.Sprintf("%s  %-18s  %-26s  %s", e.Time.Local().Format(form),
-		render.Safe(e.Kind), render.Safe(e.Subject), render.Safe(eventDetail(e)))
+		render.Safe(e.Kind), render.Safe(e.Subject), render.Safe(render.EventDetail(e)))
 	return strings.TrimRight(line, " ")
-}
-
-// eventDetail is an event's detail for people: it names who did it, if a user changed the cluster.
-func eventDetail(e *api.Event) string {
-	if e.By == nil {
-		return e.Detail
-	}
-	return ledger.WithAsker(e.Kind, e.Detail, *e.By)
-}
-
-// memberKinds are the kinds of events about members.
-func memberKinds() []string {
-	return []string{"member-alive", "member-suspect", "member-dead", "member-left", "member-unreachable", "agreed-up", "agreed-down", ledger.Drained, ledger.Resumed,
-		ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}
 }

@@ -81,7 +81,7 @@ func everywhere(c *call, e *api.Explanation) string {
 	if len(names) == 0 {
 		return "it would run on no member"
 	}
-	return fmt.Sprintf("it would run on %s: %s%s", plural(len(names), "member"), hostlist.Some(names), how)
+	return fmt.Sprintf("it would run on %s: %s%s", render.Plural(len(names), "member"), hostlist.Some(names), how)
 }
 
 // explain says it on stderr.
@@ -143,7 +143,7 @@ const nearestShown = 10
 // nearest leaves, of a crowd on a terminal, those members that would be done with a task
 // first. Rest is a line about the others; empty: there are none.
 func (c *call) nearest(e *api.Explanation) (few *api.Explanation, rest string) {
-	if !c.crowd(len(e.Candidates)) {
+	if !c.console().Crowded(len(e.Candidates)) {
 		return e, ""
 	}
 	all := slices.Clone(e.Candidates)

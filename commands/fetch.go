@@ -11,6 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/console"
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/bundle"
@@ -174,15 +176,15 @@ func fetchAfter(c *call, cl *client.Client, id string, end error) error {
 	case end == nil:
 		return notOfTask(failed, true)
 	}
-	report(c.stderr, failed, c.quiet)
+	console.Report(c.stderr, failed, c.quiet)
 	return end
 }
 
 // fetch gets a path of a task's directory, or of those of all its elements, and waits so long for
 // members that are down.
 func fetch(ctx context.Context, c *call, cl *client.Client, until time.Time, task *api.Task, path string, to place) error {
-	shown := c.newMoving("fetched", 0)
-	defer shown.end()
+	shown := c.console().NewTransfer("fetched", 0)
+	defer shown.End()
 	if len(task.Elements) == 0 {
 		return fetchUntil(ctx, c, cl, until, task.ID, path, to, shown)
 	}
@@ -209,7 +211,7 @@ func (all *elements) fetch(ctx context.Context, cl *client.Client, one func(cont
 		if all.failed == nil {
 			all.failed = err
 		} else if err != nil && ctx.Err() == nil {
-			report(all.c.stderr, err, all.c.quiet)
+			console.Report(all.c.stderr, err, all.c.quiet)
 		}
 	})
 	return all.failed
@@ -221,7 +223,7 @@ const returnTime = 30 * time.Second
 
 // fetchUntil gets a path likewise, and tries again until then while the member is down that has
 // the files.
-func fetchUntil(ctx context.Context, c *call, cl *client.Client, until time.Time, id, path string, to place, shown *moving) error {
+func fetchUntil(ctx context.Context, c *call, cl *client.Client, until time.Time, id, path string, to place, shown *console.Transfer) error {
 	for {
 		err := fetchOne(ctx, c, cl, id, path, to, shown)
 		if !isAway(err) || time.Now().After(until) {
@@ -251,12 +253,12 @@ func laterFault(err error, id, path string, to place) error {
 	if dir := to.parent(); dir != "." && !to.out {
 		words = append(words, "--to", dir)
 	}
-	return &core.Fault{Code: fault.Code, Message: fault.Message, Hint: "when that member is up: " + commandLine(words)}
+	return &core.Fault{Code: fault.Code, Message: fault.Message, Hint: "when that member is up: " + render.CommandLine(words)}
 }
 
 // fetchOne gets a path of the directory of one task. It is written beside its place, and
 // renamed when it is here.
-func fetchOne(ctx context.Context, c *call, cl *client.Client, id, path string, to place, shown *moving) error {
+func fetchOne(ctx context.Context, c *call, cl *client.Client, id, path string, to place, shown *console.Transfer) error {
 	body, err := cl.Left(ctx, id, path)
 	var fault *core.Fault
 	if errors.As(err, &fault) && fault.Code == core.CodeUnheard && path != "" {
@@ -267,7 +269,7 @@ func fetchOne(ctx context.Context, c *call, cl *client.Client, id, path string, 
 	}
 	defer body.Close()
 	if to.out {
-		return bundle.Contents(c.verbatim(), shown.from(body))
+		return bundle.Contents(c.console().Verbatim(), shown.Reader(body))
 	}
 	beside, err := os.MkdirTemp(existing(to.parent()), ".hb-fetch-")
 	if err != nil {
@@ -279,7 +281,7 @@ func fetchOne(ctx context.Context, c *call, cl *client.Client, id, path string, 
 		return unwritable(to.parent(), err)
 	}
 	defer root.Close()
-	if err := bundle.Unpack(shown.from(body), root, nil); err != nil {
+	if err := bundle.Unpack(shown.Reader(body), root, nil); err != nil {
 		return err
 	}
 	return to.take(filepath.Join(beside, filepath.Base(path))) // as the node names it

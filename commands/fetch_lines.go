@@ -25,8 +25,8 @@ func fetchOfLines(ctx context.Context, c *call, cl *client.Client, task *api.Tas
 	case to == "-":
 		return usage("task %s has %d elements: only a file of one can be printed", task.ID, len(task.Elements)).WithHint("hb fetch %s.1 PATH --to -", task.ID)
 	}
-	shown := c.newMoving("fetched", 0)
-	defer shown.end()
+	shown := c.console().NewTransfer("fetched", 0)
+	defer shown.End()
 	all := newElements(c, task)
 	return all.fetch(ctx, cl, func(ctx context.Context, e *element) error {
 		if e.Item == nil || !api.IsFinal(e.Status) {

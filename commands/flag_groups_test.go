@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"hb/commands/cmdline"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -43,7 +45,7 @@ func TestMoreThanEightFlagsAreInGroups(t *testing.T) {
 func TestFlagsNameTheirDefault(t *testing.T) {
 	for _, path := range allPaths() {
 		for _, f := range path[len(path)-1].Flags {
-			_, meaning := describe(f)
+			_, meaning := cmdline.Describe(f)
 			if set := f.(cli.DocGenerationFlag).GetValue(); set != "" && set != "0" && set != "0s" && set != "false" && !strings.Contains(meaning, "default") {
 				t.Errorf("%s --%s does not say that its default is %s", fullName(path), f.Names()[0], set)
 			}

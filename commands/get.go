@@ -128,7 +128,7 @@ func (c *call) printValue(v *api.Value) error {
 	if (c.width() > 0 || c.Bool("watch")) && !strings.HasSuffix(string(b), "\n") {
 		b = append(b, '\n')
 	}
-	_, err := c.verbatim().Write(b)
+	_, err := c.console().Verbatim().Write(b)
 	return err
 }
 

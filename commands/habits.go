@@ -116,6 +116,6 @@ func (c *call) printFilled(spec *api.Spec, each *eachLine) {
 				words[i] = item.Fill(words[i])
 			}
 		}
-		fmt.Fprintln(c.stderr, render.Safe(commandOf(spec.Name, argv, args)))
+		fmt.Fprintln(c.stderr, render.Safe(render.Command(spec.Name, argv, args)))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"hb/commands/cmdline"
+
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 )
@@ -24,11 +26,11 @@ Examples:
     hb help tasks show`,
 		Action: plainWords(-1, func(c *call) error {
 			app := whole(c.App)
-			line, err := arrange(app, append([]string{"hb"}, c.words...))
+			line, err := cmdline.Arrange(app, append([]string{"hb"}, c.words...))
 			if err != nil {
 				return err
 			}
-			return printHelp(c.stdout, app, line.path)
+			return printHelp(c.stdout, app, line.Path)
 		}),
 	}
 }
@@ -124,34 +126,11 @@ func helpCommands(b *strings.Builder, commands []*cli.Command) {
 
 func helpFlags(b *strings.Builder, flags []cli.Flag) {
 	for _, f := range flags {
-		form, meaning := describe(f)
+		form, meaning := cmdline.Describe(f)
 		if len(form) > 22 {
 			fmt.Fprintf(b, "  %s\n  %-22s %s\n", form, "", meaning)
 			continue
 		}
 		fmt.Fprintf(b, "  %-22s %s\n", form, meaning)
 	}
-}
-
-// describe gives a flag's form, like "-c, --count N", and what it means.
-func describe(f cli.Flag) (form, meaning string) {
-	doc, is := f.(cli.DocGenerationFlag)
-	if !is {
-		panic(fmt.Sprintf("flag %v has no description", f.Names()))
-	}
-	var names []string
-	for _, n := range f.Names() {
-		if len(n) == 1 {
-			names = append([]string{"-" + n}, names...)
-			continue
-		}
-		names = append(names, "--"+n)
-	}
-	form, meaning = strings.Join(names, ", "), doc.GetUsage()
-	if before, rest, quoted := strings.Cut(meaning, "`"); quoted {
-		placeholder, after, _ := strings.Cut(rest, "`")
-		form += " " + placeholder
-		meaning = before + placeholder + after
-	}
-	return form, meaning
 }

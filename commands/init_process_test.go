@@ -7,13 +7,15 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"hb/commands/console"
 )
 
 // The script ends only when its orphan is gone, which a process that nobody waits for is not.
 func TestTheFirstProcessOfAContainerWaitsForOrphans(t *testing.T) {
 	if os.Getenv("HB_TEST_FIRST") != "" {
 		err := underInit("/bin/sh", []string{"sh", "-c", `orphan=$(sh -c 'true >/dev/null & echo $!'); while kill -0 $orphan 2>/dev/null; do :; done; exit 7`})
-		os.Exit(report(os.Stderr, err, false))
+		os.Exit(console.Report(os.Stderr, err, false))
 	}
 	if err := exec.Command("unshare", "-rpf", "true").Run(); err != nil {
 		t.Skip("SKIPPED: this machine gives no process namespaces, so it is NOT tested that hb node waits for orphans as the first process: ", err)

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/doctor"
+	"hb/commands/probe"
 	"hb/core"
 	"hb/core/client"
 	"hb/core/config"
@@ -340,7 +341,7 @@ func hostPort(word string) (string, error) {
 // answer.
 func (s *setup) findMembers(ctx context.Context) ([]string, error) {
 	for range 5 {
-		nodes, err := takeCensus(s.conf, time.Second)
+		nodes, err := probe.Census(s.conf, time.Second)
 		if err != nil {
 			var f *core.Fault
 			if errors.As(err, &f) && f.Hint == "" {

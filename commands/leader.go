@@ -67,7 +67,7 @@ func runLeader(c *call) error {
 	ctx, cancel, err := c.answerContext()
 	if c.Bool("wait") {
 		ctx, cancel = c.waitContext()
-		if err = c.waitFor(ctx, cl, []string{"leader"}); isTimeout(err) {
+		if err = c.waitFor(ctx, cl, []string{"leader"}); errors.Is(err, client.ErrTimeout) {
 			err = core.Faultf(core.CodeTimeout, "no leader within %v", core.FormatDuration(c.Duration("timeout"))).WithHint("hb status says why there is none")
 		}
 	}
@@ -78,7 +78,7 @@ func runLeader(c *call) error {
 	asked := c.Bool("is-self") || c.quiet
 	l, err := cl.Leader(ctx, c.Bool("stale"))
 	switch {
-	case isNoQuorum(err):
+	case errors.Is(err, client.ErrNoQuorum):
 		l = &api.Leader{Schema: "hb.leader/1"}
 	case err != nil:
 		return err
@@ -96,16 +96,11 @@ func runLeader(c *call) error {
 	return err
 }
 
-func isNoQuorum(err error) bool {
-	var f *core.Fault
-	return errors.As(err, &f) && f.Code == core.CodeNoQuorum
-}
-
 func lookAtLeader(c *call) func(context.Context, *client.Client) (string, func() error, error) {
 	first := true
 	return func(ctx context.Context, cl *client.Client) (string, func() error, error) {
 		l, err := cl.Leader(ctx, c.Bool("stale"))
-		if isNoQuorum(err) {
+		if errors.Is(err, client.ErrNoQuorum) {
 			l, err = &api.Leader{Schema: "hb.leader/1"}, nil
 		}
 		if err != nil {

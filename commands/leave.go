@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"errors"
 	"fmt"
 	"os/exec"
 	"strconv"
@@ -9,7 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/doctor"
+	"hb/commands/render"
 	"hb/core"
+	"hb/core/client"
 )
 
 func leaveCommand() *cli.Command {
@@ -50,7 +53,7 @@ func runLeave(c *call) error {
 	}
 	if len(c.words) > 0 {
 		return usage("hb leave removes the node of this machine, and takes no argument: %.80q", c.words[0]).
-			WithHint("run it on that machine; if that is dead: hb forget %s", commandLine(c.words[:1]))
+			WithHint("run it on that machine; if that is dead: hb forget %s", render.CommandLine(c.words[:1]))
 	}
 	cl, err := c.client()
 	if err != nil {
@@ -64,7 +67,7 @@ func runLeave(c *call) error {
 	ctx, cancel := c.waitContext()
 	defer cancel()
 	switch err := cl.Leave(ctx); {
-	case isTimeout(err):
+	case errors.Is(err, client.ErrTimeout):
 		return core.Faultf(core.CodeTimeout, "gave up waiting: this node stays a member, unless the cluster already knows that it leaves").WithHint("hb members shows whether it does")
 	case err != nil || !ours:
 		return err

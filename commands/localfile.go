@@ -3,6 +3,8 @@ package commands
 import (
 	"os"
 	"strings"
+
+	"hb/commands/render"
 )
 
 // forLocalFile hints at how a command gets to the member that runs it, if it is a file of this
@@ -14,13 +16,13 @@ func forLocalFile(argv []string) string {
 	if info, err := os.Stat(argv[0]); err != nil || !info.Mode().IsRegular() {
 		return ""
 	}
-	file := commandLine(argv[:1])
+	file := render.CommandLine(argv[:1])
 	if text, err := head(argv[0]); err == nil && !strings.HasPrefix(string(text), "\x7fELF") {
 		args := ""
 		if len(argv) > 1 {
-			args = " -- " + commandLine(argv[1:])
+			args = " -- " + render.CommandLine(argv[1:])
 		}
 		return "to run this machine's " + file + " there: --script " + file + args
 	}
-	return "to run this machine's " + file + " there: --send " + file + " -- ./" + commandLine(append([]string{arrival(argv[0])}, argv[1:]...))
+	return "to run this machine's " + file + " there: --send " + file + " -- ./" + render.CommandLine(append([]string{arrival(argv[0])}, argv[1:]...))
 }

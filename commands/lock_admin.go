@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,8 +46,8 @@ func listLocks(c *call) error {
 	for i := range list.Locks {
 		records = append(records, &list.Locks[i])
 		t.Rows = append(t.Rows, lockRows(c, &list.Locks[i])...)
-		if l := &list.Locks[i]; holderOf(l) == nil {
-			c.holdNote(hold.Note{Warn: true, Text: reservedText(l)})
+		if l := &list.Locks[i]; l.Holder() == nil {
+			c.holdNote(hold.Note{Warn: true, Text: render.ReservedLock(l)})
 		}
 	}
 	return c.print(list, records, t)
@@ -78,28 +79,6 @@ func lockRows(c *call, l *api.LockRecord) (rows [][]string) {
 	return rows
 }
 
-// holderOf returns the first session that holds a lock, or nil.
-func holderOf(l *api.LockRecord) *api.LockSession {
-	if l == nil || len(l.Sessions) == 0 || !l.Sessions[0].Held {
-		return nil
-	}
-	return &l.Sessions[0]
-}
-
-// findLock returns the lock of a name, or nil.
-func findLock(locks []api.LockRecord, name string) *api.LockRecord {
-	if i := slices.IndexFunc(locks, func(l api.LockRecord) bool { return l.Name == name }); i >= 0 {
-		return &locks[i]
-	}
-	return nil
-}
-
-// reservedText says why nobody holds a lock that goes to ready waiters only.
-func reservedText(l *api.LockRecord) string {
-	heirs := append(slices.DeleteFunc(slices.Clone(l.Ready), func(n string) bool { return n == l.LastHolder }), l.LastHolder)
-	return fmt.Sprintf("nobody holds the lock %s: only %s may hold it next", l.Name, strings.Join(heirs, " or "))
-}
-
 // moveLock is hb lock NAME --move and --forget.
 func moveLock(c *call) error {
 	move := api.LockMove{Name: c.words[0], To: c.String("move"), Force: c.Bool("force"), Forget: c.Bool("forget")}
@@ -128,16 +107,16 @@ func moveLock(c *call) error {
 	}
 	for {
 		list, err := cl.Locks(ctx)
-		if isTimeout(err) {
+		if errors.Is(err, client.ErrTimeout) {
 			return core.Faultf(core.CodeTimeout, "the lock %s has not moved to %s yet", move.Name, move.To).
 				WithHint("a holder that is not hb lock 0.3 or later moves only when it is stopped; hb lock --list shows the holder")
 		}
 		if err != nil {
 			return err
 		}
-		l := findLock(list.Locks, move.Name)
+		l := list.Find(move.Name)
 		switch {
-		case holderOf(l) != nil && holderOf(l).Node == move.To:
+		case l.Holder() != nil && l.Holder().Node == move.To:
 			return nil
 		case l == nil || !slices.ContainsFunc(l.Sessions, func(x api.LockSession) bool {
 			return x.Node == move.To && (move.Force || x.Ready == nil || *x.Ready)
@@ -166,7 +145,7 @@ func (c *call) noteLocksOn(cl *client.Client, member string) {
 		}
 	}
 	for i := range list.Locks {
-		if l := &list.Locks[i]; holderOf(l) != nil && holderOf(l).Node == member && !strings.HasPrefix(l.Name, "hb:") {
+		if l := &list.Locks[i]; l.Holder() != nil && l.Holder().Node == member && !strings.HasPrefix(l.Name, "hb:") {
 			c.holdNote(hold.Note{Text: fmt.Sprintf("%s still holds the lock %s; hb lock %[2]s --move NODE moves it", member, l.Name)})
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -23,7 +24,7 @@ import (
 
 // holdConfig returns what hb lock and hb leader run have in common.
 func (c *call) holdConfig(want api.NewLock) (cfg holdd.Config, err error) {
-	cfg = holdd.Config{Request: want, Notify: heed, Note: c.holdNote, Impatient: func(holders []string) { c.sayWaits(want.Name, holders) }}
+	cfg = holdd.Config{Request: want, Notify: console.Notify, Note: c.holdNote, Impatient: func(holders []string) { c.sayWaits(want.Name, holders) }}
 	cfg.Options = hold.Options{
 		Lease: time.Duration(want.Lease * float64(time.Second)), Wait: want.Wait, Timeout: c.Duration("timeout"), Patience: c.lockPatience(want.Name),
 	}
@@ -108,7 +109,7 @@ func (c *call) hold(cfg holdd.Config, conflict exit) (err error) {
 	if cfg.Options.Prefer != "" {
 		c.warnOfUnknownMember(cfg.Client, cfg.Options.Prefer)
 	}
-	surviveReaders()
+	console.SurviveSIGPIPE()
 	r := holdd.Run(c.Context.Context, cfg)
 	switch {
 	case r.Cause == hold.Conflict:
@@ -116,17 +117,17 @@ func (c *call) hold(cfg holdd.Config, conflict exit) (err error) {
 	case r.Cause == hold.Failed:
 		return r.Fault
 	case r.Cause == hold.Stopped:
-		err = endedBy(r.Signal)
+		err = console.SignalError(r.Signal)
 	case r.StartError != nil:
 		return startFault(c.behind[0], r.StartError)
 	case r.Status.Signaled():
-		err = endedBy(r.Status.Signal())
+		err = console.SignalError(r.Status.Signal())
 	case r.Status.ExitStatus() != 0:
 		err = exit(r.Status.ExitStatus())
 	}
 	isUnit := cfg.Request.Service || cfg.Options.Service || os.Getenv("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid())
-	if isUnit && r.Signal == syscall.SIGTERM && errors.Is(err, endedBy(syscall.SIGTERM)) {
-		raise(syscall.SIGTERM) // a shell sees 143 either way, but to systemd only this is a clean stop
+	if isUnit && r.Signal == syscall.SIGTERM && errors.Is(err, console.SignalError(syscall.SIGTERM)) {
+		console.Raise(syscall.SIGTERM) // a shell sees 143 either way, but to systemd only this is a clean stop
 	}
 	return err
 }
@@ -159,7 +160,7 @@ func (c *call) holdNote(n hold.Note) {
 	switch {
 	case c.quiet:
 	case n.Warn:
-		report(c.stderr, core.Faultf(core.CodeTaskLost, "%s", n.Text), false)
+		console.Report(c.stderr, core.Faultf(core.CodeTaskLost, "%s", n.Text), false)
 	default:
 		fmt.Fprintf(c.stderr, "hb: %s\n", render.Safe(n.Text))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
 )
@@ -27,7 +28,7 @@ func runLogStatus(c *call) error {
 		Paint:  3,
 	}
 	shown, rest := list.Members, []api.Position(nil)
-	if c.crowd(len(shown)) {
+	if c.console().Crowded(len(shown)) {
 		shown, rest = furthestBehind(shown)
 	}
 	var records []any
@@ -69,7 +70,7 @@ func furthestBehind(members []api.Position) (some, rest []api.Position) {
 		}
 	}
 	slices.SortStableFunc(rest, func(a, b api.Position) int { return cmp.Compare(lagOf(b), lagOf(a)) })
-	most := min(crowded, len(some)+alsoBehind)
+	most := min(console.ManyRows, len(some)+alsoBehind)
 	all := append(some, rest...)
 	return all[:most], all[most:]
 }

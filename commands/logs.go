@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/console"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -57,7 +58,7 @@ func runLogs(c *call) error {
 	if c.Bool("follow") {
 		return usage("--tail and --follow exclude each other")
 	}
-	stdout := &lastLinesWriter{out: c.verbatim(), most: int(min(c.Uint("tail"), math.MaxInt32))}
+	stdout := &lastLinesWriter{out: c.console().Verbatim(), most: int(min(c.Uint("tail"), math.MaxInt32))}
 	stderr := &lastLinesWriter{out: c.stderr, most: stdout.most}
 	c.stdout, c.stderr = stdout, stderr
 	err := printAllLogs(c)
@@ -89,8 +90,8 @@ func printAllLogs(c *call) error {
 	ctx = c.whileRead(ctx)
 	err = printLogs(ctx, c, cl, id)
 	switch {
-	case errors.Is(context.Cause(ctx), errUnread):
-		return errUnread
+	case errors.Is(context.Cause(ctx), console.ErrUnread):
+		return console.ErrUnread
 	case errors.Is(context.Cause(ctx), errNoAnswer):
 		return core.Faultf(core.CodeTimeout, "no answer in time").WithHint("--timeout gives the node longer")
 	}

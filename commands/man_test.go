@@ -13,6 +13,7 @@ import (
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/cmdline"
 	"hb/core/config"
 )
 
@@ -163,7 +164,7 @@ func flagList(flags []cli.Flag) string {
 			fmt.Fprintf(&b, "## %s\n", title)
 		}
 		for _, f := range flags {
-			form, meaning := describe(f)
+			form, meaning := cmdline.Describe(f)
 			fmt.Fprintf(&b, "**%s**\n:   %s\n\n", marked(form), marked(meaning))
 		}
 	})
@@ -234,7 +235,7 @@ func TestEveryCommandAndFlagIsExplained(t *testing.T) {
 				t.Errorf("%s is not explained", fullName(path))
 			}
 			for _, f := range last.Flags {
-				if _, meaning := describe(f); meaning == "" {
+				if _, meaning := cmdline.Describe(f); meaning == "" {
 					t.Errorf("%s %v is not explained", fullName(path), f.Names())
 				}
 			}

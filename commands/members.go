@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/live"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -92,7 +93,7 @@ func runMembers(c *call) error {
 	if err := checkTags(c, "tag"); err != nil {
 		return err
 	}
-	if _, is := c.terminal(); is && c.Bool("watch") && c.form == "table" && !c.quiet {
+	if c.Bool("watch") && live.InPlace(c.console()) {
 		c.stderr = io.Discard // it would be drawn over
 		return c.live(&membersView{c: c}, watchPause)
 	}
@@ -200,9 +201,9 @@ func membersState(list *api.Members) string {
 // work is how many tasks run on a member, and for people whether it gets further ones.
 func work(c *call, m api.Member) string {
 	if m.Drained && c.form == "table" && m.Status != "left" {
-		return slots(m.Tasks) + " drained"
+		return render.Slots(m.Tasks) + " drained"
 	}
-	return slots(m.Tasks)
+	return render.Slots(m.Tasks)
 }
 
 // leftShown is for how long a member that has left is in the table, unless --status or its
@@ -241,8 +242,8 @@ func membersTable(c *call, list *api.Members) *render.Table {
 			status = orEmpty(m.Agreed)
 		}
 		row := []string{
-			m.Name, m.ID, orEmpty(m.Address), status, m.Role, number(m.Stress), rtt(m.RTT),
-			work(c, m), orEmpty(m.Applied), orEmpty(m.Version), joined(m.Tags),
+			m.Name, m.ID, orEmpty(m.Address), status, m.Role, number(m.Stress), render.RTT(m.RTT),
+			work(c, m), orEmpty(m.Applied), orEmpty(m.Version), render.Tags(m.Tags),
 		}
 		if equipped {
 			row = append(row, thingsText(m.Has))
@@ -351,26 +352,4 @@ func number(n *int) string {
 		return ""
 	}
 	return strconv.Itoa(*n)
-}
-
-func slots(s api.Slots) string {
-	if s.Slots == nil || s.Running == nil {
-		return ""
-	}
-	return fmt.Sprintf("%d/%d", *s.Running, *s.Slots)
-}
-
-// rtt shows a round trip as ping does.
-func rtt(seconds *float64) string {
-	if seconds == nil {
-		return ""
-	}
-	ms := *seconds * 1000
-	switch {
-	case ms < 10:
-		return fmt.Sprintf("%.2fms", ms)
-	case ms < 1000:
-		return fmt.Sprintf("%.0fms", ms)
-	}
-	return (time.Duration(ms) * time.Millisecond).String()
 }

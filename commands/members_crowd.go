@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hb/commands/console"
 	"hb/commands/doctor/judge"
 	"hb/core"
 	"hb/core/api"
@@ -15,17 +16,10 @@ import (
 	"hb/core/hostlist"
 )
 
-// crowded is from how many members on, or other rows, a terminal shows only what wants a
-// look, and counts the rest. What is no terminal gets them all.
-const crowded = 50
-
-// crowd reports whether so many rows are too many for whoever looks.
-func (c *call) crowd(rows int) bool { return rows > crowded && c.form == "table" && c.width() > 0 }
-
 // thin is what a list has lines for on a terminal: of a crowd those who vote or are not well.
 // Rest says how many there are beside them; empty: nobody was left out.
 func (c *call) thin(list *api.Members) (shown *api.Members, rest string) {
-	if c.Bool("all") || c.IsSet("status") || len(c.words) > 0 || !c.crowd(len(list.Members)) {
+	if c.Bool("all") || c.IsSet("status") || len(c.words) > 0 || !c.console().Crowded(len(list.Members)) {
 		return list, ""
 	}
 	few, unwell := worst(list)
@@ -48,9 +42,9 @@ func worst(list *api.Members) (few []api.Member, unwell int) {
 			few = append(few, m)
 		}
 	}
-	if len(few) > crowded {
-		slices.SortStableFunc(few, func(a, b api.Member) int { return trouble(b) - trouble(a) })
-		few = few[:crowded]
+	if len(few) > console.ManyRows {
+		slices.SortStableFunc(few, func(a, b api.Member) int { return judge.Trouble(b) - judge.Trouble(a) })
+		few = few[:console.ManyRows]
 	}
 	return few, unwell
 }
@@ -114,4 +108,12 @@ func namesLike(ctx context.Context, cl *client.Client, words []string) (names []
 func isPattern(word string) bool {
 	_, _, err := net.SplitHostPort(word)
 	return err != nil && strings.ContainsAny(word, "*?[")
+}
+
+// count returns 1 for true and 0 for false.
+func count(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/commands/console"
 	"hb/core/control"
 )
 
@@ -91,7 +92,7 @@ func TestOfVeryManyWhoAreNotWellTheWorstAreShown(t *testing.T) {
 		list.Members = append(list.Members, m)
 	}
 	few, unwell := worst(&list)
-	if len(few) != crowded || unwell != 200 || few[0].Name != "198" || few[1].Name != "199" || few[2].Name != "0" {
+	if len(few) != console.ManyRows || unwell != 200 || few[0].Name != "198" || few[1].Name != "199" || few[2].Name != "0" {
 		t.Errorf("%d of %d are shown, and %s first", len(few), unwell, few[0].Name)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"hb/commands/live"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -18,7 +19,7 @@ type membersView struct {
 	gone     error
 }
 
-func (v *membersView) look(ctx context.Context, cl *client.Client) (func(), error) {
+func (v *membersView) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 	list, err := readMembers(ctx, v.c, cl)
 	if err != nil {
 		return nil, err
@@ -27,12 +28,12 @@ func (v *membersView) look(ctx context.Context, cl *client.Client) (func(), erro
 	return func() { v.list, v.at = list, time.Now() }, nil
 }
 
-func (v *membersView) away(err error) { v.gone = err }
+func (v *membersView) SetError(err error) { v.gone = err }
 
-func (v *membersView) page() *render.Page {
+func (v *membersView) Page() *render.Page {
 	head := []render.Item{
 		{Label: "cluster", Value: orEmpty(v.list.Cluster.Name)},
-		{Value: plural(len(v.list.Members), "member")},
+		{Value: render.Plural(len(v.list.Members), "member")},
 		{Value: v.at.Format(time.TimeOnly)},
 	}
 	if v.gone != nil {
@@ -52,4 +53,6 @@ func (v *membersView) page() *render.Page {
 	return p
 }
 
-func (v *membersView) press(k key) { v.selected = moved(k, v.selected-1, len(v.list.Members)) + 1 }
+func (v *membersView) Press(k live.Key) {
+	v.selected = live.Move(k, v.selected-1, len(v.list.Members)) + 1
+}

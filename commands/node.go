@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/console"
 	"hb/commands/doctor"
 	"hb/commands/render"
 	"hb/core"
@@ -231,7 +232,7 @@ func nodeOptions(c *call, conf *config.Config) *daemon.Options {
 		Config:  *conf,
 		Dev:     dev,
 		Found:   dev && len(conf.Cluster.Seeds) == 0 && !c.Bool("join"),
-		Log:     forJournal(c.stderr, os.Getenv("JOURNAL_STREAM")),
+		Log:     console.ForJournal(c.stderr, os.Getenv("JOURNAL_STREAM")),
 		Ready: func(info daemon.Info) {
 			doctor.KeepEnd(info.DataDir, nil)
 			fmt.Fprintf(c.stdout, "export HB_SOCKET=%s\n", shellWord(info.Socket))
@@ -321,4 +322,4 @@ func devPaths(o *daemon.Options) (clean func(), err error) {
 }
 
 // shellWord quotes a word for a shell, where it needs it.
-func shellWord(s string) string { return commandLine([]string{s}) }
+func shellWord(s string) string { return render.CommandLine([]string{s}) }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -125,9 +126,9 @@ func (c *call) copyOutput(piece *api.Output) error {
 	if c.isJSON() {
 		return render.JSON(c.stdout, piece)
 	}
-	into := c.verbatim()
+	into := c.console().Verbatim()
 	if piece.Stream == "stderr" {
-		if into = io.Writer(checked{c.stderr}); c.quiet {
+		if into = io.Writer(console.Checked(c.stderr)); c.quiet {
 			into = io.Discard
 		}
 	}

@@ -1,22 +1,17 @@
 package commands
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"hb/commands/render"
+	"hb/commands/probe"
 	"hb/core"
-	"hb/core/api"
 	"hb/core/client"
+	"hb/core/config"
 )
 
 func probeCommand() *cli.Command {
@@ -69,7 +64,7 @@ Examples:
 			&cli.BoolFlag{Name: "mesh", Usage: "make all members ping each other"},
 			&cli.BoolFlag{Name: "lan", Usage: "find all nodes on the local network; needs no node here"},
 			&cli.StringSliceFlag{Name: "interface", Usage: "with --lan: use only the network interface `IF`; may be repeated"},
-			&cli.DurationFlag{Name: "for", Value: censusTime, Usage: "with --lan: wait `DURATION` for answers (default: 1.5s)"},
+			&cli.DurationFlag{Name: "for", Value: probe.CensusTime, Usage: "with --lan: wait `DURATION` for answers (default: 1.5s)"},
 			&cli.DurationFlag{Name: "interval", Aliases: []string{"i"}, Value: time.Second, Usage: "wait `DURATION` between two probes (default: 1s)"},
 		},
 		Action: plainWords(-1, runProbe),
@@ -80,88 +75,51 @@ func runProbe(c *call) error {
 	if err := c.checkProbe(); err != nil {
 		return err
 	}
-	switch {
-	case c.Bool("mesh"):
-		return runProbeMesh(c)
-	case c.Bool("lan"):
+	if c.Bool("lan") {
 		return runProbeLAN(c)
 	}
-	cl, err := c.client()
+	o := probe.Options{
+		ShowNames: len(c.words) == 0 || slices.ContainsFunc(c.words, isPattern),
+		Count:     c.Int("count"), Summary: c.IsSet("count"), Interval: c.Duration("interval"),
+	}
+	ctx, cl, done, err := c.asking()
 	if err != nil {
 		return err
 	}
-	targets, err := c.probeTargets(cl)
+	defer done()
+	if o.Timeout, err = c.answerLimit(answerTime); err != nil {
+		return err
+	}
+	if c.Bool("mesh") {
+		var dead []string
+		if o.Targets, dead, err = meshMembers(ctx, c, cl); err != nil {
+			return err
+		}
+		return probe.Mesh(c.Context.Context, c.console(), cl, o, dead)
+	}
+	if o.Targets, err = c.probeTargets(ctx, cl); err != nil {
+		return err
+	}
+	return probe.Links(c.Context.Context, c.console(), cl, o)
+}
+
+// runProbeLAN finds the nodes on the local network. It needs no node here.
+func runProbeLAN(c *call) error {
+	if c.Duration("for") < time.Millisecond {
+		return usage("--for %v: must be at least 1ms", c.Duration("for"))
+	}
+	conf, err := censusConfig(c)
 	if err != nil {
 		return err
 	}
-	if len(targets) == 0 {
-		fmt.Fprintln(c.stderr, "hb: there is no other member to probe")
-		return exit(1)
-	}
-	all, totals := true, make([]probeTotal, len(targets))
-	ended := c.repeatProbe(func(ctx context.Context) error {
-		ok, err := probeOnce(ctx, c, cl, targets, totals)
-		all = all && ok
+	nodes, err := probe.Census(conf, c.Duration("for"))
+	if err != nil {
 		return err
-	})
-	if totals[0].probes == 0 {
-		return ended
 	}
-	if c.IsSet("count") && c.form == "table" {
-		if err := printProbeSummary(c, totals); err != nil {
-			return err
-		}
+	if cl, err := c.client(); err == nil {
+		probe.NameOwnCluster(c.Context.Context, cl, nodes)
 	}
-	c.printNotes(probeNotes(totals))
-	if ended == nil && !all {
-		return exit(1)
-	}
-	return ended
-}
-
-// repeatProbe calls probe --count times, until it fails or is interrupted.
-func (c *call) repeatProbe(probe func(context.Context) error) error {
-	running, end := untilInterrupt(c.Context.Context)
-	defer end()
-	for i := range c.Int("count") {
-		if i > 0 {
-			select {
-			case <-time.After(c.Duration("interval")):
-			case <-running.Done():
-				return context.Cause(running)
-			}
-		}
-		ctx, cancel, err := c.answerContext()
-		if err != nil {
-			return err
-		}
-		stop := context.AfterFunc(running, cancel)
-		err = probe(ctx)
-		stop()
-		cancel()
-		if err != nil {
-			return cmp.Or(context.Cause(running), err)
-		}
-	}
-	return nil
-}
-
-// untilInterrupt returns a context that SIGINT cancels, with the error that ends hb as its cause.
-func untilInterrupt(parent context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(parent)
-	signals := make(chan os.Signal, 1)
-	heed(signals, syscall.SIGINT)
-	go func() {
-		select {
-		case <-signals:
-			cancel(endedBy(syscall.SIGINT))
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, func() {
-		signal.Stop(signals)
-		cancel(nil)
-	}
+	return probe.PrintLAN(c.console(), nodes)
 }
 
 // checkProbe refuses flags that mean nothing together.
@@ -183,12 +141,7 @@ func (c *call) checkProbe() error {
 }
 
 // probeTargets are those named, or all other members that have not left, by ID.
-func (c *call) probeTargets(cl *client.Client) ([]string, error) {
-	ctx, cancel, err := c.answerContext()
-	if err != nil {
-		return nil, err
-	}
-	defer cancel()
+func (c *call) probeTargets(ctx context.Context, cl *client.Client) ([]string, error) {
 	if len(c.words) > 0 {
 		return namesLike(ctx, cl, c.words)
 	}
@@ -205,85 +158,43 @@ func (c *call) probeTargets(cl *client.Client) ([]string, error) {
 	return ids, nil
 }
 
-// probeOnce probes all targets, prints the results and adds them to totals. It reports
-// whether all answered by UDP and TCP.
-func probeOnce(ctx context.Context, c *call, cl *client.Client, targets []string, totals []probeTotal) (all bool, err error) {
-	got, err := cl.Probe(ctx, targets)
-	if err != nil {
-		return false, err
-	}
-	if len(c.words) == 0 || slices.ContainsFunc(c.words, isPattern) {
-		nameTargets(ctx, cl, got)
-	}
-	if len(got.Results) != len(totals) {
-		return false, fmt.Errorf("the node reports on %d of %d targets", len(got.Results), len(totals))
-	}
-	crowd := c.crowd(len(got.Results))
-	t := &render.Table{
-		Header: []string{"TARGET", "UDP", "TCP", "LOSS", "OUT", "BACK", "LARGE", "VIA"}, Shrink: []int{1, 2, 7},
-		Bare: totals[0].probes > 0 && !crowd,
-	}
-	if c.Int("count") > 1 { // later rows stay under the header
-		t.Least = []int{0, len("no answer"), len("connection refused"), 0, len("100%"), 0, len("1500/lost"), 0}
-	}
-	var records []any
-	well := 0
-	for i, p := range got.Results {
-		totals[i].add(p)
-		well += count(p.UDP.OK && p.TCP.OK)
-		if crowd && p.UDP.OK && p.TCP.OK && len(linkProblems(p)) == 0 {
-			continue
+// censusConfig is the configuration, if there is one, under the flags.
+func censusConfig(c *call) (*config.Config, error) {
+	conf := config.New()
+	if path, explicit := c.configPath(); path != "" {
+		loaded, findings := config.Load(path)
+		if explicit && len(findings) > 0 {
+			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors in the file")
 		}
-		row, at := []string{p.Target, reach(p.UDP), reach(p.TCP), via(p.Via)}, 3
-		if c.form == "plain" {
-			at = len(row)
-		}
-		t.Rows = append(t.Rows, slices.Insert(row, at, pingLoss(p.Pings), directionLoss(p.Out), directionLoss(p.Back), largeBothWays(p)))
-		records = append(records, render.Record("hb.probed/1", p))
-	}
-	all = well == len(got.Results)
-	if crowd {
-		if _, err := fmt.Fprintf(c.stdout, "%d of %d answer by UDP and TCP\n", well, len(got.Results)); err != nil || len(t.Rows) == 0 {
-			return all, err
+		if len(findings) == 0 {
+			conf = loaded
 		}
 	}
-	return all, c.print(got, records, t)
+	if c.IsSet("interface") {
+		conf.Node.Interface = c.StringSlice("interface")
+	}
+	return conf, nil
 }
 
-// nameTargets shows members by name when it was we who chose their IDs.
-func nameTargets(ctx context.Context, cl *client.Client, got *api.Probed) {
+// meshMembers are those who take part: who is named, or all (none), or, of more than can, a
+// choice. The dead, of which the mesh can tell nothing more, are only named.
+func meshMembers(ctx context.Context, c *call, cl *client.Client) (ids, dead []string, err error) {
+	if len(c.words) > 0 {
+		ids, err = namesLike(ctx, cl, c.words)
+		return ids, nil, err
+	}
 	list, err := cl.Members(ctx)
 	if err != nil {
-		return // IDs do as well
+		return nil, nil, err
 	}
-	names := map[string]string{}
 	for _, m := range list.Members {
-		names[m.ID] = m.Name
-	}
-	for i := range got.Results {
-		p := &got.Results[i]
-		p.Target = cmp.Or(names[p.Target], p.Target)
-	}
-}
-
-func reach(r api.Reach) string {
-	if r.OK {
-		return rtt(r.RTT)
-	}
-	if e := orEmpty(r.Error); e != "" {
-		return e
-	}
-	return "no answer"
-}
-
-func via(ways []api.Via) string {
-	var words []string
-	for _, w := range ways {
-		how := "no answer"
-		if w.OK {
-			how = rtt(w.RTT)
+		if m.Status == "dead" {
+			dead = append(dead, m.Name)
 		}
-		words = append(words, w.Node+" "+how)
 	}
-	return strings.Join(words, ", ")
+	ids = probe.Sample(list.Members)
+	if len(ids) > 0 && !c.quiet {
+		fmt.Fprintf(c.stderr, "hb: %d of %d members take part; hb probe --mesh NAME... chooses others\n", len(ids), len(list.Members))
+	}
+	return ids, dead, nil
 }

@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -85,9 +86,9 @@ func whyWaiting(ctx context.Context, cl *client.Client, id string) string {
 	switch task, err := cl.Task(asked, id); {
 	case ctx.Err() != nil: // the wait is over
 		return ""
-	case isTimeout(err):
+	case errors.Is(err, client.ErrTimeout):
 		return fmt.Sprintf("the node has not answered for %.0f s", answerTime.Seconds())
-	case isNoQuorum(err):
+	case errors.Is(err, client.ErrNoQuorum):
 		return err.Error()
 	case err != nil:
 		return ""

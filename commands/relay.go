@@ -1,14 +1,9 @@
 package commands
 
 import (
-	"fmt"
-	"io"
-	"os"
-
-	"github.com/hashicorp/yamux"
 	"github.com/urfave/cli/v2"
 
-	"hb/core"
+	"hb/commands/sshrelay"
 )
 
 func relayCommand() *cli.Command {
@@ -33,37 +28,5 @@ func runRelay(c *call) error {
 	if err != nil {
 		return err
 	}
-	first, err := cl.Connect() // whoever cannot be let in is told so at once
-	if err != nil {
-		return err
-	}
-	first.Close()
-	if _, err := fmt.Fprintln(c.stdout, relayGreeting); err != nil {
-		return err
-	}
-	session, err := yamux.Server(stdio{os.Stdin, os.Stdout}, relayOptions())
-	if err != nil {
-		return core.Faultf(core.CodeInternal, "%v", err)
-	}
-	defer session.Close()
-	for {
-		stream, err := session.Accept()
-		if err != nil {
-			return nil // whoever asked has gone
-		}
-		go func() {
-			conn, err := cl.Connect()
-			if err != nil {
-				stream.Close() // as a node that goes away does
-				return
-			}
-			carry(c.Context.Context, stream, conn)
-		}()
-	}
-}
-
-// stdio is standard input and output as one stream.
-type stdio struct {
-	io.ReadCloser
-	io.Writer
+	return sshrelay.Serve(c.Context.Context, cl)
 }

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path"
 	"runtime"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -132,7 +133,7 @@ func (b *evidence) addNode(ctx context.Context, cl *client.Client) {
 		doc, err := q.ask(once)
 		cancel()
 		b.addJSON(q.name, doc, err)
-		if err != nil && (awayForNow(err) || isTimeout(err)) && q.name == "status.json" {
+		if err != nil && (client.IsTemporary(err) || errors.Is(err, client.ErrTimeout)) && q.name == "status.json" {
 			return
 		}
 	}
@@ -171,7 +172,8 @@ func bareLog(ctx context.Context, cl *client.Client) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	from := uint64(max(0, position(s.Commit)-reportEntries))
+	commit, _ := strconv.ParseUint(render.Index(s.Commit), 10, 64) // 0 reports the whole log
+	from := commit - min(commit, reportEntries)
 	entries := []*api.Entry{}
 	err = cl.Log(ctx, from, false, func(e *api.Entry) error {
 		if e.Kind == "commands" { // the others' text is of hb's own making

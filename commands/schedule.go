@@ -203,7 +203,7 @@ func inFront(want *api.NewSchedule, c *call) error {
 		name, command = want.Cron, c.behind
 	}
 	return usage("a schedule has a name, which stands before its cron line").
-		WithHint("%s -- %s", commandLine([]string{"hb", "schedule", "add", name, want.Name}), asCommand(command))
+		WithHint("%s -- %s", render.CommandLine([]string{"hb", "schedule", "add", name, want.Name}), asCommand(command))
 }
 
 // unquoted refuses a cron line whose fields are words of their own; a shell may have put
@@ -219,7 +219,7 @@ func unquoted(want *api.NewSchedule, c *call) error {
 		whole := strings.Join(words[:5], " ")
 		if _, err := cron.Parse(whole, "", cron.Cronie); err == nil {
 			command := append(words[5:], c.behind...)
-			return fault.WithHint("%s", commandLine([]string{"hb", "schedule", "add", want.Name, whole})+" -- "+commandLine(command))
+			return fault.WithHint("%s", render.CommandLine([]string{"hb", "schedule", "add", want.Name, whole})+" -- "+render.CommandLine(command))
 		}
 	}
 	return fault.WithHint("hb schedule add %s '*/5 * * * *' -- CMD", want.Name)
@@ -231,7 +231,7 @@ func scheduleHint(want *api.NewSchedule, command []string) string {
 	if want.Event != "" {
 		when = []string{want.Name, "--event", want.Event}
 	}
-	return fmt.Sprintf("a command stands behind --: hb schedule add %s -- %s", commandLine(when), asCommand(command))
+	return fmt.Sprintf("a command stands behind --: hb schedule add %s -- %s", render.CommandLine(when), asCommand(command))
 }
 
 // ofSchedule makes an action of what is done with the schedule that is named.
@@ -290,7 +290,7 @@ func runScheduleList(c *call) error {
 		sc := &list.Schedules[i]
 		row := []string{
 			sc.Name, whenOf(sc), nextOf(c, sc), c.when(sc.Last), strconv.FormatUint(sc.Fired, 10), strconv.FormatUint(sc.Skipped, 10),
-			orEmpty(sc.Task), commandOf(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
+			orEmpty(sc.Task), render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
 		}
 		if people {
 			row = slices.Insert(row, ended, endOf(sc))
@@ -421,7 +421,7 @@ func (c *call) factsOf(s *api.Spec) (facts [][2]string) {
 		}
 	}
 	add("name", s.Name)
-	add("command", commandOf(s.Name, s.Argv, s.Args))
+	add("command", render.Command(s.Name, s.Argv, s.Args))
 	add("on", s.On)
 	for _, w := range s.Where {
 		add("where", w)

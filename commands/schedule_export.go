@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 )
@@ -224,4 +225,12 @@ func (c *call) printExported(schedules []api.Schedule) error {
 	}
 	_, err := io.WriteString(c.stdout, exported(schedules))
 	return err
+}
+
+// amountOf is that of what a task brings along; empty: nothing.
+func amountOf(b *api.Blob) string {
+	if b == nil {
+		return ""
+	}
+	return render.Size(b.Size)
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/cmdline"
+	"hb/commands/console"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/config"
@@ -100,7 +102,7 @@ func (c *call) tellAll(faults []error) error {
 	}
 	last := len(faults) - 1
 	for _, fault := range faults[:last] {
-		report(c.stderr, fault, c.quiet)
+		console.Report(c.stderr, fault, c.quiet)
 	}
 	return faults[last]
 }
@@ -292,7 +294,7 @@ func (l *scheduleLine) flag(flags []cli.Flag, key string, value any) error {
 		if word == "" {
 			return l.fault(key, "is empty; leave it out, or give it a value")
 		}
-		if err := checkValue(f, key, word); err != nil {
+		if err := cmdline.CheckValue(f, key, word); err != nil {
 			l.at = "schedules." + l.name
 			return err
 		}
@@ -302,7 +304,7 @@ func (l *scheduleLine) flag(flags []cli.Flag, key string, value any) error {
 		case key == "send" || key == "script" || key == "each":
 			word = near
 		}
-		l.flags = append(l.flags, "--"+key+"="+plainValue(f, word))
+		l.flags = append(l.flags, "--"+key+"="+cmdline.PlainValue(f, word))
 	}
 	return nil
 }

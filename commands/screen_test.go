@@ -11,7 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"hb/commands/console"
+
 	"golang.org/x/sys/unix"
+)
+
+// What a program writes when it takes the terminal over, and when it gives it back.
+const (
+	enterScreen = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[H\x1b[2J"
+	leaveScreen = "\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l"
 )
 
 // pty is an hb process on a terminal of its own.
@@ -233,43 +241,8 @@ func TestADumbTerminalGetsPlainPages(t *testing.T) {
 func TestWhatIsCutIsMarkedAsTheLocaleCanShow(t *testing.T) {
 	for locale, want := range map[string]string{"C": "ab~", "de_DE.utf8": "ab…"} {
 		t.Setenv("LC_ALL", locale)
-		if got := cutsFor([]string{"ab…"}); got[0] != want {
+		if got := console.ForLocale([]string{"ab…"}); got[0] != want {
 			t.Errorf("%s: %q", locale, got)
 		}
 	}
-	var out strings.Builder
-	if n, err := (asciiCuts{&out}).Write([]byte("a… b…")); n != len("a… b…") || err != nil || out.String() != "a~ b~" {
-		t.Errorf("%d, %v: %q", n, err, &out)
-	}
-}
-
-func TestAFrameWritesOnlyWhatDiffers(t *testing.T) {
-	whole := frame(nil, []string{"a", "b"})
-	if want := beginFrame + "\x1b[H\x1b[2J\x1b[1;1H\x1b[2Ka\x1b[0m\x1b[2;1H\x1b[2Kb\x1b[0m" + endFrame; string(whole) != want {
-		t.Errorf("a new screen is %q, want %q", whole, want)
-	}
-	if b := frame([]string{"a", "b"}, []string{"a", "b"}); b != nil {
-		t.Errorf("nothing changed, and it writes %q", b)
-	}
-	if b := frame([]string{"a", "b", "c"}, []string{"a", "x"}); string(b) != beginFrame+"\x1b[2;1H\x1b[2Kx\x1b[0m\x1b[3;1H\x1b[J"+endFrame {
-		t.Errorf("got %q", b)
-	}
-}
-
-func TestKeysAreTakenApart(t *testing.T) {
-	got := decodeKeys([]byte("j\x1b[A\x1bOB\x1b[5~q\x1b[1;5C\x1b"))
-	if want := []key{'j', keyUp, keyDown, keyPageUp, 'q', keyEscape}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
-
-func FuzzDecodeKeys(f *testing.F) {
-	for _, s := range []string{"", "q", "\x1b", "\x1b[", "\x1b[A", "\x1bO", "\x1b[999999~j"} {
-		f.Add([]byte(s))
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		if n := len(decodeKeys(b)); n > len(b) {
-			t.Errorf("%d keys of %d bytes", n, len(b))
-		}
-	})
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/bundle"
@@ -164,12 +165,12 @@ func notOfTask(err error, wait bool) error {
 
 // keep has the node keep what is written, and shows how far that is.
 func keep(ctx context.Context, c *call, cl *client.Client, size int64, write func(io.Writer) error) (*api.Blob, error) {
-	shown := c.newMoving("sent", size)
-	defer shown.end()
-	got, err := cl.Keep(ctx, size, func(w io.Writer) error { return write(shown.into(w)) })
+	shown := c.console().NewTransfer("sent", size)
+	defer shown.End()
+	got, err := cl.Keep(ctx, size, func(w io.Writer) error { return write(shown.Writer(w)) })
 	var fault *core.Fault
-	if errors.As(err, &fault) && size > 0 && !shown.any() && (fault.Code == core.CodeBadInput || fault.Code == core.CodeBusy) {
-		return nil, &core.Fault{Code: fault.Code, Message: amount(size) + " would be sent: " + fault.Message, Hint: fault.Hint}
+	if errors.As(err, &fault) && size > 0 && !shown.Begun() && (fault.Code == core.CodeBadInput || fault.Code == core.CodeBusy) {
+		return nil, &core.Fault{Code: fault.Code, Message: render.Size(size) + " would be sent: " + fault.Message, Hint: fault.Hint}
 	}
 	return got, err
 }

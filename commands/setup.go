@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/doctor"
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/client"
 	"hb/core/config"
@@ -200,7 +201,7 @@ func (s *setup) start() error {
 	}
 	command := startWords(path)
 	if s.Bool("no-start") || !hasUnit() {
-		s.tell("start the node: %s", commandLine(command))
+		s.tell("start the node: %s", render.CommandLine(command))
 		return nil
 	}
 	if out, err := exec.Command("systemctl", "enable", "--now", unit).CombinedOutput(); err != nil {
@@ -212,7 +213,7 @@ func (s *setup) start() error {
 			return core.Faultf(core.CodeIO, "the node does not start%s: %s", tried, why).WithHint("%s", hint)
 		}
 		return core.Faultf(core.CodeIO, "systemctl enable --now %s: %v: %s", unit, err, strings.Join(strings.Fields(string(out)), " ")).
-			WithHint("the machine has its credentials; start the node by hand: %s", commandLine(command))
+			WithHint("the machine has its credentials; start the node by hand: %s", render.CommandLine(command))
 	}
 	socket := s.conf.Node.Socket
 	if socket == "" {

@@ -1,14 +1,8 @@
 package commands
 
 import (
-	"cmp"
-	"fmt"
-	"math"
 	"os"
 	"path/filepath"
-	"runtime"
-	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/chart"
-	"hb/commands/render"
+	"hb/commands/simulate"
 	"hb/core"
 	"hb/core/detect/kinds"
 	"hb/core/sim/lab"
@@ -123,51 +117,7 @@ func runSimulateDetectors(c *call) error {
 	if _, err := os.Stat(filepath.Dir(file)); file != "" && err != nil { // before the work, not after it
 		return core.Faultf(core.CodeIO, "cannot write %s: %v", file, err)
 	}
-	most := slices.MaxFunc(cases, func(a, b lab.Case) int {
-		return cmp.Compare(a.Memory(runtime.NumCPU()), b.Memory(runtime.NumCPU()))
-	})
-	what := fmt.Sprintf("%s with %d members and %d crashes", most.Kind, most.Members, most.Kills)
-	gcPercent, err := roomFor(what, most.Memory(runtime.NumCPU()), availableMemory())
-	if err != nil {
-		return err
-	}
-	debug.SetGCPercent(gcPercent)
-	var results []*lab.Result
-	bar := newBar(c)
-	for i, k := range cases {
-		what := fmt.Sprintf("%s, %d members, loss %g", k.Kind, k.Members, k.Loss)
-		results = append(results, k.Run(func(share float64) { bar.show((float64(i)+share)/float64(len(cases)), what) }))
-	}
-	bar.clear()
-	if file != "" {
-		panels := detectorPanels(results)
-		if len(panels) == 0 {
-			return usage("--plot %s: without kills there is nothing to draw", file)
-		}
-		if err := chart.Write(file, panels); err != nil {
-			return core.Faultf(core.CodeIO, "cannot write %s: %v", file, err)
-		}
-	}
-	switch {
-	case c.Bool("csv"):
-		return writeCSV(c.stdout, results, ',', true)
-	case c.form == "plain":
-		return writeCSV(c.stdout, results, '\t', false)
-	}
-	doc := simulation{Schema: "hb.simulation/1", Seed: c.Uint64("seed")}
-	t := &render.Table{Header: []string{"DETECTOR", "NODES", "LOSS", "DETECTED", "P99", "MAX", "THEORY", "BOUND", "DEAD", "MISSED",
-		"MISTAKES", "THEORY", "COUNT", "SENT", "MOST", "THEORY", "BYTES", "SPREAD", "P99", "ALL", "THEORY"}}
-	var records []any
-	for _, r := range results {
-		row := simulatedRow(r)
-		doc.Rows = append(doc.Rows, row)
-		records = append(records, struct {
-			Schema string `json:"schema"`
-			simulatedCase
-		}{"hb.simulated/1", row})
-		t.Rows = append(t.Rows, simulatedCells(r))
-	}
-	return c.print(doc, records, t)
+	return simulate.Detectors(c.console(), cases, simulate.Output{CSV: c.Bool("csv"), Plot: file, Seed: c.Uint64("seed")})
 }
 
 // detectorCases makes a case of each combination that the flags ask for.
@@ -247,12 +197,4 @@ func numbers[T any](c *call, name, fallback string, parse func(string) (T, error
 		all = append(all, n)
 	}
 	return all, nil
-}
-
-// known is a number for JSON; nil when there is none.
-func known(v float64) *float64 {
-	if math.IsNaN(v) || math.IsInf(v, 0) {
-		return nil
-	}
-	return &v
 }

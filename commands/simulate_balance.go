@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -9,10 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/chart"
-	"hb/commands/render"
-	"hb/core"
+	"hb/commands/simulate"
 	"hb/core/sim/balance"
-	"hb/core/sim/lab"
 	"hb/core/wire"
 )
 
@@ -100,83 +97,8 @@ func runSimulateBalance(c *call) error {
 	case runs < 1 || runs > 10_000:
 		return usage("--runs %d: from 1 to 10000", runs)
 	}
-	rows := runBalance(c, cases, runs)
-	if file != "" {
-		if err := chart.Write(file, balancePanels(rows)); err != nil {
-			return core.Faultf(core.CodeIO, "cannot write %s: %v", file, err)
-		}
-	}
-	return printBalance(c, rows)
+	return simulate.Balance(c.console(), cases, runs, simulate.Output{CSV: c.Bool("csv"), Plot: file, Seed: c.Uint64("seed")})
 }
-
-// runBalance does each case so many times, as many runs at a time as there are cores. The bar
-// shows those with hb's own scheduler, which take nearly all of the time.
-func runBalance(c *call, cases []balance.Case, runs int) []*balanced {
-	rows := make([]*balanced, len(cases))
-	var hb, others []*balance.Result
-	for i, k := range cases {
-		rows[i] = &balanced{Case: k}
-		for range runs {
-			r := &balance.Result{Case: k}
-			rows[i].results = append(rows[i].results, r)
-			if k.Policy == balance.HB {
-				hb = append(hb, r)
-			} else {
-				others = append(others, r)
-			}
-			k.Seed++
-		}
-	}
-	run := func(results []*balance.Result, progress func(float64)) {
-		lab.SideBySide(len(results), progress, func(i int, progress func(float64)) { *results[i] = *results[i].Run(progress) })
-	}
-	run(others, nil)
-	bar, begun := newBar(c), time.Now()
-	run(hb, func(share float64) { bar.estimate(begun, share) })
-	bar.clear()
-	return rows
-}
-
-func printBalance(c *call, rows []*balanced) error {
-	switch {
-	case c.Bool("csv"):
-		return writeTable(c.stdout, rows, (*balanced).columns, ',', true)
-	case c.form == "plain":
-		return writeTable(c.stdout, rows, (*balanced).columns, '\t', false)
-	}
-	doc := balanceDocument{Schema: "hb.balance/1", Seed: c.Uint64("seed")}
-	t := &render.Table{Header: []string{"POLICY", "MEMBERS", "SPEEDS", "SIZES", "ESTIMATES", "ARRIVALS", "MAKESPAN", "BOUND", "OVER", "WORST", "IMBALANCE"}}
-	if c.Float64("straggler") > 0 {
-		t.Header = append(t.Header, "SPARED")
-	}
-	learned := slices.ContainsFunc(rows, func(r *balanced) bool { return r.Estimates == balance.Learned })
-	if learned {
-		t.Header = append(t.Header, "LEARNING")
-	}
-	var records []any
-	for _, r := range rows {
-		row := r.row()
-		doc.Rows = append(doc.Rows, row)
-		records = append(records, render.Record("hb.balanced/1", row))
-		cells := []string{
-			r.Policy, strconv.Itoa(r.Members), row.Speeds, r.Sizes, r.Estimates, r.Arrivals, fixedDigits(row.Makespan, 1), fixedDigits(row.Bound, 1),
-			fixedDigits(row.Over, 3), fixedDigits(row.Worst, 3), fixedDigits(row.Imbalance, 3),
-		}
-		if row.Spared != nil {
-			cells = append(cells, strconv.Itoa(*row.Spared))
-		}
-		if learned {
-			cells = append(cells, "")
-		}
-		if row.Learning != nil {
-			cells[len(cells)-1] = fixedDigits(*row.Learning, 3)
-		}
-		t.Rows = append(t.Rows, cells)
-	}
-	return c.print(doc, records, t)
-}
-
-func fixedDigits(v float64, n int) string { return strconv.FormatFloat(v, 'f', n, 64) }
 
 // balanceCases makes a case of each combination that the flags ask for.
 func balanceCases(c *call) ([]balance.Case, error) {

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 
+	"hb/commands/render"
 	"hb/core/config"
 	"hb/core/pki"
 )
@@ -28,7 +29,7 @@ func (c *call) starting() string {
 	case isMember(data) && path == "" && own == 0 && hasUnit():
 		return "start it with systemctl start hb" + doctorSaysWhy
 	case isMember(data):
-		return "start it with " + commandLine(startWords(path)) + doctorSaysWhy
+		return "start it with " + render.CommandLine(startWords(path)) + doctorSaysWhy
 	case isMember(system):
 		return "have root start it: systemctl start hb, or hb node"
 	case own == 0 && hasUnit():

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/check"
 	"hb/commands/doctor/judge"
 	"hb/commands/render"
 	"hb/core"
@@ -96,8 +97,8 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 	for _, m := range s.Impaired {
 		page = append(page, [2]string{"impaired", m.Name + " " + m.Reason})
 	}
-	if s.RoundTrip*1000 > roundTripWarn {
-		page = append(page, [2]string{"round trip", roundTripText(s)})
+	if s.RoundTrip*1000 > check.RoundTripWarn {
+		page = append(page, [2]string{"round trip", check.RoundTripText(s)})
 	}
 	switch {
 	case s.Cluster.ID == nil:
@@ -108,7 +109,7 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 		page = append(page, [2]string{"to do", "wait for an election; if it stays so: hb doctor says more"})
 	}
 	if s.Paused {
-		page = append(page, [2]string{"paused", pausedText(s)})
+		page = append(page, [2]string{"paused", render.Paused(s)})
 	}
 	if s.Plight != nil {
 		page = append(page, [2]string{"no leader", *s.Plight}, [2]string{"to do", orEmpty(s.ToDo)})
@@ -118,13 +119,13 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 		{"role", s.Role},
 		{"leader", leader},
 		{"voters", votersLine(s)},
-		{"log", fmt.Sprintf("applied %s, committed %s", zeroed(s.Applied), zeroed(s.Commit))},
+		{"log", fmt.Sprintf("applied %s, committed %s", render.Index(s.Applied), render.Index(s.Commit))},
 		{"detector", s.Detector},
 		{"stress", fmt.Sprintf("%d of 1000", s.Stress)},
 		{"uptime", core.FormatDuration(time.Duration(s.Uptime * float64(time.Second)).Round(time.Second))},
 	}...)
 	if f := s.Files; f != nil && (f.Bytes > 0 || f.Arriving > 0) {
-		page = append(page, [2]string{"files", fmt.Sprintf("%s of tasks, %d on their way here", amount(f.Bytes), f.Arriving)})
+		page = append(page, [2]string{"files", fmt.Sprintf("%s of tasks, %d on their way here", render.Size(f.Bytes), f.Arriving)})
 	}
 	if s.Unconfined != nil {
 		page = append(page, [2]string{"no cgroups", *s.Unconfined}, [2]string{"so", runnerd.Unconfined})
@@ -167,19 +168,4 @@ func votersLine(s *api.Status) string {
 		loss = "survives the loss of 1 voter"
 	}
 	return fmt.Sprintf("%s: %s", strings.Join(who, ", "), loss)
-}
-
-func zeroed(position *string) string {
-	if position == nil {
-		return "0"
-	}
-	return *position
-}
-
-// pausedText says that the cluster is paused. It returns "" if it is not.
-func pausedText(s *api.Status) string {
-	if !s.Paused {
-		return ""
-	}
-	return "no task starts since the restore, until hb resume --cluster"
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"hb/commands/console"
+	"hb/commands/live"
 	"hb/core"
 	"hb/core/client"
 )
@@ -78,7 +80,7 @@ func (c *call) runStream(s *stream, follow func(ctx context.Context) error) erro
 	switch {
 	case errors.Is(err, errEnough):
 		return nil
-	case errors.Is(context.Cause(ctx), errUnread):
+	case errors.Is(context.Cause(ctx), console.ErrUnread):
 		return exit(128 + int(syscall.SIGPIPE))
 	case err != nil && bounded.Err() != nil && ctx.Err() == nil:
 		if s.bound {
@@ -90,9 +92,6 @@ func (c *call) runStream(s *stream, follow func(ctx context.Context) error) erro
 	}
 	return err
 }
-
-// errUnread ends a stream whose reader has gone away.
-var errUnread = errors.New("nobody reads any more")
 
 // whileRead ends with errUnread when nobody reads the output any more. Without it
 // only the next record would show that, which may be hours away.
@@ -109,7 +108,7 @@ func (c *call) whileRead(ctx context.Context) context.Context {
 			switch {
 			case err == unix.EINTR:
 			case err == nil && fds[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0:
-				cancel(errUnread)
+				cancel(console.ErrUnread)
 				return
 			default:
 				return
@@ -134,7 +133,7 @@ func (c *call) watch(look func(ctx context.Context, cl *client.Client) (string, 
 		for {
 			state, show, err := look(ctx, s.client)
 			switch {
-			case err != nil && (!met || s.client.NoReconnect || !awayForNow(err)):
+			case err != nil && (!met || s.client.NoReconnect || !client.IsTemporary(err)):
 				return err
 			case err == nil && (!met || state != shown):
 				shown, met = state, true
@@ -154,8 +153,16 @@ func (c *call) watch(look func(ctx context.Context, cl *client.Client) (string, 
 	})
 }
 
-// awayForNow says whether a node that was there may come back.
-func awayForNow(err error) bool {
-	var f *core.Fault
-	return errors.As(err, &f) && (f.Code == core.CodeNoNode || f.Code == core.CodeNoQuorum || f.Code == core.CodeBusy)
+// live shows a view until the user quits. Without a terminal it prints one page, or more with
+// --count or --for.
+func (c *call) live(v live.View, every time.Duration) error {
+	s, err := c.newStream()
+	if err != nil {
+		return err
+	}
+	if !s.bound && c.Duration("for") == 0 && c.width() == 0 {
+		s.left = 1
+	}
+	o := live.Options{Client: s.client, Every: every, Timeout: answerTime, Updated: s.counted, Last: func() bool { return s.left == 1 }}
+	return c.runStream(s, func(ctx context.Context) error { return live.Run(ctx, c.console(), v, o) })
 }

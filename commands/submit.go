@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -203,7 +204,7 @@ func taskSpec(c *call) (*api.Spec, *cargo, error) {
 	case script == "-" && c.Bool("stdin"):
 		return nil, nil, usage("--stdin is for the task, and --script - takes the same input")
 	case script != "" && len(c.words) > 0:
-		return nil, nil, usage("--script and a NAME exclude each other: %q", c.words[0]).WithHint("the arguments of the script stand behind --: --script %s -- %s", commandLine([]string{script}), commandLine(append(c.words, c.behind...)))
+		return nil, nil, usage("--script and a NAME exclude each other: %q", c.words[0]).WithHint("the arguments of the script stand behind --: --script %s -- %s", render.CommandLine([]string{script}), render.CommandLine(append(c.words, c.behind...)))
 	case script != "":
 		if script == "-" {
 			script = "/dev/stdin"

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -33,7 +34,7 @@ func runTaskWait(c *call) error {
 		if first == nil {
 			first = err
 		} else if err != nil && ctx.Err() == nil {
-			report(c.stderr, err, c.quiet)
+			console.Report(c.stderr, err, c.quiet)
 		}
 	}
 	return first
@@ -88,7 +89,7 @@ func runTaskCancel(c *call) error {
 			continue
 		}
 		if failed = err; i < len(c.words)-1 {
-			report(c.stderr, err, c.quiet)
+			console.Report(c.stderr, err, c.quiet)
 		}
 	}
 	return failed
@@ -127,7 +128,7 @@ func aboutTask(c *call, id string, ask func(context.Context, *client.Client, str
 		return render.JSON(c.stdout, task)
 	case c.form == "plain":
 		return (&render.Table{Rows: [][]string{{task.ID, task.Name, task.Status, orEmpty(task.Reason),
-			strconv.Itoa(len(task.Attempts)), number(task.Exit), commandOf(task.Name, task.Argv, task.Args)}}}).Plain(c.stdout)
+			strconv.Itoa(len(task.Attempts)), number(task.Exit), render.Command(task.Name, task.Argv, task.Args)}}}).Plain(c.stdout)
 	}
 	if why := whyNoneBegins(ctx, cl, task); task.Waiting == nil && why != "" {
 		task.Waiting = &why
@@ -137,7 +138,7 @@ func aboutTask(c *call, id string, ask func(context.Context, *client.Client, str
 
 // printTask shows a task on a page: facts, attempts, the ends of its output.
 func printTask(c *call, t *api.Task) error {
-	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", commandOf(t.Name, t.Argv, t.Args)}, {"status", t.Status}}
+	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", render.Command(t.Name, t.Argv, t.Args)}, {"status", t.Status}}
 	add := func(name, value string) {
 		if value != "" {
 			facts = append(facts, [2]string{name, value})
@@ -263,7 +264,7 @@ func printElements(c *call, t *api.Task) error {
 	case steps:
 		table.Header = append(table.Header, "STEP")
 	}
-	well, crowd := 0, c.crowd(len(t.Elements))
+	well, crowd := 0, c.console().Crowded(len(t.Elements))
 	for _, e := range t.Elements {
 		if crowd && e.Status == "succeeded" {
 			well++

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -187,7 +186,7 @@ func printTasks(c *call, list *api.Tasks, goesOn bool) error {
 		}
 		t.Rows = append(t.Rows, []string{
 			task.ID, task.Name, task.Status, c.placeOf(&task), try, c.when(task.Submitted), c.when(task.Ended),
-			number(task.Exit), commandOf(task.Name, task.Argv, task.Args),
+			number(task.Exit), render.Command(task.Name, task.Argv, task.Args),
 		})
 		if by {
 			t.Rows[len(t.Rows)-1] = append(t.Rows[len(t.Rows)-1], orEmpty(task.By))
@@ -206,16 +205,4 @@ func (c *call) when(t *time.Time) string {
 		return t.UTC().Format(time.RFC3339)
 	}
 	return t.Local().Format("2006-01-02 15:04:05")
-}
-
-// commandLine shows words so that a shell would read them as the same words.
-func commandLine(argv []string) string {
-	var words []string
-	for _, w := range argv {
-		if w == "" || strings.ContainsAny(w, " \t\n\"'\\$&|;<>()*?[]#~`{}!") {
-			w = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-		words = append(words, w)
-	}
-	return strings.Join(words, " ")
 }

@@ -3,7 +3,6 @@ package commands
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -48,7 +47,7 @@ func runTaskDefined(c *call) error {
 			digest += " differs"
 		}
 		members := strings.Join(d.Members, " ")
-		if c.crowd(len(d.Members)) {
+		if c.console().Crowded(len(d.Members)) {
 			members = fmt.Sprintf("%d: %s", len(d.Members), hostlist.Fold(d.Members))
 		}
 		t.Rows = append(t.Rows, []string{d.Name, yesOrNo(d.Args), yesOrNo(d.Once), digest, members})
@@ -71,18 +70,6 @@ func yesOrNo(b bool) string {
 		return "yes"
 	}
 	return "no"
-}
-
-// commandOf shows what a task runs: a command, or a name with its arguments. Of a script
-// that came along that is its name, since its text may be long, and hold passwords.
-func commandOf(name string, argv, args []string) string {
-	if len(argv) == 0 {
-		argv = append([]string{name}, args...)
-	}
-	if i := slices.Index(argv, scriptAt); i > 4 && argv[2] == unpack {
-		argv = append([]string{argv[3]}, argv[i+1:]...)
-	}
-	return commandLine(argv)
 }
 
 // specFor makes of words what they run: a task by name if members define such a

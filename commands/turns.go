@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -83,7 +84,7 @@ func tellDrained(ctx context.Context, c *call, cl *client.Client, task *api.Task
 	}
 	members, err := cl.Members(ctx)
 	if err != nil {
-		report(c.stderr, err, c.quiet)
+		console.Report(c.stderr, err, c.quiet)
 		return
 	}
 	for _, m := range members.Members {

@@ -1,58 +1,12 @@
 package commands
 
 import (
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
-	"github.com/urfave/cli/v2"
-
 	"hb/core"
 )
-
-// checkValue says in our words what is wrong with the value of a flag.
-func checkValue(f cli.Flag, shown, value string) error {
-	switch f.(type) {
-	case *cli.DurationFlag:
-		d, err := core.ParseDuration(value)
-		if err != nil {
-			return usage("%s %s: must be a duration, like 10s, 5m, 1h30m, 7d or 2w", shown, value)
-		}
-		if d < 0 {
-			return usage("%s %s: must be positive, like 30s", shown, value)
-		}
-	case *cli.StringSliceFlag:
-		isList := slices.Contains([]string{"after", "after-ended", "status", "kind", "need"}, f.Names()[0])
-		if isList && slices.ContainsFunc(strings.Split(value, ","), func(s string) bool { return strings.TrimSpace(s) == "" }) {
-			return usage("%s %s: a member of the list is empty", shown, value).WithHint("is a variable empty?")
-		}
-	case *cli.IntFlag:
-		if _, err := strconv.Atoi(value); err != nil {
-			return usage("%s %s: must be a whole number", shown, value)
-		}
-	case *cli.UintFlag, *cli.Uint64Flag:
-		if _, err := strconv.ParseUint(value, 10, 64); err != nil {
-			return usage("%s %s: must be a whole number, 0 or more", shown, value)
-		}
-	case *cli.Float64Flag:
-		if n, err := strconv.ParseFloat(value, 64); err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
-			return usage("%s %s: must be a number, like 0.5 or 30", shown, value)
-		}
-	}
-	return nil
-}
-
-// plainValue is the value of a flag in the words that the library reads; it has been
-// checked before.
-func plainValue(f cli.Flag, value string) string {
-	if _, is := f.(*cli.DurationFlag); is {
-		d, _ := core.ParseDuration(value)
-		return d.String()
-	}
-	return value
-}
 
 // listed gives the words of a flag that may be repeated, and may have commas or spaces
 // between them, as the output of a loop has.

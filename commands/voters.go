@@ -236,7 +236,7 @@ func printVoters(c *call, v *api.Voters) error {
 	var records []any
 	others := 0
 	for _, m := range v.Members {
-		if c.crowd(len(v.Members)) && m.Role == "member" && m.Wish == "auto" {
+		if c.console().Crowded(len(v.Members)) && m.Role == "member" && m.Wish == "auto" {
 			others++
 			continue
 		}

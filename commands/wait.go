@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -82,7 +83,7 @@ func runWait(c *call) error {
 	}
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	if err = c.waitFor(ctx, cl, c.words); isTimeout(err) {
+	if err = c.waitFor(ctx, cl, c.words); errors.Is(err, client.ErrTimeout) {
 		return core.Faultf(core.CodeTimeout, "this was not true within %v: %s", core.FormatDuration(c.Duration("timeout")), strings.Join(c.words, " ")).
 			WithHint("hb status and hb members show the present state")
 	}

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
+	"hb/commands/web"
 	"hb/core"
 	"hb/core/client"
 )
@@ -66,13 +68,19 @@ func runWeb(c *call) error {
 	if err := c.withNode(func(ctx context.Context, _ *client.Client) error { _, err := cl.Status(ctx); return err }); err != nil {
 		return err
 	}
+	limit := answerTime
+	if !c.IsSet("timeout") { // which says how long the page is served
+		if limit, err = c.answerLimit(answerTime); err != nil {
+			return err
+		}
+	}
 	listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 	if err != nil {
 		return core.Faultf(core.CodeNo, "%v", err).WithHint("without --port a free one is taken")
 	}
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	site := (&pageSource{c: c, client: cl}).site()
+	site := web.New(cl, c.App.Version, cmp.Or(limit, time.Hour))
 	site.Patience, site.Closed = webPatience, cancel
 	site.Again = func(link string) {
 		fmt.Fprintf(c.stderr, "hb: the link was used twice, so it no longer works; use this new one:\n%s\n", link)

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"hb/commands/doctor/judge"
-	"hb/core/control"
+	"hb/commands/web"
 )
 
 // reader is a browser without a page: what it gets is what the page shows.
@@ -77,9 +77,9 @@ func TestThePageNamesWhatIsWrongTheWorstFirst(t *testing.T) {
 		},
 	} {
 		r := read(t, &c.scene)
-		var look glance
+		var look web.Overview
 		r.get("look", 200, &look)
-		var work webWork
+		var work web.WorkView
 		r.get("work", 200, &work)
 		if got := found(look.Wrong); !slices.Equal(got, c.look) {
 			t.Errorf("%d members, trouble %v: %v", c.scene.members, c.scene.trouble, got)
@@ -104,7 +104,7 @@ func TestThePageNamesWhatIsWrongTheWorstFirst(t *testing.T) {
 
 func TestThePageGetsTasksAndWhatTheyPrintWhileTheyRun(t *testing.T) {
 	r := read(t, &scene{members: 3, tasks: 12})
-	var list, running []webTask
+	var list, running []web.TaskRow
 	r.get("tasks?limit=5", 200, &list)
 	r.get("tasks?limit=50&status=running&status=assigned", 200, &running)
 	if len(list) != 5 || len(running) != 4 || list[0].ID != running[0].ID || list[0].Command != "python3 train.py --epochs 40" || list[4].Status != "succeeded" {
@@ -121,10 +121,10 @@ func TestThePageGetsTasksAndWhatTheyPrintWhileTheyRun(t *testing.T) {
 		}
 		defer resp.Body.Close()
 		printed, lines := []byte{}, bufio.NewReader(resp.Body)
-		for line := (webOutput{}); !line.Ended && (ended || !bytes.Contains(printed, []byte("newer"))); {
+		for line := (web.OutputLine{}); !line.Ended && (ended || !bytes.Contains(printed, []byte("newer"))); {
 			text, err := lines.ReadBytes('\n')
 			if err == nil {
-				line = webOutput{}
+				line = web.OutputLine{}
 				err = json.Unmarshal(text, &line)
 			}
 			if err != nil || line.Fault != "" {
@@ -142,30 +142,8 @@ func TestThePageGetsTasksAndWhatTheyPrintWhileTheyRun(t *testing.T) {
 	if r.get("task?id=nonsense", 404, &fault); fault.Message == "" {
 		t.Error("it does not say why there is no such task")
 	}
-	var mesh webMesh
+	var mesh web.MeshView
 	if r.get("mesh", 200, &mesh); len(mesh.Trips) != 3 || mesh.Trips[0][0] != nil || mesh.Trips[0][1] == nil || len(mesh.Wrong) != 0 {
 		t.Errorf("%+v", mesh)
-	}
-}
-
-// A task may print faster than a browser can show; the page gets the end of it.
-func TestTooMuchOutputLeavesItsBeginningOut(t *testing.T) {
-	for size, pieces := range map[int]int{700: 1000, 2 * outputAtOnce: 1, outputAtOnce: 1, 1: 5} {
-		var r recent
-		for range pieces {
-			if err := r.add(&control.Output{Data: make([]byte, size)}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		kept, line := 0, r.take()
-		for _, p := range line.Pieces {
-			kept += len(p.Data)
-		}
-		if kept != min(size*pieces, outputAtOnce) || kept+line.Skipped != size*pieces {
-			t.Errorf("of %d times %d bytes %d are kept, %d left out", pieces, size, kept, line.Skipped)
-		}
-		if line = r.take(); len(line.Pieces) != 0 || line.Skipped != 0 {
-			t.Errorf("then there are %d pieces, %d bytes left out", len(line.Pieces), line.Skipped)
-		}
 	}
 }

@@ -69,7 +69,7 @@
 //	          sim         the driver for virtual ones, and what must always hold; sim/lab
 //	                      drives the weak view alone, to measure detectors, sim/balance
 //	                      the dispatcher and its ledger, to measure the choice
-//	above     commands    one file a subcommand; commands/render prints
+//	above     commands    one file a subcommand; its doc.go lists the subpackages
 //	          netutil     sockets and interfaces; knows nothing of core
 //
 // Sideways imports that are allowed, and why:
@@ -105,6 +105,15 @@
 //	control      → api, client    it serves those types, and keeps aliases for older importers
 //	control      → node, ledger    its JSON is made from the node's answers, and it
 //	               names the elements of tasks
+//	commands/console   → commands/render    it prints tables
+//	commands/cmdline   → commands/render    it quotes command lines
+//	commands/sshrelay  → commands/render    likewise
+//	commands/live      → commands/console, commands/render    it prints
+//	commands/simulate  → commands/console, commands/render, commands/chart    it prints and plots
+//	commands/check     → commands/render, commands/doctor/judge    it shares limits with hb doctor
+//	commands/probe     → commands/console, commands/render, commands/doctor    it samples members as that does
+//	commands/top       → commands/console, commands/render, commands/live, commands/doctor/judge    it is a live view
+//	commands/web       → commands/render, commands/check, commands/probe, commands/doctor/judge    it shows their findings
 //
 // # Where to look
 //

@@ -48,3 +48,15 @@ func (f *Fault) WithHint(format string, args ...any) *Fault {
 	f.Hint = fmt.Sprintf(format, args...)
 	return f
 }
+
+// CodeError is a Code as the target of errors.Is: it matches every Fault with that code.
+type CodeError Code
+
+// Error names the code.
+func (c CodeError) Error() string { return fmt.Sprintf("hb error with exit code %d", int(c)) }
+
+// Is reports whether target is the CodeError of f's code.
+func (f *Fault) Is(target error) bool {
+	code, ok := target.(CodeError)
+	return ok && f != nil && Code(code) == f.Code
+}

@@ -1,6 +1,5 @@
-// Package web shows one page to one browser of whoever runs hb web. It knows nothing of
-// clusters: the page (page/, embedded whole) asks for answers by name, and whoever makes
-// the Site gives them.
+// Package web serves the page of hb web to one browser. The page (page/, embedded whole) asks
+// for data by name, and cluster.go, work.go and output.go get it from the node.
 //
 // Anything on this machine, and any page that its user has open, can reach a port on
 // loopback. So a request gets an answer only

@@ -3,6 +3,7 @@ package api
 import (
 	"crypto/rand"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"time"
 
@@ -129,4 +130,20 @@ type LockMove struct {
 	Force bool `json:"force"`
 	// Forget, instead, drops what the cluster remembers of a lock that is not in use.
 	Forget bool `json:"forget"`
+}
+
+// Holder returns the session that holds the lock, or nil. l may be nil.
+func (l *LockRecord) Holder() *LockSession {
+	if l == nil || len(l.Sessions) == 0 || !l.Sessions[0].Held {
+		return nil
+	}
+	return &l.Sessions[0]
+}
+
+// Find returns the lock with the given name, or nil.
+func (l *Locks) Find(name string) *LockRecord {
+	if i := slices.IndexFunc(l.Locks, func(r LockRecord) bool { return r.Name == name }); i >= 0 {
+		return &l.Locks[i]
+	}
+	return nil
 }

@@ -234,7 +234,7 @@ func repeat[T any](ctx context.Context, c *Client, leaderless bool, request func
 	absence := absence{client: c}
 	for away := false; err != nil && !c.NoReconnect; {
 		away = away || c.away(err) || leaderless && isCode(err, core.CodeNoQuorum)
-		if !away || !passing(err) {
+		if !away || !IsTemporary(err) {
 			break
 		}
 		if !absence.pause(ctx, err) {
@@ -248,11 +248,6 @@ func repeat[T any](ctx context.Context, c *Client, leaderless bool, request func
 // away says whether an error means that a node was there and is not.
 func (c *Client) away(err error) bool {
 	return isLost(err) || c.met.Load() && isCode(err, core.CodeNoNode)
-}
-
-// passing says whether an error may be over soon, once a node was there.
-func passing(err error) bool {
-	return isCode(err, core.CodeNoNode, core.CodeBusy, core.CodeNoQuorum)
 }
 
 // absence is the time for which one request finds no node.

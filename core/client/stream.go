@@ -153,7 +153,7 @@ func (f follower) run(ctx context.Context, each func(line []byte) error) error {
 			absence.since = time.Time{}
 		}
 		away = away || begun || f.client.away(err) || f.leaderless && isCode(err, core.CodeNoQuorum)
-		if err == nil || !away || f.client.NoReconnect || !passing(err) {
+		if err == nil || !away || f.client.NoReconnect || !IsTemporary(err) {
 			return err
 		}
 		if !absence.pause(ctx, err) {

@@ -1,0 +1,146 @@
+package check
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"hb/commands/doctor/judge"
+	"hb/core"
+	"hb/core/api"
+)
+
+// vital is a node of three, all of which live.
+func vital() *Facts {
+	id, name, leader, commit := "ab", "lab", "b", "7"
+	v := &Facts{led: true, disk: 5000, now: time.Unix(0, 0), members: &api.Members{}, status: &api.Status{
+		Cluster: api.Cluster{ID: &id, Name: &name}, Leader: api.Named{Name: &leader}, Commit: &commit, Applied: &commit,
+		Health: "healthy", MembersAlive: 3, Members: 3,
+	}}
+	ends := v.now.AddDate(0, 0, 60)
+	v.status.Certified = &ends
+	for _, who := range []string{"a", "b", "c"} {
+		v.members.Members = append(v.members.Members, api.Member{ID: who, Name: who, Status: "alive"})
+		v.status.Voters = append(v.status.Voters, api.Named{ID: &who})
+	}
+	return v
+}
+
+func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
+	for _, x := range []struct {
+		line   string
+		change func(*Facts)
+	}{
+		{"HB OK - lab: 3 of 3 members alive, leader b | alive=3;;;0;3 dead=0;0;;0 suspect=0;;;0 unreachable=0;0;;0 spare=1 stress=0;;;0;1000 lag=0;;;0 queued=0;;;0 unable=0;0;;0 certificate=60;15:;3: disk=5000MB;1024:;64:;0 drained=0;;;0 unplaced=0;0;;0 failed=0;0;;0 overlapping=0;0;;0 unfit=0;0;;0", func(*Facts) {}},
+		{"HB CRITICAL - no node answers", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeNoNode, "no node answers")} }},
+		{"HB CRITICAL - no answer in time", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeTimeout, "no answer in time")} }},
+		{"HB UNKNOWN - closed to you", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeDenied, "closed to you")} }},
+		{"HB CRITICAL - the node is in no cluster yet; ", func(v *Facts) { v.status.Cluster.ID = nil }},
+		{"HB CRITICAL - the node hears none of the others; ", func(v *Facts) { v.status.Health = "isolated" }},
+		{"HB CRITICAL - no leader: 2 are needed; ", func(v *Facts) { v.led, v.status.Plight = false, new("2 are needed") }},
+		{"HB CRITICAL - no leader that a quorum confirms; lab: 3 of 3 members alive |", func(v *Facts) { v.led = false }},
+		{"HB WARNING - dead: b/c; ", func(v *Facts) { v.members.Members[1].Status, v.members.Members[1].Name = "dead", "b|c" }},
+		{"HB WARNING - unreachable: c; ", func(v *Facts) { v.members.Members[2].Status = "unreachable" }},
+		{"HB OK - ", func(v *Facts) { v.members.Members[2].Status = "suspect" }},
+		{"HB WARNING - this node's certificate expires in 10.0 days; ", func(v *Facts) { v.now = v.now.AddDate(0, 0, 50) }},
+		{"HB CRITICAL - this node's certificate expires in 1.0 days; ", func(v *Facts) { v.now = v.now.AddDate(0, 0, 59) }},
+		{"HB WARNING - 500 MiB left for the data directory; ", func(v *Facts) { v.disk = 500 }},
+		{"HB CRITICAL - 12 MiB left for the data directory; ", func(v *Facts) { v.disk = 12 }},
+		{"HB WARNING - a has no user hb: useradd --system hb, and so cannot run any command, backup; lab: 3 of 3 members alive, leader b | ", func(v *Facts) {
+			v.status.Unable = []api.Unable{{Member: "a", Free: true, Tasks: []string{"backup"}, Why: "has no user hb: useradd --system hb"}}
+		}},
+		{"HB OK - ", func(v *Facts) { v.disk, v.status.Certified = -1, nil }},
+		{"HB OK - lab: 3 of 3 members alive, leader b, drained c | ", func(v *Facts) { v.members.Members[2].Drained = true }},
+		{"HB WARNING - members that cannot start tasks (hb doctor there says why): c; ", func(v *Facts) { v.members.Members[2].Tasks.Slots = new(0) }},
+		{"HB WARNING - tasks that no member may run: build; ", func(v *Facts) { v.unplaced = []string{"build"} }},
+		{"HB WARNING - schedules whose last task failed: backup (task t1: failed); ", func(v *Facts) {
+			v.schedules = []api.Schedule{{Name: "backup", Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t1", Status: "failed"}}}
+		}},
+		{"HB WARNING - schedules that are skipped: backup (3 times skipped, task t2 still runs); ", func(v *Facts) {
+			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}}}
+		}},
+		{"HB OK - ", func(v *Facts) {
+			v.schedules = []api.Schedule{
+				{Name: "paused", Paused: true, Ended: &api.ScheduleEnd{Task: "t1", Status: "failed"}},
+				{Name: "well", Skipped: 3, Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}},
+			}
+		}},
+	} {
+		v := vital()
+		x.change(v)
+		s := v.Judge(DefaultLimits())
+		if got := s.Line(); len(got) < len(x.line) || got[:len(x.line)] != x.line {
+			t.Errorf("got  %s\nwant %s", got, x.line)
+		}
+		if states := map[string]int{"OK": 0, "WARNING": 1, "CRITICAL": 2, "UNKNOWN": 3}; states[s.Status] != s.Code {
+			t.Errorf("%s has the code %d", s.Status, s.Code)
+		}
+	}
+}
+
+func TestRangesAreThoseOfTheGuidelines(t *testing.T) {
+	for _, x := range []struct {
+		text    string
+		in, out []float64
+	}{
+		{"10", []float64{0, 5, 10}, []float64{-1, 11}},
+		{"10:", []float64{10, 1e9}, []float64{9.9, -1}},
+		{"~:10", []float64{-1e9, 10}, []float64{10.1}},
+		{"10:20", []float64{10, 20}, []float64{9, 21}},
+		{"@10:20", []float64{9, 21}, []float64{10, 20}},
+		{"-2:2", []float64{-2, 2}, []float64{-3, 3}},
+		{"", []float64{-1, 0, 1}, nil},
+	} {
+		r, err := parseThreshold(x.text)
+		if err != nil {
+			t.Errorf("%q: %v", x.text, err)
+			continue
+		}
+		for _, v := range x.in {
+			if !r.holds(v) {
+				t.Errorf("%v is not in %q", v, x.text)
+			}
+		}
+		for _, v := range x.out {
+			if r.holds(v) {
+				t.Errorf("%v is in %q", v, x.text)
+			}
+		}
+		if text := r.text(); r != nil && *text != x.text {
+			t.Errorf("%q is written %q", x.text, *text)
+		}
+	}
+	for _, text := range []string{"x", "5:1", ":x", "@", "NaN", "1:2:3"} {
+		if _, err := parseThreshold(text); err == nil {
+			t.Errorf("%q is taken for a range", text)
+		}
+	}
+}
+
+func TestTheAlertsHaveTheLimitsOfTheCommands(t *testing.T) {
+	room, ends := DefaultLimits()["disk"], DefaultLimits()["certificate"]
+	if room.warning.least != judge.RoomWarn>>20 || room.critical.least != judge.RoomBad>>20 ||
+		ends.warning.least != judge.EndsWarn.Hours()/24 || ends.critical.least != judge.EndsBad.Hours()/24 {
+		t.Errorf("hb check has other limits than hb doctor: %v, %v", room, ends)
+	}
+	for file, wants := range map[string][]string{
+		"alerts.yml": {
+			fmt.Sprintf(`expr: hb_disk_free_bytes{job="hb"} < %d * 1024 * 1024`, judge.RoomWarn>>20),
+			fmt.Sprintf(`expr: hb_certificate_expiry_timestamp_seconds{job="hb"} - time() < %v * 86400`, judge.EndsWarn.Hours()/24),
+			fmt.Sprintf(`expr: process_open_fds{job="hb"} / process_max_fds{job="hb"} > %v`, judge.FilesWarn/100.0),
+		},
+		"dashboard.json": {fmt.Sprintf(`"value": %d`, judge.EndsWarn/time.Second)},
+	} {
+		text, err := os.ReadFile("../../scripts/monitoring/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range wants {
+			if !strings.Contains(string(text), want+"\n") {
+				t.Errorf("%s does not say %s", file, want)
+			}
+		}
+	}
+}

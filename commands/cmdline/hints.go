@@ -1,0 +1,107 @@
+package cmdline
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/render"
+	"hb/core"
+)
+
+// synonyms maps the names that other programs use to hb's subcommands.
+var synonyms = map[string][]string{"ls": {"list"}, "rm": {"remove", "revoke"}}
+
+// commandHints has a hint for each command that users try and hb does not have.
+var commandHints = map[string]string{
+	"start":   "systemctl start hb, or hb node, starts this machine's node; hb run and hb submit start tasks",
+	"stop":    "systemctl stop hb, or ^C where hb node runs, stops this machine's node; hb task cancel ends a task",
+	"restart": "systemctl restart hb restarts this machine's node; tasks go on meanwhile",
+	"reload":  "systemctl reload hb, or SIGHUP to hb node, has it read hb.toml again",
+	"remove":  "hb leave, on a running member, takes it out; hb forget NODE takes out one that is dead",
+	"exec":    "hb run -- CMD runs a command on a member, hb run --all -- CMD on each",
+	"kill":    "hb task cancel ID ends a task",
+	"ps":      "hb tasks lists the tasks, hb members the machines",
+	"jobs":    "hb tasks lists the tasks",
+	"ssh":     "hb run --on NODE -- CMD runs a command on a member",
+
+	"cancel":     "hb task cancel ID ends a task",
+	"cron":       "hb schedule runs tasks at the times of a cron line",
+	"nodes":      "hb members lists the machines",
+	"undrain":    "hb resume NODE gives a drained member tasks again",
+	"ping":       "hb probe NODE measures the link to a member",
+	"cp":         "hb copy sends files to members",
+	"kv":         "hb set, hb get and hb unset work with shared values",
+	"ls":         "hb tasks lists the tasks, hb members the machines",
+	"tasks stop": "hb task cancel ID ends a task",
+	"tasks kill": "hb task cancel ID ends a task",
+	"tasks rm":   "hb task cancel ID ends a task; its record expires by itself",
+}
+
+// taskCommands maps commands that users try with a task's ID to those that take one.
+var taskCommands = map[string]string{"log": "logs", "wait": "task wait", "status": "task show"}
+
+// flagSynonyms maps the flags of other programs to hb's.
+var flagSynonyms = map[string]string{
+	"node": "on", "host": "on", "chdir": "cwd", "workdir": "cwd", "label": "where", "tag": "where",
+	"j": "parallel", "P": "parallel", "jobs": "parallel", "max-procs": "parallel", "halt": "max-failures", "arg-file": "each",
+	"dependency": "after", "begin": "at", "time": "time-limit", "gres": "need", "gpus": "need", "mem": "need", "cpus": "need",
+}
+
+func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
+	var names []string
+	for _, c := range known {
+		if !c.Hidden {
+			names = append(names, c.Names()...)
+		}
+	}
+	full := strings.TrimSpace(a.name() + " " + word)
+	fault := core.Faultf(core.CodeUsage, "unknown command %q", full)
+	if hint := commandHints[full]; hint != "" {
+		return fault.WithHint("%s", hint)
+	}
+	if near := core.Nearest(word, names); near != "" {
+		return fault.WithHint("did you mean hb %s?", strings.TrimSpace(a.name()+" "+near))
+	}
+	return fault.WithHint("%s lists the commands", strings.TrimSpace("hb help "+a.name()))
+}
+
+// dashed returns the line with the missing "--" inserted.
+func (a *arranger) dashed() string {
+	words := append(slices.Clone(a.words), a.left...)
+	own := min(OwnArgs(a.out.Path[len(a.out.Path)-1], "hb "+a.name()), len(words))
+	line := append(append(append([]string{"hb"}, a.global...), strings.Fields(a.name())...), a.local...)
+	return render.CommandLine(append(line, words[:own]...)) + " -- " + render.CommandLine(words[own:])
+}
+
+func (a *arranger) unknownFlag(shown string) *core.Fault {
+	candidates := []string{"help"}
+	lists := [][]cli.Flag{a.app.Flags}
+	if n := len(a.out.Path); n > 0 {
+		lists = append(lists, a.out.Path[n-1].Flags)
+	}
+	for _, list := range lists {
+		for _, f := range list {
+			candidates = append(candidates, f.Names()[0])
+		}
+	}
+	fault := core.Faultf(core.CodeUsage, "unknown flag %s", shown)
+	if a.name() == "schedule add" && shown == "--fetch" {
+		return fault.WithHint("nobody waits for its tasks: with --send FILE they run in a directory of their own, and hb fetch SCHEDULE PATH copies from that of the last")
+	}
+	if n := len(a.out.Path); n > 0 && TakesCommand(a.out.Path[n-1]) && len(a.words) > OwnArgs(a.out.Path[n-1], "hb "+a.name()) {
+		return fault.WithHint("a command and its own flags stand behind --: %s", a.dashed())
+	}
+	name := strings.TrimLeft(shown, "-") // the dashes would make everything look near
+	if other := flagSynonyms[name]; slices.Contains(candidates, other) {
+		return fault.WithHint("did you mean --%s?", other)
+	}
+	if near := core.Nearest(name, candidates); near != "" && len(shown) > 2 {
+		return fault.WithHint("did you mean --%s?", near)
+	}
+	if a.name() == "set" && len(a.words) == 1 {
+		return fault.WithHint("a value that begins with a dash stands behind --: hb set %s -- VALUE", a.words[0])
+	}
+	return fault.WithHint("%s lists the flags", strings.TrimSpace("hb help "+a.name()))
+}

@@ -1,0 +1,94 @@
+// Package console is the user's side of a command: its standard streams, the form of its
+// output, progress bars, signals and exit codes. The subpackages of commands print through it.
+package console
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"golang.org/x/term"
+
+	"hb/commands/render"
+)
+
+// Console holds the streams of one command, and how the user wants its output.
+type Console struct {
+	Stdin  io.Reader
+	Stdout io.Writer // see Output
+	Stderr io.Writer
+	File   *os.File // the file behind Stdout, if any
+
+	Form    string // table, plain, json or jsonl
+	Quiet   bool
+	NoColor bool
+}
+
+// Output wraps the standard output for use as Stdout: its errors are faults, and a terminal
+// gets only characters that its locale has.
+func Output(w io.Writer) io.Writer {
+	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) && !IsUTF8() {
+		return asciiWriter{Checked(w)}
+	}
+	return Checked(w)
+}
+
+// Verbatim returns the standard output for data that must not be changed.
+func (c *Console) Verbatim() io.Writer {
+	if a, ok := c.Stdout.(asciiWriter); ok {
+		return a.w
+	}
+	return c.Stdout
+}
+
+// IsJSON reports whether the form is json or jsonl.
+func (c *Console) IsJSON() bool { return c.Form == "json" || c.Form == "jsonl" }
+
+// Width returns the width of the terminal, or 0 if the output is not a terminal.
+func (c *Console) Width() int {
+	if c.File == nil || !term.IsTerminal(int(c.File.Fd())) {
+		return 0
+	}
+	if w, _, err := term.GetSize(int(c.File.Fd())); err == nil && w > 0 {
+		return w
+	}
+	return 80 // a serial console reports no size
+}
+
+// Color reports whether the output may use colours.
+func (c *Console) Color() bool {
+	return c.Width() > 0 && !c.NoColor && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+}
+
+// ManyRows is the number of rows above which a terminal shows only those that need attention.
+const ManyRows = 50
+
+// Crowded reports whether a table with so many rows is too long for the terminal.
+func (c *Console) Crowded(rows int) bool {
+	return rows > ManyRows && c.Form == "table" && c.Width() > 0
+}
+
+// Notef prints a line on the standard error, unless the user asked for quiet.
+func (c *Console) Notef(format string, args ...any) {
+	if !c.Quiet {
+		fmt.Fprintf(c.Stderr, format+"\n", args...)
+	}
+}
+
+// Print prints doc as JSON, its records as lines of JSON, or its table.
+func (c *Console) Print(doc any, records []any, t *render.Table) error {
+	switch c.Form {
+	case "json":
+		return render.JSON(c.Stdout, doc)
+	case "jsonl":
+		for _, r := range records {
+			if err := render.JSON(c.Stdout, r); err != nil {
+				return err
+			}
+		}
+		return nil
+	case "plain":
+		return t.Plain(c.Stdout)
+	}
+	return t.Write(c.Stdout, c.Width(), c.Color())
+}

@@ -1,0 +1,134 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hb/core/api"
+)
+
+// Plural returns a count with its noun, like "1 task" or "2 tasks".
+func Plural(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return strconv.Itoa(n) + " " + what + "s"
+}
+
+// Pad returns s, or "-" if it is empty, padded to width.
+func Pad(s string, width int) string { return fmt.Sprintf("%-*s", width, cmp.Or(s, "-")) }
+
+// Duration returns d in its largest whole unit, like "5 min".
+func Duration(d time.Duration) string {
+	switch {
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", max(0, int(d.Seconds())))
+	case d < time.Hour:
+		return fmt.Sprintf("%d min", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h", int(d.Hours()))
+	}
+	return fmt.Sprintf("%d days", int(d.Hours()/24))
+}
+
+// Size returns a number of bytes with three digits, like "1.5 MiB".
+func Size(n int64) string {
+	size, unit := float64(n), 0
+	for ; size >= 999.5 && unit < 5; unit++ { // it has three digits
+		size /= 1024
+	}
+	if unit == 0 {
+		return fmt.Sprintf("%d bytes", n)
+	}
+	return fmt.Sprintf("%.3g %ciB", size, "KMGTP"[unit-1])
+}
+
+// Slots returns RUNNING/SLOTS, or "" if they are unknown.
+func Slots(s api.Slots) string {
+	if s.Slots == nil || s.Running == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d/%d", *s.Running, *s.Slots)
+}
+
+// RTT formats a round-trip time. It returns "" for nil.
+func RTT(seconds *float64) string {
+	if seconds == nil {
+		return ""
+	}
+	ms := *seconds * 1000
+	switch {
+	case ms < 10:
+		return fmt.Sprintf("%.2fms", ms)
+	case ms < 1000:
+		return fmt.Sprintf("%.0fms", ms)
+	}
+	return (time.Duration(ms) * time.Millisecond).String()
+}
+
+// Tags returns tags as a sorted list, like "disk=big,zone=a".
+func Tags(tags map[string]string) string {
+	var words []string
+	for k, v := range tags {
+		words = append(words, k+"="+v)
+	}
+	slices.Sort(words)
+	return strings.Join(words, ",")
+}
+
+// CommandLine quotes argv so that a shell reads the same words.
+func CommandLine(argv []string) string {
+	var words []string
+	for _, w := range argv {
+		if w == "" || strings.ContainsAny(w, " \t\n\"'\\$&|;<>()*?[]#~`{}!") {
+			w = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+		}
+		words = append(words, w)
+	}
+	return strings.Join(words, " ")
+}
+
+// Command returns the command line of a task. A script appears by its name, not its text.
+func Command(name string, argv, args []string) string {
+	if len(argv) == 0 {
+		argv = append([]string{name}, args...)
+	}
+	if i := slices.Index(argv, api.ScriptPath); i > 4 && strings.HasPrefix(argv[2], api.ScriptPrefix) {
+		argv = append([]string{argv[3]}, argv[i+1:]...)
+	}
+	return CommandLine(argv)
+}
+
+// Index returns a log index, or "0" if it is unknown.
+func Index(position *string) string {
+	if position == nil {
+		return "0"
+	}
+	return *position
+}
+
+// Paused returns a warning if the cluster is paused after a restore, and otherwise "".
+func Paused(s *api.Status) string {
+	if !s.Paused {
+		return ""
+	}
+	return "no task starts since the restore, until hb resume --cluster"
+}
+
+// ReservedLock describes a lock that nobody holds because only certain members may.
+func ReservedLock(l *api.LockRecord) string {
+	heirs := append(slices.DeleteFunc(slices.Clone(l.Ready), func(n string) bool { return n == l.LastHolder }), l.LastHolder)
+	return fmt.Sprintf("nobody holds the lock %s: only %s may hold it next", l.Name, strings.Join(heirs, " or "))
+}
+
+// Text returns *s, or "" if s is nil.
+func Text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}

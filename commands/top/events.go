@@ -1,0 +1,70 @@
+package top
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"hb/commands/render"
+	"hb/core/api"
+	"hb/core/hostlist"
+)
+
+const (
+	// burstPause is how long after one event another of its kind belongs to the same burst.
+	burstPause = 10 * time.Second
+	// burstLeast is how many events are told as one: of fewer each has its reason.
+	burstLeast = 4
+)
+
+// foldEvents merges events of one kind about many members at about the same time, so that a
+// failing rack does not push everything else off the screen.
+func foldEvents(events []api.Event) (folded []api.Event) {
+	var bursts [][]api.Event
+	latest := map[string]int{} // by kind, a burst
+	for _, e := range events {
+		i, is := latest[e.Kind]
+		if !is || e.Time.Sub(bursts[i][len(bursts[i])-1].Time) > burstPause {
+			i = len(bursts)
+			bursts, latest[e.Kind] = append(bursts, nil), i
+		}
+		bursts[i] = append(bursts[i], e)
+	}
+	for _, burst := range bursts {
+		var names []string
+		for _, e := range burst {
+			names = append(names, e.Subject)
+		}
+		slices.Sort(names)
+		names = slices.Compact(names)
+		if len(names) < burstLeast || !slices.Contains(render.MemberEventKinds(), burst[0].Kind) {
+			folded = append(folded, burst...)
+			continue
+		}
+		e := burst[len(burst)-1]
+		e.Subject, e.Detail = render.Plural(len(names), "member"), hostlist.Few(names)+commonReason(burst)
+		e.By = nil // of one of them
+		folded = append(folded, e)
+	}
+	slices.SortStableFunc(folded, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
+	return folded
+}
+
+// commonReason returns the reason that all events share, or "".
+func commonReason(events []api.Event) string {
+	reason := reasonOf(events[0])
+	for _, e := range events {
+		if reasonOf(e) != reason || reason == "" {
+			return ""
+		}
+	}
+	return ": " + reason
+}
+
+// reasonOf returns an event's detail without the name of its reporter.
+func reasonOf(e api.Event) string {
+	if _, reason, found := strings.Cut(e.Detail, ": "); found {
+		return reason
+	}
+	return e.Detail
+}

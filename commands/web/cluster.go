@@ -1,0 +1,120 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"hb/commands/doctor/judge"
+	"hb/commands/probe"
+	"hb/commands/render"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// source answers the requests of the page.
+type source struct {
+	client  *client.Client
+	version string
+}
+
+// New returns the site that shows the cluster of cl. version is that of this program, and
+// timeout limits each request to the node.
+func New(cl *client.Client, version string, timeout time.Duration) *Site {
+	p := &source{client: cl, version: version}
+	site := &Site{Answers: map[string]Answer{}, Streams: map[string]http.HandlerFunc{"output": p.output}}
+	for name, answer := range map[string]func(context.Context, *http.Request) (any, error){
+		"look": p.look, "load": p.load, "mesh": p.mesh, "tasks": p.tasks, "task": p.task, "work": p.work,
+	} {
+		site.Answers[name] = func(r *http.Request) (any, error) {
+			ctx, cancel := context.WithTimeout(r.Context(), timeout)
+			defer cancel()
+			return answer(ctx, r)
+		}
+	}
+	return site
+}
+
+// Overview is what the page polls for.
+type Overview struct {
+	Status  *api.Status     `json:"status"`
+	Members []api.Member    `json:"members"`
+	Spare   int             `json:"spare"` // voters that may still be lost
+	Events  []api.Event     `json:"events"`
+	Wrong   []judge.Finding `json:"wrong"`
+}
+
+// initialEvents is how many events the page gets when it opens.
+const initialEvents = 100
+
+// look returns the state of the cluster, and the events after the cursor ?since=.
+func (p *source) look(ctx context.Context, r *http.Request) (any, error) {
+	g := Overview{Events: []api.Event{}}
+	var err error
+	if g.Status, err = p.client.Status(ctx); err != nil {
+		return nil, err
+	}
+	members, err := p.client.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	g.Members, g.Spare = members.Members, g.Status.VotersToSpare(members.Members)
+	q := client.EventQuery{Since: cmp.Or(r.FormValue("since"), "0"), Kinds: render.ClusterEventKinds()}
+	err = p.client.Events(ctx, q, func(e *api.Event, _ client.Place) error {
+		g.Events = append(g.Events, *e)
+		g.Events[len(g.Events)-1].Detail = render.EventDetail(e)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	g.Events = g.Events[max(0, len(g.Events)-initialEvents):]
+	g.Wrong = worstFirst(judge.Cluster(&judge.Facts{
+		Version: p.version, Now: time.Now(), Node: &judge.Node{Status: g.Status, Members: members},
+	}))
+	return g, nil
+}
+
+// worstFirst sorts findings by severity. It never returns nil.
+func worstFirst(found []judge.Finding) []judge.Finding {
+	slices.SortStableFunc(found, func(a, b judge.Finding) int { return cmp.Compare(a.Severity, b.Severity) }) // bad, warn
+	return append([]judge.Finding{}, found...)
+}
+
+func (p *source) load(ctx context.Context, _ *http.Request) (any, error) {
+	return p.client.Load(ctx)
+}
+
+// MeshView holds the round trips between all members.
+type MeshView struct {
+	Names []string `json:"names"`
+	Of    int      `json:"of"` // so many members, where not all can take part; else 0
+	// Trips are the round trips in seconds, from each to each; -1: packets are lost on the
+	// way there; null: nobody could tell.
+	Trips [][]*float64 `json:"trips"`
+	Wrong []string     `json:"wrong"`
+}
+
+func (p *source) mesh(ctx context.Context, _ *http.Request) (any, error) {
+	list, err := p.client.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := MeshView{Names: []string{}, Trips: [][]*float64{}, Wrong: []string{}}
+	whom := probe.Sample(list.Members)
+	if len(whom) > 0 {
+		out.Of = len(list.Members)
+	}
+	mesh, err := p.client.ProbeMesh(ctx, whom)
+	if err != nil {
+		return nil, err
+	}
+	times, problems := probe.RoundTrips(mesh)
+	out.Trips, out.Wrong = append(out.Trips, times...), append(out.Wrong, problems...)
+	for _, member := range mesh.Members {
+		out.Names = append(out.Names, member.Name)
+	}
+	return out, nil
+}

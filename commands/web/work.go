@@ -1,0 +1,146 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hb/commands/check"
+	"hb/commands/doctor/judge"
+	"hb/commands/render"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// TaskRow is a task in a list.
+type TaskRow struct {
+	ID        string     `json:"id"`
+	Command   string     `json:"command"`
+	Status    string     `json:"status"`
+	Node      *string    `json:"node"`
+	Submitted *time.Time `json:"submitted"`
+	Ended     *time.Time `json:"ended"`
+	Exit      *int       `json:"exit"`
+}
+
+// tasks returns the newest ?limit= tasks, filtered by ?status= and ?node=.
+func (p *source) tasks(ctx context.Context, r *http.Request) (any, error) {
+	limit, _ := strconv.Atoi(r.FormValue("limit"))
+	page, err := p.client.TaskPage(ctx, client.TaskQuery{Newest: min(max(limit, 1), 2000), Status: r.Form["status"], Node: r.FormValue("node")})
+	if err != nil {
+		return nil, err
+	}
+	list := []TaskRow{}
+	for _, t := range slices.Backward(page.Tasks) {
+		list = append(list, TaskRow{t.ID, render.Command(t.Name, t.Argv, t.Args), t.Status, t.Node, t.Submitted, t.Ended, t.Exit})
+	}
+	return list, nil
+}
+
+// elementsShown is how many elements of a task the page gets.
+const elementsShown = 500
+
+// task returns the task ?id= with at most elementsShown elements. Those that run or have
+// failed come first.
+func (p *source) task(ctx context.Context, r *http.Request) (any, error) {
+	t, err := p.client.Task(ctx, r.FormValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	out := struct {
+		*api.Task
+		Command string         `json:"command"`
+		Counts  map[string]int `json:"counts"` // of elements, by status
+	}{t, render.Command(t.Name, t.Argv, t.Args), map[string]int{}}
+	for _, e := range t.Elements {
+		out.Counts[e.Status]++
+	}
+	if len(t.Elements) > elementsShown {
+		var first, last []api.Element
+		for _, e := range t.Elements {
+			if e.Status == api.Succeeded || e.Status == api.Queued {
+				last = append(last, e)
+			} else {
+				first = append(first, e)
+			}
+		}
+		t.Elements = append(first, last...)
+		t.Elements = t.Elements[:elementsShown]
+	}
+	return out, nil
+}
+
+// WorkView holds the schedules, and the problems with tasks and schedules.
+type WorkView struct {
+	Schedules []scheduleRow   `json:"schedules"`
+	Wrong     []judge.Finding `json:"wrong"`
+}
+
+// scheduleRow is a schedule in a list.
+type scheduleRow struct {
+	Name    string           `json:"name"`
+	When    string           `json:"when"`
+	Command string           `json:"command"`
+	Paused  bool             `json:"paused"`
+	Next    *time.Time       `json:"next"`
+	Task    *string          `json:"task"`
+	Last    *time.Time       `json:"last"`
+	Ended   *api.ScheduleEnd `json:"ended"`
+}
+
+func (p *source) work(ctx context.Context, _ *http.Request) (any, error) {
+	all, err := p.client.Schedules(ctx)
+	if err != nil {
+		return nil, err
+	}
+	problems, err := check.Work(ctx, p.client, all.Schedules)
+	if err != nil {
+		return nil, err
+	}
+	out := WorkView{Schedules: []scheduleRow{}}
+	for _, s := range all.Schedules {
+		row := scheduleRow{Name: s.Name, When: cmp.Or(render.Text(s.Cron), "on "+render.Text(s.Event)), Command: render.Command(s.Spec.Name, s.Spec.Argv, s.Spec.Args), Paused: s.Paused, Task: s.Task, Last: s.Last, Ended: s.Ended}
+		if len(s.Next) > 0 {
+			row.Next = &s.Next[0]
+		}
+		out.Schedules = append(out.Schedules, row)
+	}
+	wrong := judge.Cluster(&judge.Facts{Node: &judge.Node{Schedules: all}})
+	out.Wrong = worstFirst(slices.Concat(wrong, problems, p.failed(ctx, time.Now())))
+	return out, nil
+}
+
+const (
+	// failedWithin is how long ago a task may have failed to be named, and failedAsked how
+	// many at most are looked at.
+	failedWithin = time.Hour
+	failedAsked  = 100
+	failedNamed  = 5
+)
+
+// failed reports the tasks that have failed recently.
+func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
+	page, err := p.client.TaskPage(ctx, client.TaskQuery{Newest: failedAsked, Status: []string{api.Failed, api.TimedOut, api.Unknown}})
+	if err != nil {
+		return nil
+	}
+	var names []string
+	for _, t := range slices.Backward(page.Tasks) {
+		if t.Ended != nil && now.Sub(*t.Ended) < failedWithin {
+			names = append(names, fmt.Sprintf("%s (%s)", t.Name, t.ID))
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	what := render.Plural(len(names), "task") + " failed in the last hour: " + strings.Join(names[:min(len(names), failedNamed)], ", ")
+	if more := len(names) - failedNamed; more > 0 {
+		what += fmt.Sprintf(" and %d more", more)
+	}
+	return []judge.Finding{{ID: "task-failed", Severity: judge.Warn, What: what, Remedy: []string{"hb logs ID has what it printed; hb task retry ID submits it once more"}}}
+}
