@@ -8,7 +8,7 @@ import (
 	"hb/core/wire"
 )
 
-// snapshot answers with a snapshot as a file (core/wire, snapshot.go).
+// snapshot answers with a snapshot as a file (core/wire, snapshot.go), and the history behind it.
 func (s server) snapshot(w http.ResponseWriter, r *http.Request) {
 	stale, err := yesNo(r, "stale")
 	if err != nil {
@@ -22,7 +22,15 @@ func (s server) snapshot(w http.ResponseWriter, r *http.Request) {
 	}
 	header := w.Header()
 	header["Content-Type"] = []string{"application/octet-stream"}
-	header["Content-Length"] = []string{strconv.FormatInt(wire.SnapshotSize(v.Meta, v.Ledger), 10)}
+	if v.History == nil {
+		header["Content-Length"] = []string{strconv.FormatInt(wire.SnapshotSize(v.Meta, v.Ledger), 10)}
+	}
 	w.WriteHeader(http.StatusOK)
-	_ = wire.WriteSnapshot(w, v.Meta, v.Ledger) // whoever went away does not want it
+	err = wire.WriteSnapshot(w, v.Meta, v.Ledger)
+	if err == nil && v.History != nil {
+		err = v.History.Export(w, 0, v.Meta.GetIndex())
+	}
+	if err != nil {
+		panic(http.ErrAbortHandler) // so that a part is not taken for the whole
+	}
 }

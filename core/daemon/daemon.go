@@ -14,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/control"
 	"hb/core/history"
+	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/store"
 	"hb/netutil"
@@ -54,6 +55,8 @@ type daemon struct {
 	credentials *credentials // nil: none
 	writer      *diskWriter
 	history     *history.DB
+	records     *history.Tasks // in history
+	sweeper     *sweeper
 	requests    atomic.Uint64
 	held        atomic.Int64 // bytes of replies that wait for clients
 	group       sync.WaitGroup
@@ -83,9 +86,12 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	var logging, writing sync.WaitGroup
 	logging.Go(func() { d.logger.run(d.options.Log) })
 	writing.Go(d.writer.run)
-	d.group.Go(func() { d.history.Run(d.ctx.Done()) })
+	d.group.Go(d.keepHistory)
+	go d.sweeper.run(d.ctx.Done()) // a disk that hangs may keep it
 	d.network.serve(d.ctx, d.group.Go)
-	d.luggage.serve(d.network.calls)
+	calls := http.NewServeMux()
+	calls.HandleFunc("GET /history/{after}/{upTo}", d.giveHistory)
+	d.luggage.serve(d.network.calls, calls)
 	server, scraped := d.serveClients(), d.serveMetrics()
 	p := newPace()
 	d.group.Go(func() { d.measure(p) })
@@ -167,10 +173,15 @@ func (d *daemon) carry(f node.Effect) {
 		})
 	case node.SaveIdentity:
 		d.tasks.id = core.NodeID(f.Identity.GetNode())
+		d.records.SetSelf(d.tasks.id)
 		d.group.Go(func() { d.claimHistory(f.Identity) })
 		d.writer.box.put(f)
 	case node.SaveSnapshot:
 		d.saveSnapshot(f)
+	case node.Archive:
+		d.records.Add(ledger.Moved(f))
+	case node.Recall:
+		d.group.Go(func() { d.queue.tell(f.Read(d.records)) })
 	case node.DecodeSnapshot:
 		d.group.Go(func() { d.queue.tell(f.Decode()) })
 	case node.SetAside:
@@ -200,6 +211,9 @@ func (d *daemon) saveSnapshot(f node.SaveSnapshot) {
 		return
 	}
 	d.group.Go(func() {
+		if !d.syncHistory() {
+			return
+		}
 		draft, err := store.NewDraft(d.files, snapshotOf(f).Metadata, f.Ledger)
 		switch {
 		case err == nil:

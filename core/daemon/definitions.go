@@ -41,7 +41,8 @@ type definitions struct {
 	// returned when the users were last looked up.
 	submitters *submitters
 	unknown    []string
-	ownersOnly bool // as the socket has it; only told to the cluster
+	ownersOnly bool          // as the socket has it; only told to the cluster
+	keep       time.Duration // [output] keep if that is not the default; likewise
 }
 
 // definition is one task of the configuration.
@@ -66,6 +67,9 @@ func openDefinitions(o *Options, log func(bool, string)) definitions {
 		free: o.Config.Node.AllowExec || o.Dev, into: o.Config.Copy.Into, byName: map[string]*definition{}, has: hasOf(&o.Config),
 		once: o.Config.Node.RunOnce, reboot: o.Config.Node.Reboot, setuid: o.Config.Node.AllowSetuid,
 		owner: netutil.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly,
+	}
+	if o.Config.Output.Keep != ledger.DefaultKeep {
+		d.keep = o.Config.Output.Keep
 	}
 	if !o.Dev && os.Geteuid() == 0 {
 		d.named = config.TaskUser
@@ -260,6 +264,7 @@ func foreign(kv string) bool {
 // offer is what the cluster is told: what runs here, and what would and cannot.
 func (d *definitions) offer() *wire.Offer {
 	o := &wire.Offer{Free: d.free && d.usual.bad == nil, Has: d.has, RunOnce: d.once, Reboots: len(d.reboot) > 0, OwnersOnly: d.ownersOnly, UnknownUsers: d.unknown}
+	o.KeepNanos = int64(d.keep)
 	unable := map[string]*wire.Unable{} // by why
 	cannot := func(bad error) *wire.Unable {
 		u := unable[bad.Error()]

@@ -21,6 +21,7 @@ import (
 	"hb/core/blobs"
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/runnerd"
 	"hb/core/space"
 	"hb/core/wire"
 	"hb/netutil"
@@ -54,7 +55,9 @@ type files struct {
 	bytes   atomic.Int64                   // that the store takes
 	budget  space.Budget
 	stalls  stalls
-	sweep   func() // makes old results give way soon, if the disk is short of space
+	sweep   func(bytes, inodes int64) error // has old results give way
+	// kept returns the blobs of the tasks that have ended and not expired; true: it holds lines.
+	kept func() (map[string]bool, error)
 
 	mu    sync.Mutex
 	under map[core.Fence]context.CancelFunc // attempts whose files are on their way
@@ -65,7 +68,7 @@ func newFiles(dataDir string, d *daemon) *files {
 		dataDir: dataDir, store: blobs.Open(filepath.Join(dataDir, "blobs")), ask: d.Ask, tell: d.queue.tell, log: d.logger.line,
 		ctx: d.ctx, spawn: d.group.Go, under: map[core.Fence]context.CancelFunc{},
 	}
-	f.sweep = func() {}
+	f.sweep, f.kept = func(bytes, inodes int64) error { return d.sweeper.makeRoom(bytes, inodes) }, d.keptBlobs
 	at := d.place.now
 	f.self.Store(&at)
 	f.fetcher = blobs.NewFetcher(f.store, func() netip.AddrPort { return *f.self.Load() }, d.network.routes.call)
@@ -73,9 +76,8 @@ func newFiles(dataDir string, d *daemon) *files {
 	return f
 }
 
-// serve answers other members, until the node ends.
-func (f *files) serve(calls net.Listener) {
-	mux := http.NewServeMux()
+// serve answers other members, until the node ends. Mux has the calls that are not about files.
+func (f *files) serve(calls net.Listener, mux *http.ServeMux) {
 	mux.Handle("/blobs/", f.fetcher.Handler())
 	mux.HandleFunc("GET /left/{fence}", f.giveLeft)
 	server := &http.Server{
@@ -359,7 +361,17 @@ func (f *files) clear() ([]blobs.ID, error) {
 		return nil, errors.New("the node is stopping")
 	}
 	wanted := func(id blobs.ID) bool { return view.Wanted[string(id[:])] }
-	here, bytes, err := f.store.Clear(wanted, time.Now())
+	kept, err := f.kept()
+	if err != nil {
+		return nil, err
+	}
+	u, err := space.Of(f.dataDir)
+	short := err == nil && runnerd.RoomForOutput(u.Total.Bytes, u.Free.Bytes, 0) == 0
+	stays := func(id blobs.ID) bool {
+		lines, is := kept[string(id[:])]
+		return wanted(id) || is && (lines || !short) // inputs can be sent again
+	}
+	here, bytes, err := f.store.Clear(stays, time.Now())
 	f.bytes.Store(bytes)
 	return slices.DeleteFunc(here, func(id blobs.ID) bool { return !wanted(id) }), err
 }

@@ -37,7 +37,7 @@ func (f *files) withRoom(ctx context.Context, g *wire.Grant, prepare func(contex
 			return outcome(fence, err), time.Since(began) + giveBackAfter
 		}
 		_ = runnerd.RemoveWorkDir(f.dataDir, fence) // the next try says if that fails
-		f.sweep()
+		f.giveWay(err, g.Spec)
 		if time.Since(began) < giveBackAfter && !f.stalls.overdue(time.Now(), g) {
 			select {
 			case <-time.After(pause):
@@ -50,6 +50,20 @@ func (f *files) withRoom(ctx context.Context, g *wire.Grant, prepare func(contex
 			got.Why, got.Lost = fmt.Sprintf("its files have not fit on this member for %s: %v", core.FormatDuration(maxStall), err), true
 		}
 		return got, roomRetry
+	}
+}
+
+// giveWay has old results make the room that an attempt's files lack.
+func (f *files) giveWay(lack error, spec *wire.Spec) {
+	bytes, inodes := int64(spec.GetFiles().GetSize()+spec.GetInput().GetSize()), int64(0)
+	if s, is := errors.AsType[*space.Shortage](lack); is {
+		bytes, inodes = s.Need.Bytes+s.Reserve().Bytes-s.Free.Bytes, s.Need.Inodes+s.Reserve().Inodes-s.Free.Inodes
+		if s.Total.Inodes == 0 {
+			inodes = 0
+		}
+	}
+	if err := f.sweep(bytes, inodes); err != nil && f.ctx.Err() == nil {
+		f.log(true, "this node cannot delete old results of tasks: "+err.Error())
 	}
 }
 

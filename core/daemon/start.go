@@ -17,7 +17,7 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/history"
+	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/pki"
 	"hb/core/runnerd"
@@ -65,8 +65,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	if fault := d.agreeWith(&restored); fault != nil {
 		return d, fault
 	}
-	d.history = history.Open(o.Config.Node.Data, func(text string) { d.logger.line(true, text) })
-	d.claimHistory(restored.Identity)
+	d.openHistory(restored.Identity)
 	d.writer = &diskWriter{disk: st, box: newMailbox[node.Effect](), tell: d.queue.written, log: d.logger.line, quit: d.ctx.Done(), figures: d.figures}
 	if fault, ok := d.untilPossible(ctx, d.openWorld); fault != nil || !ok {
 		if !ok {
@@ -99,7 +98,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: runnerd.Unlimited(),
 		Boot: boot, Plain: d.credentials == nil, Vault: d.credentials.vault(),
 		Notary: d.credentials.notary(), CertifiedUntil: d.credentials.until(), RenewBefore: pki.RenewBefore,
-		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.beacons != nil, Rand: newRand(),
+		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.beacons != nil, Rand: newRand(), History: d.records,
 	}, restored)
 	d.machine, d.tasks.secrets = machine, secrets{open: machine.Secret, data: conf.Node.Data, given: map[core.Fence]string{}}
 	return d, nil
@@ -318,7 +317,8 @@ func (d *daemon) openTasks(id core.NodeID, doubtful bool) *core.Fault {
 	}
 	d.luggage = newFiles(dir, d)
 	d.tasks.lines = newLines(d.luggage)
-	d.tasks.files, d.tasks.keepFor = d.luggage, cmp.Or(d.options.Config.Output.Keep, config.New().Output.Keep)
+	d.tasks.files = d.luggage
+	d.sweeper = d.newSweeper(dir, cmp.Or(d.options.Config.Output.Keep, ledger.DefaultKeep))
 	if d.options.Nothing {
 		d.nothing = &nothing{newMailbox[node.Event]()}
 	}

@@ -18,8 +18,6 @@ const (
 	runnerAgain = time.Second
 	// farewellToRunner is how long its end may take.
 	farewellToRunner = 10 * time.Second
-	// clearEvery is how often old output is looked for.
-	clearEvery = time.Minute
 )
 
 // tasks are this node's attempts, as far as the runner process knows them. Only
@@ -32,8 +30,6 @@ type tasks struct {
 	files   *files
 	lines   *lines
 	secrets secrets
-	// keepFor is how long output is kept at most.
-	keepFor time.Duration
 	fit     fitness
 	live    attempts
 	spawn   func(func())
@@ -139,7 +135,6 @@ func (t *tasks) keep() {
 	defer close(t.over)
 	t.fit.dir, t.fit.log = t.runner.DataDir, t.log
 	go t.fit.run(t.quit, t.tell) // a disk that hangs may keep it
-	go t.clearOutput()
 	for {
 		next, ok := t.sessions.take(t.quit)
 		if !ok {
@@ -367,30 +362,6 @@ func (t *tasks) seen(ev node.Event) {
 func (t *tasks) drop(f core.Fence, spent time.Duration) {
 	t.live.drop(f, spent)
 	t.secrets.take(f)
-}
-
-// clearOutput drops what tasks have printed, as it becomes old or too much.
-func (t *tasks) clearOutput() {
-	output := runnerd.OutputOf(t.runner.DataDir, t.keepFor)
-	for said := ""; ; {
-		if err := t.clearOnce(output); err != nil && err.Error() != said {
-			said = err.Error()
-			t.log(true, "this node cannot delete old output of tasks: "+said)
-		}
-		select {
-		case <-time.After(clearEvery):
-		case <-t.quit:
-			return
-		}
-	}
-}
-
-func (t *tasks) clearOnce(output *runnerd.Output) error {
-	live, known := t.live.fences()
-	if !known {
-		return nil // what an earlier run of this node has left may still run
-	}
-	return output.Clear(func(f core.Fence) bool { return slices.Contains(live, f) }, time.Now())
 }
 
 // part lets go of the runner process when the node has ended, or ends it too.

@@ -31,10 +31,10 @@ func TestWhatStillRunsKeepsItsDirectoryOverARestartOfItsNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	output := runnerd.OutputOf(dir, 2*time.Hour)
+	sweeper := testSweeper(dir, &tasks.live, 2*time.Hour)
 	left := func() (there []core.Fence) {
 		t.Helper()
-		if err := tasks.clearOnce(output); err != nil {
+		if err := sweeper.sweepOutput(0, 0, 0); err != nil {
 			t.Fatal(err)
 		}
 		for f := range core.Fence(4) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"math/rand/v2"
+	"net/http"
 	"net/netip"
 	"sync"
 	"testing"
@@ -56,6 +57,7 @@ func (s *site) start() {
 	f := &files{
 		dataDir: s.dir, store: blobs.OpenOn(s.disk.disk(), s.dir+"/blobs"), ask: s.ask, log: func(bool, string) {},
 		ctx: ctx, spawn: s.group.Go, under: map[core.Fence]context.CancelFunc{},
+		kept: func() (map[string]bool, error) { return nil, nil },
 	}
 	f.self.Store(&s.at)
 	plug := s.of.plugIn(s.at)
@@ -63,7 +65,7 @@ func (s *site) start() {
 	s.of.mu.Lock()
 	s.plug, s.node, s.cancel = plug, f, cancel
 	s.of.mu.Unlock()
-	f.serve(plug)
+	f.serve(plug, http.NewServeMux())
 }
 
 // stop takes the power away, and returns when nothing runs there any more.

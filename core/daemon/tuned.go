@@ -22,15 +22,17 @@ func tuned() bool { return os.Getenv("HB_TUNED") != "off" }
 // starts. The heap of a node is so small, some MiB, that under load the collector would begin
 // anew a few times a second. An idle node keeps the pace that the Go runtime gives it, and has
 // given back what it needed while it was not idle, which the runtime would keep for minutes.
-// Whoever has set GOGC has decided.
+// A large heap gets a smaller share for garbage; see headroom. Whoever has set GOGC has decided.
 type collector struct {
 	set    func(percent int)
-	free   func() // collects, and gives back what is left over
-	cycles uint64 // of the collector, when last looked
-	freed  uint64 // those when memory was last given back
-	calm   int    // for how many looks it has not run
+	free   func()        // collects, and gives back what is left over
+	live   func() uint64 // the bytes that the last collection has left
+	cycles uint64        // of the collector, when last looked
+	freed  uint64        // those when memory was last given back
+	calm   int           // for how many looks it has not run
 	// percent is by how much the heap may grow until it is collected.
-	percent int
+	// Actual is that within the headroom.
+	percent, actual int
 }
 
 const (
@@ -39,10 +41,13 @@ const (
 	busyPercent  = 400
 	// calmLooks is after how many looks, one a second, without a collection a node is idle.
 	calmLooks = 10
+	// headroom is how many bytes of garbage may gather, but no less than leastPercent of the heap.
+	headroom     = 24 << 20
+	leastPercent = 50
 )
 
 func newCollector() *collector {
-	c := &collector{set: func(percent int) { debug.SetGCPercent(percent) }, free: debug.FreeOSMemory, cycles: collections()}
+	c := &collector{set: func(percent int) { debug.SetGCPercent(percent) }, free: debug.FreeOSMemory, live: liveHeap, cycles: collections()}
 	if !tuned() || os.Getenv("GOGC") != "" {
 		c.set, c.free = func(int) {}, func() {}
 	}
@@ -56,11 +61,18 @@ func newCollector() *collector {
 
 func (c *collector) pace(percent int) {
 	c.percent = percent
-	c.set(percent)
+	if live := c.live(); live > 0 {
+		percent = min(percent, max(leastPercent, int(100*headroom/live)))
+	}
+	if percent != c.actual {
+		c.actual = percent
+		c.set(percent)
+	}
 }
 
 // look decides by the collections since the last look, of which there have been so many in all.
 func (c *collector) look(cycles uint64) {
+	defer func() { c.pace(c.percent) }() // the heap may have another size
 	ran := cycles - c.cycles
 	c.cycles = cycles
 	if c.calm++; ran > 0 {
@@ -84,8 +96,12 @@ func (c *collector) give() {
 }
 
 // collections is how often the collector of this process has run.
-func collections() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/cycles/automatic:gc-cycles"}}
+func collections() uint64 { return runtimeMetric("/gc/cycles/automatic:gc-cycles") }
+
+func liveHeap() uint64 { return runtimeMetric("/gc/heap/live:bytes") }
+
+func runtimeMetric(name string) uint64 {
+	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()
 }

@@ -9,7 +9,7 @@ import (
 func TestTheCollectorRunsLessOftenWhileTheNodeIsBusyAndFreesMemoryAfterwards(t *testing.T) {
 	var set []int // the first as it starts
 	freed := 0
-	c := &collector{set: func(percent int) { set = append(set, percent) }, free: func() { freed++ }}
+	c := &collector{set: func(percent int) { set = append(set, percent) }, free: func() { freed++ }, live: func() uint64 { return 1 << 20 }}
 	c.pace(startPercent)
 	cycles := uint64(0)
 	for _, s := range []struct {
@@ -38,6 +38,18 @@ func TestTheCollectorRunsLessOftenWhileTheNodeIsBusyAndFreesMemoryAfterwards(t *
 		}
 		if !slices.Equal(set[1:], s.want) || freed != s.freed {
 			t.Fatalf("after %d looks with %d collections each: %v, freed %d times, want %v and %d", s.looks, s.ran, set[1:], freed, s.want, s.freed)
+		}
+	}
+}
+
+func TestALargeHeapGathersLessGarbage(t *testing.T) {
+	var live uint64
+	percent := 0
+	c := &collector{set: func(p int) { percent = p }, live: func() uint64 { return live }}
+	for _, want := range [][2]int{{1, busyPercent}, {12, 200}, {24, 100}, {1000, leastPercent}, {1, busyPercent}} {
+		live = uint64(want[0]) << 20
+		if c.look(c.cycles + 2); percent != want[1] {
+			t.Errorf("a busy heap of %d MiB may grow by %d %%, want %d", want[0], percent, want[1])
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestADiskThatOneUserHasFilledTakesTheFilesOfOthers(t *testing.T) {
 		Write: func(_ *os.File, b []byte, _ int64) error { free -= int64(len(b)); return nil },
 		Sync:  func(*os.File) error { return nil },
 	}
-	d := &daemon{luggage: &files{store: blobs.OpenOn(disk, t.TempDir()), ask: func(context.Context, node.Request) <-chan node.Reply {
+	d := &daemon{luggage: &files{store: blobs.OpenOn(disk, t.TempDir()), kept: func() (map[string]bool, error) { return nil, nil }, ask: func(context.Context, node.Request) <-chan node.Reply {
 		replies := make(chan node.Reply, 1)
 		replies <- node.Reply{Body: node.BlobsView{}}
 		return replies

@@ -313,7 +313,7 @@ func TestOldRecordsAreExpired(t *testing.T) {
 	d.apply(finish(1, d.fence(1), &wire.Result{}))
 	d.after(ExpireEvery)
 	d.want("")
-	d.now = d.now.Add(KeepGood)
+	d.now = d.now.Add(ledger.DefaultKeep)
 	d.submit(2, jobOn("nobody")) // the ledger's time comes with entries
 	d.want("expire 1;")
 	d.settle()

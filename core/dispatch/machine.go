@@ -18,8 +18,6 @@ const (
 	RetryFirst  = time.Second
 	RetryMost   = time.Minute
 	ExpireEvery = time.Minute
-	KeepGood    = 24 * time.Hour
-	KeepBad     = 7 * 24 * time.Hour
 
 	PriorityWorth = 10 * time.Minute
 	LengthMost    = 10 * time.Minute
@@ -28,6 +26,9 @@ const (
 
 // expireMost bounds one Expire.
 const expireMost = 1024
+
+// moveAfter is how soon an Expire follows an entry that left too many ended tasks in the ledger.
+const moveAfter = 20 * time.Millisecond
 
 // Options is what the machine is told of itself.
 type Options struct {
@@ -40,6 +41,8 @@ type Options struct {
 	// Finishing reports whether the end of an attempt is on its way to the log. If it
 	// is nil, no runners report, and attempts are not checked for having started.
 	Finishing func(core.Fence) bool
+	// Wall returns the cluster's Unix time in nanoseconds; default: that of the last entry.
+	Wall func() int64
 }
 
 // Event is what the node tells the machine.
@@ -209,6 +212,9 @@ type plan struct {
 
 // New makes a dispatcher that does not lead.
 func New(opt Options) *Machine {
+	if opt.Wall == nil {
+		opt.Wall = func() int64 { return opt.Ledger().Wall() }
+	}
 	m := &Machine{opt: opt}
 	m.reset()
 	return m
@@ -244,6 +250,9 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Applied:
 		for i := range ev.Outcomes {
 			m.applied(now, &ev.Outcomes[i])
+		}
+		if m.leading && m.opt.Ledger().Overfull() {
+			m.expiry = min(m.expiry, now.Add(moveAfter))
 		}
 	case Heard:
 		m.heard(now, ev)
@@ -379,8 +388,14 @@ func (m *Machine) dropPlan(now core.Instant, id core.TaskID) {
 // proposeExpiry drops old records, some at a time.
 func (m *Machine) proposeExpiry(now core.Instant) {
 	m.expiry = now.Add(ExpireEvery)
-	ids := m.opt.Ledger().Stale(KeepGood, KeepBad, expireMost)
-	if len(ids) == 0 {
+	l := m.opt.Ledger()
+	var ids []core.TaskID
+	if l.Features() >= core.FeaturesHistory {
+		ids = l.Due(m.opt.Wall(), expireMost)
+	} else {
+		ids = l.Stale(ledger.KeyAfterSuccess, ledger.KeyAfterFailure, expireMost)
+	}
+	if len(ids) == 0 && !l.Overfull() { // any entry moves records to the history
 		return
 	}
 	x := &wire.Expire{}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,7 +27,8 @@ type DB struct {
 	file    *file         // nil: there is none
 	written chan struct{} // wakes Run
 
-	flushing sync.Mutex // held by Flush and Claim
+	flushing sync.Mutex  // held by Flush and Claim
+	failing  atomic.Bool // the last flush has failed
 
 	mu      sync.Mutex
 	table   map[Bucket][]entry // what the file does not have yet, sorted by key
@@ -201,6 +203,14 @@ func (db *DB) recent(bucket Bucket, from []byte, back bool, most int) []entry {
 	return list
 }
 
+// repairs returns how often the file was repaired, and may have lost entries.
+func (db *DB) repairs() int64 {
+	if db.file == nil {
+		return 0
+	}
+	return db.file.repairs.Load()
+}
+
 // Pending returns about how many bytes wait for a flush.
 func (db *DB) Pending() int {
 	db.mu.Lock()
@@ -225,7 +235,8 @@ func (db *DB) Flush() error {
 	if len(table) == 0 {
 		return nil
 	}
-	if err := db.file.write(table); err != nil {
+	err := db.file.write(table)
+	if db.failing.Store(err != nil); err != nil {
 		return err
 	}
 	db.mu.Lock()

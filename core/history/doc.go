@@ -1,8 +1,12 @@
 // Package history keeps what has happened on a member's disk, so that it takes no memory and
 // no time of the node's loop.
 //
-//	db.go     an ordered key-value store: recent writes in memory, the rest in a file
-//	file.go   the file, a bbolt database; what happens when it is damaged
+//	db.go        an ordered key-value store: recent writes in memory, the rest in a file
+//	file.go      the file, a bbolt database; what happens when it is damaged
+//	tasks.go     the records of the tasks that have left the ledger; query.go reads them
+//	expire.go    which records are deleted, and when
+//	outputs.go   the same for what attempts have printed and left on this member
+//	transfer.go  how a member gets the records that it has missed
 //
 // # Writing
 //

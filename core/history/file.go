@@ -45,6 +45,7 @@ type file struct {
 	path    string
 	warn    func(string)
 	touched atomic.Int64 // about how many pages were read since the last unmap
+	repairs atomic.Int64
 
 	mu     sync.RWMutex // held for reading by transactions
 	bolt   *bolt.DB     // nil: not open
@@ -210,15 +211,15 @@ func unmap(db *bolt.DB, tx *bolt.Tx) {
 	_, _, _ = unix.Syscall(unix.SYS_MADVISE, db.Info().Data, uintptr(tx.Size()), unix.MADV_DONTNEED) // only advice
 }
 
-// sum returns the checksum that follows a value in the file.
-func sum(key, value []byte) uint32 {
+// checksum returns the checksum that follows a value in the file.
+func checksum(key, value []byte) uint32 {
 	return crc32.Update(crc32.ChecksumIEEE(key), crc32.IEEETable, value)
 }
 
 // checked returns a copy of a stored key and value.
 func checked(key, stored []byte) (entry, error) {
 	n := len(stored) - crc32.Size
-	if n < 0 || binary.BigEndian.Uint32(stored[n:]) != sum(key, stored[:n]) {
+	if n < 0 || binary.BigEndian.Uint32(stored[n:]) != checksum(key, stored[:n]) {
 		return entry{}, fmt.Errorf("%w: a value has the wrong checksum", errDamaged)
 	}
 	both := append(append(make([]byte, 0, len(key)+n), key...), stored[:n]...)
@@ -289,7 +290,7 @@ func store(tx *bolt.Tx, bucket Bucket, list []entry) error {
 		if e.value == nil {
 			err = b.Delete(e.key)
 		} else {
-			err = b.Put(e.key, binary.BigEndian.AppendUint32(e.value[:len(e.value):len(e.value)], sum(e.key, e.value)))
+			err = b.Put(e.key, binary.BigEndian.AppendUint32(e.value[:len(e.value):len(e.value)], checksum(e.key, e.value)))
 		}
 		if err != nil {
 			return err
@@ -316,6 +317,7 @@ func (f *file) repair(damage error) (err error) {
 	if err != nil {
 		return fmt.Errorf("%s is damaged, and cannot be replaced: %w", f.path, err)
 	}
+	f.repairs.Add(1)
 	f.warn(fmt.Sprintf("%s: %v; the node goes on with what it could read, and asks other members for the rest; %s.damaged may be deleted", f.path, damage, FileName))
 	f.bolt, err = openBolt(f.path, false)
 	return err

@@ -1,19 +1,33 @@
 package ledger
 
 import (
-	"slices"
+	"iter"
 
 	"hb/core/wire"
 )
 
+// BlobsOf yields the ID of each blob that a spec refers to, and whether it holds the task's lines.
+func BlobsOf(spec *wire.Spec) iter.Seq2[[]byte, bool] {
+	return func(yield func([]byte, bool) bool) {
+		for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems()} {
+			if len(b.GetId()) > 0 && !yield(b.Id, b == spec.Items) {
+				return
+			}
+		}
+	}
+}
+
 // Blobs are the IDs of all that open tasks and schedules bring along, each once.
 func (s *State) Blobs() map[string]bool {
 	ids := map[string]bool{}
+	var last *wire.Spec // like tasks, and the elements of one, share theirs
 	note := func(spec *wire.Spec) {
-		for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems()} {
-			if len(b.GetId()) > 0 {
-				ids[string(b.Id)] = true
-			}
+		if spec == last {
+			return
+		}
+		last = spec
+		for id := range BlobsOf(spec) {
+			ids[string(id)] = true
 		}
 	}
 	for e := range s.tasks.all.each() {
@@ -21,8 +35,19 @@ func (s *State) Blobs() map[string]bool {
 			note(e.spec())
 		}
 	}
-	for sc := range slices.Values(s.schedules) {
+	for _, sc := range s.schedules {
 		note(sc.Spec)
 	}
 	return ids
+}
+
+// EndedBlobs calls yield like BlobsOf for each task that has ended.
+func (v View) EndedBlobs(yield func(id []byte, lines bool)) {
+	for _, k := range v {
+		if k.past != nil && k.past.submitted.n == 0 {
+			for id, lines := range BlobsOf(k.past.spec) {
+				yield(id, lines)
+			}
+		}
+	}
 }

@@ -60,6 +60,7 @@ func Check(s *State) error {
 	indexed := counts{
 		all: len(x.byID), queued: x.queued.len(), granted: len(x.granted), ended: x.ended.len(), finals: x.finals,
 		openBytes: x.openBytes, endedBytes: x.endedBytes, held: x.order.held, planned: x.order.planned,
+		elements: x.endedElements, whole: x.endedWhole,
 	}
 	for _, parents := range x.folded {
 		indexed.folded += len(parents)
@@ -71,7 +72,7 @@ func Check(s *State) error {
 }
 
 // counts is what the index keeps count of.
-type counts struct{ all, queued, granted, ended, finals, folded, openBytes, endedBytes, held, planned int }
+type counts struct{ all, queued, granted, ended, finals, folded, openBytes, endedBytes, held, planned, elements, whole int }
 
 // checkRecord checks a record by itself, and against how far the log goes.
 func (s *State) checkRecord(t *wire.Task) error {
@@ -131,6 +132,7 @@ func (s *State) checkPast(e *entry, t *wire.Task, c *counts) error {
 		return nil
 	}
 	c.ended++
+	c.elements, c.whole = c.elements+int(p.elements), c.whole+e.size+p.blockSize
 	if p.elements > 0 {
 		c.folded++
 	}

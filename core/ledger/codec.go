@@ -51,11 +51,10 @@ func (s *State) Version() *Version {
 			Values:       s.Values(), ValuesIndex: s.values.changed, Carried: s.lastCarried(),
 			Digest: s.digests.sum, Paused: s.paused,
 			Acts: s.acts, Health: s.health,
+			Archived: s.archive.index, ArchivedSubmit: s.archive.submit, ArchivedMillis: s.archive.millis,
+			HeldKeys: slices.Clone(s.archive.keys.list),
 		},
-		tasks: make([]kept, 0, s.tasks.all.len()),
-	}
-	for e := range s.tasks.all.each() {
-		v.tasks = append(v.tasks, kept{e.task, e.past})
+		tasks: s.View(),
 	}
 	return v
 }
@@ -285,6 +284,10 @@ func (s *State) load(l *wire.Ledger) error {
 		if err := s.loadLock(l); err != nil {
 			return err
 		}
+	}
+	s.archive = archive{index: l.Archived, submit: l.ArchivedSubmit, millis: l.ArchivedMillis, after: l.Archived}
+	if err := s.archive.keys.load(l.HeldKeys); err != nil {
+		return err
 	}
 	s.acts, s.health = l.Acts, l.Health
 	if err := s.checkActs(); err != nil {

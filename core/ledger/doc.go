@@ -117,15 +117,14 @@
 // # Bounds
 //
 // At most MaxOpen tasks or MaxOpenBytes of them may wait or run; beyond that a
-// submit is told to come back, unless a reserve takes it (reserve.go). Records of tasks that ended are kept for those
-// who ask later: the newest KeepRecords of them or KeepBytes, whichever is less,
-// and less by Expire. A dropped record takes its --key with it. Apply drops
-// them, in the order in which the tasks ended, so all members drop the same.
-// What is left of them is the latest time at which one of them was minted:
-// an ID from before that time which nobody knows may be an expired one, a later
-// one was never heard of. A submit under such an ID is refused, for it may have
-// run before; unless that time lies ahead of the entry's own, which only a wrong
-// clock can have brought about.
+// submit is told to come back, unless a reserve takes it (reserve.go). The ledger holds the tasks
+// that ended last; older ones move to each member's history until they expire (retention.go), and
+// leave their --key behind (heldkeys.go). Below feature level 6 they are dropped instead, beyond
+// KeepRecords or KeepBytes and by Expire.
+//
+// What is left of them all is the latest time at which one was minted: an unknown ID from before
+// that time may be an expired one, a later one was never heard of. A submit under such an ID may
+// have run before, and is refused unless its proposer has found that its history lacks the ID.
 //
 // # Records
 //

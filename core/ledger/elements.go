@@ -120,6 +120,9 @@ func (s *State) elementEnded(o *Outcome, t *wire.Task) {
 	e := s.lookup(t.Parent)
 	p := revise(e.task)
 	count(p, t)
+	if s.archives() {
+		p.KeepNanos = max(p.KeepNanos, s.membersKeep(t))
+	}
 	if gaveUp(p) {
 		s.endQueued(o, e, p, fmt.Sprintf("not started: %d failed before", p.Failed))
 	}

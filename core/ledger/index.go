@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -33,9 +34,13 @@ type index struct {
 
 	// fresh are the records that the last entry has ended, unpacked: they are asked for at once.
 	fresh map[core.TaskID]*wire.Task
+	// freshGrown says that fresh was large, and would take long to clear.
+	freshGrown bool
 
 	openBytes, endedBytes int
 	finals                int // records of what has ended, elements too
+	// endedElements and endedWhole count the elements and the bytes of the tasks in ended.
+	endedElements, endedWhole int
 	// keeps counts the tasks with a --keep of so many nanoseconds.
 	keeps map[int64]int
 }
@@ -161,6 +166,15 @@ func (x *index) note(e *entry) {
 	x.all.insert(e)
 }
 
+// shrinkFresh replaces fresh after an entry that has ended very many tasks.
+func (x *index) shrinkFresh() {
+	large := len(x.fresh) > moveMost
+	if x.freshGrown && !large {
+		x.fresh = maps.Collect(maps.All(x.fresh))
+	}
+	x.freshGrown = large
+}
+
 // leastKeep is the shortest --keep there is.
 func (x *index) leastKeep() int64 {
 	least := int64(math.MaxInt64)
@@ -181,6 +195,9 @@ func (x *index) set(e *entry, t *wire.Task) {
 	}
 	if e.past != nil { // a late result beside those that counted
 		x.endedBytes += sizeOf(t) - e.size
+		if !e.isElement() {
+			x.endedWhole += sizeOf(t) - e.size
+		}
 		p := *e.past
 		p.packed = appendTask(nil, t)
 		e.past, e.size = &p, sizeOf(t)
@@ -193,12 +210,21 @@ func (x *index) set(e *entry, t *wire.Task) {
 	if e.past != nil && isParent(t) {
 		x.fold(e)
 	}
+	if e.past != nil && t.N == 0 {
+		x.countEnded(e, 1)
+	}
+}
+
+// countEnded adds a task with its elements to those in ended, or with sign -1 takes it out.
+func (x *index) countEnded(e *entry, sign int) {
+	x.endedElements += sign * int(e.past.elements)
+	x.endedWhole += sign * (e.size + e.past.blockSize)
 }
 
 // drop forgets a task that has ended, with its elements.
 func (x *index) drop(e *entry) {
 	x.ended.remove(e)
-	e.account.ended.remove(e)
+	x.countEnded(e, -1)
 	x.finals--
 	x.endedBytes -= e.size + e.past.blockSize
 	if delete(x.fresh, e.past.id); e.past.elements > 0 {
@@ -223,7 +249,6 @@ func (x *index) place(e *entry) {
 	case e.past != nil:
 		if !e.isElement() { // elements go with their parent
 			x.ended.insert(e)
-			e.account.ended.insert(e)
 		}
 		x.countPast(e)
 		return

@@ -118,7 +118,7 @@ func (s *State) finishLoading() error {
 		}
 		e.past.block = bytes.Clone(e.past.block) // without the room to grow
 		x.noteFolded(e)
-		e.account.ended.insert(e)
+		x.countEnded(e, 1)
 	}
 	for e := range x.all.each() {
 		slices.SortFunc(e.ends, end.compare)

@@ -22,7 +22,7 @@ import (
 func TestWhateverTheLogSays(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		s := New(core.ClusterID{1}, "test")
-		s.bounds = bounds{open: 6, openBytes: 4000, records: 4, recordBytes: 4000, left: 2, window: 2}
+		s.bounds = bounds{open: 6, openBytes: 4000, records: 4, recordBytes: 4000, left: 2, window: 2, recent: 4, recentBytes: 4000, keys: 3}
 		twin := s
 		finals := map[place]*wire.Task{}
 		grants := map[uint64]bool{} // every fence seen; true while open

@@ -124,22 +124,27 @@ func Waits(spec *wire.Spec) bool {
 	return spec.GetAtNanos() != 0 || len(spec.GetAfter())+len(spec.GetAfterEnded()) > 0
 }
 
-// InVain refuses a task that would wait for ever, or could only be cancelled.
-func (s *State) InVain(spec *wire.Spec) *wire.Verdict {
+// InVain refuses a task that would wait for ever, or could only be cancelled. Met are those that it
+// waits for which are in the history, and have ended as they should.
+func (s *State) InVain(spec *wire.Spec, met ...[]byte) *wire.Verdict {
 	for id := range prerequisites(spec) {
-		if s.lookup(id) == nil {
+		if s.lookup(id) == nil && !slices.ContainsFunc(met, func(m []byte) bool { return string(m) == string(id) }) {
 			return s.unheard(core.TaskID(id))
 		}
 	}
 	for _, id := range spec.After {
-		e := s.lookup(id)
-		if status := e.status(); IsFinal(status) && status != Succeeded {
-			v := refuse(core.CodeNo, "it cannot start after task %s, which %s", Name(e.record()), endWords(e.record()))
-			v.Hint = "--after-ended also follows a task that did not succeed"
-			return v
+		if e := s.lookup(id); e != nil && IsFinal(e.status()) && e.status() != Succeeded {
+			return NotAfter(e.record())
 		}
 	}
 	return nil
+}
+
+// NotAfter returns the refusal of a task that is to follow the success of one that had none.
+func NotAfter(t *wire.Task) *wire.Verdict {
+	v := refuse(core.CodeNo, "it cannot start after task %s, which %s", Name(t), endWords(t))
+	v.Hint = "--after-ended also follows a task that did not succeed"
+	return v
 }
 
 // endWords says how a task has ended, behind its name.

@@ -25,6 +25,8 @@ type Outcome struct {
 	// also when it was refused, nil when there is none. For a Submit whose key
 	// is taken it is the first task of that key.
 	Task *wire.Task
+	// Earlier stands for that first task if its record has moved to the history.
+	Earlier *wire.HeldKey
 	// Also are the other records that the command has changed: elements of the
 	// task, or the task that it is an element of.
 	Also []*wire.Task

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"cmp"
+	"iter"
 	"slices"
 
 	"hb/core"
@@ -10,6 +12,13 @@ import (
 // Cursor is a task's place in the order of submits; the zero value is before all.
 type Cursor struct{ Order, Cause uint64 }
 
+// CursorOf returns the place of a task.
+func CursorOf(t *wire.Task) Cursor { return Cursor{t.Order, t.Cause} }
+
+func (c Cursor) compare(d Cursor) int {
+	return cmp.Or(cmp.Compare(c.Order, d.Order), cmp.Compare(c.Cause, d.Cause))
+}
+
 // Query says which tasks a list is to have; the zero value is all of them.
 // Elements are in no list: they are with their task.
 type Query struct {
@@ -18,54 +27,128 @@ type Query struct {
 	After  Cursor
 	Limit  int
 	Newest bool
-	// Status, Name, Nodes (one of them, of the last attempt) and Since (Unix
-	// nanoseconds) are what tasks must have; empty and zero for anything. Held tasks are not Queued here.
-	Status []string
-	Name   string
-	Nodes  []core.NodeID
-	Since  int64
+	// Status, Name, Schedule and Nodes (one of them, of the last attempt) are what tasks must
+	// have; empty for anything. Held tasks are not Queued here.
+	Status   []string
+	Name     string
+	Schedule string
+	Nodes    []core.NodeID
+	// Since and Until bound the time of the submit, in Unix nanoseconds; Until is excluded.
+	// Zero is no bound.
+	Since, Until int64
 	// By is who asked for it: a user of any member, or USER@MEMBER.
 	By string
 }
 
-// Page lists the tasks of a query, oldest first. If there are more behind them,
-// next is where to go on.
-func (s *State) Page(q Query) (page []*wire.Task, next Cursor, more bool) {
-	all := s.tasks.all.entries()
-	at, found := s.tasks.all.find(place{at: q.After.Order, cause: q.After.Cause})
-	if found {
-		at++
-	}
-	all = all[at:]
-	if q.Newest {
-		for i := len(all) - 1; i >= 0 && (q.Limit == 0 || len(page) < q.Limit); i-- {
-			if t := q.fitting(all[i]); t != nil {
-				page = append(page, t)
-			}
-		}
-		slices.Reverse(page)
-		return page, Cursor{}, false
-	}
-	for _, e := range all {
-		t := q.fitting(e)
-		if t == nil {
-			continue
-		}
-		if q.Limit > 0 && len(page) == q.Limit {
-			last := page[len(page)-1]
-			return page, Cursor{last.Order, last.Cause}, true
-		}
-		page = append(page, t)
-	}
-	return page, Cursor{}, false
+// Covers reports whether a task that was submitted at a time may match.
+func (q *Query) Covers(submitted int64) bool {
+	return submitted >= q.Since && (q.Until == 0 || submitted < q.Until)
 }
 
-// shown is its status as people see it: that of a task which is held says so.
-func (e *entry) shown() string {
-	if e.past == nil {
-		return Shown(e.task)
+func (q *Query) wants(status, name string) bool {
+	return (len(q.Status) == 0 || slices.Contains(q.Status, status)) && (q.Name == "" || q.Name == name)
+}
+
+// Matches reports whether a task belongs to the list.
+func (q *Query) Matches(t *wire.Task) bool {
+	n := len(t.Attempts)
+	return t.N == 0 && q.wants(Shown(t), t.Spec.Name) && q.Covers(t.SubmittedNanos) &&
+		(q.Schedule == "" || q.Schedule == t.Schedule) &&
+		(q.By == "" || AskedBy(t.By, q.By) || t.Spec.GetBy() == q.By) &&
+		(len(q.Nodes) == 0 || n > 0 && slices.Contains(q.Nodes, core.NodeID(t.Attempts[n-1].Node)))
+}
+
+// enough reports whether so many matches fill a page, and tell whether another follows.
+func (q *Query) enough(matches int) bool { return q.Limit > 0 && matches > q.Limit }
+
+// Collect returns the first matches that a page needs. They must come in the order of their
+// submits, or with Newest in the opposite one.
+func (q *Query) Collect(matches iter.Seq[*wire.Task]) (list []*wire.Task) {
+	for t := range matches {
+		if list = append(list, t); q.enough(len(list)) {
+			break
+		}
 	}
-	return e.past.status
+	return list
+}
+
+// Merge makes a page of what was collected from the ledger and from the history, oldest first.
+// If more follow, next is where to go on.
+func (q *Query) Merge(ledger, history []*wire.Task) (page []*wire.Task, next Cursor, more bool) {
+	page = slices.Concat(ledger, history)
+	slices.SortStableFunc(page, func(a, b *wire.Task) int { return CursorOf(a).compare(CursorOf(b)) })
+	page = slices.CompactFunc(page, func(a, b *wire.Task) bool { return CursorOf(a) == CursorOf(b) })
+	switch {
+	case !q.enough(len(page)):
+		return page, Cursor{}, false
+	case q.Newest:
+		return page[len(page)-q.Limit:], Cursor{}, false
+	}
+	return page[:q.Limit], CursorOf(page[q.Limit-1]), true
+}
+
+// Page lists the ledger's tasks of a query; see Query.Merge.
+func (s *State) Page(q Query) (page []*wire.Task, next Cursor, more bool) {
+	return q.Merge(s.View().Find(q), nil)
+}
+
+// A View is the ledger's records as of one moment, in the order of their submits. It may be read
+// while the ledger goes on.
+type View []kept
+
+// View returns the records as they are now. It copies only pointers.
+func (s *State) View() View { return viewOf(s.tasks.all.entries()) }
+
+func viewOf(entries []*entry) View {
+	v := make(View, len(entries))
+	for i, e := range entries {
+		v[i] = kept{e.task, e.past}
+	}
+	return v
+}
+
+func (k kept) record() *wire.Task { return (&entry{task: k.task, past: k.past}).record() }
+
+func (k kept) cursor() Cursor {
+	p := (&entry{task: k.task, past: k.past}).submitted()
+	return Cursor{p.at, p.cause}
+}
+
+// Find collects the tasks of a query.
+func (v View) Find(q Query) []*wire.Task {
+	from, _ := slices.BinarySearchFunc(v, q.After, func(k kept, c Cursor) int { return cmp.Or(k.cursor().compare(c), -1) })
+	order := slices.All(v[from:])
+	if q.Newest {
+		order = slices.Backward(v[from:])
+	}
+	return q.Collect(func(yield func(*wire.Task) bool) {
+		for _, k := range order {
+			if p := k.past; p != nil && (p.submitted.n > 0 || !q.wants(p.status, p.spec.Name)) {
+				continue // without unpacking it
+			}
+			if t := k.record(); q.Matches(t) && !yield(t) {
+				return
+			}
+		}
+	})
+}
+
+// All yields every record, a task before its elements.
+func (v View) All() iter.Seq[*wire.Task] {
+	return func(yield func(*wire.Task) bool) {
+		for _, k := range v {
+			more := yield(k.record())
+			if more && k.past != nil {
+				k.past.each(func(_ uint32, packed []byte) bool {
+					more = yield(unpack(packed, k.past.spec))
+					return more
+				})
+			}
+			if !more {
+				return
+			}
+		}
+	}
 }
 
 // Shown is the status of a task in which those that wait for others, or for their time, are
@@ -75,19 +158,4 @@ func Shown(t *wire.Task) string {
 		return Held
 	}
 	return t.Status
-}
-
-// fitting gives a record that the query is about, else nil; it unpacks few others.
-func (q *Query) fitting(e *entry) *wire.Task {
-	if e.isElement() || len(q.Status) > 0 && !slices.Contains(q.Status, e.shown()) || q.Name != "" && e.spec().Name != q.Name {
-		return nil
-	}
-	t := e.record()
-	if t.SubmittedNanos < q.Since || q.By != "" && !AskedBy(t.By, q.By) && t.Spec.GetBy() != q.By {
-		return nil
-	}
-	if n := len(t.Attempts); len(q.Nodes) > 0 && (n == 0 || !slices.Contains(q.Nodes, core.NodeID(t.Attempts[n-1].Node))) {
-		return nil
-	}
-	return t
 }

@@ -23,6 +23,7 @@ type past struct {
 	submitted place
 	final     uint64
 	ended     int64 // Unix nanoseconds
+	expires   int64 // likewise; not of an element
 	status    string
 	spec      *wire.Spec
 	packed    []byte // as it stands in a snapshot; of an element without its spec
@@ -45,7 +46,7 @@ const taskField = 5
 // pack makes the past of a record that has ended.
 func pack(t *wire.Task) *past {
 	return &past{
-		id: core.TaskID(t.Id), submitted: submitPlace(t), final: t.Final, ended: t.EndedNanos,
+		id: core.TaskID(t.Id), submitted: submitPlace(t), final: t.Final, ended: t.EndedNanos, expires: Expires(t),
 		status: known(t.Status), spec: t.Spec, packed: appendTask(nil, t), elements: t.Elements,
 	}
 }
@@ -215,5 +216,6 @@ func (x *index) refold(parent *entry, t *wire.Task) {
 		p.append(n, packed)
 	}
 	x.endedBytes += p.blockSize - old.blockSize
+	x.endedWhole += p.blockSize - old.blockSize
 	parent.past = &p
 }

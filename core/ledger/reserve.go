@@ -56,7 +56,6 @@ type accountKey struct {
 // An account is what the tasks of one accountKey hold.
 type account struct {
 	open, openBytes int
-	ended           line // without elements
 }
 
 // accountOf returns the account of a new task, and creates it if there is none.
@@ -68,7 +67,7 @@ func (x *index) accountOf(t *wire.Task) *account {
 	}
 	key := accountKey{t.Spec.By, t.Schedule != ""}
 	if x.accounts[key] == nil {
-		x.accounts[key] = &account{ended: line{key: (*entry).endedAt}}
+		x.accounts[key] = &account{}
 	}
 	return x.accounts[key]
 }
@@ -149,57 +148,24 @@ func (s *State) roomForValue(c *wire.Command, old *wire.Value, size int) bool {
 
 // forgetOldest keeps the records of tasks that ended within their bounds.
 func (s *State) forgetOldest() {
-	for e := s.nextToForget(); e != nil; e = s.nextToForget() {
-		s.forget(e)
+	if s.archives() {
+		s.moveOldest()
+		return
 	}
-}
-
-// nextToForget returns the record to drop, or nil if all fit. The records of accounts that have
-// few are kept on top of the bounds, as long as they fit into the reserves. Elements that have
-// ended count, but stay for as long as others of their task have not.
-func (s *State) nextToForget() *entry {
-	x, b := &s.tasks, s.bounds
-	records, bytes := x.ended.len(), x.endedBytes
-	if records == 0 || records <= b.records && bytes <= b.recordBytes {
-		return nil
+	// Elements that have ended count, but stay for as long as others of their task have not.
+	for x := &s.tasks; x.ended.len() > 0 && (x.ended.len() > s.bounds.records || x.endedBytes > s.bounds.recordBytes); {
+		s.forget(x.ended.entries()[0])
 	}
-	if t := s.tierOf(true, false); records > t.ceiling(b.records) || bytes > t.ceiling(b.recordBytes) {
-		return x.ended.entries()[0]
-	}
-	var oldest *entry
-	for _, a := range x.accounts { // sums and the least are the same in any order
-		if size, few := a.fewRecords(b); few {
-			records, bytes = records-a.ended.len(), bytes-size
-		} else if first := a.ended.entries()[0]; oldest == nil || first.endedAt().compare(oldest.endedAt()) < 0 {
-			oldest = first
-		}
-	}
-	if records <= b.records && bytes <= b.recordBytes {
-		return nil
-	}
-	return oldest
-}
-
-// fewRecords reports whether an account has at most a thousandth of the records that are kept,
-// and a hundredth of their bytes, and if so returns its bytes.
-func (a *account) fewRecords(b bounds) (bytes int, few bool) {
-	if a.ended.len() > b.records/1000 {
-		return 0, false
-	}
-	for e := range a.ended.each() {
-		bytes += e.size + e.past.blockSize
-	}
-	return bytes, bytes <= b.recordBytes/100
 }
 
 // checkAccounts checks that the accounts add up to the index.
 func (s *State) checkAccounts() error {
-	var open, bytes, ended int
+	var open, bytes int
 	for _, a := range s.tasks.accounts { // sums are the same in any order
-		open, bytes, ended = open+a.open, bytes+a.openBytes, ended+a.ended.len()
+		open, bytes = open+a.open, bytes+a.openBytes
 	}
-	if open != s.Open() || bytes != s.tasks.openBytes || ended != s.tasks.ended.len() {
-		return fmt.Errorf("the accounts have %d open tasks of %d bytes and %d records, the index %d of %d and %d", open, bytes, ended, s.Open(), s.tasks.openBytes, s.tasks.ended.len())
+	if open != s.Open() || bytes != s.tasks.openBytes {
+		return fmt.Errorf("the accounts have %d open tasks of %d bytes, the index %d of %d", open, bytes, s.Open(), s.tasks.openBytes)
 	}
 	return nil
 }

@@ -72,31 +72,3 @@ func TestSchedulesAndValuesHaveReserves(t *testing.T) {
 		t.Errorf("a ledger that uses its reserves does not open: %v", err)
 	}
 }
-
-func TestOneUsersRecordsDoNotPushOutAnothers(t *testing.T) {
-	b := sharedBook(t)
-	b.bounds.records = 1000
-	end := func(s *State, c *wire.Command) core.TaskID {
-		cancel := &wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: c.GetSubmit().Task}}}
-		s.Apply(s.applied+1, &wire.Entry{WallNanos: b.now, Commands: []*wire.Command{c, cancel}})
-		return core.TaskID(c.GetSubmit().Task)
-	}
-	sues := end(b.State, b.taskBy("sue"))
-	restored, err := Decode(b.Encode())
-	if err != nil {
-		t.Fatal(err)
-	}
-	restored.bounds = b.bounds
-	for range 1500 {
-		b.now += 1e6
-		c := b.taskBy("sam")
-		end(b.State, c)
-		end(restored, c)
-	}
-	if _, kept := b.Task(sues); !kept || b.tasks.ended.len() != 1001 || Check(b.State) != nil {
-		t.Errorf("sue's record is kept: %v, among %d: %v", kept, b.tasks.ended.len(), Check(b.State))
-	}
-	if string(restored.Encode()) != string(b.Encode()) {
-		t.Error("a member that started from a snapshot has dropped other records")
-	}
-}

@@ -18,7 +18,7 @@ const (
 	MaxOpenBytes = 64 << 20 // of their records
 	MaxSpecBytes = 16 << 10 // of one task's spec
 	MaxNoteBytes = 64 << 10 // of a user's own entry
-	KeepRecords  = 100_000  // tasks that ended
+	KeepRecords  = 100_000  // tasks that ended, below core.FeaturesHistory
 	KeepBytes    = 64 << 20 // of their records
 	KeepLeft     = 1024     // rows of members that left
 	KeepAttempts = 100      // of one task: the newest
@@ -104,13 +104,14 @@ type State struct {
 	acts     []*wire.Act            // oldest first
 	health   *wire.Health
 
-	tasks  index
-	specs  shared
-	bounds bounds
+	tasks   index
+	archive archive
+	specs   shared
+	bounds  bounds
 }
 
 // bounds are those that tests make small.
-type bounds struct{ open, openBytes, records, recordBytes, left, window int }
+type bounds struct{ open, openBytes, records, recordBytes, left, window, recent, recentBytes, keys int }
 
 // New is the ledger of a cluster in which nothing has happened yet.
 func New(cluster core.ClusterID, name string) *State {
@@ -121,7 +122,10 @@ func New(cluster core.ClusterID, name string) *State {
 		admission: admission{credentials: map[core.NodeID]*wire.Credential{}},
 		tasks:     newIndex(),
 		specs:     shared{}, sessions: map[LockSession]string{},
-		bounds: bounds{open: MaxOpen, openBytes: MaxOpenBytes, records: KeepRecords, recordBytes: KeepBytes, left: KeepLeft, window: windowMost},
+		bounds: bounds{
+			open: MaxOpen, openBytes: MaxOpenBytes, records: KeepRecords, recordBytes: KeepBytes, left: KeepLeft, window: windowMost,
+			recent: recentRecords, recentBytes: recentBytes, keys: MaxKeys,
+		},
 	}
 }
 
@@ -226,13 +230,7 @@ func (s *State) Tasks() []*wire.Task {
 }
 
 // Records is how many there are.
-func (s *State) Records() int {
-	n := s.tasks.all.len()
-	for e := range s.tasks.ended.each() {
-		n += int(e.past.elements)
-	}
-	return n
-}
+func (s *State) Records() int { return s.tasks.all.len() + s.tasks.endedElements }
 
 // QueuedTasks are those that wait for a member, in the order of their submits.
 func (s *State) QueuedTasks() []*wire.Task { return records(s.tasks.queued.entries()) }
@@ -286,7 +284,7 @@ func (s *State) Keyed(key string) (*wire.Task, bool) {
 }
 
 // Stale are up to limit tasks that ended longer ago than the given ages, or
-// than their own --keep, as Wall goes: for an Expire.
+// than their own --keep, as Wall goes: for an Expire below core.FeaturesHistory.
 func (s *State) Stale(good, bad time.Duration, limit int) []core.TaskID {
 	var ids []core.TaskID
 	least := min(int64(good), int64(bad), s.tasks.leastKeep())
@@ -312,6 +310,11 @@ func (s *State) Stale(good, bad time.Duration, limit int) []core.TaskID {
 // dropped: it was minted before one whose record was. Otherwise the ID was
 // never heard of.
 func (s *State) Expired(id core.TaskID) bool {
+	return s.dropped(id) || s.Archived(id)
+}
+
+// dropped is Expired for the records that went to no history.
+func (s *State) dropped(id core.TaskID) bool {
 	return s.tasks.find(id) == nil && s.expired > 0 && mintedMillis(id) <= s.expired
 }
 

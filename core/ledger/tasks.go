@@ -19,29 +19,22 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 	id := core.TaskID(c.Task)
 	if e := s.tasks.find(id); e != nil {
 		o.Task = e.record()
-		if !sameWork(e.spec(), c.Spec) {
-			o.Verdict = refuse(core.CodeBadInput, "task %v was already submitted, but as a different task", id)
-		}
+		o.Verdict = JudgeRepeat(o.Task, c.Spec)
 		return
 	}
 	// A time of expiry that lies ahead says only that a clock was wrong.
-	if s.Expired(id) && s.expired <= s.wall/1e6 {
-		o.Verdict = refuse(core.CodeBadInput, "task %v is older than the records that the cluster keeps: it may already have run", id)
-		o.Verdict.Hint = "submit it again, without the ID; if this happens again, check the clocks of the members"
+	if s.dropped(id) && s.expired <= s.wall/1e6 || s.mayHaveMoved(c) {
+		o.Verdict = TooOld(id)
 		return
 	}
-	if first := s.tasks.withKey(c.Spec); first != nil {
-		o.Task = first.record()
-		if !sameButTime(first.spec(), c.Spec) {
-			o.Verdict = refuse(core.CodeBadInput, "key %q already belongs to task %v, which is a different task", c.Spec.Key, first.id())
-		}
+	if s.judgeKey(o, c.Spec) {
 		return
 	}
 	targets, missing := s.split(c.Spec)
 	if o.Verdict = s.room(c.Spec, false, len(targets)); o.Verdict != nil {
 		return
 	}
-	if o.Verdict = s.InVain(c.Spec); o.Verdict != nil {
+	if o.Verdict = s.InVain(c.Spec, c.Met...); o.Verdict != nil {
 		return
 	}
 	if c.Spec.NoQueue && !Waits(c.Spec) && !s.reachable(c.Spec) {
@@ -49,6 +42,21 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 		return
 	}
 	s.create(o, &wire.Task{Id: c.Task, Spec: c.Spec, By: o.By}, targets, missing)
+}
+
+// JudgeRepeat refuses a submit under the ID of an earlier task, unless it wants the same.
+func JudgeRepeat(earlier *wire.Task, spec *wire.Spec) *wire.Verdict {
+	if sameWork(earlier.Spec, spec) {
+		return nil
+	}
+	return refuse(core.CodeBadInput, "task %v was already submitted, but as a different task", core.TaskID(earlier.Id))
+}
+
+// TooOld returns the refusal of a submit under an ID that a task without a record may have had.
+func TooOld(id core.TaskID) *wire.Verdict {
+	v := refuse(core.CodeBadInput, "task %v is older than the records that the cluster keeps: it may already have run", id)
+	v.Hint = "submit it again, without the ID; if this happens again, check the clocks of the members"
+	return v
 }
 
 // sameButTime reports whether a key is given for the same content again. When it is to begin
@@ -183,10 +191,14 @@ func cancelledBy(who string) string {
 	return "cancelled by " + who
 }
 
-// expire drops records of tasks that have ended.
+// expire takes records of tasks that have ended out of the ledger.
 func (s *State) expire(c *wire.Expire) {
 	for _, b := range c.GetTasks() {
-		if e := s.lookup(b); e != nil && e.past != nil && !e.isElement() {
+		switch e := s.lookup(b); {
+		case e == nil || e.past == nil || e.isElement():
+		case s.archives():
+			s.move(e) // the history deletes it, and its output with it
+		default:
 			s.forget(e)
 		}
 	}
@@ -244,6 +256,9 @@ func (s *State) end(o *Outcome, e *entry, t *wire.Task, status, reason string, r
 func (s *State) seal(o *Outcome, t *wire.Task, status, reason string, r *wire.Result) {
 	t.Status, t.Reason, t.Result = status, reason, r
 	t.EndedNanos, t.Final = s.wall, uint64(o.Fence)
+	if t.N == 0 && s.archives() {
+		t.KeepNanos = s.keepOf(t)
+	}
 	detail := status
 	if reason != "" {
 		detail += ": " + reason
@@ -292,5 +307,6 @@ func revise(t *wire.Task) *wire.Task {
 		Parent: t.Parent, N: t.N, Target: t.Target, Elements: t.Elements,
 		Done: t.Done, Failed: t.Failed, Worst: t.Worst, Missing: t.Missing, Cause: t.Cause,
 		Schedule: t.Schedule, DueNanos: t.DueNanos, Held: t.Held, Chain: t.Chain, ReleasedNanos: t.ReleasedNanos, By: t.By,
+		KeepNanos: t.KeepNanos,
 	}
 }

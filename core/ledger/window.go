@@ -25,6 +25,10 @@ const (
 	windowEach = 512
 	// elementTails is what the results of all elements of one task keep of their output.
 	elementTails = 32 << 20
+	// From core.FeaturesHistory on they keep fewerTails of each stream, but leastTail each: enough
+	// for a short result or a last complaint. The rest is on the member that ran them.
+	fewerTails = 1 << 20
+	leastTail  = 128
 )
 
 // MostElements is how many elements an array may have.
@@ -144,33 +148,29 @@ func (s *State) EndedElements(parent core.TaskID, after, most int) (list []*wire
 	return list
 }
 
-// ElementsLater gives a function for the records of a task's elements, in order, as they are
-// now. It may be called beside whoever changes the ledger: to read very many takes long.
-func (s *State) ElementsLater(parent core.TaskID) func() []*wire.Task {
+// ElementsLater returns a function for the records of a task's elements as they are now: those
+// behind the first skip, and at most so many. It may be called while the ledger goes on.
+func (s *State) ElementsLater(parent core.TaskID, skip, most int) func() []*wire.Task {
 	e, ok := s.tasks.byID[parent]
-	if !ok {
+	if !ok || e.task.GetHeld() {
 		return func() []*wire.Task { return nil }
 	}
 	if past := e.past; past != nil {
-		return func() []*wire.Task {
-			list := make([]*wire.Task, 0, past.elements)
-			for _, packed := range past.each {
-				list = append(list, unpack(packed, past.spec))
+		return func() (list []*wire.Task) {
+			if skip < int(past.elements) {
+				past.eachFrom(uint32(skip+1), func(_ uint32, packed []byte) bool {
+					list = append(list, unpack(packed, past.spec))
+					return len(list) < most
+				})
 			}
 			return list
 		}
 	}
-	now := make([]entry, 0, e.task.Elements)
-	for _, kid := range s.elements(e) {
-		now = append(now, entry{task: kid.task, past: kid.past})
-	}
-	return func() []*wire.Task {
-		list := make([]*wire.Task, len(now))
-		for i := range now {
-			list[i] = now[i].record()
-		}
-		return list
-	}
+	at, _ := s.tasks.all.find(e.submitted()) // its elements follow it
+	rest := s.tasks.all.entries()[at+1:][:e.task.Elements]
+	rest = rest[min(skip, len(rest)):]
+	now := viewOf(rest[:min(most, len(rest))])
+	return func() []*wire.Task { return slices.Collect(now.All()) }
 }
 
 // tailOf is how much of each stream the result of a task keeps. That of one among very many
@@ -178,6 +178,9 @@ func (s *State) ElementsLater(parent core.TaskID) func() []*wire.Task {
 func (s *State) tailOf(spec *wire.Spec) int {
 	if spec.GetArray() == 0 || s.features < core.FeaturesItems {
 		return KeepTail
+	}
+	if s.archives() {
+		return min(KeepTail, max(leastTail, fewerTails/int(spec.Array)))
 	}
 	return min(KeepTail, elementTails/2/int(spec.Array))
 }

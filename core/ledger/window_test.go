@@ -59,10 +59,10 @@ func TestElementsAreListedAsTheyWereWhenAskedFor(t *testing.T) {
 	b := windowed(t, 4)
 	b.yes(submit(1, lined(3)))
 	b.run(1, 2, 1, exit(0))
-	lists := []func() []*wire.Task{b.ElementsLater(tid(1))}
+	lists := []func() []*wire.Task{b.ElementsLater(tid(1), 0, MaxItems)}
 	b.run(1, 1, 1, exit(0))
 	b.run(1, 3, 1, exit(0))
-	lists = append(lists, b.ElementsLater(tid(1)), b.ElementsLater(tid(9)))
+	lists = append(lists, b.ElementsLater(tid(1), 0, MaxItems), b.ElementsLater(tid(9), 0, MaxItems))
 	b.yes(expire(1))
 	for i, want := range []string{"queued succeeded queued ", "succeeded succeeded succeeded ", ""} {
 		got := ""

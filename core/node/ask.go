@@ -17,7 +17,8 @@ type clients struct {
 	due     core.Instant      // when one of waiting must be served at the latest
 	ring    ring
 	taking  []*meshPart // in meshes of anybody
-	tickets uint64      // of probes, meshes, questions and surveys
+	tickets uint64      // of probes, meshes, questions, surveys and recalls
+	recalls map[uint64]func(Recalled)
 }
 
 // asked answers a local request, now or later.
@@ -42,16 +43,13 @@ func (n *Node) asked(ev Asked) {
 	case GetTask:
 		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.reply(ev.ID, t, true) })
 	case WaitTask:
-		n.withTask(ev.ID, q.Task, func(*wire.Task) { n.wait(&taskWait{pending: pending{ev.ID}, task: q.Task}) })
+		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.waitTask(ev.ID, t) })
 	case ListEnded:
 		n.listEnded(ev.ID, q)
 	case ListElements:
-		list := n.ledger.ElementsLater(q.Task)
-		n.reply(ev.ID, Later(func() any { return TasksView{Tasks: list()} }), true)
+		n.listElements(ev.ID, q)
 	case ListTasks:
-		var v TasksView
-		v.Tasks, v.Next, v.More = n.ledger.Page(q.Query)
-		n.reply(ev.ID, v, true)
+		n.listTasks(ev.ID, q.Query)
 	case AskRuns:
 		n.askRuns(ev.ID, q)
 	case ExplainTask:
@@ -65,7 +63,7 @@ func (n *Node) asked(ev Asked) {
 	case CancelTask:
 		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.cancel(ev.ID, t) })
 	case FollowOutput:
-		n.withTask(ev.ID, q.Task, func(*wire.Task) { n.wait(newFollower(ev.ID, q)) })
+		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.wait(newFollower(ev.ID, q, t)) })
 	default:
 		n.askedOfNode(ev)
 	}
@@ -96,6 +94,8 @@ func (n *Node) askedOfNode(ev Asked) {
 		n.setTags(ev.ID, q)
 	case GetBlobs:
 		n.readFor(ev.ID, func() { n.reply(ev.ID, BlobsView{n.ledger.Blobs()}, true) })
+	case GetRetention:
+		n.reply(ev.ID, n.retentionView(), true)
 	case ListSchedules:
 		n.listSchedules(ev.ID, q)
 	case ChangeSchedule:

@@ -64,8 +64,11 @@ func (n *Node) clockMayLead(id core.NodeID) bool {
 // Records expire by the time of the last entry; to keep them a while longer harms nobody.
 func (n *Node) expiresTooEarly(c *wire.Command) bool {
 	return c.GetExpire() != nil &&
-		(n.clocks.Last().Verdict == clocks.Disputed || n.ledger.Wall() > n.clusterWall()+int64(clocks.Tolerance))
+		(n.clocksDisputed() || n.ledger.Wall() > n.clusterWall()+int64(clocks.Tolerance))
 }
+
+// clocksDisputed reports whether no majority of the voters agrees on the time.
+func (n *Node) clocksDisputed() bool { return n.clocks.Last().Verdict == clocks.Disputed }
 
 // readsClocks reports whether this node asks the voters for their clocks by itself.
 func (n *Node) readsClocks() bool {

@@ -52,19 +52,21 @@ func (n *Node) listEnded(id uint64, q ListEnded) {
 type endedWait struct {
 	pending
 	ListEnded
-	seen uint64       // how far the log was when this was last looked at
-	due  core.Instant // when the client gets what there is; core.Never: there is nothing
+	seen  uint64       // how far the log was when this was last looked at
+	due   core.Instant // when the client gets what there is; core.Never: there is nothing
+	moved bool         // the history is asked
 }
 
 func (w *endedWait) serve(n *Node) core.Instant {
-	if w.seen == n.ledger.Applied() && n.now < w.due {
+	if w.moved || w.seen == n.ledger.Applied() && n.now < w.due {
 		return w.due
 	}
 	w.seen = n.ledger.Applied()
 	count, over, known := n.ledger.Ended(w.Task)
 	switch {
 	case !known:
-		n.reply(w.id, n.noRecord(w.Task), true)
+		w.moved, w.due = true, core.Never
+		n.listArchivedEnds(w.id, w.ListEnded)
 		return core.Never
 	case count <= w.After && !over:
 		w.due = core.Never

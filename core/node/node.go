@@ -21,7 +21,7 @@
 // read.go. view.go follows the weak view, agree.go turns it into the agreed
 // one, log.go carries the log's effects, engine.go its messages, work.go those
 // of the dispatcher and the runner, schedules.go those of the timetable, locks.go
-// those of the locks, output.go brings tasks' output to clients. knock.go and
+// those of the locks, output.go brings tasks' output to clients, archive.go old records. knock.go and
 // admission.go let machines in, join.go those among them that come; life.go lets
 // this one go. routes.go chooses the paths of frames, health.go judges who can work.
 // datagrams.go seals what leaves and judges what comes, with the keys
@@ -249,7 +249,7 @@ func (n *Node) makeParts(from Restored) {
 	n.monitors = stepper[health.Event, health.Effect]{step: n.monitor.Step, carry: n.carryHealth}
 	n.dispatcher = dispatch.New(dispatch.Options{
 		Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Rand: n.fork(),
-		Finishing: func(f core.Fence) bool { return n.finishing[f] },
+		Finishing: func(f core.Fence) bool { return n.finishing[f] }, Wall: n.clusterWall,
 	})
 	n.timetable = timetable.New(timetable.Options{Ledger: func() *ledger.State { return n.ledger }})
 	n.clocks = clocks.New(n.self.id)

@@ -64,6 +64,8 @@ type Options struct {
 	// Vault holds the node's private keys, in a cluster with credentials; its
 	// datagrams are sealed then. nil: they are plain.
 	Vault Vault
+	// History has what Archive effects gave it. The node reads it only in a Later.
+	History History
 	// Rand is the node's only source of chance.
 	Rand *rand.Rand
 }

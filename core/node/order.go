@@ -1,6 +1,9 @@
 package node
 
-import "hb/core/wire"
+import (
+	"hb/core"
+	"hb/core/wire"
+)
 
 // notInVain goes on unless a task would wait in vain for others. A submit is judged by the log
 // alone, for it may be a repeated one; this is for whoever only asks.
@@ -10,10 +13,18 @@ func (n *Node) notInVain(id uint64, spec *wire.Spec, then func()) {
 		return
 	}
 	n.readFor(id, func() {
-		if f := n.ledger.InVain(spec).Fault(); f != nil {
-			n.reply(id, f, true)
+		c := &wire.Submit{Task: make([]byte, len(core.TaskID{})), Spec: spec}
+		judge := func(*wire.Task) {
+			if f := n.ledger.InVain(spec, c.Met...).Fault(); f != nil {
+				n.reply(id, f, true)
+				return
+			}
+			then()
+		}
+		if n.ledger.HasArchived() {
+			n.vouch(id, c, judge)
 			return
 		}
-		then()
+		judge(nil)
 	})
 }

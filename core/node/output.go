@@ -45,13 +45,14 @@ func (o Output) Weight() int { return len(o.Data) + outputEach }
 // follower reads one task's output for one client, attempt by attempt.
 type follower struct {
 	pending
-	task    core.TaskID
-	follow  bool
-	paced   bool
-	attempt int    // position in the task's attempts
-	from    uint64 // byte of that attempt's spool
-	pull    uint64 // the pull under way; 0: none
-	unread  int    // the weight of what the client has not taken yet
+	last      *wire.Task // see record
+	recalling bool
+	follow    bool
+	paced     bool
+	attempt   int    // position in the task's attempts
+	from      uint64 // byte of that attempt's spool
+	pull      uint64 // the pull under way; 0: none
+	unread    int    // the weight of what the client has not taken yet
 	// over says that the attempt had ended when its runner was asked: only then
 	// does an answer of "no output here" mean that there will be none.
 	over bool
@@ -62,8 +63,22 @@ type follower struct {
 	repeats int // of the pull under way
 }
 
-func newFollower(id uint64, q FollowOutput) *follower {
-	return &follower{pending: pending{id}, task: q.Task, follow: q.Follow, paced: q.Paced}
+// record returns the task as it is now, or as it was last seen if the ledger has it no more.
+func (f *follower) record(n *Node) *wire.Task {
+	if ended(f.last) {
+		return f.last
+	}
+	if t, ok := n.ledger.Task(core.TaskID(f.last.Id)); ok {
+		f.last = t
+	} else if !f.recalling {
+		f.recalling = true
+		n.findTask(f.id, core.TaskID(f.last.Id), func(t *wire.Task) { f.last = t })
+	}
+	return f.last
+}
+
+func newFollower(id uint64, q FollowOutput, t *wire.Task) *follower {
+	return &follower{pending: pending{id}, last: t, follow: q.Follow, paced: q.Paced}
 }
 
 // pulls are the output questions under way: of this node's clients, and of
@@ -84,8 +99,8 @@ type outputAsk struct {
 // log says that its attempt is over.
 func (f *follower) serve(n *Node) core.Instant {
 	if f.pull != 0 && (n.now >= f.again || f.repeats >= outputRepeats) {
-		switch t, ok := n.ledger.Task(f.task); {
-		case !ok || f.pull == pausedPull || f.attempt >= len(t.Attempts):
+		switch t := f.record(n); {
+		case f.pull == pausedPull || f.attempt >= len(t.Attempts):
 			f.pull = 0
 		case n.unreachableRunner(t.Attempts[f.attempt]), f.repeats >= outputRepeats && n.stuckRunner(t.Attempts[f.attempt]):
 			f.pull, f.repeats, f.attempt, f.from = 0, 0, f.attempt+1, 0
@@ -106,11 +121,7 @@ func (f *follower) serve(n *Node) core.Instant {
 // advanceOutput asks for what comes next, or ends the request when the task
 // has ended and all its output was given.
 func (n *Node) advanceOutput(f *follower) {
-	t, ok := n.ledger.Task(f.task)
-	if !ok {
-		n.reply(f.id, n.noRecord(f.task), true)
-		return
-	}
+	t := f.record(n)
 	if f.pull != 0 {
 		return
 	}
@@ -135,7 +146,7 @@ func (n *Node) holdOutput(f *follower, t *wire.Task) {
 		return
 	}
 	f.again = n.now.Add(outputAgain)
-	n.askOutput(t.Attempts[f.attempt], &wire.OutputPull{Task: f.task[:], From: f.from, Reader: f.id, Later: true})
+	n.askOutput(t.Attempts[f.attempt], &wire.OutputPull{Task: f.last.Id, From: f.from, Reader: f.id, Later: true})
 }
 
 // pullOutput asks the attempt's runner for the next piece of its spool.
@@ -152,7 +163,7 @@ const pausedPull = ^uint64(0)
 // are would fill with copies of one piece.
 func (n *Node) sendPull(f *follower, a *wire.Attempt) {
 	f.again = n.now.Add(outputAgain<<min(f.repeats/3, 2) + timeoutTrips*n.routes.RTT(core.NodeID(a.Node)))
-	pull := &wire.OutputPull{Id: f.pull, Task: f.task[:], From: f.from, MaxBytes: outputChunk, Reader: f.id}
+	pull := &wire.OutputPull{Id: f.pull, Task: f.last.Id, From: f.from, MaxBytes: outputChunk, Reader: f.id}
 	if f.paced {
 		pull.MaxBytes = pacedChunk
 	}
@@ -162,7 +173,7 @@ func (n *Node) sendPull(f *follower, a *wire.Attempt) {
 // repeatPulls has the pulls from a member repeated at once, on a new path.
 func (n *Node) repeatPulls(from core.NodeID) {
 	for f := range waitersOf[*follower](n) {
-		if t, ok := n.ledger.Task(f.task); ok && f.pull != 0 && f.attempt < len(t.Attempts) && core.NodeID(t.Attempts[f.attempt].Node) == from {
+		if t := f.record(n); f.pull != 0 && f.attempt < len(t.Attempts) && core.NodeID(t.Attempts[f.attempt].Node) == from {
 			f.again, f.repeats = n.now, 0
 		}
 	}
@@ -224,8 +235,8 @@ func (n *Node) outputCame(c *wire.OutputChunk) {
 }
 
 func (n *Node) outputPiece(f *follower, c *wire.OutputChunk) {
-	t, ok := n.ledger.Task(f.task)
-	if !ok || f.attempt >= len(t.Attempts) {
+	t := f.record(n)
+	if f.attempt >= len(t.Attempts) {
 		n.advanceOutput(f)
 		return
 	}

@@ -264,6 +264,9 @@ func (n *Node) applied(o *ledger.Outcome) {
 			a.node = core.NodeID(ledger.OpenAttempt(t).Node)
 		}
 	}
+	if o.Earlier != nil {
+		a.task, a.fence = o.Earlier.Task, core.Fence(o.Earlier.Order)
+	}
 	if core.NodeID(c.Proposer) == n.self.id || n.replog.Leading() {
 		n.answerProposer(c, a)
 	}

@@ -53,8 +53,11 @@ type (
 	ListTasks struct{ ledger.Query }
 
 	// ListElements is answered by a TasksView of a task's elements, as this
-	// node has applied them.
-	ListElements struct{ Task core.TaskID }
+	// node has applied them: those behind the first After, and at most Limit unless that is 0.
+	ListElements struct {
+		Task         core.TaskID
+		After, Limit int
+	}
 
 	// CancelTask is answered by a *wire.Task once the wish is in the log.
 	CancelTask struct{ Task core.TaskID }
@@ -413,6 +416,8 @@ type (
 	SnapshotView struct {
 		Meta   *raftpb.SnapshotMetadata
 		Ledger *ledger.Version
+		// History has the records that have left the ledger; nil: none have.
+		History History
 	}
 
 	// TagsView is a node's labels.

@@ -84,6 +84,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 		panic(fmt.Sprintf("node: a snapshot at %d is installed, and examined was %d", at.GetIndex(), n.decoded.Index))
 	}
 	known := n.ledger.Applied()
+	n.archive()
 	if n.ledger = n.decoded.Ledger; n.tooOld() {
 		return
 	}
@@ -101,6 +102,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 // makeSnapshot has the ledger written as it is now.
 func (n *Node) makeSnapshot(f replog.WantSnapshot) {
 	meta := &raftpb.SnapshotMetadata{Index: &f.Index, Term: &f.Term, ConfState: f.Conf}
+	n.archive()
 	n.saving = saving{meta, n.ledger.Version()}
 	n.put(SaveSnapshot{Index: f.Index, Term: f.Term, Meta: encodeMeta(meta), Ledger: n.saving.ledger, Keep: f.Keep})
 }
@@ -124,9 +126,10 @@ func (n *Node) askSnapshot(id uint64, q GetSnapshot) {
 			n.reply(id, core.Faultf(core.CodeBusy, "this node has received nothing from the log yet"), true)
 			return
 		}
+		history := n.archived()
 		n.reply(id, SnapshotView{
 			Meta:   &raftpb.SnapshotMetadata{Index: &index, Term: &term, ConfState: n.replog.Conf()},
-			Ledger: n.ledger.Version(),
+			Ledger: n.ledger.Version(), History: history,
 		}, true)
 	}
 	if q.Stale {

@@ -136,6 +136,8 @@ func (n *Node) outerDisk(ev Event) {
 		n.snapshotSaved(ev)
 	case SnapshotDecoded:
 		n.snapshotDecoded(ev)
+	case Recalled:
+		n.recalled(ev)
 	case IdentitySaved:
 		n.identitySaved()
 	case DiskFailed:
@@ -183,6 +185,7 @@ func (n *Node) settle() {
 	n.membership.SetLog(wire.LogHint{Commit: n.replog.Commit(), Leader: n.leader().id, Term: n.hintTerm()})
 	n.membership.SetLoad(n.load, n.ledger.Applied())
 	n.giveNotice()
+	n.archive()
 }
 
 // tickParts ticks the machines that are due.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -114,25 +115,33 @@ func (n *Node) placeable(spec *wire.Spec) *core.Fault {
 // submitRunnable puts it there.
 func (n *Node) submitRunnable(id uint64, q SubmitTask) {
 	c := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: q.Task[:], Spec: q.Spec}}}
-	n.proposeFor(id, c, func(a answer) {
-		task := q.Task
-		if len(a.task) == len(task) {
-			copy(task[:], a.task)
+	if n.ledger.Features() < core.FeaturesBlobs {
+		unsign(c)
+	}
+	n.proposeAs(id, n.signed(id, c), func(a answer) {
+		switch refusal := answerFault(a); {
+		case refusal == nil:
+			n.submitted(id, q.Task, a)
+		case n.needsHistory(q, refusal):
+			n.readFor(id, func() { n.submitVouched(id, q, refusal) })
+		default:
+			n.reply(id, refusal, true)
 		}
-		n.reply(id, Submitted{Task: task, Index: a.fence.Index(), Node: a.node, Name: n.nameOf(a.node)}, true)
 	})
+}
+
+// submitted tells a client which task its submit has made or found.
+func (n *Node) submitted(id uint64, task core.TaskID, a answer) {
+	if len(a.task) == len(task) {
+		copy(task[:], a.task)
+	}
+	n.reply(id, Submitted{Task: task, Index: a.fence.Index(), Node: a.node, Name: n.nameOf(a.node)}, true)
 }
 
 // withTask reads a task linearizably, so that "never heard of it" is true
 // everywhere.
 func (n *Node) withTask(id uint64, task core.TaskID, then func(*wire.Task)) {
-	n.readFor(id, func() {
-		if t, ok := n.ledger.Task(task); ok {
-			then(t)
-			return
-		}
-		n.reply(id, n.noRecord(task), true)
-	})
+	n.readFor(id, func() { n.findTask(id, task, then) })
 }
 
 // noRecord says why there is no record of a task: it was dropped, or never was.
@@ -140,6 +149,10 @@ func (n *Node) noRecord(task core.TaskID) *core.Fault {
 	if n.ledger.Expired(task) {
 		return core.Faultf(core.CodeUnheard, "the record of task %s has expired", task)
 	}
+	return noSuchTask(task)
+}
+
+func noSuchTask(task core.TaskID) *core.Fault {
 	return core.Faultf(core.CodeUnheard, "there is no task %s", task)
 }
 
@@ -153,16 +166,24 @@ type taskWait struct {
 	seen uint64 // how far the log was when this was last looked at
 }
 
+func (n *Node) waitTask(id uint64, t *wire.Task) {
+	if ended(t) {
+		n.reply(id, t, true)
+		return
+	}
+	n.wait(&taskWait{pending: pending{id}, task: core.TaskID(t.Id)})
+}
+
 func (w *taskWait) serve(n *Node) core.Instant {
-	if w.seen == n.ledger.Applied() {
+	if w.seen >= n.ledger.Applied() {
 		return core.Never
 	}
-	w.seen = n.ledger.Applied()
-	if t, known := n.ledger.Task(w.task); !known {
-		n.reply(w.id, n.noRecord(w.task), true)
-	} else if ended(t) {
-		n.reply(w.id, t, true)
-	}
+	w.seen = math.MaxUint64 // until the record is found
+	n.findTask(w.id, w.task, func(t *wire.Task) {
+		if w.seen = n.ledger.Applied(); ended(t) {
+			n.reply(w.id, t, true)
+		}
+	})
 	return core.Never
 }
 
@@ -176,6 +197,14 @@ func (n *Node) countEnded(t *wire.Task) {
 
 // cancel puts the wish in the log.
 func (n *Node) cancel(id uint64, t *wire.Task) {
+	if _, recent := n.ledger.Task(core.TaskID(t.Id)); !recent {
+		if t.Status == ledger.Cancelled {
+			n.reply(id, t, true)
+			return
+		}
+		n.reply(id, core.Faultf(core.CodeNo, "task %v has already ended: %s", core.TaskID(t.Id), t.Status), true)
+		return
+	}
 	c := &wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: t.Id, By: n.opts.Name}}}
 	n.proposeFor(id, c, func(answer) {
 		var task core.TaskID

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/history"
 	"hb/core/ledger"
 	"hb/core/store"
 	"hb/core/wire"
@@ -20,6 +22,8 @@ type Snapshot struct {
 	Size        int // of the file, in bytes
 	Voters      []Voter
 	Ledger      *ledger.State
+	Older       int    // records of tasks that had left the ledger
+	export      []byte // of those
 	// Authority sees to it that the node holds the key of the cluster's authority.
 	Authority Authority
 }
@@ -28,14 +32,19 @@ type Snapshot struct {
 // CodeBadInput when it is cut, changed or none at all, CodeConfig when a newer hb
 // wrote it.
 func Inspect(where string, file []byte) (*Snapshot, error) {
-	raw, err := wire.DecodeSnapshot(file)
+	snapshot, export := wire.CutSnapshot(file)
+	raw, err := wire.DecodeSnapshot(snapshot)
+	var older int64
+	if err == nil && len(export) > 0 {
+		older, err = history.Count(bytes.NewReader(export))
+	}
 	switch {
 	case errors.Is(err, wire.ErrVersion):
 		return nil, core.Faultf(core.CodeConfig, "%s was written by a newer hb: %v", where, err).WithHint("use the newer hb that wrote it")
 	case err != nil:
 		return nil, core.Faultf(core.CodeBadInput, "%s is not a complete snapshot: %v", where, err)
 	}
-	s := &Snapshot{Where: where, Index: raw.Metadata.GetIndex(), Term: raw.Metadata.GetTerm(), Size: len(file)}
+	s := &Snapshot{Where: where, Index: raw.Metadata.GetIndex(), Term: raw.Metadata.GetTerm(), Size: len(file), Older: int(older), export: export}
 	if s.Ledger, err = decode(raw.Data, where); err != nil {
 		return nil, err
 	}
@@ -99,6 +108,9 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 	out.Node = core.NodeID(id.Node)
 	s.Ledger.Begin(out.Epoch, out.Index, out.Node, core.RaftID(id.Raft))
 	s.Ledger.EndMayHaveRun(now.UnixNano())
+	if err := s.restoreHistory(files.Path(""), out.Node); err != nil {
+		return nil, core.Faultf(core.CodeIO, "the older records of tasks cannot be stored: %v", err)
+	}
 	if found.Identity != nil {
 		out.Kept, err = write(files, st, id, s.Ledger, term+1)
 		return out, err
@@ -107,6 +119,21 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 		return nil, err
 	}
 	return out, st.SaveIdentity(id) // last: it makes the directory a member's
+}
+
+// restoreHistory adds the snapshot's older records to the history in a data directory.
+func (s *Snapshot) restoreHistory(dataDir string, self core.NodeID) error {
+	if len(s.export) == 0 {
+		return nil
+	}
+	db, cluster := history.Open(dataDir, func(string) {}), s.Ledger.Cluster() // the import makes up for damage
+	records := history.NewTasks(db)
+	records.SetSelf(self)
+	err := db.Claim(cluster[:])
+	if err == nil {
+		err = records.Import(bytes.NewReader(s.export))
+	}
+	return errors.Join(err, db.Close())
 }
 
 // position is the last index that a directory knows of.

@@ -109,9 +109,8 @@
 //
 // # Output
 //
-// Output is spooled by the driver under the fence. The driver keeps it for as long as hb.toml
-// says and the disk has room; it goes at the latest when the fence is forgotten, or SpoolFor
-// after the end was acknowledged, which is more than hb.toml can say.
+// Output is spooled by the driver under the fence. The driver deletes it when its task expires
+// (core/history).
 //
 // # Reports
 //

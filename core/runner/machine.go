@@ -12,7 +12,6 @@ const (
 	KillAfter  = 5 * time.Second
 	StopAfter  = 30 * time.Second
 	Remembered = 16384
-	SpoolFor   = 3650 * 24 * time.Hour
 
 	// A report is repeated after reportFirst, doubled up to reportMost.
 	reportFirst = 500 * time.Millisecond
@@ -349,9 +348,6 @@ func (m *Machine) begin(now core.Instant) {
 		return
 	}
 	m.begun = true
-	for _, f := range m.past.fences {
-		m.past.keepSpool(f, now.Add(SpoolFor))
-	}
 	m.adopt()
 	m.changed()
 }
@@ -383,7 +379,7 @@ func (m *Machine) Next() core.Instant {
 	if !m.begun {
 		return 0
 	}
-	next := core.Earlier(core.Earlier(m.heldAt(), m.leases.Due), m.past.next())
+	next := core.Earlier(m.heldAt(), m.leases.Due)
 	next = core.Earlier(next, core.Earlier(m.laterDue, m.endsDue))
 	return core.Earlier(next, m.reportsDue)
 }

@@ -330,29 +330,15 @@ func TestHeldIsSaidOnChangesAndNowAndThen(t *testing.T) {
 	}
 }
 
-func TestOutputIsFoundAndDroppedInTime(t *testing.T) {
+func TestOutputIsLeftToTheDriver(t *testing.T) {
 	b := newBench(t, 1)
 	b.running(1)
-	if f, ended, ok := b.Output(tid(1)); f != 1 || ended || !ok {
-		t.Fatalf("while it runs: %v %t %t", f, ended, ok)
-	}
 	b.do(ended(1, &wire.Result{}))
 	b.sync()
 	b.do(Acked{1})
-	if f, ended, ok := b.Output(tid(1)); f != 1 || !ended || !ok {
-		t.Fatalf("after its end: %v %t %t", f, ended, ok)
-	}
-	if _, _, ok := b.Output(tid(2)); ok {
-		t.Fatal("a task that never was here has output")
-	}
 	b.after(soon)
-	b.after(SpoolFor - soon - 1)
+	b.after(20 * 365 * 24 * time.Hour)
 	b.want("")
-	b.after(1)
-	b.want("drop 1;")
-	if _, _, ok := b.Output(tid(1)); ok {
-		t.Fatal("what was dropped is found")
-	}
 	b.grant(1)
 	b.want("refuse 1;")
 }
@@ -361,10 +347,9 @@ func TestOnlySoManyFencesAreRemembered(t *testing.T) {
 	p := newPast()
 	for f := core.Fence(1); f <= Remembered+2; f++ {
 		p.add(f, tid(int(f)), 1)
-		p.keepSpool(f, core.Instant(SpoolFor))
 	}
-	if fmt.Sprint(p.dropOld(0)) != "[1 2]" || p.floor != 2 || len(p.tasks) != Remembered || len(p.spools) != Remembered {
-		t.Fatalf("floor %v, %d remembered, %d spools", p.floor, len(p.tasks), len(p.spools))
+	if p.floor != 2 || len(p.tasks) != Remembered {
+		t.Fatalf("floor %v, %d remembered", p.floor, len(p.tasks))
 	}
 	for f := core.Fence(1); f <= Remembered+2; f++ {
 		if !p.done(f) {
@@ -377,9 +362,6 @@ func TestOnlySoManyFencesAreRemembered(t *testing.T) {
 	p.add(1, tid(1), 1)
 	if len(p.tasks) != Remembered {
 		t.Fatal("a fence below the floor is remembered")
-	}
-	if got := p.dropOld(core.Instant(SpoolFor)); len(got) != Remembered || got[0] != 3 || p.next() != core.Never {
-		t.Fatalf("%d spools are dropped", len(got))
 	}
 }
 

@@ -48,18 +48,3 @@ func (m *Machine) Busy() bool {
 
 // LastGrant is the highest fence that was granted here: Load.Granted.
 func (m *Machine) LastGrant() core.Fence { return m.last }
-
-// Output finds the newest attempt of a task whose output is spooled here, and
-// whether it has ended.
-func (m *Machine) Output(task core.TaskID) (f core.Fence, ended, ok bool) {
-	for _, a := range m.live {
-		if a.task == task && a.phase > intending && a.fence > f {
-			f, ended, ok = a.fence, a.phase == reporting, true
-		}
-	}
-	if ok {
-		return f, ended, true
-	}
-	f, ok = m.past.output(task)
-	return f, true, ok
-}

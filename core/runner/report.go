@@ -5,7 +5,7 @@ import (
 	"hb/core/wire"
 )
 
-// lookAtDue repeats reports and drops old output.
+// lookAtDue repeats reports.
 func (m *Machine) lookAtDue(now core.Instant) {
 	if now >= m.reportsDue {
 		m.reportsDue = core.Never
@@ -15,9 +15,6 @@ func (m *Machine) lookAtDue(now core.Instant) {
 			}
 			m.reportsDue = core.Earlier(m.reportsDue, a.due())
 		}
-	}
-	for _, f := range m.past.dropOld(now) {
-		m.order(&wire.ToRunner_Drop{Drop: uint64(f)})
 	}
 }
 
@@ -88,7 +85,6 @@ func (m *Machine) acked(now core.Instant, f core.Fence) {
 	m.remove(a)
 	m.forget(a)
 	m.past.add(f, a.task, a.n)
-	m.past.keepSpool(f, now.Add(SpoolFor))
 }
 
 // newLeader repeats everything that a leader should know.

@@ -3,91 +3,32 @@ package runnerd
 import (
 	"cmp"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"hb/core"
 )
 
-// Output is kept for as long as hb.toml says if the disk has room for that: all of it may take
-// a tenth of its file system, and leaves 15 % of that free, as the journals of systemd do.
-// What is over that goes, the oldest first and that of tasks that failed last, but not in the
-// first hour, in which somebody may still read it.
+// All that tasks have left may take a tenth of its file system, and leaves 15 % of that free, as
+// the journals of systemd do. That goes for blocks and for inodes.
 const (
-	spoolsKeptYet = time.Hour
-	spoolsShare   = 10 // percent
-	spoolsFree    = 15 // percent
+	spoolsShare = 10 // percent
+	spoolsFree  = 15 // percent
 	// spoolsOne is the part of this that one attempt may take: a quarter.
 	spoolsOne = 4
 )
 
-// Output is all that tasks have left on this machine: what they printed, and their
-// directories.
-type Output struct {
-	dataDir string
-	keep    time.Duration
-	sizes   map[core.Fence]int64 // of the directories of attempts that have ended
-}
-
-// OutputOf is that in a data directory. Keep is how long it is kept at most.
-func OutputOf(dataDir string, keep time.Duration) *Output {
-	return &Output{dataDir: dataDir, keep: keep, sizes: map[core.Fence]int64{}}
-}
-
-// Clear drops the output of tasks that have ended, as far as it is too old or too much. Live
-// says which attempts run.
-func (o *Output) Clear(live func(core.Fence) bool, now time.Time) error {
-	dir := spoolsDir(o.dataDir)
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // nothing has run yet
-		}
-		return err
-	}
-	return o.clear(live, now, int64(st.Blocks)*st.Bsize, int64(st.Bavail)*st.Bsize)
-}
-
-// clear is Clear on a file system of that size, of which so much is free.
-func (o *Output) clear(live func(core.Fence) bool, now time.Time, size, free int64) error {
-	kept, err := keptSpools(spoolsDir(o.dataDir))
-	if err != nil {
-		return err
-	}
-	if kept, err = o.withWork(kept, live); err != nil {
-		return err
-	}
-	var used int64
-	for _, s := range kept {
-		used += s.size
-	}
-	over := used - roomForOutput(size, free, used)
-	slices.SortStableFunc(kept, func(a, b keptSpool) int { return failedLast(a.failed, b.failed) })
-	for _, s := range kept {
-		age := now.Sub(s.last)
-		if live(s.fence) || age <= spoolsKeptYet || age <= o.keep && over <= 0 {
-			continue
-		}
-		if bad := drop(o.dataDir, s.fence); bad != nil {
-			err = cmp.Or(err, bad) // the others go nevertheless
-			continue
-		}
-		delete(o.sizes, s.fence)
-		over -= s.size
-	}
-	return err
-}
-
-// roomForOutput is how much output may take of a file system of that size of which so
+// RoomForOutput returns how much output may take of a file system of that size of which so
 // much is free, if it takes so much now.
-func roomForOutput(size, free, used int64) int64 {
+func RoomForOutput(size, free, used int64) int64 {
 	return max(0, min(size/100*spoolsShare, used+free-size/100*spoolsFree))
 }
 
@@ -102,58 +43,126 @@ func roomForOne(dir string, now int64) int64 {
 	return min(size/100*spoolsShare/spoolsOne, now+int64(st.Bavail)*st.Bsize-size/100*spoolsFree)
 }
 
-func failedLast(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	}
-	return -1
-}
-
-// keptSpool is what a spool takes on disk.
-type keptSpool struct {
-	fence  core.Fence
-	size   int64
-	last   time.Time // when something was written to it
-	failed bool      // its attempt
-}
-
-// keptSpools are all spools, the oldest first.
-func keptSpools(dir string) ([]keptSpool, error) {
-	files, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	var kept []keptSpool
-	for _, file := range files { // sorted by name: the files of a spool follow each other
-		name, rest, _ := strings.Cut(file.Name(), ".")
-		number, err := strconv.ParseUint(name, 10, 64)
-		if err != nil {
-			continue
-		}
-		fence := core.Fence(number)
-		info, err := file.Info()
-		if err != nil {
-			continue // it has just gone
-		}
-		if n := len(kept); n == 0 || kept[n-1].fence != fence {
-			kept = append(kept, keptSpool{fence: fence})
-		}
-		s := &kept[len(kept)-1]
-		s.size += info.Size()
-		s.failed = s.failed || "."+rest == failedMark
-		if info.ModTime().After(s.last) {
-			s.last = info.ModTime()
-		}
-	}
-	oldestFirst(kept)
-	return kept, nil
-}
-
-func oldestFirst(kept []keptSpool) {
-	slices.SortStableFunc(kept, func(a, b keptSpool) int { return cmp.Or(a.last.Compare(b.last), cmp.Compare(a.fence, b.fence)) })
-}
-
 func spoolsDir(dataDir string) string { return filepath.Join(dataDir, "spool") }
+
+// Left is what an attempt has left on this machine: what it printed, and its directory.
+type Left struct {
+	Fence         core.Fence
+	Bytes, Inodes int64
+	Written       int64 // when that was last changed, in Unix nanoseconds
+	Failed        bool  // the attempt
+}
+
+func (l *Left) add(other Left) {
+	l.Bytes, l.Inodes = l.Bytes+other.Bytes, l.Inodes+other.Inodes
+	l.Written, l.Failed = max(l.Written, other.Written), l.Failed || other.Failed
+}
+
+// Output is all that attempts have left in a data directory. One goroutine at a time may use it.
+type Output struct {
+	dataDir string
+	dirs    map[string]Left         // what was found below each directory, by its path
+	others  map[core.Fence][]string // files that drop would find only by listing their directory
+}
+
+// OutputOf returns the output in a data directory.
+func OutputOf(dataDir string) *Output { return &Output{dataDir: dataDir} }
+
+// List returns what the attempts that are not live have left, sorted by fence.
+func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
+	var all []Left
+	dirs := map[string]Left{}
+	o.others = map[core.Fence][]string{}
+	for _, dir := range []string{spoolsDir(o.dataDir), workDir(o.dataDir)} {
+		err := eachEntry(dir, func(info fs.FileInfo) {
+			name, suffix, _ := strings.Cut(info.Name(), ".")
+			number, err := strconv.ParseUint(name, 10, 64)
+			if err != nil || live(core.Fence(number)) {
+				return
+			}
+			left := usage(info)
+			if info.IsDir() {
+				path := filepath.Join(dir, info.Name())
+				if left = o.dirs[path]; left.Written != info.ModTime().UnixNano() {
+					left = usageBelow(path)
+				}
+				left.Written = info.ModTime().UnixNano()
+				dirs[path] = left
+			}
+			left.Fence, left.Failed = core.Fence(number), "."+suffix == failedMark
+			if suffix != "" && !left.Failed {
+				o.others[left.Fence] = append(o.others[left.Fence], filepath.Join(dir, info.Name()))
+			}
+			all = append(all, left)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	o.dirs = dirs
+	slices.SortFunc(all, func(a, b Left) int { return cmp.Compare(a.Fence, b.Fence) })
+	merged := all[:0]
+	for _, left := range all {
+		if n := len(merged); n > 0 && merged[n-1].Fence == left.Fence {
+			merged[n-1].add(left)
+		} else {
+			merged = append(merged, left)
+		}
+	}
+	return merged, nil
+}
+
+// Drop deletes what an attempt has left.
+func (o *Output) Drop(f core.Fence) error {
+	err := drop(o.dataDir, f)
+	for _, path := range o.others[f] {
+		err = cmp.Or(err, removeAll(path))
+	}
+	return err
+}
+
+// eachEntry visits what is in a directory, if that exists, without holding all names at once.
+func eachEntry(path string, visit func(fs.FileInfo)) error {
+	dir, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for err == nil {
+		var infos []fs.FileInfo
+		infos, err = dir.Readdir(1024) // leaves out what has just gone
+		for _, info := range infos {
+			visit(info)
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return cmp.Or(err, dir.Close())
+}
+
+// usage returns what a file takes on disk. Holes take nothing, and hard links share.
+func usage(info fs.FileInfo) Left {
+	stat := info.Sys().(*syscall.Stat_t)
+	left := Left{Bytes: 512 * stat.Blocks, Inodes: 1, Written: info.ModTime().UnixNano()}
+	if !info.IsDir() && stat.Nlink > 1 {
+		left.Bytes, left.Inodes = left.Bytes/int64(stat.Nlink), 0
+	}
+	return left
+}
+
+// usageBelow returns what a directory takes with all in it, as far as that can be seen.
+func usageBelow(dir string) (all Left) {
+	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error { // never fails
+		if err != nil {
+			return nil
+		}
+		if info, err := e.Info(); err == nil {
+			all.add(usage(info))
+		}
+		return nil
+	})
+	return all
+}

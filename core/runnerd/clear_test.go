@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -9,41 +10,37 @@ import (
 	"hb/core"
 )
 
-const spoolsKept = 14 * 24 * time.Hour
-
-func TestOldOutputGoesButNotThatOfWhatRuns(t *testing.T) {
-	data := t.TempDir()
-	if err := OutputOf(data, spoolsKept).Clear(nil, time.Now()); err != nil {
-		t.Fatal("before any task has run:", err)
+func TestWhatAttemptsHaveLeftIsListedAndDropped(t *testing.T) {
+	data, now := t.TempDir(), time.Now().Truncate(time.Second)
+	output, live := OutputOf(data), func(f core.Fence) bool { return f == 7 }
+	if left, err := output.List(live); err != nil || len(left) > 0 {
+		t.Fatalf("before any task has run: %v, %v", left, err)
 	}
-	if err := os.MkdirAll(spoolsDir(data), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	now := time.Now()
 	for name, age := range map[string]time.Duration{
-		"5": spoolsKept + time.Hour, "5.33554432-33000000": spoolsKept + time.Hour, // ended long ago
-		"6": spoolsKept + time.Hour, "6.33554432-33000000": time.Hour, // printed lately
-		"7":     spoolsKept + 2*time.Hour, // still runs
-		"8":     spoolsKept / 2,
-		"other": 2 * spoolsKept,
+		"spool/5": 3 * time.Hour, "spool/5.33554432-33000000": 2 * time.Hour, "spool/5.failed": 3 * time.Hour,
+		"spool/10": time.Hour, "spool/10.more/33554432-33000000": 0, "work/10/a/b": 0,
+		"spool/7": 0, "work/7/a": 0, "spool/other": 0,
 	} {
-		path := filepath.Join(spoolsDir(data), name)
-		if err := os.WriteFile(path, []byte("x"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chtimes(path, now, now.Add(-age)); err != nil {
+		path := filepath.Join(data, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("x"), 0o600), os.Chtimes(path, now, now.Add(-age))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := OutputOf(data, spoolsKept).clear(func(f core.Fence) bool { return f == 7 }, now, 1<<40, 1<<39); err != nil {
+	left, err := output.List(live)
+	if err != nil || len(left) != 2 {
+		t.Fatalf("%+v, %v", left, err)
+	}
+	if l := left[0]; l.Fence != 5 || l.Inodes != 3 || !l.Failed || l.Written != now.Add(-2*time.Hour).UnixNano() {
+		t.Errorf("the first is %+v", l)
+	}
+	if l := left[1]; l.Fence != 10 || l.Inodes != 6 || l.Failed {
+		t.Errorf("the second is %+v", l)
+	}
+	if err := errors.Join(output.Drop(5), output.Drop(10)); err != nil {
 		t.Fatal(err)
 	}
-	files, err := filepath.Glob(filepath.Join(spoolsDir(data), "*"))
-	if err != nil || len(files) != 5 {
-		t.Fatalf("%q are left, %v", files, err)
-	}
-	if _, err := os.Stat(spoolPath(spoolsDir(data), 5)); err == nil {
-		t.Fatal("old output is still there")
+	if files, err := filepath.Glob(filepath.Join(data, "*", "*")); err != nil || len(files) != 3 {
+		t.Errorf("%q are left, %v; want those of 7, and the other", files, err)
 	}
 }
 
@@ -55,7 +52,7 @@ func TestOutputTakesATenthAndLeavesTheDiskFree(t *testing.T) {
 		{100 << 20, 80 << 20, 30 << 20},
 		{10 << 20, 20 << 20, 0}, // others have filled it
 	} {
-		if got := roomForOutput(size, c.free, c.used); got != c.room {
+		if got := RoomForOutput(size, c.free, c.used); got != c.room {
 			t.Errorf("%d free, %d used: room for %d, not %d", c.free, c.used, got, c.room)
 		}
 	}

@@ -151,7 +151,7 @@ func (r *runner) toElder(o wire.RunnerOrder) bool {
 	r.elder.link.Send(&wire.ToRunner{Body: o})
 	if _, is := o.(*wire.ToRunner_Release); is {
 		if _, err := os.Lstat(spoolPath(r.spools, f)); errors.Is(err, fs.ErrNotExist) {
-			r.silent[f] = true
+			r.noteSilent(f)
 		}
 		r.without(f)
 	}

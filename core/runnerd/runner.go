@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -55,9 +56,9 @@ type runner struct {
 	in       chan input
 	done     chan struct{} // closed when nothing is taken any more
 	attempts map[core.Fence]*attempt
-	silent   map[core.Fence]bool // ended without output, and not dropped yet
-	daemon   *Link               // nil: there is none
-	elder    *elder              // nil: there is none
+	silent   []core.Fence // the last silentMost that ended without output
+	daemon   *Link        // nil: there is none
+	elder    *elder       // nil: there is none
 	exited   bool
 	orphans  bool // attempts have left processes, which are to be reaped
 }
@@ -117,7 +118,7 @@ func open(o Options) (*runner, *core.Fault) {
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
 	r := &runner{
-		options: o, lock: held, in: make(chan input, 256), done: make(chan struct{}), attempts: map[core.Fence]*attempt{}, silent: map[core.Fence]bool{},
+		options: o, lock: held, in: make(chan input, 256), done: make(chan struct{}), attempts: map[core.Fence]*attempt{},
 		machine: supervise.New(now(), supervise.Options{Linger: o.Linger}),
 	}
 	if !o.elder {
@@ -286,7 +287,6 @@ func (r *runner) asked(o wire.RunnerOrder) {
 	case *wire.ToRunner_Read:
 		r.read(o.Read)
 	case *wire.ToRunner_Drop:
-		delete(r.silent, core.Fence(o.Drop))
 		go r.drop(core.Fence(o.Drop))
 	case *wire.ToRunner_Renew:
 		if a := r.attempts[core.Fence(o.Renew.GetFence())]; a != nil {
@@ -304,7 +304,7 @@ func (r *runner) asked(o wire.RunnerOrder) {
 func (r *runner) step(ev supervise.Event) {
 	if ended, is := ev.(supervise.Ended); is {
 		if a := r.attempts[ended.Fence]; a != nil && a.spool.empty() {
-			r.silent[ended.Fence] = true
+			r.noteSilent(ended.Fence)
 		}
 		delete(r.attempts, ended.Fence)
 		r.orphans = true // perhaps
@@ -358,6 +358,14 @@ func (r *runner) reap(s *wire.Started) {
 	r.tell(supervise.Reaped{Fence: core.Fence(s.GetFence())})
 }
 
+// silentMost is how many attempts without output are remembered. A reader of any other is told
+// errNoSpool, and takes that for the end once the log has it.
+const silentMost = 4096
+
+func (r *runner) noteSilent(f core.Fence) {
+	r.silent = append(r.silent[max(0, len(r.silent)+1-silentMost):], f)
+}
+
 // errNoSpool says that the attempt has not begun, or its output is deleted.
 var errNoSpool = errors.New("its output is not kept here")
 
@@ -372,7 +380,7 @@ func (r *runner) read(q *wire.RunnerRead) {
 		return
 	}
 	answer := func() { l.Send(&wire.FromRunner{Body: &wire.FromRunner_Output{Output: out}}) }
-	if r.silent[core.Fence(q.GetFence())] {
+	if a == nil && slices.Contains(r.silent, core.Fence(q.GetFence())) {
 		out.Eof = true
 		answer()
 		return

@@ -10,17 +10,28 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // segment is one file of a spool: the place at which it begins, and how many
 // bytes of output come before. Both are in its name.
-type segment struct{ start, at int64 }
+type segment struct {
+	start, at int64
+	// beside says that it lies beside the first file, where hb 0.2 put it, and not in segmentsDir.
+	beside bool
+}
+
+// segmentsDir is behind the name of a spool in that of the directory with its segments.
+const segmentsDir = ".more"
 
 func (s segment) path(spool string) string {
-	if s.start == 0 {
+	switch {
+	case s.start == 0:
 		return spool
+	case s.beside:
+		return fmt.Sprintf("%s.%d-%d", spool, s.start, s.at)
 	}
-	return fmt.Sprintf("%s.%d-%d", spool, s.start, s.at)
+	return fmt.Sprintf("%s%s/%d-%d", spool, segmentsDir, s.start, s.at)
 }
 
 // pieceOf is what a reader gets of a spool.
@@ -88,18 +99,25 @@ func readOnce(path string, from, size int64, max int) (p pieceOf, err error) {
 
 // segmentsOf are the files of a spool, sorted.
 func segmentsOf(path string) ([]segment, error) {
-	if _, err := os.Stat(path); err != nil {
-		return nil, err
-	}
-	files := []segment{{}}
-	names, err := filepath.Glob(path + ".*")
+	first, err := os.Stat(path)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
-		var s segment
-		if n, err := fmt.Sscanf(name[len(path):], ".%d-%d", &s.start, &s.at); n == 2 && err == nil {
-			files = append(files, s)
+	files, prefix, beside := []segment{{}}, "", false
+	entries, err := os.ReadDir(path + segmentsDir)
+	if errors.Is(err, fs.ErrNotExist) && first.Size() > firstPart-maxRecord-spoolHeader {
+		prefix, beside = filepath.Base(path)+".", true
+		entries, err = os.ReadDir(filepath.Dir(path))
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, e := range entries {
+		s := segment{beside: beside}
+		if name, is := strings.CutPrefix(e.Name(), prefix); is {
+			if n, err := fmt.Sscanf(name, "%d-%d", &s.start, &s.at); n == 2 && err == nil {
+				files = append(files, s)
+			}
 		}
 	}
 	slices.SortFunc(files, func(a, b segment) int { return cmp.Compare(a.start, b.start) })
@@ -171,17 +189,15 @@ const failedMark = ".failed"
 // dropSpool deletes a spool.
 func dropSpool(path string) error {
 	files, err := segmentsOf(path)
-	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.Remove(path + failedMark); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
+	paths := []string{path + failedMark}
 	for _, file := range slices.Backward(files) { // the first file last: with it the spool is found
-		if err := os.Remove(file.path(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		paths = append(paths, file.path(path))
+	}
+	for _, path := range append(paths, path+segmentsDir) {
+		if err := os.RemoveAll(path); err != nil {
 			return err
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // first record on, whether those before it are still kept or not.
 //
 // Its first part is a file named after the fence; what comes when that is full
-// goes into segments, FENCE.PLACE-BYTES, of which the newest are kept. So a reader
+// goes into segments, FENCE.more/PLACE-BYTES, of which the newest are kept. So a reader
 // finds, without asking anybody, what there is and what is missing.
 const (
 	spoolHeader = 4
@@ -135,7 +135,10 @@ func (s *spool) makeRoom(more int64) error {
 		_ = os.Remove(s.segments[0].path(s.path))
 		s.segments = s.segments[1:]
 	}
-	next := segment{s.size, s.bytes}
+	if err := os.MkdirAll(s.path+segmentsDir, 0o700); err != nil {
+		return err
+	}
+	next := segment{start: s.size, at: s.bytes}
 	file, err := createFile(next.path(s.path))
 	if err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -121,57 +120,4 @@ func WorkDirUser(dir fs.FileInfo) int {
 		return int(stat.Gid)
 	}
 	return int(stat.Uid)
-}
-
-// withWork adds to what is kept the directories of attempts.
-func (o *Output) withWork(kept []keptSpool, live func(core.Fence) bool) ([]keptSpool, error) {
-	dirs, err := os.ReadDir(workDir(o.dataDir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return kept, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	places := map[core.Fence]int{}
-	for i, s := range kept {
-		places[s.fence] = i
-	}
-	for _, dir := range dirs {
-		number, err := strconv.ParseUint(dir.Name(), 10, 64)
-		f := core.Fence(number)
-		info, gone := dir.Info()
-		if err != nil || gone != nil || live(f) {
-			continue
-		}
-		size, known := o.sizes[f]
-		if !known {
-			size = sizeOf(WorkDir(o.dataDir, f))
-			o.sizes[f] = size
-		}
-		at, printed := places[f]
-		if !printed {
-			at = len(kept)
-			kept = append(kept, keptSpool{fence: f})
-		}
-		kept[at].size += size
-		if info.ModTime().After(kept[at].last) {
-			kept[at].last = info.ModTime()
-		}
-	}
-	oldestFirst(kept)
-	return kept, nil
-}
-
-// sizeOf is what the files below a directory take on disk, as far as that can be seen.
-func sizeOf(dir string) (bytes int64) {
-	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
-		if err != nil {
-			return nil
-		}
-		if info, err := e.Info(); err == nil {
-			bytes += 512 * info.Sys().(*syscall.Stat_t).Blocks // holes take none
-		}
-		return nil
-	})
-	return bytes
 }

@@ -33,7 +33,7 @@ func TestADirectoryThatATaskHasMadeReadOnlyGoes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	long := time.Now().Add(-2 * spoolsKept)
+	long := time.Now().Add(-time.Hour)
 	asNobody(func() {
 		if err := os.MkdirAll(spoolsDir(data), 0o700); err != nil {
 			t.Error(err)
@@ -60,8 +60,10 @@ func TestADirectoryThatATaskHasMadeReadOnlyGoes(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if err := OutputOf(data, spoolsKept).clear(func(core.Fence) bool { return false }, time.Now(), 1<<40, 1<<39); err != nil {
-			t.Error(err)
+		for f := range core.Fence(2) {
+			if err := OutputOf(data).Drop(f + 1); err != nil {
+				t.Error(err)
+			}
 		}
 	})
 	if left, err := os.ReadDir(workDir(data)); err != nil || len(left) > 0 {
@@ -82,11 +84,9 @@ func TestWhatATaskHasLeftIsKeptFromItsEndOn(t *testing.T) {
 	if r := w.result(); r.Exit != 0 {
 		t.Fatal(r)
 	}
-	if err := OutputOf(w.dir, 24*time.Hour).clear(func(core.Fence) bool { return false }, time.Now(), 1<<40, 1<<39); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(WorkDir(w.dir, f)); err != nil {
-		t.Error(err)
+	left, err := OutputOf(w.dir).List(func(core.Fence) bool { return false })
+	if err != nil || len(left) != 1 || left[0].Fence != f || time.Since(time.Unix(0, left[0].Written)) > 24*time.Hour {
+		t.Errorf("it has left %+v, %v", left, err)
 	}
 	if out := w.output(f); len(out) != 1 || out[0].data != "out\n" {
 		t.Errorf("%v is left of its output", out)

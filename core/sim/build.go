@@ -43,7 +43,7 @@ func buildNode(h *host) (machine, error) {
 	return node.New(node.Options{
 		Name: h.name, Version: "sim", Features: h.features, Offer: h.offer, Addr: h.addr, Slots: h.w.options.Slots, Boot: h.children.boot(),
 		Tags:  map[string]string{"rack": string('a' + rune(h.i%2)), "kind": "simulated"},
-		Seeds: true, Beacons: true, Rand: luck,
+		Seeds: true, Beacons: true, Rand: luck, History: h.records,
 		Vault:  h.vaultOf(),
 		Notary: h.notaryOf(), CertifiedUntil: h.until, RenewBefore: renewBefore,
 		Detector: h.w.options.Detector, Spread: h.w.options.Spread, Log: h.w.options.Log,

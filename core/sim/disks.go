@@ -25,7 +25,7 @@ func (w *World) Wipe(i int) {
 	w.PowerCut(i)
 	h := w.hosts[i]
 	w.trace.note(h, "its disk is wiped")
-	h.storage = newStorage(h)
+	h.storage, h.records = newStorage(h), newRecords()
 	h.part = node.Part{}
 	delete(w.referee.who, i)
 }

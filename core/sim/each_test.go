@@ -35,7 +35,11 @@ func TestManyLinesOutliveLeadersAndMembers(t *testing.T) {
 		t.Fatalf("it ended as %v", p)
 	}
 	seen := map[core.TaskID]bool{}
-	for _, e := range w.referee.ledger.EndedElements(id, 0, lines) {
+	older, err := w.referee.records.Ended(id, 0, lines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range append(older, w.referee.ledger.EndedElements(id, 0, lines)...) {
 		seen[core.TaskID(e.Id)] = true
 	}
 	if len(seen) != lines {

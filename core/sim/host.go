@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/history"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -75,6 +76,7 @@ type host struct {
 	offer    *wire.Offer   // what it is configured to run; nil: anything
 
 	storage  *storage
+	records  *history.Tasks
 	part     node.Part // in the log, when it was looked at last
 	children children
 	calls    map[uint64]*Call
@@ -84,7 +86,7 @@ type host struct {
 
 func newHost(w *World, i int) *host {
 	h := &host{
-		w: w, i: i, name: fmt.Sprintf("n%d", i+1), powered: true,
+		w: w, i: i, name: fmt.Sprintf("n%d", i+1), powered: true, records: newRecords(),
 		addr:  netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte((i + 1) >> 8), byte(i + 1)}), mainPort),
 		luck:  w.chance(fmt.Sprintf("host %d", i)),
 		calls: map[uint64]*Call{},

@@ -30,6 +30,10 @@ func (h *host) perform(eff node.Effect) {
 		h.later(time.Millisecond, e.Decode())
 	case node.Append, node.Journal, node.SaveIdentity, node.SetAside:
 		h.storage.put(e)
+	case node.Archive:
+		h.archive(e)
+	case node.Recall:
+		h.later(time.Millisecond, e.Read(h.records))
 	case node.RunnerOrder:
 		h.children.order(e)
 	case node.FetchFiles:

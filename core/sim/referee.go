@@ -6,6 +6,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"hb/core"
+	"hb/core/history"
 	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
@@ -16,6 +17,7 @@ import (
 // the log that the nodes tell, each entry when the first node tells it.
 type referee struct {
 	w        *World
+	records  *history.Tasks // what has left its ledger
 	leaders  leaderBook
 	log      logBook
 	tasks    taskBook
@@ -37,7 +39,7 @@ type referee struct {
 }
 
 func newReferee(w *World) *referee {
-	return &referee{w: w, saved: map[uint64]uint64{}, who: map[int]core.NodeID{}, raft: map[uint64]int{}}
+	return &referee{w: w, records: newRecords(), saved: map[uint64]uint64{}, who: map[int]core.NodeID{}, raft: map[uint64]int{}}
 }
 
 // found gives the referee the genesis of the cluster.
@@ -130,6 +132,9 @@ func (r *referee) apply(rec node.LogRecord, entry *wire.Entry) {
 		founders := []core.NodeID{core.NodeID(r.w.identityOf(0, 0).Node)}
 		r.check("nobody is in whom no token lets in, or who was forgotten", r.let.ledger(r.ledger, founders))
 	}
+	if moved, ok := r.ledger.TakeMoved(); ok {
+		r.records.Add(moved)
+	}
 	r.settle()
 }
 
@@ -146,7 +151,12 @@ func (r *referee) task(id core.TaskID) *wire.Task {
 	if r.ledger == nil {
 		return nil
 	}
-	t, _ := r.ledger.Task(id)
+	t, ok := r.ledger.Task(id)
+	if !ok && r.ledger.HasArchived() {
+		var err error
+		t, err = r.records.Task(id)
+		r.check("a history can be read and written", err)
+	}
 	return t
 }
 

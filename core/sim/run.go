@@ -177,7 +177,7 @@ func (w *World) agree() {
 	if w.broken != nil {
 		return
 	}
-	agreed, _, _ := w.referee.ledger.Page(ledger.Query{})
+	agreed := w.referee.allTasks()
 	want := digestTasks(agreed)
 	first, _ := leaders[0].(node.LeaderView)
 	for i, h := range w.hosts {
@@ -200,7 +200,7 @@ func (w *World) agree() {
 
 // agreeOnElements compares what no list holds.
 func (w *World) agreeOnElements(parent core.TaskID) {
-	agreed := w.referee.ledger.Elements(parent)
+	agreed := w.referee.elements(parent)
 	want := digestTasks(agreed)
 	for i, answer := range w.askAll(node.ListElements{Task: parent}) {
 		if view, _ := answer.(node.TasksView); w.broken == nil && digestTasks(view.Tasks) != want {

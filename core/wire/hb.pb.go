@@ -10068,6 +10068,7 @@ type HeldKey struct {
 	UntilNanos    int64                  `protobuf:"varint,4,opt,name=until_nanos,json=untilNanos,proto3" json:"until_nanos,omitempty"` // Unix time at which the key is free again
 	By            string                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`                                    // as in Spec
 	Admin         bool                   `protobuf:"varint,6,opt,name=admin,proto3" json:"admin,omitempty"`
+	Order         uint64                 `protobuf:"varint,7,opt,name=order,proto3" json:"order,omitempty"` // as in Task
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10142,6 +10143,13 @@ func (x *HeldKey) GetAdmin() bool {
 		return x.Admin
 	}
 	return false
+}
+
+func (x *HeldKey) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
 }
 
 // Lock is a lock that somebody has; a free one has no record.
@@ -13090,7 +13098,7 @@ const file_hb_proto_rawDesc = "" +
 	"\barchived\x18\xb6\a \x01(\x04R\barchived\x12(\n" +
 	"\x0farchived_submit\x18\xb7\a \x01(\x04R\x0earchivedSubmit\x12(\n" +
 	"\x0farchived_millis\x18\xb8\a \x01(\x03R\x0earchivedMillis\x12)\n" +
-	"\theld_keys\x18\xb9\a \x03(\v2\v.hb.HeldKeyR\bheldKeysJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\x8c\x01\n" +
+	"\theld_keys\x18\xb9\a \x03(\v2\v.hb.HeldKeyR\bheldKeysJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\xa2\x01\n" +
 	"\aHeldKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\fR\x04task\x12\x12\n" +
@@ -13098,7 +13106,8 @@ const file_hb_proto_rawDesc = "" +
 	"\vuntil_nanos\x18\x04 \x01(\x03R\n" +
 	"untilNanos\x12\x0e\n" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12\x14\n" +
-	"\x05admin\x18\x06 \x01(\bR\x05admin\"\xda\x01\n" +
+	"\x05admin\x18\x06 \x01(\bR\x05admin\x12\x14\n" +
+	"\x05order\x18\a \x01(\x04R\x05order\"\xda\x01\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\bsessions\x18\x02 \x03(\v2\x0f.hb.LockSessionR\bsessions\x12/\n" +

@@ -76,6 +76,20 @@ func EncodeSnapshot(snap *raftpb.Snapshot) []byte {
 	return b.Bytes()
 }
 
+// CutSnapshot splits a file that people took away into the snapshot and what follows it, which is
+// an export of core/history. If the file is too short for its header, all is the snapshot.
+func CutSnapshot(b []byte) (snapshot, rest []byte) {
+	if len(b) < snapshotHead+sha256.Size {
+		return b, nil
+	}
+	n, m, room := binary.LittleEndian.Uint64(b[16:]), binary.LittleEndian.Uint64(b[24:]), uint64(len(b)-snapshotHead-sha256.Size)
+	if n > room || m > room-n {
+		return b, nil
+	}
+	end := snapshotHead + n + m + sha256.Size
+	return b[:end], b[end:]
+}
+
 // DecodeSnapshot reads a snapshot's file; the data is not copied. The error is
 // an ErrVersion for one of a later format, else an ErrMalformed that says what
 // is wrong. What the data means is the ledger's to judge.

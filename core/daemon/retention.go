@@ -1,0 +1,241 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core"
+	"hb/core/history"
+	"hb/core/node"
+	"hb/core/runnerd"
+)
+
+const (
+	// sweepEvery is how often the node looks for what has expired or takes too much.
+	sweepEvery = time.Minute
+	// sweepRest is how many times as long as a sweep took the next one waits, unless the disk is
+	// short: very many outputs cost a hundredth of a processor at most.
+	sweepRest = 100
+	// leastHistory is what the records of tasks may take however full the disk is.
+	leastHistory = 64 << 20
+)
+
+var errStopping = errors.New("the node is stopping")
+
+// A sweeper deletes the records, output and directories of tasks when they expire, and earlier
+// when they take too much of the disk.
+type sweeper struct {
+	dataDir string
+	keep    time.Duration // [output] keep
+	records *history.Tasks
+	live    *attempts
+	view    func() (node.RetentionView, error)
+	statfs  func(path string, st *unix.Statfs_t) error
+	log     func(warn bool, text string)
+	kept    atomic.Pointer[keptOutput]
+
+	mu      sync.Mutex // held during a sweep
+	output  *runnerd.Output
+	applied uint64    // of the ledger at the last sweep
+	next    int64     // when an output expires next, in Unix nanoseconds
+	rested  time.Time // when the next sweep may begin
+	futile  time.Time // until when makeRoom does not try again
+}
+
+// keptOutput is what the last sweep has left.
+type keptOutput struct {
+	count, bytes, inodes int64
+	since                int64 // when the oldest was written, in Unix nanoseconds
+}
+
+func (d *daemon) newSweeper(dataDir string, keep time.Duration) *sweeper {
+	s := &sweeper{
+		dataDir: dataDir, keep: keep, records: d.records, live: &d.tasks.live, statfs: unix.Statfs, log: d.logger.line,
+		view: func() (node.RetentionView, error) { return d.retention(d.ctx) }, output: runnerd.OutputOf(dataDir),
+	}
+	s.kept.Store(&keptOutput{})
+	return s
+}
+
+func (d *daemon) retention(ctx context.Context) (node.RetentionView, error) {
+	reply := <-d.Ask(ctx, node.GetRetention{})
+	if view, ok := reply.Body.(node.RetentionView); ok {
+		return view, nil
+	}
+	return node.RetentionView{}, errStopping
+}
+
+// keptBlobs returns the blobs of the tasks that have ended and not expired, and for each whether
+// it holds lines.
+func (d *daemon) keptBlobs() (map[string]bool, error) {
+	view, err := d.retention(d.ctx)
+	if err != nil {
+		return nil, err
+	}
+	kept := map[string]bool{}
+	note := func(id []byte, lines bool) { kept[string(id)] = kept[string(id)] || lines }
+	view.Records.EndedBlobs(note)
+	return kept, d.records.Blobs(note)
+}
+
+// run sweeps until quit is closed.
+func (s *sweeper) run(quit <-chan struct{}) {
+	said := ""
+	for pause := 2 * time.Second; ; pause = sweepEvery { // the first waits until the log is applied
+		select {
+		case <-time.After(pause):
+		case <-quit:
+			return
+		}
+		if err := s.sweep(); err != nil && !errors.Is(err, errStopping) && err.Error() != said {
+			said = err.Error()
+			s.log(true, "this node cannot delete old results of tasks: "+said)
+		}
+	}
+}
+
+// makeRoom has output give way at once until so many bytes and inodes are freed. If not that much
+// may give way, none does.
+func (s *sweeper) makeRoom(bytes, inodes int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	began, before := time.Now(), s.kept.Load()
+	if began.Before(s.futile) {
+		return nil
+	}
+	summary, err := s.records.Summary()
+	if err == nil {
+		err = s.sweepOutput(summary.Bytes, max(0, bytes), max(0, inodes))
+	}
+	if *s.kept.Load() == *before {
+		s.futile = time.Now().Add(min(sweepRest*time.Since(began), time.Second))
+	}
+	return err
+}
+
+// room returns how many bytes and inodes results may take, if they take so many now.
+func (s *sweeper) room(bytes, inodes int64) (int64, int64, error) {
+	var st unix.Statfs_t
+	if err := s.statfs(s.dataDir, &st); err != nil {
+		return 0, 0, err
+	}
+	bytes = runnerd.RoomForOutput(int64(st.Blocks)*st.Bsize, int64(st.Bavail)*st.Bsize, bytes)
+	if st.Files == 0 { // the file system makes them as needed
+		return bytes, math.MaxInt64, nil
+	}
+	return bytes, runnerd.RoomForOutput(int64(min(st.Files, 1<<60)), int64(min(st.Ffree, 1<<60)), inodes), nil
+}
+
+// sweep deletes what has expired, then output and last records beyond their room.
+func (s *sweeper) sweep() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	view, err := s.view()
+	if err != nil {
+		return err
+	}
+	if err := s.records.Expire(view.Now); err != nil {
+		return err
+	}
+	summary, err := s.records.Summary()
+	if err != nil {
+		return err
+	}
+	kept := s.kept.Load()
+	roomBytes, roomInodes, err := s.room(kept.bytes+summary.Bytes, kept.inodes)
+	if err != nil {
+		return err
+	}
+	short := kept.bytes > max(0, roomBytes-summary.Bytes) || kept.inodes > roomInodes
+	if changed := view.Applied != s.applied || view.Now > s.next; short || changed && time.Now().After(s.rested) {
+		began := time.Now()
+		err = s.sweepOutput(summary.Bytes, 0, 0)
+		s.rested = time.Now().Add(sweepRest * time.Since(began))
+	}
+	dropped, failed := s.records.Shrink(max(leastHistory, roomBytes), time.Now().UnixNano(), history.LastRunsOf(view.Schedules))
+	s.tellDropped("records", dropped)
+	return cmp.Or(err, failed)
+}
+
+// sweepOutput is the part of sweep that lists the outputs. Records take so many bytes of their room.
+func (s *sweeper) sweepOutput(records, freeBytes, freeInodes int64) error {
+	fences, known := s.live.fences()
+	if !known {
+		return nil // what an earlier run of this node has left may still run
+	}
+	left, err := s.output.List(func(f core.Fence) bool { return slices.Contains(fences, f) })
+	if err != nil {
+		return err
+	}
+	outputs := make([]history.Output, len(left))
+	for i, l := range left {
+		outputs[i] = history.Output{Fence: l.Fence, Bytes: l.Bytes, Inodes: l.Inodes, Written: l.Written, Failed: l.Failed}
+	}
+	used := total(outputs)
+	bytes, inodes, err := s.room(used.bytes+records, used.inodes)
+	if err != nil {
+		return err
+	}
+	view, err := s.view()
+	if err != nil {
+		return err
+	}
+	sweep := history.Sweep{
+		Outputs: outputs, Records: view.Records, Applied: view.Applied, Last: history.LastRunsOf(view.Schedules),
+		Now: view.Now, Keep: s.keep, Bytes: max(0, bytes-records), Inodes: inodes,
+	}
+	if freeBytes+freeInodes > 0 {
+		sweep.Urgent, sweep.Bytes, sweep.Inodes = true, used.bytes-freeBytes, used.inodes-freeInodes
+	}
+	verdict, err := s.records.Judge(sweep)
+	if err != nil {
+		return err
+	}
+	s.applied, s.next = view.Applied, verdict.Next
+	s.kept.Store(total(verdict.Kept))
+	return s.carryOut(verdict)
+}
+
+func (s *sweeper) carryOut(v history.Verdict) (err error) {
+	for _, o := range slices.Concat(v.Expired, v.Early) {
+		err = cmp.Or(err, s.output.Drop(o.Fence)) // the others go nevertheless
+	}
+	dropped := map[string]int64{}
+	for _, o := range v.Early {
+		dropped[o.Job()]++
+	}
+	s.tellDropped("outputs", dropped)
+	_, failed := s.records.NoteDropped(time.Now().UnixNano(), v.Early)
+	return cmp.Or(err, failed)
+}
+
+// tellDropped warns of what has given way, counted by job.
+func (s *sweeper) tellDropped(what string, byJob map[string]int64) {
+	if len(byJob) == 0 {
+		return
+	}
+	var all int64
+	for _, n := range byJob {
+		all += n
+	}
+	most := slices.MaxFunc(slices.Sorted(maps.Keys(byJob)), func(a, b string) int { return cmp.Compare(byJob[a], byJob[b]) })
+	s.log(true, fmt.Sprintf("the disk of the data directory is short of room: this node has deleted %d %s before their time, %d of them of %s", all, what, byJob[most], most))
+}
+
+func total(outputs []history.Output) *keptOutput {
+	k := &keptOutput{count: int64(len(outputs))}
+	for _, o := range outputs {
+		k.bytes, k.inodes, k.since = k.bytes+o.Bytes, k.inodes+o.Inodes, min(o.Written, cmp.Or(k.since, o.Written))
+	}
+	return k
+}

@@ -1,0 +1,74 @@
+package daemon
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core"
+	"hb/core/history"
+	"hb/core/node"
+	"hb/core/runnerd"
+)
+
+// testSweeper returns the sweeper of a node without records, on a large and empty disk.
+func testSweeper(dir string, live *attempts, keep time.Duration) *sweeper {
+	s := &sweeper{
+		dataDir: dir, keep: keep, records: history.NewTasks(history.Memory()), live: live, output: runnerd.OutputOf(dir),
+		view: func() (node.RetentionView, error) {
+			return node.RetentionView{Applied: 1, Now: time.Now().UnixNano()}, nil
+		},
+		statfs: func(_ string, st *unix.Statfs_t) error {
+			*st = unix.Statfs_t{Bsize: 4096, Blocks: 1 << 30, Bavail: 1 << 30}
+			return nil
+		},
+		log: func(bool, string) {},
+	}
+	s.kept.Store(&keptOutput{})
+	return s
+}
+
+func TestOutputGivesWayWhenInodesRunOutAndTheNodeSaysSo(t *testing.T) {
+	dir, live := t.TempDir(), &attempts{pids: map[core.Fence]int{}}
+	live.begin(nil)
+	for f := range core.Fence(5) {
+		root, err := runnerd.MakeWorkDir(dir, f+1, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		at := time.Now().Add(-time.Duration(4-f) * 2 * time.Hour)
+		if err := errors.Join(root.Close(), os.Chtimes(runnerd.WorkDir(dir, f+1), at, at)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var said []string
+	s := testSweeper(dir, live, 24*time.Hour)
+	s.log = func(_ bool, text string) { said = append(said, text) }
+	s.statfs = func(_ string, st *unix.Statfs_t) error {
+		*st = unix.Statfs_t{Bsize: 4096, Blocks: 1 << 30, Bavail: 1 << 30, Files: 100, Ffree: 12} // 15 are to be free
+		return nil
+	}
+	want := func(err error, fences ...core.Fence) {
+		t.Helper()
+		left, failed := s.output.List(func(core.Fence) bool { return false })
+		if err != nil || failed != nil || !slices.EqualFunc(left, fences, func(l runnerd.Left, f core.Fence) bool { return l.Fence == f }) {
+			t.Fatalf("%+v are left (%v, %v), want %v", left, err, failed, fences)
+		}
+	}
+	want(s.sweep(), 4, 5)
+	if len(said) != 1 || !strings.Contains(said[0], "deleted 3 outputs before their time") {
+		t.Errorf("the node says %q", said)
+	}
+	want(s.sweep(), 5)        // it is in its first hour
+	want(s.makeRoom(0, 2), 5) // it would not help
+	s.futile = time.Time{}
+	want(s.makeRoom(0, 1))
+	if dropped, err := s.records.NoteDropped(0, nil); err != nil || dropped.Outputs != 5 {
+		t.Errorf("dropped: %+v, %v", dropped, err)
+	}
+}

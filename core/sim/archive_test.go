@@ -1,0 +1,83 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/ledger"
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+func TestTasksThatLeftTheLedgerAreStillKnownEverywhere(t *testing.T) {
+	w := cluster(t, 36, 3)
+	ask := func(host int, q node.Request) any {
+		t.Helper()
+		c := w.Ask(host, q)
+		until(t, w, time.Minute, func() bool { return c.Done })
+		return c.Answer()
+	}
+	refused := func(host int, q node.Request, code core.Code) {
+		t.Helper()
+		if f, is := ask(host, q).(*core.Fault); !is || f.Code != code {
+			t.Errorf("%T came to %v, want code %d", q, f, code)
+		}
+	}
+	run := func(spec *wire.Spec) core.TaskID {
+		t.Helper()
+		id := submitSpec(t, w, 0, spec)
+		ask(0, node.WaitTask{Task: id})
+		return id
+	}
+	work := func() *wire.Spec { return &wire.Spec{Name: "x", Argv: []string{Work, "1ms"}} }
+	keyed, large := work(), work()
+	keyed.Key, large.Array = "once", 1100
+	first := run(keyed)
+	waiting := work()
+	waiting.AtNanos = 1 << 62
+	cancelled := submitSpec(t, w, 0, waiting)
+	ask(0, node.CancelTask{Task: cancelled})
+	array := run(large)
+	run(large)
+	until(t, w, time.Minute, func() bool { return w.referee.ledger.Archived(array) })
+	w.Wipe(2) // its records come from the others
+	w.Restart(2)
+	until(t, w, 5*time.Minute, func() bool { _, found := ask(2, node.GetTask{Task: first}).(*wire.Task); return found })
+
+	for host := range 3 {
+		minted := func(n byte) core.TaskID { id := first; id[6] ^= 1 + n + byte(4*host); return id } // as old as the first
+		if task, _ := ask(host, node.WaitTask{Task: ledger.ElementID(array, 1100)}).(*wire.Task); task.GetStatus() != ledger.Succeeded {
+			t.Errorf("the last element is %v", task)
+		}
+		if task, _ := ask(host, node.FollowOutput{Task: first}).(*wire.Task); task.GetStatus() != ledger.Succeeded {
+			t.Errorf("the output ends with %v", task)
+		}
+		if v, _ := ask(host, node.ListEnded{Task: array, After: 1000}).(node.EndedView); len(v.Elements) != 100 || v.Task == nil {
+			t.Errorf("%d elements are the last, of %v", len(v.Elements), v.Task)
+		}
+		for _, id := range []core.TaskID{first, minted(0)} { // the same ID, and the same key
+			if v, _ := ask(host, node.SubmitTask{Task: id, Spec: keyed}).(node.Submitted); v.Task != first {
+				t.Errorf("submitted again as %v, it is %v", id, v.Task)
+			}
+		}
+		refused(host, node.SubmitTask{Task: first, Spec: work()}, core.CodeBadInput)
+		refused(host, node.CancelTask{Task: first}, core.CodeNo)
+		refused(host, node.GetTask{Task: minted(3)}, core.CodeUnheard)
+		follower := work()
+		follower.After = [][]byte{cancelled[:]}
+		refused(host, node.SubmitTask{Task: minted(1), Spec: follower}, core.CodeNo)
+		follower = work()
+		follower.After, follower.AfterEnded = [][]byte{first[:]}, [][]byte{cancelled[:]}
+		ask(host, node.SubmitTask{Task: minted(2), Spec: follower})
+		if task, _ := ask(host, node.WaitTask{Task: minted(2)}).(*wire.Task); task.GetStatus() != ledger.Succeeded {
+			t.Errorf("what follows them is %v", task)
+		}
+	}
+	if err := w.For(caughtUp); err != nil {
+		t.Fatal(err)
+	}
+	if w.agree(); w.Err() != nil {
+		t.Fatal(w.Err())
+	}
+}
