@@ -98,7 +98,7 @@
 //	lock         → ledger    it reads who has a lock, and proposes the end of who fell silent
 //	rolling      → ledger    it reads the tasks in turns, and proposes whose is next
 //	runnerd      → proc      it ends what tasks have started
-//	recovery     → store     it works on the data directories of nodes that do not run
+//	recovery     → store, history    it works on the data directories of nodes that do not run
 //	enroll       → pki, store, config    what is founded or let in is kept on disk, under a
 //	               name that hb.toml would take
 //	client       → api       it sends and receives those types
