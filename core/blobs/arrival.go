@@ -56,7 +56,7 @@ func (a *arrival) open(ctx context.Context, s *Store, id ID) error {
 			}
 		}
 	}
-	if err := s.Room(int64(a.missing) * PieceSize); err != nil {
+	if err := s.allocate(file, a.sums.size, 1); err != nil {
 		return err
 	}
 	if err := file.Truncate(a.sums.size); err != nil {
@@ -83,6 +83,9 @@ func (a *arrival) add(piece int, b []byte) error {
 		return diskFault(err)
 	}
 	a.came(piece)
+	if piece%roomEvery == roomEvery-1 {
+		startWriteback(a.file)
+	}
 	return nil
 }
 

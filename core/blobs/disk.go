@@ -32,3 +32,30 @@ var thisDisk = Disk{
 	},
 	Sync: (*os.File).Sync,
 }
+
+// allocate takes the blocks for a file of that size, so that other writers see them as used. It
+// leaves the log's reserve, divided by divisor.
+func (s *Store) allocate(file *os.File, size, divisor int64) error {
+	s.allocating.Lock()
+	defer s.allocating.Unlock()
+	if err := s.room(unallocated(file, size), divisor); err != nil || size <= PieceSize {
+		return err
+	}
+	_ = unix.Fallocate(int(file.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, size) // not every file system can; a write tells if it is full
+	return nil
+}
+
+// unallocated returns how many more bytes of the disk a file needs to reach that size.
+func unallocated(file *os.File, size int64) int64 {
+	var st unix.Stat_t
+	if unix.Fstat(int(file.Fd()), &st) == nil {
+		size -= 512 * st.Blocks
+	}
+	return max(0, size)
+}
+
+// startWriteback has the kernel start writing a file to the disk, so that little is left for the
+// sync at its end.
+func startWriteback(file *os.File) {
+	_ = unix.SyncFileRange(int(file.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) // the sync reports errors
+}

@@ -5,6 +5,10 @@
 //	store.go    the blobs on this machine's disk
 //	arrival.go  one that is on its way here
 //	fetch.go    where its pieces come from
+//	index.go    the files in a blob, by their contents
+//	reuse.go    pieces that are put together from blobs that are here
+//	follow.go   reading a blob while it arrives
+//	clear.go    which blobs are dropped
 //	crowd.go    who is sent to whom for a piece
 //	serve.go    what other members may ask
 //	place.go    which members keep a blob
@@ -16,6 +20,13 @@
 // its ID is the SHA-256 of their sums: whoever has the ID can check the sums, and with them
 // each piece by itself. So pieces may come from anybody, in any order; a member that gives
 // a wrong one, because its disk has changed it or by intent, is only asked in vain.
+//
+// # Only what has changed
+//
+// A blob is usually a tar archive, and often much like an earlier one. Its index cuts it into
+// chunks at the borders of the files in it, and names each by its contents. A member that fetches
+// a blob asks for the index, copies the chunks that it finds in its own blobs, and fetches the
+// rest. Each blob is still stored whole.
 //
 // # Who has it
 //

@@ -62,7 +62,7 @@ func NewFetcher(s *Store, self func() netip.AddrPort, dial func(context.Context,
 					}
 					return dial(ctx, to)
 				},
-				MaxConnsPerHost: most, IdleConnTimeout: 10 * time.Second, DisableCompression: true,
+				MaxConnsPerHost: most, MaxIdleConnsPerHost: most, IdleConnTimeout: 10 * time.Second, DisableCompression: true,
 			},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		}
@@ -188,6 +188,7 @@ func (f *Fetcher) arrive(ctx context.Context, id ID, all sums, sources []netip.A
 	}
 	err := a.open(ctx, f.store, id)
 	if err == nil {
+		f.reuse(ctx, id, a, sources[0])
 		err = f.pieces(ctx, id, a, sources)
 	}
 	return f.store.finish(id, a, err)

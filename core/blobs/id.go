@@ -6,6 +6,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash/maphash"
+	"sync/atomic"
 )
 
 const (
@@ -34,6 +36,16 @@ func ParseID(word string) (id ID, err error) {
 type sums struct {
 	size   int64
 	pieces []byte // sha256.Size bytes each
+	// seen has a fast, keyed hash of each piece whose SHA-256 this process has checked, or 0. It
+	// is enough to notice that the disk has changed the piece since. It may be nil.
+	seen []atomic.Uint64
+	seed maphash.Seed
+}
+
+// remembering returns s with room to remember which pieces were checked.
+func (s sums) remembering() sums {
+	s.seen, s.seed = make([]atomic.Uint64, pieces(s.size)), maphash.MakeSeed()
+	return s
 }
 
 // pieces is how many pieces a blob of a size has.
@@ -54,8 +66,22 @@ func (s sums) length(piece int) int {
 
 // fits reports whether these bytes are the piece.
 func (s sums) fits(piece int, b []byte) bool {
-	sum := sha256.Sum256(b)
-	return len(b) == s.length(piece) && string(sum[:]) == string(s.pieces[piece*sha256.Size:][:sha256.Size])
+	if len(b) != s.length(piece) {
+		return false
+	}
+	var fast uint64
+	if s.seen != nil {
+		if fast = maphash.Bytes(s.seed, b); fast != 0 && fast == s.seen[piece].Load() {
+			return true
+		}
+	}
+	if sum := sha256.Sum256(b); string(sum[:]) != string(s.pieces[piece*sha256.Size:][:sha256.Size]) {
+		return false
+	}
+	if s.seen != nil {
+		s.seen[piece].Store(fast)
+	}
+	return true
 }
 
 // encode writes the sums for a file, or for another member.
@@ -75,5 +101,5 @@ func decode(id ID, b []byte) (sums, error) {
 	if s.size < 0 || s.size > MaxSize || len(s.pieces) != pieces(s.size)*sha256.Size || s.id() != id {
 		return sums{}, errSums
 	}
-	return s, nil
+	return s.remembering(), nil
 }

@@ -32,6 +32,8 @@ const (
 //	GET  /blobs/ID/from?of=N,N  who gives the asker each of these pieces: a line for each,
 //	                            with an address, or empty: this member itself
 //	GET  /blobs/ID/N            a piece
+//	GET  /blobs/ID/index        the hash and length of each of its chunks
+//	GET  /blobs/ID/N/parts?of=FROM-TO,FROM-TO  these bytes of a piece
 //	POST /blobs/ID/fetch        fetch it from the asker; the answer comes when it is there
 //	POST /blobs/ID/keep         the same; the answer comes when it outlives a loss of power
 type server struct {
@@ -55,6 +57,8 @@ func (f *Fetcher) Handler() http.Handler {
 	mux.HandleFunc("GET /blobs/{id}", s.sums)
 	mux.HandleFunc("GET /blobs/{id}/from", s.from)
 	mux.HandleFunc("GET /blobs/{id}/{piece}", s.piece)
+	mux.HandleFunc("GET /blobs/{id}/index", s.index)
+	mux.HandleFunc("GET /blobs/{id}/{piece}/parts", s.parts)
 	mux.HandleFunc("POST /blobs/{id}/fetch", s.keep(func(ID) error { return nil }))
 	mux.HandleFunc("POST /blobs/{id}/keep", s.keep(f.store.Last))
 	return mux

@@ -3,18 +3,18 @@ package blobs
 import (
 	"crypto/sha256"
 	"errors"
-	"fmt"
+	"hash/maphash"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"hb/core"
+	"hb/core/space"
 )
 
 // On disk a blob is a file named by its ID, with its sums in ID.sums beside it. What
@@ -25,14 +25,8 @@ const (
 	newPrefix = "new-"
 )
 
-const (
-	// A blob is taken while that much of the disk stays free behind it: the log needs
-	// room, too.
-	leastFree      = 4 << 30
-	leastFreeShare = 20 // a twentieth, if that is less
-	// roomEvery is after how many pieces room is looked for again.
-	roomEvery = 64
-)
+// roomEvery is after how many pieces room is looked for again.
+const roomEvery = 64
 
 // Store is what a member has of blobs. Its methods may be called by several goroutines.
 type Store struct {
@@ -46,6 +40,10 @@ type Store struct {
 	recent   []named         // the sums that were read last, the newest first
 	held     map[ID]int      // blobs that Clear leaves alone, and for how many
 	lasting  map[ID]bool     // blobs that this process has synced
+	large    map[ID]largeBlob
+
+	allocating sync.Mutex // held from a look at the free space until the blocks are taken
+	indexes    indexes
 }
 
 // named are the sums of a blob.
@@ -66,7 +64,7 @@ func Open(dir string) *Store { return OpenOn(thisDisk, dir) }
 
 // OpenOn gives that of a directory on a certain disk.
 func OpenOn(disk Disk, dir string) *Store {
-	return &Store{dir: dir, disk: disk, wait: pieceWait, arriving: map[ID]*arrival{}, making: map[string]bool{}, held: map[ID]int{}, lasting: map[ID]bool{}}
+	return &Store{dir: dir, disk: disk, wait: pieceWait, arriving: map[ID]*arrival{}, making: map[string]bool{}, held: map[ID]int{}, lasting: map[ID]bool{}, large: map[ID]largeBlob{}}
 }
 
 // Path is the file that has a blob which is here.
@@ -128,31 +126,12 @@ func (s *Store) put(r io.Reader, expected, divisor int64) (id ID, size int64, er
 		return ID{}, 0, diskFault(err)
 	}
 	defer s.discard(file)
-	var all sums
-	piece := make([]byte, PieceSize)
-	for n := 0; ; n++ {
-		if n%roomEvery == 0 {
-			if err := s.room(max(0, expected-all.size), divisor); err != nil {
-				return ID{}, 0, err
-			}
-		}
-		length, end := io.ReadFull(r, piece)
-		if end != nil && end != io.EOF && end != io.ErrUnexpectedEOF {
-			return ID{}, 0, end
-		}
-		if length > 0 {
-			if all.size += int64(length); all.size > MaxSize {
-				return ID{}, 0, errTooBig
-			}
-			sum := sha256.Sum256(piece[:length])
-			all.pieces = append(all.pieces, sum[:]...)
-			if err := s.disk.Write(file, piece[:length], int64(n)*PieceSize); err != nil {
-				return ID{}, 0, diskFault(err)
-			}
-		}
-		if end != nil {
-			break
-		}
+	if err := s.allocate(file, max(0, expected), divisor); err != nil {
+		return ID{}, 0, err
+	}
+	all, err := s.fill(file, r, expected, divisor)
+	if err != nil {
+		return ID{}, 0, err
 	}
 	id = all.id()
 	if !s.Has(id) {
@@ -161,6 +140,56 @@ func (s *Store) put(r io.Reader, expected, divisor int64) (id ID, size int64, er
 		}
 	}
 	return id, all.size, s.Last(id)
+}
+
+// fill writes what r gives to a file, and returns its sums. Each piece is hashed while it is
+// written and the next one is read.
+func (s *Store) fill(file *os.File, r io.Reader, expected, divisor int64) (sums, error) {
+	all, seed := sums{}, maphash.MakeSeed()
+	var seen []uint64
+	var hashing sync.WaitGroup
+	var two [2]*[PieceSize]byte
+	for i := range two {
+		two[i] = buffers.Get().(*[PieceSize]byte)
+		defer buffers.Put(two[i])
+	}
+	defer hashing.Wait()
+	for n, end := 0, error(nil); end == nil; n++ {
+		if n%roomEvery == 0 {
+			if err := s.room(unallocated(file, expected), divisor); err != nil {
+				return sums{}, err
+			}
+		}
+		var length int
+		if length, end = io.ReadFull(r, two[n%2][:]); end != nil && end != io.EOF && end != io.ErrUnexpectedEOF {
+			return sums{}, end
+		}
+		if all.size += int64(length); all.size > MaxSize {
+			return sums{}, errTooBig
+		}
+		if length == 0 {
+			break
+		}
+		piece := two[n%2][:length]
+		hashing.Wait()
+		hashing.Go(func() {
+			sum := sha256.Sum256(piece)
+			all.pieces, seen = append(all.pieces, sum[:]...), append(seen, maphash.Bytes(seed, piece))
+		})
+		if err := s.disk.Write(file, piece, int64(n)*PieceSize); err != nil {
+			return sums{}, diskFault(err)
+		}
+		if n%roomEvery == roomEvery-1 {
+			startWriteback(file)
+		}
+	}
+	hashing.Wait()
+	all = all.remembering()
+	all.seed = seed
+	for n, hash := range seen {
+		all.seen[n].Store(hash)
+	}
+	return all, nil
 }
 
 var errTooBig = core.Faultf(core.CodeBadInput, "the files are too big: at most %d GiB are allowed", MaxSize>>30)
@@ -193,7 +222,7 @@ func (s *Store) settle(id ID, all sums, file *os.File) error {
 	}
 	defer s.discard(beside)
 	if _, err = beside.Write(all.encode()); err == nil {
-		err = s.name(id, beside.Name(), file.Name())
+		err = s.name(id, all, beside.Name(), file.Name())
 	}
 	if err != nil {
 		return diskFault(err)
@@ -231,14 +260,19 @@ func (s *Store) Last(id ID) error {
 }
 
 // name gives the sums of a blob and its contents their names, both or none as others see it.
-func (s *Store) name(id ID, sums, contents string) error {
+func (s *Store) name(id ID, all sums, sums, contents string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := os.Rename(sums, s.Path(id)+sumsOf); err != nil {
 		return err
 	}
 	now := time.Now() // its first use, by the clock that Clear is told
-	return errors.Join(os.Chtimes(contents, now, now), os.Rename(contents, s.Path(id)))
+	if err := errors.Join(os.Chtimes(contents, now, now), os.Rename(contents, s.Path(id))); err != nil {
+		return err
+	}
+	s.remember(id, all)
+	s.noteLarge(id, all.size, now)
+	return nil
 }
 
 // Room returns an error if the disk has no room for so many more bytes.
@@ -252,7 +286,7 @@ func (s *Store) room(more, divisor int64) error {
 	if err != nil {
 		return diskFault(err)
 	}
-	if keep := min(leastFree, size/leastFreeShare) / divisor; free-more < keep {
+	if keep := (space.Usage{Total: space.Amount{Bytes: size}}).Reserve().Bytes / divisor; free-more < keep {
 		return core.Faultf(core.CodeBusy, "the disk of %s has no room for it: %d MiB are free, of which %d are reserved for the log", s.dir, free>>20, keep>>20).
 			WithHint("free some space, or try again when other tasks have ended")
 	}
@@ -363,13 +397,18 @@ func (s *Store) sumsOf(id ID) (sums, error) {
 		_ = s.drop(id)
 		return sums{}, err
 	}
+	s.remember(id, all)
+	return all, nil
+}
+
+// remember keeps the sums of a blob in memory. The caller holds the lock.
+func (s *Store) remember(id ID, all sums) {
 	s.recent = slices.Insert(s.recent, 0, named{id, all})
 	for n, took := 1, len(all.pieces); n < len(s.recent); n++ {
 		if took += len(s.recent[n].pieces); took > recentSums || n == mostRecent {
 			s.recent = slices.Delete(s.recent, n, len(s.recent))
 		}
 	}
-	return all, nil
 }
 
 // piece gives one of a blob that is here, or is arriving: then it waits for the piece until
@@ -403,89 +442,10 @@ func (s *Store) piece(id ID, piece int, buf []byte, done <-chan struct{}) ([]byt
 func (s *Store) drop(id ID) error {
 	s.recent = slices.DeleteFunc(s.recent, func(n named) bool { return n.id == id })
 	delete(s.lasting, id)
+	delete(s.large, id)
 	err := os.Remove(s.Path(id))
 	if gone := os.Remove(s.Path(id) + sumsOf); err == nil && !errors.Is(gone, fs.ErrNotExist) {
 		err = gone
 	}
 	return err
-}
-
-const (
-	// Unused is how long a blob is kept that nothing refers to: whoever has sent it may be
-	// about to submit the task, others may take it from here, and a task that has failed at
-	// night may be submitted again in the morning.
-	Unused = 24 * time.Hour
-	// halfDone is the same of what did not come whole.
-	halfDone = time.Hour
-	// AtLeast is the same where the disk is nearly full: less than a part of it is free.
-	// That is more than what is to stay free of the output of tasks, which is worth more.
-	AtLeast         = time.Minute
-	nearlyFullShare = 5
-)
-
-// Clear drops the blobs that nothing refers to, and what was left half done. It returns those
-// that are here, and the bytes that all take.
-func (s *Store) Clear(wanted func(ID) bool, now time.Time) (here []ID, bytes int64, err error) {
-	files, err := os.ReadDir(s.dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, nil
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	unused := Unused
-	if s.nearlyFull() {
-		unused = AtLeast
-	}
-	for _, file := range files {
-		id, size, err := s.clear(file.Name(), wanted, now, unused)
-		if err != nil {
-			return here, bytes, err
-		}
-		if size >= 0 {
-			here = append(here, id)
-			bytes += size
-		}
-	}
-	return here, bytes, nil
-}
-
-// clear drops a file of the store's that nothing needs, if it was not used for so long.
-// Size is that of a blob which stays, or -1.
-func (s *Store) clear(name string, wanted func(ID) bool, now time.Time, unused time.Duration) (id ID, size int64, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	path := filepath.Join(s.dir, name)
-	info, err := os.Lstat(path)
-	if err != nil {
-		return id, -1, nil // it has just gone
-	}
-	word, kind, _ := strings.Cut(name, ".")
-	id, bad := ParseID(word)
-	age := now.Sub(info.ModTime())
-	switch {
-	case bad == nil && kind == "" && wanted(id):
-		_ = os.Chtimes(path, now, now) // it counts as unused from the end of the task on
-		return id, info.Size(), nil
-	case bad == nil && kind == "" && (age <= unused || s.held[id] > 0):
-		return id, info.Size(), nil
-	case bad == nil && kind == "":
-		return id, -1, s.drop(id)
-	case age <= min(unused, halfDone), s.making[name], bad == nil && "."+kind == partOf && s.arriving[id] != nil, bad == nil && "."+kind == sumsOf && s.there(id):
-	default:
-		if err := os.Remove(path); err != nil {
-			return id, -1, fmt.Errorf("what was left half done: %w", err)
-		}
-	}
-	return id, -1, nil
-}
-
-func (s *Store) nearlyFull() bool {
-	free, size, err := s.disk.Space(s.dir)
-	return err == nil && free < size/nearlyFullShare
-}
-
-func (s *Store) there(id ID) bool {
-	_, err := os.Lstat(s.Path(id))
-	return err == nil
 }

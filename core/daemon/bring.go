@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"time"
 
 	"hb/core"
@@ -85,28 +86,15 @@ func (f *files) forget(fence core.Fence) {
 
 // prepare fetches what an attempt brings along, and unpacks it in the attempt's directory.
 func (f *files) prepare(ctx context.Context, fence core.Fence, spec *wire.Spec, as account) error {
-	for _, id := range brought(spec) {
-		// Unpacking checks the files, but the input is given to the task as it is.
-		asIs := string(id[:]) == string(spec.GetInput().GetId())
-		if f.store.Has(id) && (!asIs || f.whole(ctx, id)) {
+	// Unpacking checks the files, but the input is given to the task as it is.
+	for _, id := range brought(&wire.Spec{Input: spec.GetInput(), Items: spec.GetItems()}) {
+		if f.store.Has(id) && f.whole(ctx, id) {
 			continue
 		}
-		if err := f.makeRoom(0); err != nil {
+		if err := f.fromOthers(ctx, id, func(sources []netip.AddrPort) error { return f.fetcher.Fetch(ctx, id, sources) }); err != nil {
 			return err
 		}
-		others, all, _, err := f.others(ctx, id)
-		if err != nil {
-			return err
-		}
-		err = f.fetcher.Fetch(ctx, id, callable(others))
-		var absent *blobs.Absent
-		if errors.As(err, &absent) && (!all || len(others) > mostAsked) {
-			absent.Sure = false // somebody who is down may have it
-		}
-		if err != nil {
-			return err
-		}
-		if asIs && !f.whole(ctx, id) {
+		if !f.whole(ctx, id) {
 			return fmt.Errorf("the file %v has just arrived, but is damaged on this member's disk", id)
 		}
 	}
@@ -116,12 +104,35 @@ func (f *files) prepare(ctx context.Context, fence core.Fence, spec *wire.Spec, 
 	if len(spec.Files.Id) == 0 {
 		return f.unpack(nil, 0, fence, as)
 	}
-	r, err := f.store.Read(blobs.ID(spec.Files.Id))
+	id := blobs.ID(spec.Files.Id)
+	unpack := func(r io.ReadCloser) error {
+		defer r.Close()
+		return f.unpack(whileNeeded{ctx, r}, spec.Files.Size, fence, as)
+	}
+	if !f.store.Has(id) {
+		return f.fromOthers(ctx, id, func(sources []netip.AddrPort) error { return unpack(f.fetcher.Follow(ctx, id, sources)) })
+	}
+	r, err := f.store.Read(id)
 	if err != nil {
 		return err
 	}
-	defer r.Close()
-	return f.unpack(whileNeeded{ctx, r}, spec.Files.Size, fence, as)
+	return unpack(r)
+}
+
+// fromOthers calls get with the members that may have a blob.
+func (f *files) fromOthers(ctx context.Context, id blobs.ID, get func(sources []netip.AddrPort) error) error {
+	if err := f.makeRoom(0); err != nil {
+		return err
+	}
+	others, all, _, err := f.others(ctx, id)
+	if err != nil {
+		return err
+	}
+	err = get(callable(others))
+	if absent, is := errors.AsType[*blobs.Absent](err); is && (!all || len(others) > mostAsked) {
+		absent.Sure = false // somebody who is down may have it
+	}
+	return err
 }
 
 // unpack makes the directory of an attempt, with what is in a bundle of that size; nil: nothing.

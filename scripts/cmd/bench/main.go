@@ -89,6 +89,7 @@ func figures() []figure {
 		{name: "queue", measure: (*bench).queue},
 		{name: "spawn", measure: (*bench).spawn},
 		{name: "files", measure: (*bench).files},
+		{name: "transfer", measure: (*bench).transfer, long: true},
 		{name: "files20", measure: (*bench).slowLinks, long: true},
 		{name: "simulator", measure: (*bench).simulator},
 		{name: "credentials", measure: (*bench).credentials, long: true},
