@@ -14,6 +14,8 @@ type NewSchedule struct {
 	Group   string  `json:"group"`    // its group, as of hb schedule apply; empty: unchanged
 	Replace bool    `json:"replace"`
 	Spec    Spec    `json:"spec"`
+	// OverdueAfter is after how many seconds without a success the schedule is overdue; 0: never.
+	OverdueAfter float64 `json:"overdue_after,omitempty"`
 }
 
 // Schedules is the shape hb.schedules/1: the schedules by name, from the part of the log
@@ -52,6 +54,29 @@ type Schedule struct {
 	// the caller. Administrators count as one owner.
 	Foreign bool `json:"foreign,omitempty"`
 	Spec    Spec `json:"spec"`
+	// Runs are its last 20 tasks that have ended, oldest first.
+	Runs []ScheduleRun `json:"runs"`
+	// Succeeded is when its last successful task ended.
+	Succeeded *time.Time `json:"succeeded"`
+	// Failing is true if a task has failed and none has succeeded since.
+	Failing bool `json:"failing"`
+	// OverdueAfter is after how many seconds without a success it is overdue; null: never.
+	OverdueAfter *float64 `json:"overdue_after"`
+	// Overdue is true if that time has passed, by this node's clock or as the log says.
+	Overdue bool `json:"overdue"`
+	// SkippedSince is how often it was skipped since it submitted its last task. Clusters
+	// with members older than hb 0.3 do not count this.
+	SkippedSince uint64 `json:"skipped_since"`
+}
+
+// ScheduleRun is an ended task of a schedule.
+type ScheduleRun struct {
+	Task   string     `json:"task"`
+	Status string     `json:"status"`
+	Exit   int        `json:"exit"`
+	At     *time.Time `json:"at"`   // when it ended
+	Node   *string    `json:"node"` // the member's name; null: it never ran, or on several
+	Took   float64    `json:"took_seconds"`
 }
 
 // ScheduleEnd is how a task of a schedule ended.

@@ -56,7 +56,8 @@ func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 	if sc.CatchUp == "" {
 		sc.CatchUp = ledger.CatchUpOnce
 	}
-	if fault := knownWords(sc); fault != nil {
+	fault := knownWords(sc)
+	if fault != nil {
 		return nil, fault
 	}
 	if sc.CatchUp == ledger.CatchUpAll && sc.Overlap == ledger.OverlapSkip {
@@ -65,6 +66,9 @@ func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 	}
 	if err := boundLateness(sc, want.Within); err != nil {
 		return nil, err
+	}
+	if sc.OverdueAfterNanos, fault = nanosOf("overdue after", want.OverdueAfter); fault != nil {
+		return nil, fault
 	}
 	if sc.Cron != "" {
 		if err := readCron(sc); err != nil {
@@ -264,6 +268,7 @@ func shownSchedule(sc *wire.Schedule, now time.Time) Schedule {
 	if end := sc.Ended; end != nil {
 		out.Ended = &ScheduleEnd{Task: taskID(end.Task), Status: end.Status, Exit: int(end.Exit), At: wallTime(end.Nanos)}
 	}
+	showState(&out, sc, now)
 	if out.Zone == "" {
 		out.Zone = "UTC"
 	}
@@ -276,6 +281,20 @@ func shownSchedule(sc *wire.Schedule, now time.Time) Schedule {
 		out.Next = append(out.Next, time.Unix(0, at).UTC())
 	}
 	return out
+}
+
+// showState adds a schedule's last runs and its present state.
+func showState(out *api.Schedule, sc *wire.Schedule, now time.Time) {
+	out.Runs = make([]api.ScheduleRun, len(sc.Runs))
+	for i, r := range sc.Runs {
+		out.Runs[i] = api.ScheduleRun{
+			Task: taskID(r.Task), Status: r.Status, Exit: int(r.Exit), At: wallTime(r.Nanos), Node: text(r.Member), Took: time.Duration(r.TookNanos).Seconds(),
+		}
+	}
+	at, watched := ledger.OverdueAt(sc)
+	out.Succeeded, out.Failing, out.SkippedSince = wallTime(lastSuccess(sc)), isFailing(sc), sc.SkippedSince
+	out.OverdueAfter = known(time.Duration(sc.OverdueAfterNanos).Seconds(), sc.OverdueAfterNanos != 0)
+	out.Overdue = sc.Overdue || watched && at <= now.UnixNano()
 }
 
 // specFrom gives a task's content in the words in which it is asked for.

@@ -8,7 +8,7 @@
 // down but at a start, _seconds and _bytes are base units. The values of a label
 // must be few and known beforehand: each is a time series for ever, on every
 // member. So nothing here is labelled with the name of a task or a member;
-// the names of services' locks are few, and last.
+// the names of schedules and of services' locks are few, and last.
 package metric
 
 import (

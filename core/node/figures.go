@@ -61,6 +61,7 @@ type FiguresView struct {
 	Keys                       int   // generations of the datagrams' key
 	Locks, Schedules           int
 	LockRecords                []*wire.Lock
+	ScheduleRecords            []*wire.Schedule
 }
 
 // figuresView gathers them.
@@ -69,8 +70,9 @@ func (n *Node) figuresView() FiguresView {
 		Status: n.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
 		Isolated: n.membership.Isolated(), Proposals: len(n.proposals.open), Reads: len(n.reads.waiting) + len(n.reads.asked) + len(n.reads.lagging), Requests: len(n.clients.open),
 		Leaders: n.counted.leaders, Led: n.counted.led, Refused: maps.Clone(n.counted.refused), Stalled: n.disk.stalled(n.now),
-		CertifiedUntil: n.admission.until, Keys: len(n.ledger.DatagramKeys()), LockRecords: n.ledger.Locks(), Schedules: len(n.ledger.Schedules()),
+		CertifiedUntil: n.admission.until, Keys: len(n.ledger.DatagramKeys()), LockRecords: n.ledger.Locks(), ScheduleRecords: n.ledger.Schedules(),
 	}
+	v.Schedules = len(v.ScheduleRecords)
 	for _, l := range v.LockRecords {
 		if ledger.Holder(l) != nil {
 			v.Locks++

@@ -137,6 +137,20 @@ groups:
         annotations:
           summary: "No machine is ready to take over the lock {{ $labels.name }}"
           action: "hb lock --list shows who waits; the journal of the service on a standby says why it is not ready."
+      - alert: HbScheduleFailing
+        expr: max by (name) (hb_schedule_failing{job="hb"} unless on (name, instance) hb_schedule_paused{job="hb"} == 1) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last run of the schedule {{ $labels.name }} failed"
+          action: "hb schedule show lists its last runs; hb logs with its name has what it printed."
+      - alert: HbScheduleOverdue
+        expr: max by (name) (hb_schedule_overdue_timestamp_seconds{job="hb"}) < time()
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "The schedule {{ $labels.name }} has not succeeded within its --overdue-after"
+          action: "hb schedule show says whether it is paused, still runs or fails; hb status whether the cluster has a leader."
       - alert: HbStrangers
         expr: sum by (instance) (rate(hb_refused_total{job="hb",reason=~"unsealed|forged|malformed"}[10m])) > 1
         for: 10m

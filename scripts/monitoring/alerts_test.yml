@@ -117,3 +117,31 @@ tests:
             exp_annotations:
               summary: "Nobody holds the lock web: its service runs nowhere"
               action: "hb events --since 1h says why the last holder stopped; hb lock --list shows who waits, and who is ready."
+  - name: a schedule that fails, becomes overdue and recovers, and a member that lags
+    interval: 1m
+    input_series:
+      - {series: 'hb_schedule_failing{job="hb",instance="a",name="backup"}', values: '0x4 1x20 0x20'}
+      - {series: 'hb_schedule_paused{job="hb",instance="a",name="backup"}', values: '0x46'}
+      - {series: 'hb_schedule_failing{job="hb",instance="a",name="old"}', values: '1x46'}
+      - {series: 'hb_schedule_paused{job="hb",instance="a",name="old"}', values: '1x46'}
+      - {series: 'hb_schedule_overdue_timestamp_seconds{job="hb",instance="a",name="backup"}', values: '900x25 9000x20'}
+      - {series: 'hb_schedule_overdue_timestamp_seconds{job="hb",instance="b",name="backup"}', values: '900x46'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: HbScheduleFailing}
+      - eval_time: 8m
+        alertname: HbScheduleFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, name: backup}
+            exp_annotations:
+              summary: "The last run of the schedule backup failed"
+              action: "hb schedule show lists its last runs; hb logs with its name has what it printed."
+      - {eval_time: 14m, alertname: HbScheduleOverdue}
+      - eval_time: 18m
+        alertname: HbScheduleOverdue
+        exp_alerts:
+          - exp_labels: {severity: page, name: backup}
+            exp_annotations:
+              summary: "The schedule backup has not succeeded within its --overdue-after"
+              action: "hb schedule show says whether it is paused, still runs or fails; hb status whether the cluster has a leader."
+      - {eval_time: 30m, alertname: HbScheduleFailing}
+      - {eval_time: 30m, alertname: HbScheduleOverdue}

@@ -1,0 +1,72 @@
+package control
+
+import (
+	"time"
+
+	"hb/core/cron"
+	"hb/core/ledger"
+	"hb/core/metric"
+	"hb/core/wire"
+)
+
+// scheduleMetrics returns the present state of each schedule. A figure that a schedule does not
+// have yet is left out.
+func scheduleMetrics(schedules []*wire.Schedule, now time.Time) []metric.Family {
+	seconds := func(nanos int64) (float64, bool) { return float64(nanos) / float64(time.Second), nanos != 0 }
+	var families []metric.Family
+	add := func(name, help string, value func(*wire.Schedule) (float64, bool)) {
+		f := metric.Family{Name: name, Help: help, Kind: "gauge"}
+		for _, sc := range schedules {
+			if v, known := value(sc); known {
+				f.Samples = append(f.Samples, metric.Sample{Of: [2]string{"name", sc.Name}, Value: v})
+			}
+		}
+		families = append(families, f)
+	}
+	add("hb_schedule_failing", "Whether a task of the schedule has failed and none has succeeded since (1) or not (0).",
+		func(sc *wire.Schedule) (float64, bool) { return metric.Truth(isFailing(sc)), true })
+	add("hb_schedule_paused", "Whether the schedule is paused (1) or not (0).",
+		func(sc *wire.Schedule) (float64, bool) { return metric.Truth(sc.Paused), true })
+	add("hb_schedule_last_success_timestamp_seconds", "Unix time at which the last successful task of the schedule ended.",
+		func(sc *wire.Schedule) (float64, bool) { return seconds(lastSuccess(sc)) })
+	add("hb_schedule_last_duration_seconds", "How long the last ended task of the schedule ran.",
+		func(sc *wire.Schedule) (float64, bool) {
+			if len(sc.Runs) == 0 {
+				return 0, false
+			}
+			return time.Duration(sc.Runs[len(sc.Runs)-1].TookNanos).Seconds(), true
+		})
+	add("hb_schedule_next_due_timestamp_seconds", "Unix time at which the schedule is due next.",
+		func(sc *wire.Schedule) (float64, bool) {
+			if sc.Paused || sc.Cron == "" {
+				return 0, false
+			}
+			line, err := cron.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading))
+			if err != nil {
+				return 0, false
+			}
+			at, ever := line.Next(max(now.UnixNano(), sc.LastNanos))
+			return float64(at) / float64(time.Second), ever
+		})
+	add("hb_schedule_overdue_timestamp_seconds", "Unix time from which the schedule is overdue unless it succeeds before.",
+		func(sc *wire.Schedule) (float64, bool) {
+			at, watched := ledger.OverdueAt(sc)
+			return float64(at) / float64(time.Second), watched
+		})
+	return families
+}
+
+// isFailing reports whether a schedule's last result is a failure. The last end stands in where
+// no task has ended since the cluster reached core.FeaturesJobState.
+func isFailing(sc *wire.Schedule) bool {
+	status := sc.Ended.GetStatus()
+	return sc.Failing || status != "" && status != ledger.Succeeded && status != ledger.Cancelled
+}
+
+// lastSuccess returns when a schedule's last successful task ended, or 0.
+func lastSuccess(sc *wire.Schedule) int64 {
+	if sc.SucceededNanos == 0 && sc.Ended.GetStatus() == ledger.Succeeded {
+		return sc.Ended.Nanos
+	}
+	return sc.SucceededNanos
+}
