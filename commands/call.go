@@ -267,7 +267,7 @@ func (c *call) configPath() (path string, explicit bool) {
 		}
 	}
 	path = config.DefaultPath(os.Getuid(), os.Getenv)
-	if _, err := os.Stat(path); path == "" || err != nil {
+	if !config.Exists(path) {
 		return "", false
 	}
 	return path, false

@@ -37,7 +37,9 @@ pass it on stdin (-), in a file (@FILE) or in HB_JOIN_TOKEN.
 
 HOST:PORT is the member to ask; without :PORT it is port 7117. If you name no
 member, hb join asks the [cluster] seeds of hb.toml, or finds a member by
-broadcast and multicast.
+broadcast and multicast. If no member answers, it fails at once; with --timeout
+it tries again until that time is over (0: for ever), so that all machines can
+be set up at the same time.
 
 hb join shows the token only to a member that proves that it belongs to the
 token's cluster. If you repeat hb join on a machine, this counts as one use of
@@ -87,6 +89,9 @@ func runJoin(c *call) error {
 	defer cancel()
 	j := s.joining(host)
 	j.Token, j.Replace = token, c.Bool("replace")
+	if c.IsSet("timeout") {
+		j.Waiting = s.tellWaiting()
+	}
 	got, err := enroll.Join(ctx, j)
 	if err != nil {
 		return err
@@ -107,6 +112,17 @@ func runJoin(c *call) error {
 	}
 	s.tellVoters()
 	return nil
+}
+
+// tellWaiting returns a function that says why hb join waits, once for each new reason.
+func (s *setup) tellWaiting() func(*core.Fault) {
+	var last string
+	return func(why *core.Fault) {
+		if why.Message != last {
+			last = why.Message
+			s.tell("hb: waiting for a member: %s", last)
+		}
+	}
 }
 
 // joining is how this machine joins by a token; host are the members to ask that are named.
@@ -210,7 +226,7 @@ func (s *setup) takeOver(got *enroll.Admitted) error {
 // of anybody's is lost if it is written anew. It is written anew then.
 func (s *setup) untouched() bool {
 	text, err := os.ReadFile(s.path)
-	if err != nil || string(text) != s.conf.Commented() {
+	if err != nil || string(text) != s.configText() {
 		return false
 	}
 	s.there = false

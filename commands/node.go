@@ -202,7 +202,7 @@ func (c *call) setFlags(conf *config.Config) error {
 	for _, f := range [][2]string{
 		{"name", "node.name"}, {"data", "node.data"}, {"slots", "node.slots"},
 		{"bind", "node.bind"}, {"advertise", "node.advertise"}, {"interface", "node.interface"},
-		{"seed", "cluster.seeds"}, {"tag", "node.tags"}, {"cluster", "cluster.name"},
+		{"seed", "cluster.seeds"}, {"tag", "node.tags"}, {"cluster", "cluster.name"}, {"allow-exec", "node.allow_exec"},
 	} {
 		flag, key := f[0], f[1]
 		if !c.IsSet(flag) {
@@ -254,6 +254,9 @@ func (c *call) reloading(started *config.Config) *daemon.Reload {
 	signal.Notify(wishes, syscall.SIGHUP)
 	now := started
 	path, _ := c.configPath()
+	if stillThere(path) != nil { // it has started with hb.d alone
+		path = ""
+	}
 	return &daemon.Reload{Wishes: wishes, Read: func() (*config.Config, []string, error) {
 		if err := stillThere(path); err != nil {
 			return nil, nil, err

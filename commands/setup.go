@@ -36,6 +36,7 @@ type setup struct {
 // setupFlags are the flags of hb node that go into hb.toml.
 func setupFlags(more ...cli.Flag) []cli.Flag {
 	flags := slices.Concat(more, addressFlags(), []cli.Flag{
+		&cli.BoolFlag{Name: "allow-exec", Usage: "run any command that is submitted, not only the tasks that hb.toml defines"},
 		&cli.BoolFlag{Name: "no-start", Usage: "do not start the node"},
 		&cli.StringFlag{Name: "name", Usage: "the node's `NAME` (default: the host's name)"},
 		&cli.StringFlag{Name: "data", Usage: "keep credentials, log and output of tasks in `DIR` (default: /var/lib/hb for root)"},
@@ -47,7 +48,7 @@ func setupFlags(more ...cli.Flag) []cli.Flag {
 func nodeFlagGroups() [][2]string {
 	return [][2]string{
 		{"The cluster", "dev cluster seed replace"},
-		{"This node", "name tag slots"},
+		{"This node", "name tag slots allow-exec"},
 		{"Network", "bind advertise interface"},
 		{"Seldom needed", "data join no-start"},
 	}
@@ -100,6 +101,10 @@ func (c *call) setup() (*setup, error) {
 		}
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, core.Faultf(core.CodeConfig, "%v", err)
+	default:
+		if findings := s.conf.AddDropIns(s.path); len(findings) > 0 {
+			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors")
+		}
 	}
 	if err := c.setFlags(s.conf); err != nil {
 		return nil, err
@@ -111,6 +116,9 @@ func (c *call) setup() (*setup, error) {
 		if err := s.conf.Set("node.socket", socket); err != nil {
 			return nil, err
 		}
+	}
+	if _, keys := s.conf.Own(s.path); len(keys) > 0 {
+		return nil, core.Faultf(core.CodeBadInput, "the files in %s differ from the flags in %s", config.DropInDir(s.path), strings.Join(keys, ", "))
 	}
 	if s.there {
 		if differing := config.Changes(before, s.conf); len(differing) > 0 {
@@ -155,6 +163,12 @@ func (s *setup) hearIPv6() error {
 	return s.conf.Set("node.bind", fmt.Sprintf("[::]:%d", config.Port))
 }
 
+// configText returns hb.toml as hb writes it: without what hb.d sets.
+func (s *setup) configText() string {
+	own, _ := s.conf.Own(s.path)
+	return own.Commented()
+}
+
 // writeConfig writes hb.toml, unless there is one.
 func (s *setup) writeConfig() error {
 	if s.there {
@@ -166,7 +180,7 @@ func (s *setup) writeConfig() error {
 	}
 	err := os.MkdirAll(filepath.Dir(s.path), mode)
 	if err == nil {
-		err = os.WriteFile(s.path, []byte(s.conf.Commented()), 0o644)
+		err = os.WriteFile(s.path, []byte(s.configText()), 0o644)
 	}
 	if err != nil {
 		return core.Faultf(core.CodeIO, "cannot write the configuration: %v", err).WithHint("name another place with --config")

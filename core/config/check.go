@@ -64,6 +64,9 @@ func checkPath(s string) string {
 	return ""
 }
 
+// ValidAccount reports whether a user or a group can have a name.
+func ValidAccount(s string) bool { return checkAccount(s) == "" }
+
 // checkAccount sees what may name a user or a group; whether there is one only
 // the machine knows. useradd(8) allows a "$" at the end, and directories have names such
 // as alice@example.com and EXAMPLE\alice.

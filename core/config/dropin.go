@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"syscall"
 
@@ -100,4 +101,21 @@ func Exists(path string) bool {
 	}
 	files, _ := DropIns(path) // who may not look there has none
 	return filepath.Base(path) == "hb.toml" && len(files) > 0
+}
+
+// Own returns c without the keys that the drop-ins of the file at path set, which is what that
+// file must hold. Overridden are the keys in which the drop-ins would undo c.
+func (c *Config) Own(path string) (own *Config, overridden []string) {
+	copied, added, none := *c, New(), New()
+	added.AddDropIns(path) // Load reports the findings
+	for _, k := range keys() {
+		if k.toml(added) == k.toml(none) {
+			continue
+		}
+		if k.toml(added) != k.toml(c) {
+			overridden = append(overridden, k.path())
+		}
+		reflect.ValueOf(k.field(&copied)).Elem().Set(reflect.ValueOf(k.field(none)).Elem())
+	}
+	return &copied, overridden
 }
