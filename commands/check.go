@@ -51,6 +51,7 @@ warns or is critical:
     unable          tasks in hb.toml that this node cannot run: their user does
                     not exist
     failed          schedules whose last task failed
+    overdue         schedules that have not succeeded within their --overdue-after
     overlapping     schedules that are skipped because their last task still runs
     drained         members that get no new tasks
     unfit           members that cannot start tasks, as when their disk is full

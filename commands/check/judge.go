@@ -159,7 +159,7 @@ func (v *Facts) describe() string {
 // figureNames returns the names of all figures, in the order of the output.
 func figureNames() []string {
 	return []string{"alive", "dead", "suspect", "unreachable", "spare", "stress", "lag", "queued", "unable", "certificate", "disk",
-		"drained", "unplaced", "failed", "overlapping", "unfit", "links", "impaired", "rtt"}
+		"drained", "unplaced", "failed", "overdue", "overlapping", "unfit", "links", "impaired", "rtt"}
 }
 
 // figures returns the figures that are known.
@@ -211,13 +211,21 @@ func (v *Facts) workFigures() []figure {
 	named := func(name, what string, who []string, help string) figure {
 		return figure{Name: name, Value: float64(len(who)), what: what + ": " + strings.Join(who, ", "), help: help}
 	}
-	var failed, overlapping []string
+	var failed, overdue, overlapping []string
 	for _, s := range v.schedules {
-		e := s.Ended
+		e, skipped := s.Ended, s.SkippedSince
+		if v.status.Features.Cluster < int(core.FeaturesJobState) { // only the total is counted
+			skipped = s.Skipped
+		}
+		if s.Overdue && s.Succeeded != nil {
+			overdue = append(overdue, fmt.Sprintf("%s (last success %s ago)", s.Name, render.Duration(v.now.Sub(*s.Succeeded))))
+		} else if s.Overdue {
+			overdue = append(overdue, s.Name+" (no success yet)")
+		}
 		switch {
 		case s.Paused:
-		case s.Skipped > 0 && s.Task != nil && (e == nil || e.Task != *s.Task):
-			overlapping = append(overlapping, fmt.Sprintf("%s (%d times skipped, task %s still runs)", s.Name, s.Skipped, *s.Task))
+		case skipped > 0 && s.Task != nil && (e == nil || e.Task != *s.Task):
+			overlapping = append(overlapping, fmt.Sprintf("%s (%d times skipped, task %s has not ended)", s.Name, skipped, *s.Task))
 		case e != nil && e.Status != api.Succeeded && e.Status != api.Cancelled:
 			failed = append(failed, fmt.Sprintf("%s (task %s: %s)", s.Name, e.Task, e.Status))
 		}
@@ -232,6 +240,7 @@ func (v *Facts) workFigures() []figure {
 		named("drained", "drained", v.drained(), "Members that hb drain keeps free of new tasks."),
 		named("unplaced", "tasks that no member may run", v.unplaced, "Waiting tasks that no member may run."),
 		named("failed", "schedules whose last task failed", failed, "Schedules whose last task failed."),
+		named("overdue", "schedules that are overdue", overdue, "Schedules that have not succeeded within their --overdue-after."),
 		named("overlapping", "schedules that are skipped", overlapping, "Schedules that are skipped because their last task still runs."),
 		named("unfit", "members that cannot start tasks (hb doctor there says why)", unfit, "Members that cannot start tasks, for example because their disk is full."),
 	}

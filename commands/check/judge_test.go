@@ -33,7 +33,7 @@ func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
 		line   string
 		change func(*Facts)
 	}{
-		{"HB OK - lab: 3 of 3 members alive, leader b | alive=3;;;0;3 dead=0;0;;0 suspect=0;;;0 unreachable=0;0;;0 spare=1 stress=0;;;0;1000 lag=0;;;0 queued=0;;;0 unable=0;0;;0 certificate=60;15:;3: disk=5000MB;1024:;64:;0 drained=0;;;0 unplaced=0;0;;0 failed=0;0;;0 overlapping=0;0;;0 unfit=0;0;;0", func(*Facts) {}},
+		{"HB OK - lab: 3 of 3 members alive, leader b | alive=3;;;0;3 dead=0;0;;0 suspect=0;;;0 unreachable=0;0;;0 spare=1 stress=0;;;0;1000 lag=0;;;0 queued=0;;;0 unable=0;0;;0 certificate=60;15:;3: disk=5000MB;1024:;64:;0 drained=0;;;0 unplaced=0;0;;0 failed=0;0;;0 overdue=0;0;;0 overlapping=0;0;;0 unfit=0;0;;0", func(*Facts) {}},
 		{"HB CRITICAL - no node answers", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeNoNode, "no node answers")} }},
 		{"HB CRITICAL - no answer in time", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeTimeout, "no answer in time")} }},
 		{"HB UNKNOWN - closed to you", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeDenied, "closed to you")} }},
@@ -58,8 +58,19 @@ func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
 		{"HB WARNING - schedules whose last task failed: backup (task t1: failed); ", func(v *Facts) {
 			v.schedules = []api.Schedule{{Name: "backup", Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t1", Status: "failed"}}}
 		}},
-		{"HB WARNING - schedules that are skipped: backup (3 times skipped, task t2 still runs); ", func(v *Facts) {
+		{"HB WARNING - schedules that are skipped: backup (3 times skipped, task t2 has not ended); ", func(v *Facts) {
 			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}}}
+		}},
+		{"HB OK - ", func(v *Facts) { // it was skipped long ago, not for this task
+			v.status.Features.Cluster = int(core.FeaturesJobState)
+			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2")}}
+		}},
+		{"HB WARNING - schedules that are skipped: backup (1 times skipped, ", func(v *Facts) {
+			v.status.Features.Cluster = int(core.FeaturesJobState)
+			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, SkippedSince: 1, Task: new("t2")}}
+		}},
+		{"HB WARNING - schedules that are overdue: backup (no success yet); ", func(v *Facts) {
+			v.schedules = []api.Schedule{{Name: "backup", Paused: true, Overdue: true}}
 		}},
 		{"HB OK - ", func(v *Facts) {
 			v.schedules = []api.Schedule{

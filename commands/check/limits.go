@@ -46,7 +46,7 @@ func DefaultLimits() Limits {
 	atLeast := func(n float64) *threshold { return &threshold{least: n, most: math.Inf(1)} }
 	return Limits{
 		"dead": {warning: none}, "unreachable": {warning: none}, "unable": {warning: none},
-		"unplaced": {warning: none}, "failed": {warning: none}, "overlapping": {warning: none}, "unfit": {warning: none},
+		"unplaced": {warning: none}, "failed": {warning: none}, "overdue": {warning: none}, "overlapping": {warning: none}, "unfit": {warning: none},
 		"links": {warning: none}, "impaired": {warning: none}, "rtt": {warning: &threshold{most: RoundTripWarn}},
 		"certificate": {atLeast(judge.EndsWarn.Hours() / 24), atLeast(judge.EndsBad.Hours() / 24)},
 		"disk":        {atLeast(judge.RoomWarn >> 20), atLeast(judge.RoomBad >> 20)},

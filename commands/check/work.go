@@ -16,6 +16,7 @@ func (v *Facts) workFindings() (found []judge.Finding) {
 	remedies := map[string]string{
 		"unplaced":    "hb task show ID says what keeps each member from it",
 		"failed":      "hb logs SCHEDULE has what it printed; hb schedule run SCHEDULE runs it now",
+		"overdue":     "hb schedule show SCHEDULE says whether it is paused, still runs or fails",
 		"overlapping": "hb logs SCHEDULE has what its task prints; hb task cancel ID ends that",
 		"unable":      "hb doctor on that machine says what it lacks",
 	}

@@ -16,8 +16,10 @@ type TaskQuery struct {
 	Status []string
 	Name   string
 	Node   string // a member's name or ID
-	Since  time.Time
-	By     string // a user of any member, or USER@MEMBER
+	// Since and Until limit when the tasks were submitted.
+	Since, Until time.Time
+	Schedule     string // that submitted them
+	By           string // a user of any member, or USER@MEMBER
 	// After is where the list goes on; empty: it begins.
 	After string
 	// Newest, if not zero, is how many, of those submitted last.
@@ -53,6 +55,12 @@ func (q TaskQuery) words() url.Values {
 	}
 	if q.By != "" {
 		words.Set("by", q.By)
+	}
+	if q.Schedule != "" {
+		words.Set("schedule", q.Schedule)
+	}
+	if !q.Until.IsZero() {
+		words.Set("until", q.Until.Format(time.RFC3339Nano))
 	}
 	if !q.Since.IsZero() {
 		words.Set("since", q.Since.Format(time.RFC3339Nano))
