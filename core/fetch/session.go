@@ -99,11 +99,13 @@ func (s *Session) fetch(ctx context.Context, r Result, t Target) (err error) {
 	}
 	defer func() { _ = body.Close() }() // nothing was written
 	x := &transfer{Session: s, result: r, target: t, filter: &filter}
-	if err := x.run(body); err != nil {
+	if err := x.run(body); err != nil && t.Printed() && x.matched && !errors.As(err, new(*Incomplete)) {
+		return &Incomplete{[]error{err}} // to try again would print it twice
+	} else if err != nil {
 		return err
 	}
 	if t.Pattern != "" && !x.matched {
-		return core.Faultf(core.CodeUnheard, "nothing matches %s", filepath.Clean(t.Pattern))
+		return core.Faultf(core.CodeUnheard, "the task has left no file that matches %s", filepath.Clean(t.Pattern))
 	}
 	return nil
 }

@@ -4,7 +4,7 @@ package main
 var userBugs = []bug{
 	{mutant{"a user's hard link leads out of an archive", []change{{
 		"core/bundle/unpack.go",
-		"		if leadsOut(name, target) {\n",
+		"		if LeadsOut(name, target) {\n",
 		"		if false {\n",
 	}}}, "core/bundle.FuzzUnpackStaysInside"},
 	{mutant{"a user releases another's lock", []change{{

@@ -1,0 +1,243 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/bundle"
+	"hb/core/fetch"
+)
+
+const (
+	// downloadsAtOnce is of how many elements files are fetched at a time.
+	downloadsAtOnce = 8
+	// downloadPause is how often a member that is down is asked again.
+	downloadPause = 500 * time.Millisecond
+)
+
+// DownloadOptions says which results of a task go where.
+type DownloadOptions struct {
+	Plan fetch.Plan
+	// Sent is when the task's files were sent. A local file that has changed since is replaced only
+	// with a backup. Client.Download takes it from the task if it is zero.
+	Sent time.Time
+	// Force replaces, with a backup, the local files that would be kept.
+	Force bool
+	// Alone says that a task ID.N is fetched like a task without elements, into no directory of
+	// its own.
+	Alone bool
+	// Patience is how long a member that is down is waited for.
+	Patience time.Duration
+	// Stdout gets the results that the plan prints.
+	Stdout io.Writer
+	// Notify, unless nil, gets a sentence about each local file that was kept or backed up.
+	Notify func(string)
+	// Progress, unless nil, wraps each stream that is read.
+	Progress func(io.Reader) io.Reader
+}
+
+// Download fetches the results of one task. Its methods are for one goroutine.
+type Download struct {
+	options DownloadOptions
+	session fetch.Session
+	slots   chan struct{}
+	running sync.WaitGroup
+	until   time.Time // of the patience; zero: no member has been waited for yet
+
+	mu     sync.Mutex
+	report DownloadReport
+	late   []pending // their members are down
+}
+
+type pending struct {
+	part   Part
+	target fetch.Target
+}
+
+// DownloadReport counts results: one for each rule of the plan and each element.
+type DownloadReport struct {
+	Total, Fetched int
+	// Partial are the parts that have not succeeded, and of which something was fetched.
+	Partial []Part
+	// Missing says why the others have not arrived, or not whole, in the order of the elements.
+	Missing []MissingResult
+}
+
+// MissingResult is a result that has not arrived whole.
+type MissingResult struct {
+	Part Part
+	Path string // in the task's directory
+	Err  error
+}
+
+// Away reports whether the result is on a member that is down.
+func (m MissingResult) Away() bool { return isCode(m.Err, core.CodeBusy) && api.IsFinal(m.Part.Status) }
+
+// Absent reports whether the task has not written the result.
+func (m MissingResult) Absent() bool {
+	return isCode(m.Err, core.CodeUnheard) && strings.Contains(m.Err.Error(), "has left no ") // as all versions say it
+}
+
+// Lost reports whether the task has succeeded, but its files cannot be had now, or any more.
+func (m MissingResult) Lost() bool {
+	return m.Part.Status == api.Succeeded && (m.Away() || isCode(m.Err, core.CodeUnheard) && !m.Absent())
+}
+
+// NewDownload starts a download to which the caller adds the elements of a task as they end.
+func (c *Client) NewDownload(o DownloadOptions) *Download {
+	d := &Download{options: o, slots: make(chan struct{}, downloadsAtOnce)}
+	d.session.Exclude, d.session.Stdout, d.session.Force, d.session.Notify = o.Plan.Exclude, cmp.Or(o.Stdout, io.Discard), o.Force, o.Notify
+	d.session.Source = func(ctx context.Context, task, path string, filter bundle.Filter) (io.ReadCloser, error) {
+		words := url.Values{"skip": {"true"}, "exclude": filter.Exclude}
+		if filter.Pattern != "" {
+			words.Set("match", filter.Pattern)
+		}
+		if path == "." {
+			path = ""
+		}
+		body, err := c.left(ctx, task, path, words)
+		if err != nil || o.Progress == nil {
+			return body, err
+		}
+		return struct {
+			io.Reader
+			io.Closer
+		}{o.Progress(body), body}, nil
+	}
+	return d
+}
+
+// Download fetches the results of a task, or of all its elements, as Client.Task has returned it.
+// An error says that nothing was fetched; the report says what else is missing.
+func (c *Client) Download(ctx context.Context, task *api.Task, o DownloadOptions) (DownloadReport, error) {
+	parts, err := partsOf(task, o)
+	if err != nil {
+		return DownloadReport{}, err
+	}
+	if o.Sent.IsZero() {
+		o.Sent = sentAt(task)
+	}
+	d := c.NewDownload(o)
+	for _, p := range parts {
+		d.Add(ctx, p)
+		d.Print(ctx, p, nil)
+	}
+	return d.Wait(ctx), nil
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// Add fetches the results of a part that go to files, in the background.
+func (d *Download) Add(ctx context.Context, p Part) {
+	targets, err := d.options.Plan.Targets(p.Element, isDir)
+	if err = cmp.Or(p.fault, err); err != nil {
+		for _, rule := range d.options.Plan.Rules {
+			d.count(p, rule.Path, err)
+		}
+		return
+	}
+	d.slots <- struct{}{}
+	d.running.Go(func() {
+		defer func() { <-d.slots }()
+		for _, t := range slices.DeleteFunc(targets, fetch.Target.Printed) {
+			if err := d.fetch(ctx, p, t); isCode(err, core.CodeBusy) && d.options.Patience > 0 {
+				d.mu.Lock()
+				d.late = append(d.late, pending{p, t})
+				d.mu.Unlock()
+			} else {
+				d.count(p, t.Path, err)
+			}
+		}
+	})
+}
+
+// Print fetches the results of a part that are printed, and returns when they are. The part must
+// also be given to Add. Before, unless nil, is called before each.
+func (d *Download) Print(ctx context.Context, p Part, before func()) {
+	targets, _ := d.options.Plan.Targets(p.Element, isDir) // Add reports the error
+	for _, t := range targets {
+		if t.Printed() && p.fault == nil {
+			if before != nil {
+				before()
+			}
+			d.count(p, t.Path, d.fetchPatiently(ctx, p, t))
+		}
+	}
+}
+
+// Wait returns when all results have arrived or are given up.
+func (d *Download) Wait(ctx context.Context) DownloadReport {
+	d.running.Wait()
+	d.until = time.Time{}
+	for _, late := range d.late {
+		d.count(late.part, late.target.Path, d.fetchPatiently(ctx, late.part, late.target))
+	}
+	r := d.report
+	slices.SortStableFunc(r.Missing, func(a, b MissingResult) int { return cmp.Compare(a.Part.N, b.Part.N) })
+	slices.SortFunc(r.Partial, func(a, b Part) int { return cmp.Compare(a.N, b.N) })
+	r.Partial = slices.CompactFunc(r.Partial, func(a, b Part) bool { return a.N == b.N })
+	return r
+}
+
+func (d *Download) fetch(ctx context.Context, p Part, t fetch.Target) error {
+	if ctx.Err() != nil {
+		return ended(ctx)
+	}
+	result := fetch.Result{Task: p.ID, Partial: p.Status != api.Succeeded, HasInputs: p.HasInputs, Submitted: d.options.Sent, Started: p.Started}
+	return d.session.Fetch(ctx, result, t)
+}
+
+// fetchPatiently tries again while the member is down, unless a part of the result was printed.
+func (d *Download) fetchPatiently(ctx context.Context, p Part, t fetch.Target) error {
+	for {
+		err := d.fetch(ctx, p, t)
+		if !isCode(err, core.CodeBusy) || errors.As(err, new(*fetch.Incomplete)) {
+			return err
+		}
+		if d.until.IsZero() {
+			d.until = time.Now().Add(d.options.Patience)
+		}
+		if !time.Now().Before(d.until) {
+			return err
+		}
+		select {
+		case <-time.After(downloadPause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+func (d *Download) count(p Part, path string, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.report.Total++
+	reasons := []error{err}
+	incomplete, some := errors.AsType[*fetch.Incomplete](err)
+	if some {
+		reasons = incomplete.Faults
+	}
+	if (err == nil || some) && p.Status != api.Succeeded {
+		d.report.Partial = append(d.report.Partial, p)
+	}
+	if err == nil {
+		d.report.Fetched++
+		return
+	}
+	for _, reason := range reasons {
+		d.report.Missing = append(d.report.Missing, MissingResult{p, path, reason})
+	}
+}

@@ -1,0 +1,25 @@
+package main
+
+// fileBugs break what hb promises about users' files and members' disks.
+var fileBugs = []bug{
+	{mutant{"a fetch overwrites a later edit", []change{{
+		"core/fetch/arrival.go",
+		"localTouched: changed.After(r.Submitted),\n",
+		"localTouched: changed.IsZero(),\n",
+	}}}, "core/fetch.TestNoFileIsLostOrMislabelled"},
+	{mutant{"a fetch takes a partial result for a whole one", []change{{
+		"core/fetch/arrival.go",
+		"partial: r.Partial,\n",
+		"partial: false,\n",
+	}}}, "core/fetch.TestNoFileIsLostOrMislabelled"},
+	{mutant{"a replaced file loses its ACL", []change{{
+		"core/replace/inherit.go",
+		"		err = copyAttribute(f.File, old, accessACL)\n",
+		"		err = nil\n",
+	}}}, "core/replace.TestTheNewFileHasTheAttributesOfTheOld"},
+	{mutant{"two writers count on the same disk space", []change{{
+		"core/space/space.go",
+		"usage.Check(all)",
+		"usage.Check(need)",
+	}}}, "core/space.TestTwoWritersDoNotCountOnTheSameSpace"},
+}
