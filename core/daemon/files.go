@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log"
 	"maps"
 	"net"
@@ -113,7 +114,7 @@ func (f *files) others(ctx context.Context, id blobs.ID) (up []member, all, hold
 	reply, ok := <-f.ask(ctx, node.GetMembers{})
 	view, is := reply.Body.(node.MembersView)
 	if !ok || !is {
-		return nil, false, false, errors.New("the node is stopping")
+		return nil, false, false, core.Faultf(core.CodeBusy, "the node is stopping")
 	}
 	all = !view.Isolated
 	at, ids, self := map[core.NodeID]netip.AddrPort{}, []core.NodeID{}, core.NodeID(0)
@@ -208,9 +209,17 @@ func (f *files) share(ctx context.Context, id blobs.ID, all bool) (copies int, e
 			return 0, core.Faultf(core.CodeUnheard, "this member does not have the files %v: %v", id, err).WithHint("send them first")
 		}
 	}
-	if err := f.store.Last(id); err != nil {
-		return 0, err
+	synced := make(chan error, 1)
+	f.spawn(func() { synced <- f.store.Last(id) })
+	copies, err = f.spread(ctx, id, others, all)
+	if failed := <-synced; err == nil && failed != nil && !errors.Is(failed, fs.ErrNotExist) { // else spread has counted without it
+		return 0, failed
 	}
+	return copies, err
+}
+
+// spread sends a blob to other members, and returns when enough of them have it on disk.
+func (f *files) spread(ctx context.Context, id blobs.ID, others []member, all bool) (copies int, err error) {
 	if len(others) == 0 {
 		return 1, nil
 	}
