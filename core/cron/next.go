@@ -17,6 +17,15 @@ func (l Line) Next(after int64) (int64, bool) {
 	return t.UnixNano(), !t.IsZero()
 }
 
+// Upcoming returns the first time after now at which the line is due, if it was last due
+// at last. An interval keeps counting from last, whereas Next would start it anew.
+func (l Line) Upcoming(last, now int64) (int64, bool) {
+	if l.every > 0 && now > last {
+		now -= (now - last) % int64(l.every)
+	}
+	return l.Next(max(last, now))
+}
+
 // nextInRhythm lets the schedule see the hands of the clock as they go at the
 // moment, and begins anew behind every change of them.
 func (l Line) nextInRhythm(after time.Time) time.Time {

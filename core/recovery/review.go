@@ -74,7 +74,7 @@ func missed(sc *wire.Schedule, now time.Time) bool {
 	} else if sc.WithinNanos > 0 {
 		since = max(since, now.UnixNano()-sc.WithinNanos)
 	}
-	next, ever := line.Next(since)
+	next, ever := line.Upcoming(sc.LastNanos, since)
 	return ever && next <= now.UnixNano()
 }
 

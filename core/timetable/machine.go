@@ -222,6 +222,7 @@ func (m *Machine) line(sc *wire.Schedule) line {
 type dueTime struct {
 	schedule *wire.Schedule
 	line     cron.Line
+	since    int64 // the time from which an interval counts
 	at       int64 // Unix time, in nanoseconds
 	passed   int   // how many before it are not made good
 	any      bool
@@ -233,7 +234,7 @@ func (m *Machine) consider(now core.Instant, d dueTime) core.Instant {
 	sc := d.schedule
 	if !d.any {
 		delete(m.flying, sc.Name)
-		next, ever := d.line.Next(max(int64(now)+int64(m.clock), sc.LastNanos))
+		next, ever := d.line.Upcoming(d.since, int64(now)+int64(m.clock))
 		if !ever {
 			return core.Never
 		}
@@ -269,6 +270,7 @@ func (m *Machine) due(sc *wire.Schedule, l cron.Line, wall int64) dueTime {
 		// If it was the clock that rewound it that was wrong, the times up to here have run.
 		since = max(since, sc.RewoundNanos)
 	}
+	d.since = since
 	if sc.CatchUp == ledger.CatchUpAll {
 		if tooLate := wall - sc.WithinNanos - 1; sc.WithinNanos > 0 && tooLate > since {
 			if _, before, any := l.Last(since, tooLate, passedMost); any {
@@ -276,7 +278,7 @@ func (m *Machine) due(sc *wire.Schedule, l cron.Line, wall int64) dueTime {
 			}
 			since = tooLate
 		}
-		d.at, d.any = l.Next(since)
+		d.at, d.any = l.Upcoming(d.since, since)
 		d.any = d.any && d.at <= wall
 	} else {
 		d.at, d.passed, d.any = l.Last(since, wall, passedMost)

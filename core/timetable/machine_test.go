@@ -208,3 +208,46 @@ func TestEveryTimeIsFiredOnce(t *testing.T) {
 		}
 	})
 }
+
+// Whatever makes the leader look at its schedules between two times of an interval must
+// not postpone the second.
+func TestAnIntervalIsFiredOnTimeWhateverHappensMeanwhile(t *testing.T) {
+	for _, catchUp := range []string{ledger.CatchUpOnce, ledger.CatchUpAll, ledger.CatchUpSkip} {
+		c := newClerk(t)
+		c.set("@every 1h", catchUp)
+		c.pass(50 * time.Minute)
+		c.do(Changed{})
+		c.pass(10 * time.Minute)
+		c.want("60")
+		c.pass(30 * time.Minute)
+		c.do(Deposed{})
+		c.do(Led{})
+		c.pass(30 * time.Minute)
+		c.want("60 120")
+	}
+}
+
+func TestAnIntervalGoesOnInStepAfterATimeThatWasSkipped(t *testing.T) {
+	c := newClerk(t)
+	c.set("@every 1h", ledger.CatchUpSkip)
+	c.do(Deposed{})
+	c.pass(90 * time.Minute)
+	c.do(Led{})
+	c.pass(100 * time.Minute)
+	c.want("120 180")
+}
+
+func TestAnIntervalLongerThanTheTimeToCatchUpIsFired(t *testing.T) {
+	c := newClerk(t)
+	c.apply(&wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: &wire.Schedule{
+		Name: "x", Cron: "@every 1h", Overlap: ledger.OverlapAllow, CatchUp: ledger.CatchUpAll, WithinNanos: int64(10 * time.Minute),
+		Spec: &wire.Spec{Name: "x", Argv: []string{"x"}},
+	}}}})
+	c.pass(90 * time.Minute)
+	c.want("60")
+	c.do(Deposed{})
+	c.pass(95 * time.Minute)
+	c.do(Led{})
+	c.pass(time.Hour)
+	c.want("60 180 240")
+}
