@@ -276,7 +276,7 @@ func shownSchedule(sc *wire.Schedule, now time.Time) Schedule {
 	if err != nil || sc.Paused {
 		return out
 	}
-	at, ever := line.Next(max(now.UnixNano(), sc.LastNanos))
+	at, ever := line.Upcoming(sc.LastNanos, now.UnixNano())
 	for ; ever && len(out.Next) < nextTimes; at, ever = line.Next(at) {
 		out.Next = append(out.Next, time.Unix(0, at).UTC())
 	}

@@ -45,7 +45,7 @@ func scheduleMetrics(schedules []*wire.Schedule, now time.Time) []metric.Family 
 			if err != nil {
 				return 0, false
 			}
-			at, ever := line.Next(max(now.UnixNano(), sc.LastNanos))
+			at, ever := line.Upcoming(sc.LastNanos, now.UnixNano())
 			return float64(at) / float64(time.Second), ever
 		})
 	add("hb_schedule_overdue_timestamp_seconds", "Unix time from which the schedule is overdue unless it succeeds before.",

@@ -3,6 +3,9 @@ package control
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"hb/core/wire"
 )
 
 func TestNamesOfSchedulesArePlainWords(t *testing.T) {
@@ -12,6 +15,16 @@ func TestNamesOfSchedulesArePlainWords(t *testing.T) {
 	} {
 		if isScheduleName(name) != want {
 			t.Errorf("%q: %t", name, !want)
+		}
+	}
+}
+
+func TestTheNextTimeOfAnIntervalCountsFromItsLast(t *testing.T) {
+	last := time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)
+	sc := &wire.Schedule{Name: "x", Cron: "@every 1h", LastNanos: last.UnixNano(), Spec: &wire.Spec{}}
+	for passed, want := range map[time.Duration]time.Duration{0: time.Hour, 50 * time.Minute: time.Hour, 90 * time.Minute: 2 * time.Hour} {
+		if got := shownSchedule(sc, last.Add(passed)).Next[0].Sub(last); got != want {
+			t.Errorf("%v after the last time, the next is %v after it, want %v", passed, got, want)
 		}
 	}
 }
