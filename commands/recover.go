@@ -38,8 +38,12 @@ recent one and uses it. The logs of members that never voted count too. Without
 copies, run hb recover --dry-run on each machine and compare the numbers.
 
 hb recover refuses to run if you give it the directories of a majority of the
-voters (--force overrides this), or if a node runs on one of the directories. It
-changes nothing if the node is already the only voter.
+voters (--force overrides this), or if a node runs on one of the directories.
+
+It changes nothing if the node is already the only voter, as in a cluster of one
+or two machines. If such a voter's disk was put back to an earlier copy, run hb
+recover --force before you start it, so that fencing tokens keep rising and no
+task with --once runs twice.
 
 Tasks that have not ended in that log may have run. Those with --once end as
 unknown, unless their time is still to come, and schedules with --once skip the
@@ -74,7 +78,7 @@ Stop all other members first. Forgotten members stay out.`,
 			&cli.BoolFlag{Name: "rejoin", Usage: "move the old log aside, so that this node can join the recovered cluster"},
 			&cli.BoolFlag{Name: "new-authority", Usage: "create a new certificate authority: every other machine joins again with a token"},
 			pausedFlag(),
-			&cli.BoolFlag{Name: "force", Usage: "recover even if the directories of a majority of the voters are given"},
+			&cli.BoolFlag{Name: "force", Usage: "recover even an only voter, or if the directories of a majority of the voters are given"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
 		},
 		Action: plainWords(-1, runRecover),

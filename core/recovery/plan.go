@@ -95,7 +95,7 @@ func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, e
 		return nil, core.Faultf(core.CodeBadInput, "%s contains no log: there is nothing to recover", p.Own.Where).
 			WithHint("name the directories of other survivors")
 	}
-	if p.Own.alone() && p.From == p.Own && !force {
+	if p.onlyVoter() && !force {
 		p.Needless = fmt.Sprintf("%s is the only voter of epoch %v and needs no others: start it", p.Own.Name, p.Own.Epoch())
 		return p, nil
 	}
@@ -132,7 +132,8 @@ func (p *Plan) votersHere(holds func(s, furthest *Survivor) bool) (names []strin
 // time.
 func (p *Plan) Words(now time.Time) []string {
 	if p.Needless != "" {
-		return []string{"Nothing to do: " + p.Needless + "."}
+		return []string{"Nothing to do: " + p.Needless + ".",
+			"If its disk was put back to an earlier copy, run hb recover --force first: otherwise fencing tokens repeat, and tasks with --once may run again."}
 	}
 	words := []string{p.wordsWhen(), p.wordsWhat(), p.wordsMissing(now)}
 	words = append(words, p.Review().Words()...)
@@ -163,6 +164,10 @@ func (p *Plan) wordsWhen() string {
 	switch {
 	case p.Anew:
 		return "When: only while the nodes of all other members are stopped. They are members again once they have joined."
+	case p.onlyVoter():
+		return fmt.Sprintf("When: only if the disk of %s, the only voter, was put back to an earlier copy. Otherwise start it instead.", p.Own.Name)
+	case p.complete():
+		return fmt.Sprintf("When: a majority of the %d voters is here, and can elect a leader. Start them instead, and nothing is lost.", len(p.From.Voters))
 	case len(here) > len(p.From.Voters)/2:
 		return p.wordsWhenDoubtful(gone)
 	}
@@ -170,6 +175,9 @@ func (p *Plan) wordsWhen() string {
 		"start them instead, and nothing is lost. If they still run and are only cut off, this splits the cluster in two.",
 		len(p.From.Voters), strings.Join(gone, ", "))
 }
+
+// onlyVoter reports whether the node is the only voter already, and keeps its own log.
+func (p *Plan) onlyVoter() bool { return p.Own.alone() && p.From == p.Own }
 
 // wordsWhenDoubtful is about a majority that cannot elect a leader.
 func (p *Plan) wordsWhenDoubtful(gone []string) string {
@@ -196,6 +204,9 @@ func (p *Plan) wordsMissing(now time.Time) string {
 	written := "never"
 	if wall := p.From.Ledger.Wall(); wall != 0 {
 		written = fmt.Sprintf("%s, %s ago", time.Unix(0, wall).UTC().Format(time.RFC3339), age(now.Sub(time.Unix(0, wall))))
+	}
+	if p.onlyVoter() {
+		return fmt.Sprintf("What may be missing: whatever was acknowledged after entry %d (last written %s).", p.From.Index, written)
 	}
 	text := fmt.Sprintf("What may be missing: whatever the missing voters agreed on after entry %d (last written %s): tasks, results and notes "+
 		"that they have acknowledged since.", p.From.Index, written)

@@ -110,6 +110,24 @@ func TestARecoveryRunTwiceDoesNothingTheSecondTime(t *testing.T) {
 	}
 }
 
+func TestAnOnlyVoterWhoseDiskWasPutBackIsRecoveredByForce(t *testing.T) {
+	own := directory(t, 2, 5, 20, 17)
+	first := plan(t, own)
+	_, err := first.Carry(own.files(), luck())
+	must(t, err)
+	if words := strings.Join(plan(t, own).Words(time.Now()), "\n"); !strings.Contains(words, "hb recover --force") {
+		t.Errorf("without --force it says %q", words)
+	}
+	p, err := tryPlan(true, own)
+	must(t, err)
+	if p.Epoch.Number() != first.Epoch.Number()+1 || p.Index <= first.Index+1 || p.complete() {
+		t.Errorf("after epoch %v at %d: epoch %v at %d, complete: %v", first.Epoch, first.Index, p.Epoch, p.Index, p.complete())
+	}
+	if words := strings.Join(p.Words(time.Now()), "\n"); !strings.Contains(words, "put back") || strings.Contains(words, "damaged") || strings.Contains(words, "missing voters") {
+		t.Errorf("with --force it says %q", words)
+	}
+}
+
 func TestARecoveryThatACrashCutShortIsFinishedByAnother(t *testing.T) {
 	own := directory(t, 2, 5, 20, 17)
 	id := own.look().Identity
