@@ -60,6 +60,9 @@ func runStatus(c *call) error {
 	}}})
 }
 
+// lossShown is how long hb status names results that were deleted early or lost.
+const lossShown = 14 * 24 * time.Hour
+
 // statusPage is what is told of a node, and of the members where they are known.
 func statusPage(s *api.Status, members []api.Member) [][2]string {
 	leader := "none known"
@@ -126,6 +129,11 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 	}...)
 	if f := s.Files; f != nil && (f.Bytes > 0 || f.Arriving > 0) {
 		page = append(page, [2]string{"files", fmt.Sprintf("%s of tasks, %d on their way here", render.Size(f.Bytes), f.Arriving)})
+	}
+	for _, line := range [][2]string{{"kept", render.Kept(s.Kept)}, {"not kept", render.Missing(s.Kept, time.Now().Add(-lossShown))}} {
+		if line[1] != "" {
+			page = append(page, line)
+		}
 	}
 	if s.Unconfined != nil {
 		page = append(page, [2]string{"no cgroups", *s.Unconfined}, [2]string{"so", runnerd.Unconfined})

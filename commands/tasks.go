@@ -67,6 +67,7 @@ Examples:
     hb tasks cancel $id
     hb tasks cancel --by alice`},
 			definedCommand(),
+			deleteCommand(),
 			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: plainWords(1, runTaskRetry),
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "failed", Usage: "only the elements that did not succeed, and the members where it failed or that it did not reach"}},
 				Description: retryWords + `

@@ -115,6 +115,8 @@ type Status struct {
 	Paused bool `json:"paused"`
 	// Files is how much space the files of tasks take on this node's disk; null: none.
 	Files *Stored `json:"files"`
+	// Kept is what this node keeps of the tasks that have ended; null: it does not say.
+	Kept *Kept `json:"kept"`
 	// Links are the broken links between living members, as far as they have been used
 	// or lie between voters.
 	Links []BrokenLink `json:"broken_links"`

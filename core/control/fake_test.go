@@ -153,7 +153,7 @@ func example(r node.Request) []node.Reply {
 		})
 	case node.SubmitTask:
 		return last(node.Submitted{Task: q.Task, Index: 30, Node: 2, Name: "b"})
-	case node.GetTask, node.WaitTask, node.CancelTask:
+	case node.GetTask, node.DeleteTask, node.WaitTask, node.CancelTask:
 		return last(exampleTask())
 	case node.ListTasks:
 		queued := core.MintTaskID(noon/1_000_000, [10]byte{9})

@@ -25,7 +25,7 @@ func (s server) addItems(ctx context.Context, t *Task) {
 	defer cancel()
 	all, err := f.Items(limited, blob)
 	if err != nil {
-		why := "no member that is up has the lines; they are kept for a day after the end of the task, or less if the disks are full"
+		why := "no member that is up has the lines; they are kept until the task expires, by the members that had them"
 		if limited.Err() != nil {
 			why = fmt.Sprintf("no member has sent the lines within %v", itemsLimit)
 		}

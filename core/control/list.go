@@ -3,6 +3,7 @@ package control
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"time"
 
 	"hb/core"
@@ -12,12 +13,12 @@ import (
 // taskQuery reads the parameters of GET /v1/tasks.
 func (s server) taskQuery(r *http.Request) (q ledger.Query, err error) {
 	words := r.URL.Query()
-	q.Status, q.Name, q.By = words["status"], words.Get("name"), words.Get("by")
+	q.Status, q.Name, q.By, q.Schedule = words["status"], words.Get("name"), words.Get("by"), words.Get("schedule")
 	limit, _, err := count(r, "limit")
 	if err != nil {
 		return q, err
 	}
-	q.Limit = int(min(limit, ledger.MaxOpen+ledger.KeepRecords))
+	q.Limit = int(min(limit, 1<<30))
 	if q.Newest, err = yesNo(r, "newest"); err != nil {
 		return q, err
 	}
@@ -26,17 +27,29 @@ func (s server) taskQuery(r *http.Request) (q ledger.Query, err error) {
 			return q, err
 		}
 	}
-	if since := words.Get("since"); since != "" {
-		at, err := time.Parse(time.RFC3339Nano, since)
-		if err != nil {
-			return q, core.Faultf(core.CodeUsage, "since=%s is not a time like 2026-03-01T12:00:00Z", since)
-		}
-		q.Since = at.UnixNano()
+	if q.Since, err = timeIn(words, "since"); err != nil {
+		return q, err
+	}
+	if q.Until, err = timeIn(words, "until"); err != nil {
+		return q, err
 	}
 	if after := words.Get("after"); after != "" {
 		q.After, err = parseCursor(after)
 	}
 	return q, err
+}
+
+// timeIn returns the time in a parameter as Unix nanoseconds, or 0 if it is absent.
+func timeIn(words url.Values, name string) (int64, error) {
+	word := words.Get(name)
+	if word == "" {
+		return 0, nil
+	}
+	at, err := time.Parse(time.RFC3339Nano, word)
+	if err != nil {
+		return 0, core.Faultf(core.CodeUsage, "%s=%s is not a time like 2026-03-01T12:00:00Z", name, word)
+	}
+	return max(1, int64(at.Sub(time.Unix(0, 0)))), nil // Sub saturates, where UnixNano overflows
 }
 
 func parseCursor(word string) (c ledger.Cursor, err error) {

@@ -44,6 +44,7 @@ var access = map[string]struct {
 	"GET /v1/tasks/{id}/output":  {Read, ownersAlways}, // unless [socket] output names the caller
 	"GET /v1/tasks/{id}/ended":   {Read, ownersAlways}, // likewise
 	"POST /v1/tasks/{id}/cancel": {Submit, withOwnersOnly},
+	"POST /v1/tasks/{id}/delete": {Submit, ownersAlways},
 	"POST /v1/tasks/{id}/retry":  {Submit, withOwnersOnly},
 
 	"GET /v1/locks":          {Read, anybodys},
@@ -100,6 +101,9 @@ func alices(spec *wire.Spec, changed *int) Backend {
 		case node.SetValue:
 			*changed++
 			return last(node.ValuesView{})
+		case node.DeleteTask:
+			*changed++
+			return last(task)
 		case node.ChangeSchedule, node.EndLock:
 			*changed++
 			return last(nil)

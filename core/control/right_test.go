@@ -10,6 +10,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/node"
+	"hb/core/wire"
 )
 
 // Which right that is stands in the description of the API: what changes there, changes
@@ -17,7 +18,7 @@ import (
 func TestEveryRouteTakesItsRight(t *testing.T) {
 	for pattern, route := range (server{backend(example)}).routes() {
 		for _, caller := range []Right{Nothing, Read, Submit, Admin} {
-			if got := passes(pattern, &Caller{Right: caller, Output: true, Who: "user 1000"}); got != (caller >= route.right) {
+			if got := passes(pattern, &Caller{Right: caller, Output: true, Who: "user 1000", RunsAs: func(*wire.Spec) bool { return true }}); got != (caller >= route.right) {
 				t.Errorf("%s by whoever may %v: let through %v", pattern, caller, got)
 			}
 		}

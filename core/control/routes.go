@@ -36,6 +36,9 @@ func (s server) status(r *http.Request) (any, error) {
 		stored := f.Stored()
 		out.Files = &stored
 	}
+	if k, is := s.backend.(Keeper); is {
+		out.Kept = k.Kept(r.Context())
+	}
 	return out, nil
 }
 
@@ -70,6 +73,10 @@ func (s server) transfer(r *http.Request) (any, error) {
 // tasks lists tasks. It asks the node for a page at a time, as the client reads.
 func (s server) tasks(r *http.Request) (*longList, error) {
 	q, err := s.taskQuery(r)
+	newest := q.Newest
+	if err == nil {
+		q, err = s.fromNewest(r.Context(), q)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +94,9 @@ func (s server) tasks(r *http.Request) (*longList, error) {
 				}
 			}
 			if doc.Next, left = page.Next, left-q.Limit; page.Next == nil || left == 0 {
+				if newest {
+					doc.Next = nil
+				}
 				return
 			}
 			q.Limit = min(left, pageSize(r.Context()))
@@ -230,7 +240,7 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 	if err != nil {
 		return nil, err
 	}
-	out := taskOf(forCaller(r.Context(), t), s.namesIn(r.Context(), t), s.running(r.Context(), t))
+	out := taskOf(forCaller(r.Context(), s.withTails(r.Context(), t)), s.namesIn(r.Context(), t), s.running(r.Context(), t))
 	if t.Held {
 		out.Waiting = text(s.waitsFor(r.Context(), t))
 	} else if t.Status == ledger.Queued { // without a leader nobody knows why
@@ -239,11 +249,9 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 		}
 	}
 	if t.Elements > 0 && !t.Held {
-		v, err := one[node.TasksView](r.Context(), s, node.ListElements{Task: core.TaskID(t.Id)})
-		if err != nil {
+		if out.Elements, err = s.elements(r.Context(), t); err != nil {
 			return nil, err
 		}
-		out.Elements = elementsOf(v, s.namesIn(r.Context(), v.Tasks...), s.running(r.Context(), v.Tasks...))
 	}
 	return out, nil
 }

@@ -50,14 +50,25 @@ func wordOf(t *wire.Task, runs node.RunsView) string {
 	return ledger.Shown(t)
 }
 
+// mostAssigned is more tasks than the members of a cluster have at once.
+const mostAssigned = 10_000
+
+// tellsRunning reports whether a query tells tasks that run from those that are assigned.
+func tellsRunning(q ledger.Query) bool {
+	return slices.Contains(q.Status, ledger.Running) != slices.Contains(q.Status, ledger.Assigned)
+}
+
 // listTasks is the page of a query. Since the log does not tell those that run from
 // those that are assigned, it is asked for both, and the rest is left out here.
 func (s server) listTasks(ctx context.Context, q ledger.Query) (Tasks, error) {
 	want, limit := q.Status, q.Limit
-	telling := slices.Contains(want, ledger.Running) != slices.Contains(want, ledger.Assigned)
+	telling := tellsRunning(q)
 	if telling {
 		q.Status = append(slices.Clone(want), ledger.Running, ledger.Assigned)
-		if q.Newest {
+		switch {
+		case q.Newest && limit > 0 && slices.ContainsFunc(want, ledger.IsFinal):
+			q.Limit += mostAssigned // and not the whole history
+		case q.Newest:
 			q.Limit = 0
 		}
 	}

@@ -29,6 +29,7 @@ func (s server) routes() map[string]route {
 		"GET /v1/tasks/{id}/ended":   {Read, handler(s.ended)},
 		"POST /v1/tasks/{id}/cancel": {Submit, s.owned(taskInPath, "cancelled", s.cancel)},
 		"POST /v1/tasks/{id}/retry":  {Submit, s.owned(taskInPath, "retried", s.retry)},
+		"POST /v1/tasks/{id}/delete": {Submit, s.owned(taskInPath, "deleted", s.deleteTask)},
 		"POST /v1/explain":           {Read, handler(s.explain)},
 		"POST /v1/drain":             {Admin, handler(s.drain)},
 		"POST /v1/resume":            {Admin, handler(s.resume)},

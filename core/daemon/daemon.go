@@ -179,7 +179,9 @@ func (d *daemon) carry(f node.Effect) {
 	case node.SaveSnapshot:
 		d.saveSnapshot(f)
 	case node.Archive:
-		d.records.Add(ledger.Moved(f))
+		if d.records.Add(ledger.Moved(f)); len(f.Deleted) > 0 {
+			d.sweeper.soon()
+		}
 	case node.Recall:
 		d.group.Go(func() { d.queue.tell(f.Read(d.records)) })
 	case node.DecodeSnapshot:

@@ -87,7 +87,7 @@ func (d *daemon) Figures() []metric.Family {
 		metric.By("hb_files_bytes_total", "Bytes of the files of tasks, from and to other members.", "counter", "direction", []string{"in", "out"}, d.luggage.moved()),
 		metric.Gauge("go_goroutines", "Goroutines of the node.", float64(runtime.NumGoroutine())),
 	}
-	return slices.Concat(families, memoryFigures(), diskFigures(d.options.Config.Node.Data), processFigures())
+	return slices.Concat(families, d.keptFigures(), memoryFigures(), diskFigures(d.options.Config.Node.Data), processFigures())
 }
 
 // memoryFigures are what the node's memory is made of, as Prometheus' own client for Go has it.

@@ -42,6 +42,7 @@ type sweeper struct {
 	view    func() (node.RetentionView, error)
 	statfs  func(path string, st *unix.Statfs_t) error
 	log     func(warn bool, text string)
+	urge    chan struct{} // asks for a sweep of the output now
 	kept    atomic.Pointer[keptOutput]
 
 	mu      sync.Mutex // held during a sweep
@@ -61,7 +62,7 @@ type keptOutput struct {
 func (d *daemon) newSweeper(dataDir string, keep time.Duration) *sweeper {
 	s := &sweeper{
 		dataDir: dataDir, keep: keep, records: d.records, live: &d.tasks.live, statfs: unix.Statfs, log: d.logger.line,
-		view: func() (node.RetentionView, error) { return d.retention(d.ctx) }, output: runnerd.OutputOf(dataDir),
+		view: func() (node.RetentionView, error) { return d.retention(d.ctx) }, output: runnerd.OutputOf(dataDir), urge: make(chan struct{}, 1),
 	}
 	s.kept.Store(&keptOutput{})
 	return s
@@ -94,6 +95,10 @@ func (s *sweeper) run(quit <-chan struct{}) {
 	for pause := 2 * time.Second; ; pause = sweepEvery { // the first waits until the log is applied
 		select {
 		case <-time.After(pause):
+		case <-s.urge:
+			s.mu.Lock()
+			s.rested = time.Time{}
+			s.mu.Unlock()
 		case <-quit:
 			return
 		}
@@ -101,6 +106,14 @@ func (s *sweeper) run(quit <-chan struct{}) {
 			said = err.Error()
 			s.log(true, "this node cannot delete old results of tasks: "+said)
 		}
+	}
+}
+
+// soon asks for a sweep, and does not wait for it.
+func (s *sweeper) soon() {
+	select {
+	case s.urge <- struct{}{}:
+	default:
 	}
 }
 
@@ -215,8 +228,7 @@ func (s *sweeper) carryOut(v history.Verdict) (err error) {
 		dropped[o.Job()]++
 	}
 	s.tellDropped("outputs", dropped)
-	_, failed := s.records.NoteDropped(time.Now().UnixNano(), v.Early)
-	return cmp.Or(err, failed)
+	return cmp.Or(err, s.records.NoteDropped(time.Now().UnixNano(), v.Early))
 }
 
 // tellDropped warns of what has given way, counted by job.

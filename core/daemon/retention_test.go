@@ -68,7 +68,7 @@ func TestOutputGivesWayWhenInodesRunOutAndTheNodeSaysSo(t *testing.T) {
 	want(s.makeRoom(0, 2), 5) // it would not help
 	s.futile = time.Time{}
 	want(s.makeRoom(0, 1))
-	if dropped, err := s.records.NoteDropped(0, nil); err != nil || dropped.Outputs != 5 {
-		t.Errorf("dropped: %+v, %v", dropped, err)
+	if status := s.records.Status(); status.DroppedOutputs != 5 {
+		t.Errorf("the status is %+v", status)
 	}
 }

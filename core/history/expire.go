@@ -1,10 +1,12 @@
 package history
 
 import (
+	"cmp"
 	"encoding/binary"
 	"maps"
 	"slices"
 
+	"hb/core"
 	"hb/core/ledger"
 	"hb/core/wire"
 )
@@ -33,10 +35,31 @@ func (h *Tasks) Expire(now int64) error {
 		})
 		return failed == nil
 	})
+	return cmp.Or(err, failed, h.change(h.findOldest))
+}
+
+func (h *Tasks) findOldest() error {
+	h.summary.Since = 0
+	return h.each(nil, func(r head) (bool, error) {
+		h.summary.Since = r.submitted()
+		return false, nil
+	})
+}
+
+// delete removes the record of a task, and has its outputs expire.
+func (h *Tasks) delete(id core.TaskID) error {
+	r, err := h.headOf(id)
+	if r.value == nil {
+		return err
+	}
+	t, err := r.task()
 	if err != nil {
 		return err
 	}
-	return failed
+	if err := h.indexOutputs(t, owner{task: id, expires: 1, written: true}); err != nil {
+		return err
+	}
+	return h.remove(r)
 }
 
 // Shrink deletes records before their time if they take more than limit bytes: the oldest of the

@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"maps"
 	"slices"
 	"time"
@@ -20,8 +19,6 @@ const (
 	// grace is how long an output does not give way unless the disk is about to be full: its
 	// reader may not have got to it yet.
 	grace = time.Hour
-
-	droppedKey = "outputs" // in derived
 )
 
 // LastRuns is the set of the tasks that are among the last KeptRuns of a schedule.
@@ -77,7 +74,7 @@ func decodeOwner(b []byte) owner {
 }
 
 // indexOutputs notes whose the outputs of a task's attempts on this member are.
-func (h *Tasks) indexOutputs(t *wire.Task) error {
+func (h *Tasks) indexOutputs(t *wire.Task, by owner) error {
 	var value []byte
 	var b Batch
 	r := elementReader{db: h.db, of: t}
@@ -87,7 +84,7 @@ func (h *Tasks) indexOutputs(t *wire.Task) error {
 				continue
 			}
 			if value == nil {
-				value = ownerOf(t).encode()
+				value = by.encode()
 			}
 			b.Put(outputsBucket, binary.BigEndian.AppendUint64(nil, a.Fence), value)
 		}
@@ -250,30 +247,14 @@ func (s *Sweep) giveWay(v *Verdict, room int64, size func(Output) int64) {
 	})
 }
 
-// Dropped counts the outputs that have given way before their time.
-type Dropped struct {
-	Outputs, Bytes int64
-	Job            string // of the last one
-	At             int64  // when that was, in Unix nanoseconds
-}
-
-// NoteDropped adds outputs that were deleted early to those counted, and returns the total. Only
-// one goroutine may call it with any.
-func (h *Tasks) NoteDropped(now int64, early []Output) (d Dropped, err error) {
-	value, err := h.db.Get(derived, []byte(droppedKey))
-	if value != nil {
-		err = json.Unmarshal(value, &d)
+// NoteDropped counts outputs that were deleted early, at a Unix time in nanoseconds.
+func (h *Tasks) NoteDropped(now int64, early []Output) error {
+	if len(early) == 0 {
+		return nil
 	}
-	if err != nil || len(early) == 0 {
-		return d, err
-	}
-	for _, o := range early {
-		d = Dropped{d.Outputs + 1, d.Bytes + o.Bytes, o.Job(), now}
-	}
-	if value, err = json.Marshal(d); err == nil {
-		var b Batch
-		b.Put(derived, []byte(droppedKey), value)
-		h.db.Write(&b)
-	}
-	return d, err
+	return h.change(func() error {
+		s := &h.summary
+		s.DroppedOutputs, s.DroppedJob, s.DroppedAt = s.DroppedOutputs+int64(len(early)), early[len(early)-1].Job(), now
+		return h.write(&Batch{})
+	})
 }

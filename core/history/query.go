@@ -49,15 +49,19 @@ func (h *Tasks) whole(id core.TaskID) (*wire.Task, error) {
 	if err := h.Settle(); err != nil {
 		return nil, err
 	}
-	key, err := h.db.Get(idsBucket, id[:])
-	if key == nil {
+	r, err := h.headOf(id)
+	if r.value == nil {
 		return nil, err
 	}
-	value, err := h.db.Get(tasksBucket, key)
-	if value == nil {
-		return nil, err
+	return r.task()
+}
+
+// headOf returns the head of a task, without a value if there is none.
+func (h *Tasks) headOf(id core.TaskID) (r head, err error) {
+	if r.key, err = h.db.Get(idsBucket, id[:]); r.key != nil {
+		r.value, err = h.db.Get(tasksBucket, r.key)
 	}
-	return head{key, value}.task()
+	return r, err
 }
 
 // Never reports whether a task that is not here has certainly never left the ledger.
@@ -75,15 +79,6 @@ func (h *Tasks) Summary() (s Summary, err error) {
 	return s, err
 }
 
-// Since returns when the oldest task was submitted, in Unix nanoseconds, or 0.
-func (h *Tasks) Since() (nanos int64, err error) {
-	err = h.each(nil, func(r head) (bool, error) {
-		nanos = r.submitted()
-		return false, nil
-	})
-	return nanos, err
-}
-
 // Find collects the tasks of a query; see ledger.Query.Collect.
 func (h *Tasks) Find(q ledger.Query) ([]*wire.Task, error) {
 	if len(q.Status) > 0 && !slices.ContainsFunc(q.Status, ledger.IsFinal) {
@@ -95,7 +90,9 @@ func (h *Tasks) Find(q ledger.Query) ([]*wire.Task, error) {
 	after := keyOf(q.After)
 	scan, from := h.db.Scan, after
 	if q.Newest {
-		scan, from = h.db.ScanBack, nil
+		if scan, from = h.db.ScanBack, nil; q.Before != (ledger.Cursor{}) {
+			from = keyOf(q.Before)
+		}
 	}
 	var failed, malformed error
 	list := q.Collect(func(yield func(*wire.Task) bool) {

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -38,9 +39,10 @@ const (
 
 // Tasks has the records of the tasks that have left the ledger. It is safe for concurrent use.
 type Tasks struct {
-	db    *DB
-	self  atomic.Uint64 // the member's core.NodeID
-	added chan struct{}
+	db     *DB
+	self   atomic.Uint64 // the member's core.NodeID
+	added  chan struct{}
+	status atomic.Pointer[Status]
 
 	queueMu sync.Mutex
 	queue   []ledger.Moved // not in db yet
@@ -56,11 +58,13 @@ type Tasks struct {
 // Summary describes the stored records.
 type Summary struct {
 	Records, Bytes int64 // elements included
-	// Dropped counts the records that gave way before their time. DroppedJob is the job of the
-	// last of them, and DroppedAt when it did, in Unix nanoseconds.
-	Dropped    int64
-	DroppedJob string
-	DroppedAt  int64
+	// Since is when the first of them was submitted, in Unix nanoseconds, as of the last Expire.
+	Since int64
+	// Dropped and DroppedOutputs count the records and outputs that gave way before their time.
+	// DroppedJob is the job of the last of them, and DroppedAt when it did, in Unix nanoseconds.
+	Dropped, DroppedOutputs int64
+	DroppedJob              string
+	DroppedAt               int64
 	// LostUntil, if not 0, says that no member had some records of tasks from before that Unix
 	// time in nanoseconds.
 	LostUntil int64
@@ -69,6 +73,15 @@ type Summary struct {
 	// Have are the indexes whose moved records were stored.
 	Have spans
 }
+
+// Status is a Summary, and whether records are missing that another member may have.
+type Status struct {
+	Summary
+	Fetching bool
+}
+
+// Status returns the state after the last change. It never waits.
+func (h *Tasks) Status() Status { return *cmp.Or(h.status.Load(), &Status{}) }
 
 // NewTasks returns the records of tasks in a DB.
 func NewTasks(db *DB) *Tasks { return &Tasks{db: db, added: make(chan struct{}, 1)} }
@@ -105,6 +118,7 @@ func (h *Tasks) Sync() error {
 func (h *Tasks) change(do func() error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	defer func() { h.status.Store(&Status{h.summary, !h.summary.Have.contains(span{0, h.want})}) }()
 	if err := h.load(); err != nil {
 		return err
 	}
@@ -192,6 +206,11 @@ func (h *Tasks) store(m ledger.Moved) error {
 			return err
 		}
 	}
+	for _, id := range m.Deleted {
+		if err := h.delete(id); err != nil {
+			return err
+		}
+	}
 	h.summary.Have = h.summary.Have.with(span{m.After, m.Index})
 	return h.write(&Batch{})
 }
@@ -257,7 +276,7 @@ func (h *Tasks) index(r head, b *Batch) error {
 	if err != nil {
 		return err
 	}
-	if err := h.indexOutputs(t); err != nil {
+	if err := h.indexOutputs(t, ownerOf(t)); err != nil {
 		return err
 	}
 	b.Put(idsBucket, t.Id, r.key)
@@ -267,6 +286,7 @@ func (h *Tasks) index(r head, b *Batch) error {
 	}
 	h.summary.Records += 1 + int64(t.Elements)
 	h.summary.Bytes += r.size()
+	h.summary.Since = min(r.submitted(), cmp.Or(h.summary.Since, r.submitted()))
 	return h.write(b)
 }
 

@@ -122,6 +122,18 @@ func TestRecordAndOutputExpireTogether(t *testing.T) {
 	}
 }
 
+func TestADeletedTaskGoesWithItsOutput(t *testing.T) {
+	m := newMember(t)
+	old, other := m.run(batch(3), 1), m.run(job("other"), 1)
+	m.flood()
+	for id, outputs := range map[core.TaskID]int{old: 3, m.run(job("recent"), 1): 1} {
+		m.apply(&wire.Command{Body: &wire.Command_DeleteTask{DeleteTask: &wire.DeleteTask{Task: id[:]}}})
+		if v := m.sweep(math.MaxInt64, false); m.task(id) != nil || len(v.Expired) != outputs || !m.has(other) || m.records.Fetching() {
+			t.Errorf("%d of %d outputs go, and the record is %v", len(v.Expired), outputs, m.task(id))
+		}
+	}
+}
+
 func TestTheLargestJobGivesWayFirst(t *testing.T) {
 	m := newMember(t)
 	m.schedule("nightly")

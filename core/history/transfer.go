@@ -216,8 +216,8 @@ func (h *Tasks) importSummary(value []byte) error {
 			s.Have = s.Have.with(have)
 		}
 		s.Gone, s.LostUntil = max(s.Gone, theirs.Gone), max(s.LostUntil, theirs.LostUntil)
-		if theirs.DroppedAt > s.DroppedAt { // what they dropped is missing here, too
-			s.Dropped, s.DroppedJob, s.DroppedAt = max(s.Dropped, theirs.Dropped), theirs.DroppedJob, theirs.DroppedAt
+		if theirs.Dropped > s.Dropped { // what they dropped is missing here, too
+			s.Dropped, s.DroppedJob, s.DroppedAt = theirs.Dropped, theirs.DroppedJob, theirs.DroppedAt
 		}
 		return h.write(&Batch{})
 	})

@@ -72,6 +72,8 @@ func (s *State) apply(o *Outcome) {
 		s.release(o)
 	case *wire.Command_Expire:
 		s.expire(b.Expire)
+	case *wire.Command_DeleteTask:
+		s.deleteTask(o, b.DeleteTask)
 	case *wire.Command_Drain:
 		s.drain(o, b.Drain)
 	case *wire.Command_SetVoters:

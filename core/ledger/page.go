@@ -27,6 +27,8 @@ type Query struct {
 	After  Cursor
 	Limit  int
 	Newest bool
+	// Before, unless it is zero, is where the list ends.
+	Before Cursor
 	// Status, Name, Schedule and Nodes (one of them, of the last attempt) are what tasks must
 	// have; empty for anything. Held tasks are not Queued here.
 	Status   []string
@@ -53,6 +55,7 @@ func (q *Query) wants(status, name string) bool {
 func (q *Query) Matches(t *wire.Task) bool {
 	n := len(t.Attempts)
 	return t.N == 0 && q.wants(Shown(t), t.Spec.Name) && q.Covers(t.SubmittedNanos) &&
+		(q.Before == Cursor{} || CursorOf(t).compare(q.Before) < 0) &&
 		(q.Schedule == "" || q.Schedule == t.Schedule) &&
 		(q.By == "" || AskedBy(t.By, q.By) || t.Spec.GetBy() == q.By) &&
 		(len(q.Nodes) == 0 || n > 0 && slices.Contains(q.Nodes, core.NodeID(t.Attempts[n-1].Node)))

@@ -76,9 +76,10 @@ type archive struct {
 	keys   heldKeys
 
 	// These are no replicated state.
-	moved []Record // since TakeMoved
-	after uint64   // index, before those
-	told  bool     // TakeMoved has returned something
+	moved   []Record      // since TakeMoved
+	deleted []core.TaskID // likewise
+	after   uint64        // index, before those
+	told    bool          // TakeMoved has returned something
 }
 
 // Moved is the records that left the ledger at the indexes behind After, up to Index. A history
@@ -87,16 +88,17 @@ type Moved struct {
 	After, Index uint64
 	Millis       int64 // no task that has ever moved was minted later (Unix time)
 	Records      []Record
+	Deleted      []core.TaskID // tasks that expire now, of these or of earlier ones
 }
 
 // TakeMoved returns what has moved since the last call, and whether there is anything to tell.
 func (s *State) TakeMoved() (Moved, bool) {
 	a := &s.archive
-	if len(a.moved) == 0 && (a.told || a.index == 0) {
+	if len(a.moved)+len(a.deleted) == 0 && (a.told || a.index == 0) {
 		return Moved{}, false
 	}
-	m := Moved{a.after, a.index, a.millis, a.moved}
-	a.moved, a.after, a.told = nil, a.index, true
+	m := Moved{a.after, a.index, a.millis, a.moved, a.deleted}
+	a.moved, a.deleted, a.after, a.told = nil, nil, a.index, true
 	return m, true
 }
 
@@ -187,6 +189,43 @@ func (s *State) move(e *entry) {
 		a.keys.add(heldKey(p, until))
 	}
 	s.tasks.drop(e)
+}
+
+// deleteTask has the histories delete a task that has ended, whether it is there yet or here.
+func (s *State) deleteTask(o *Outcome, c *wire.DeleteTask) {
+	e := s.lookup(c.GetTask())
+	switch {
+	case !s.archives() || len(c.GetTask()) != len(core.TaskID{}):
+		o.Verdict = refuse(core.CodeBadInput, "task %x cannot be deleted", c.GetTask())
+	case e != nil:
+		if o.Verdict = Undeletable(e.record()); o.Verdict == nil {
+			s.move(e)
+		}
+	}
+	if o.Verdict == nil {
+		s.archive.index, s.archive.deleted = s.applied, append(s.archive.deleted, core.TaskID(c.Task))
+	}
+}
+
+// Undeletable says why a task cannot be deleted, or returns nil.
+func Undeletable(t *wire.Task) *wire.Verdict {
+	switch {
+	case t.N > 0:
+		return refuse(core.CodeNo, "%s is an element of a task: only the whole task can be deleted", Name(t))
+	case !IsFinal(t.Status):
+		return refuse(core.CodeNo, "task %s has not ended: it is %s", Name(t), Shown(t))
+	}
+	return nil
+}
+
+// EndedRecords returns how many records of ended tasks the ledger has, and the Unix time in
+// nanoseconds at which the first to end was submitted, or 0.
+func (s *State) EndedRecords() (records int, since int64) {
+	x := &s.tasks
+	if x.ended.len() > 0 {
+		since = x.ended.entries()[0].record().SubmittedNanos
+	}
+	return x.ended.len() + x.endedElements, since
 }
 
 // Minted returns the Unix time, in milliseconds, at which the ID of a task was minted, but no later

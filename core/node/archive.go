@@ -55,7 +55,11 @@ type (
 	}
 
 	// GetRetention is answered by a RetentionView of what this node has applied.
-	GetRetention struct{}
+	// Brief leaves out Records, Schedules and Members.
+	GetRetention struct{ Brief bool }
+
+	// DeleteTask is answered by the *wire.Task that has expired through it.
+	DeleteTask struct{ Task core.TaskID }
 
 	// RetentionView is what decides how long this node keeps what tasks have left.
 	RetentionView struct {
@@ -65,6 +69,9 @@ type (
 		Schedules []*wire.Schedule
 		Members   []*wire.Agreed
 		Keys      int
+		// Ended and Since are those of ledger.State.EndedRecords.
+		Ended int
+		Since int64
 		// Now is the cluster's Unix time in nanoseconds, or 0 while the clocks disagree.
 		Now int64
 	}
@@ -74,6 +81,7 @@ func (Archive) effect()       {}
 func (Recall) effect()        {}
 func (Recalled) event()       {}
 func (GetRetention) request() {}
+func (DeleteTask) request()   {}
 
 // Read looks the tasks up. It may be called anywhere.
 func (f Recall) Read(h History) Recalled {
@@ -282,11 +290,24 @@ func (n *Node) submitVouched(client uint64, q SubmitTask, refusal *core.Fault) {
 	})
 }
 
-func (n *Node) retentionView() RetentionView {
+func (n *Node) deleteTask(client uint64, t *wire.Task) {
+	if n.ledger.Features() < core.FeaturesHistory {
+		n.reply(client, unknownYet("how to delete a task"), true)
+		return
+	}
+	if f := ledger.Undeletable(t).Fault(); f != nil {
+		n.reply(client, f, true)
+		return
+	}
+	c := &wire.Command{Body: &wire.Command_DeleteTask{DeleteTask: &wire.DeleteTask{Task: t.Id}}}
+	n.proposeFor(client, c, func(answer) { n.reply(client, t, true) })
+}
+
+func (n *Node) retentionView(q GetRetention) RetentionView {
 	n.archive()
-	v := RetentionView{
-		Self: n.self.id, Applied: n.ledger.Applied(), Records: n.ledger.View(),
-		Schedules: n.ledger.Schedules(), Members: n.ledger.Members(), Keys: n.ledger.Keys(),
+	v := RetentionView{Self: n.self.id, Applied: n.ledger.Applied(), Keys: n.ledger.Keys()}
+	if v.Ended, v.Since = n.ledger.EndedRecords(); !q.Brief {
+		v.Records, v.Schedules, v.Members = n.ledger.View(), n.ledger.Schedules(), n.ledger.Members()
 	}
 	if !n.clocksDisputed() && !n.clockPending() {
 		v.Now = n.clusterWall()

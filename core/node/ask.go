@@ -95,7 +95,9 @@ func (n *Node) askedOfNode(ev Asked) {
 	case GetBlobs:
 		n.readFor(ev.ID, func() { n.reply(ev.ID, BlobsView{n.ledger.Blobs()}, true) })
 	case GetRetention:
-		n.reply(ev.ID, n.retentionView(), true)
+		n.reply(ev.ID, n.retentionView(q), true)
+	case DeleteTask:
+		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.deleteTask(ev.ID, t) })
 	case ListSchedules:
 		n.listSchedules(ev.ID, q)
 	case ChangeSchedule:

@@ -79,7 +79,7 @@ func engineRight(kind raftpb.MessageType) right {
 // put in the log. What the leader proposes itself comes from nobody else.
 func commandRight(from core.NodeID, c *wire.Command) right {
 	switch body := c.Body.(type) {
-	case *wire.Command_Submit, *wire.Command_Cancel, *wire.Command_Note, *wire.Command_Drain, *wire.Command_Unpause,
+	case *wire.Command_Submit, *wire.Command_Cancel, *wire.Command_DeleteTask, *wire.Command_Note, *wire.Command_Drain, *wire.Command_Unpause,
 		*wire.Command_SetVoters, *wire.Command_SetVote, *wire.Command_MoveLock,
 		*wire.Command_CreateToken, *wire.Command_RevokeToken, *wire.Command_Admit,
 		*wire.Command_RotateKey, *wire.Command_WrapKey,

@@ -81,6 +81,8 @@ func (n *Node) taskText(c *wire.Command) string {
 		return fmt.Sprintf("cancel %s by %s", taskText(b.Cancel.Task), b.Cancel.By)
 	case *wire.Command_Release:
 		return "let tasks begin whose time has come"
+	case *wire.Command_DeleteTask:
+		return "delete " + taskText(b.DeleteTask.Task)
 	case *wire.Command_Expire:
 		return fmt.Sprintf("expire %d records", len(b.Expire.Tasks))
 	}

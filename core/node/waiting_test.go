@@ -29,7 +29,7 @@ func requests(self core.NodeID) []Request {
 	schedule := &wire.Schedule{Name: "nightly", Cron: "0 3 * * *", Spec: spec}
 	return []Request{
 		GetMembers{Agreed: true}, GetStatus{}, GetFigures{}, GetLoad{}, GetBlobs{}, GetLeader{}, SubmitTask{Task: core.TaskID{2}, Spec: spec},
-		GetTask{Task: someTask}, WaitTask{Task: someTask}, ListElements{Task: someTask}, ListEnded{Task: someTask}, ListTasks{}, GetRetention{}, CancelTask{Task: someTask},
+		GetTask{Task: someTask}, WaitTask{Task: someTask}, ListElements{Task: someTask}, ListEnded{Task: someTask}, ListTasks{}, GetRetention{}, DeleteTask{Task: someTask}, CancelTask{Task: someTask},
 		RetryTask{Task: someTask, As: core.TaskID{3}}, AskRuns{Tasks: []core.TaskID{someTask}}, ExplainTask{Spec: spec},
 		ListSchedules{Name: "nightly"}, ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule}}}},
 		DrainNode{Node: self, On: true, Wait: true, KillAfter: -1}, FollowOutput{Task: someTask, Follow: true},

@@ -4359,6 +4359,7 @@ type Command struct {
 	//	*Command_Deed
 	//	*Command_Unpause
 	//	*Command_SetHealth
+	//	*Command_DeleteTask
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4760,6 +4761,15 @@ func (x *Command) GetSetHealth() *Health {
 	return nil
 }
 
+func (x *Command) GetDeleteTask() *DeleteTask {
+	if x != nil {
+		if x, ok := x.Body.(*Command_DeleteTask); ok {
+			return x.DeleteTask
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -4908,6 +4918,10 @@ type Command_SetHealth struct {
 	SetHealth *Health `protobuf:"bytes,700,opt,name=set_health,json=setHealth,proto3,oneof"`
 }
 
+type Command_DeleteTask struct {
+	DeleteTask *DeleteTask `protobuf:"bytes,950,opt,name=delete_task,json=deleteTask,proto3,oneof"`
+}
+
 func (*Command_MemberUp) isCommand_Body() {}
 
 func (*Command_MemberDown) isCommand_Body() {}
@@ -4979,6 +4993,8 @@ func (*Command_Deed) isCommand_Body() {}
 func (*Command_Unpause) isCommand_Body() {}
 
 func (*Command_SetHealth) isCommand_Body() {}
+
+func (*Command_DeleteTask) isCommand_Body() {}
 
 // Deed says what an administrator did that no other command tells: to the proposer itself, or
 // by way of it.
@@ -9152,6 +9168,51 @@ func (x *Expire) GetTasks() [][]byte {
 	return nil
 }
 
+// DeleteTask has a task that has ended expire now; since feature level 6.
+type DeleteTask struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteTask) Reset() {
+	*x = DeleteTask{}
+	mi := &file_hb_proto_msgTypes[103]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteTask) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteTask) ProtoMessage() {}
+
+func (x *DeleteTask) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[103]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
+func (*DeleteTask) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{103}
+}
+
+func (x *DeleteTask) GetTask() []byte {
+	if x != nil {
+		return x.Task
+	}
+	return nil
+}
+
 // Result is how an attempt ended.
 type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9178,7 +9239,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9190,7 +9251,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9203,7 +9264,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Result) GetExit() int32 {
@@ -9345,7 +9406,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9357,7 +9418,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9370,7 +9431,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -9500,7 +9561,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9512,7 +9573,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9525,7 +9586,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -9553,7 +9614,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9565,7 +9626,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9578,7 +9639,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -9609,7 +9670,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9621,7 +9682,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9634,7 +9695,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -9691,7 +9752,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9703,7 +9764,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9716,7 +9777,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -9828,7 +9889,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9840,7 +9901,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9853,7 +9914,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -10075,7 +10136,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10087,7 +10148,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10100,7 +10161,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -10167,7 +10228,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10179,7 +10240,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10192,7 +10253,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Lock) GetName() string {
@@ -10248,7 +10309,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10260,7 +10321,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10273,7 +10334,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -10308,7 +10369,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10320,7 +10381,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10333,7 +10394,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -10412,7 +10473,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10424,7 +10485,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10437,7 +10498,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -10488,7 +10549,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10500,7 +10561,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10513,7 +10574,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -10606,7 +10667,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10618,7 +10679,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10631,7 +10692,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -10699,7 +10760,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10711,7 +10772,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10724,7 +10785,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Task) GetId() []byte {
@@ -10936,7 +10997,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10948,7 +11009,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10961,7 +11022,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -11010,7 +11071,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11022,7 +11083,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11035,7 +11096,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -11127,7 +11188,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11139,7 +11200,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11152,7 +11213,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -11352,7 +11413,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11364,7 +11425,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11377,7 +11438,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -11508,7 +11569,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11520,7 +11581,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11533,7 +11594,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -11576,7 +11637,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11588,7 +11649,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11601,7 +11662,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -11640,7 +11701,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11652,7 +11713,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11665,7 +11726,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -11778,7 +11839,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11790,7 +11851,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11803,7 +11864,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -11840,7 +11901,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11852,7 +11913,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11865,7 +11926,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -11906,7 +11967,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11918,7 +11979,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11931,7 +11992,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -11959,7 +12020,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11971,7 +12032,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11984,7 +12045,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -12014,7 +12075,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12026,7 +12087,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12039,7 +12100,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -12091,7 +12152,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12103,7 +12164,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12116,7 +12177,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -12171,7 +12232,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12183,7 +12244,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12196,7 +12257,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -12580,7 +12641,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xe4\r\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\x98\x0e\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -12635,7 +12696,9 @@ const file_hb_proto_rawDesc = "" +
 	"\aunpause\x18\xa0\x06 \x01(\v2\v.hb.UnpauseH\x00R\aunpause\x12,\n" +
 	"\n" +
 	"set_health\x18\xbc\x05 \x01(\v2\n" +
-	".hb.HealthH\x00R\tsetHealthB\x06\n" +
+	".hb.HealthH\x00R\tsetHealth\x122\n" +
+	"\vdelete_task\x18\xb6\a \x01(\v2\x0e.hb.DeleteTaskH\x00R\n" +
+	"deleteTaskB\x06\n" +
 	"\x04bodyJ\x04\b)\x10-\"4\n" +
 	"\x04Deed\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
@@ -13002,7 +13065,10 @@ const file_hb_proto_rawDesc = "" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\"\x1e\n" +
 	"\x06Expire\x12\x14\n" +
-	"\x05tasks\x18\x01 \x03(\fR\x05tasks\"\x8e\x04\n" +
+	"\x05tasks\x18\x01 \x03(\fR\x05tasks\" \n" +
+	"\n" +
+	"DeleteTask\x12\x12\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\"\x8e\x04\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04exit\x18\x01 \x01(\x05R\x04exit\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\x05R\x06signal\x12\x1b\n" +
@@ -13306,7 +13372,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 134)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 135)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
@@ -13411,37 +13477,38 @@ var file_hb_proto_goTypes = []any{
 	(*Drain)(nil),           // 100: hb.Drain
 	(*Cancel)(nil),          // 101: hb.Cancel
 	(*Expire)(nil),          // 102: hb.Expire
-	(*Result)(nil),          // 103: hb.Result
-	(*Record)(nil),          // 104: hb.Record
-	(*Mark)(nil),            // 105: hb.Mark
-	(*Intent)(nil),          // 106: hb.Intent
-	(*Started)(nil),         // 107: hb.Started
-	(*Identity)(nil),        // 108: hb.Identity
-	(*Ledger)(nil),          // 109: hb.Ledger
-	(*HeldKey)(nil),         // 110: hb.HeldKey
-	(*Lock)(nil),            // 111: hb.Lock
-	(*Succession)(nil),      // 112: hb.Succession
-	(*LockSession)(nil),     // 113: hb.LockSession
-	(*Tombstone)(nil),       // 114: hb.Tombstone
-	(*Agreed)(nil),          // 115: hb.Agreed
-	(*TurnState)(nil),       // 116: hb.TurnState
-	(*Task)(nil),            // 117: hb.Task
-	(*Missing)(nil),         // 118: hb.Missing
-	(*Attempt)(nil),         // 119: hb.Attempt
-	(*ToRunner)(nil),        // 120: hb.ToRunner
-	(*FromRunner)(nil),      // 121: hb.FromRunner
-	(*RunnerHello)(nil),     // 122: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 123: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 124: hb.RunnerExec
-	(*RunnerUser)(nil),      // 125: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 126: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 127: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 128: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 129: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 130: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 131: hb.RunnerNote
-	nil,                     // 132: hb.Row.TagsEntry
-	nil,                     // 133: hb.Identity.TagsEntry
+	(*DeleteTask)(nil),      // 103: hb.DeleteTask
+	(*Result)(nil),          // 104: hb.Result
+	(*Record)(nil),          // 105: hb.Record
+	(*Mark)(nil),            // 106: hb.Mark
+	(*Intent)(nil),          // 107: hb.Intent
+	(*Started)(nil),         // 108: hb.Started
+	(*Identity)(nil),        // 109: hb.Identity
+	(*Ledger)(nil),          // 110: hb.Ledger
+	(*HeldKey)(nil),         // 111: hb.HeldKey
+	(*Lock)(nil),            // 112: hb.Lock
+	(*Succession)(nil),      // 113: hb.Succession
+	(*LockSession)(nil),     // 114: hb.LockSession
+	(*Tombstone)(nil),       // 115: hb.Tombstone
+	(*Agreed)(nil),          // 116: hb.Agreed
+	(*TurnState)(nil),       // 117: hb.TurnState
+	(*Task)(nil),            // 118: hb.Task
+	(*Missing)(nil),         // 119: hb.Missing
+	(*Attempt)(nil),         // 120: hb.Attempt
+	(*ToRunner)(nil),        // 121: hb.ToRunner
+	(*FromRunner)(nil),      // 122: hb.FromRunner
+	(*RunnerHello)(nil),     // 123: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 124: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 125: hb.RunnerExec
+	(*RunnerUser)(nil),      // 126: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 127: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 128: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 129: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 130: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 131: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 132: hb.RunnerNote
+	nil,                     // 133: hb.Row.TagsEntry
+	nil,                     // 134: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -13486,7 +13553,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	132, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	133, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 43: hb.Page.digest:type_name -> hb.Digest
 	48,  // 44: hb.Propose.command:type_name -> hb.Command
 	53,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -13500,7 +13567,7 @@ var file_hb_proto_depIdxs = []int32{
 	94,  // 53: hb.Grant.has:type_name -> hb.Share
 	90,  // 54: hb.Explain.spec:type_name -> hb.Spec
 	37,  // 55: hb.Explained.candidates:type_name -> hb.Candidate
-	103, // 56: hb.Done.result:type_name -> hb.Result
+	104, // 56: hb.Done.result:type_name -> hb.Result
 	53,  // 57: hb.Enrolled.refused:type_name -> hb.Verdict
 	48,  // 58: hb.Entry.commands:type_name -> hb.Command
 	54,  // 59: hb.Command.member_up:type_name -> hb.MemberUp
@@ -13539,79 +13606,80 @@ var file_hb_proto_depIdxs = []int32{
 	49,  // 92: hb.Command.deed:type_name -> hb.Deed
 	69,  // 93: hb.Command.unpause:type_name -> hb.Unpause
 	7,   // 94: hb.Command.set_health:type_name -> hb.Health
-	12,  // 95: hb.MemberUp.rows:type_name -> hb.Row
-	61,  // 96: hb.AcquireLock.service:type_name -> hb.LockService
-	71,  // 97: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	90,  // 98: hb.Schedule.spec:type_name -> hb.Spec
-	72,  // 99: hb.Schedule.ended:type_name -> hb.LastEnd
-	72,  // 100: hb.Schedule.runs:type_name -> hb.LastEnd
-	81,  // 101: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	81,  // 102: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	81,  // 103: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	88,  // 104: hb.Offer.tasks:type_name -> hb.Definition
-	87,  // 105: hb.Offer.unable:type_name -> hb.Unable
-	93,  // 106: hb.Offer.has:type_name -> hb.Amount
-	93,  // 107: hb.Definition.need:type_name -> hb.Amount
-	90,  // 108: hb.Submit.spec:type_name -> hb.Spec
-	96,  // 109: hb.Spec.files:type_name -> hb.Blob
-	96,  // 110: hb.Spec.input:type_name -> hb.Blob
-	95,  // 111: hb.Spec.place:type_name -> hb.Place
-	93,  // 112: hb.Spec.need:type_name -> hb.Amount
-	93,  // 113: hb.Spec.at_most:type_name -> hb.Amount
-	96,  // 114: hb.Spec.items:type_name -> hb.Blob
-	92,  // 115: hb.Spec.turns:type_name -> hb.Turns
-	91,  // 116: hb.Spec.fetch:type_name -> hb.FetchPlan
-	103, // 117: hb.Finish.result:type_name -> hb.Result
-	106, // 118: hb.Record.intent:type_name -> hb.Intent
-	107, // 119: hb.Record.started:type_name -> hb.Started
-	41,  // 120: hb.Record.ended:type_name -> hb.Done
-	105, // 121: hb.Record.mark:type_name -> hb.Mark
-	30,  // 122: hb.Intent.grant:type_name -> hb.Grant
-	133, // 123: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	115, // 124: hb.Ledger.members:type_name -> hb.Agreed
-	117, // 125: hb.Ledger.tasks:type_name -> hb.Task
-	114, // 126: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	71,  // 127: hb.Ledger.schedules:type_name -> hb.Schedule
-	83,  // 128: hb.Ledger.tokens:type_name -> hb.JoinToken
-	84,  // 129: hb.Ledger.credentials:type_name -> hb.Credential
-	82,  // 130: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	111, // 131: hb.Ledger.locks:type_name -> hb.Lock
-	51,  // 132: hb.Ledger.values:type_name -> hb.Value
-	50,  // 133: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 134: hb.Ledger.health:type_name -> hb.Health
-	110, // 135: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	113, // 136: hb.Lock.sessions:type_name -> hb.LockSession
-	112, // 137: hb.Lock.succession:type_name -> hb.Succession
-	63,  // 138: hb.Lock.move:type_name -> hb.MoveLock
-	61,  // 139: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 140: hb.Agreed.row:type_name -> hb.Row
-	86,  // 141: hb.Agreed.offer:type_name -> hb.Offer
-	116, // 142: hb.Agreed.turn_state:type_name -> hb.TurnState
-	90,  // 143: hb.Task.spec:type_name -> hb.Spec
-	119, // 144: hb.Task.attempts:type_name -> hb.Attempt
-	103, // 145: hb.Task.result:type_name -> hb.Result
-	118, // 146: hb.Task.missing:type_name -> hb.Missing
-	103, // 147: hb.Attempt.result:type_name -> hb.Result
-	94,  // 148: hb.Attempt.has:type_name -> hb.Share
-	122, // 149: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	123, // 150: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	124, // 151: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	127, // 152: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	128, // 153: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	129, // 154: hb.ToRunner.read:type_name -> hb.RunnerRead
-	122, // 155: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	107, // 156: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 157: hb.FromRunner.ended:type_name -> hb.Done
-	130, // 158: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	131, // 159: hb.FromRunner.note:type_name -> hb.RunnerNote
-	107, // 160: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	125, // 161: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	126, // 162: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	163, // [163:163] is the sub-list for method output_type
-	163, // [163:163] is the sub-list for method input_type
-	163, // [163:163] is the sub-list for extension type_name
-	163, // [163:163] is the sub-list for extension extendee
-	0,   // [0:163] is the sub-list for field type_name
+	103, // 95: hb.Command.delete_task:type_name -> hb.DeleteTask
+	12,  // 96: hb.MemberUp.rows:type_name -> hb.Row
+	61,  // 97: hb.AcquireLock.service:type_name -> hb.LockService
+	71,  // 98: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	90,  // 99: hb.Schedule.spec:type_name -> hb.Spec
+	72,  // 100: hb.Schedule.ended:type_name -> hb.LastEnd
+	72,  // 101: hb.Schedule.runs:type_name -> hb.LastEnd
+	81,  // 102: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	81,  // 103: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	81,  // 104: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	88,  // 105: hb.Offer.tasks:type_name -> hb.Definition
+	87,  // 106: hb.Offer.unable:type_name -> hb.Unable
+	93,  // 107: hb.Offer.has:type_name -> hb.Amount
+	93,  // 108: hb.Definition.need:type_name -> hb.Amount
+	90,  // 109: hb.Submit.spec:type_name -> hb.Spec
+	96,  // 110: hb.Spec.files:type_name -> hb.Blob
+	96,  // 111: hb.Spec.input:type_name -> hb.Blob
+	95,  // 112: hb.Spec.place:type_name -> hb.Place
+	93,  // 113: hb.Spec.need:type_name -> hb.Amount
+	93,  // 114: hb.Spec.at_most:type_name -> hb.Amount
+	96,  // 115: hb.Spec.items:type_name -> hb.Blob
+	92,  // 116: hb.Spec.turns:type_name -> hb.Turns
+	91,  // 117: hb.Spec.fetch:type_name -> hb.FetchPlan
+	104, // 118: hb.Finish.result:type_name -> hb.Result
+	107, // 119: hb.Record.intent:type_name -> hb.Intent
+	108, // 120: hb.Record.started:type_name -> hb.Started
+	41,  // 121: hb.Record.ended:type_name -> hb.Done
+	106, // 122: hb.Record.mark:type_name -> hb.Mark
+	30,  // 123: hb.Intent.grant:type_name -> hb.Grant
+	134, // 124: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	116, // 125: hb.Ledger.members:type_name -> hb.Agreed
+	118, // 126: hb.Ledger.tasks:type_name -> hb.Task
+	115, // 127: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	71,  // 128: hb.Ledger.schedules:type_name -> hb.Schedule
+	83,  // 129: hb.Ledger.tokens:type_name -> hb.JoinToken
+	84,  // 130: hb.Ledger.credentials:type_name -> hb.Credential
+	82,  // 131: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	112, // 132: hb.Ledger.locks:type_name -> hb.Lock
+	51,  // 133: hb.Ledger.values:type_name -> hb.Value
+	50,  // 134: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 135: hb.Ledger.health:type_name -> hb.Health
+	111, // 136: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	114, // 137: hb.Lock.sessions:type_name -> hb.LockSession
+	113, // 138: hb.Lock.succession:type_name -> hb.Succession
+	63,  // 139: hb.Lock.move:type_name -> hb.MoveLock
+	61,  // 140: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 141: hb.Agreed.row:type_name -> hb.Row
+	86,  // 142: hb.Agreed.offer:type_name -> hb.Offer
+	117, // 143: hb.Agreed.turn_state:type_name -> hb.TurnState
+	90,  // 144: hb.Task.spec:type_name -> hb.Spec
+	120, // 145: hb.Task.attempts:type_name -> hb.Attempt
+	104, // 146: hb.Task.result:type_name -> hb.Result
+	119, // 147: hb.Task.missing:type_name -> hb.Missing
+	104, // 148: hb.Attempt.result:type_name -> hb.Result
+	94,  // 149: hb.Attempt.has:type_name -> hb.Share
+	123, // 150: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	124, // 151: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	125, // 152: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	128, // 153: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	129, // 154: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	130, // 155: hb.ToRunner.read:type_name -> hb.RunnerRead
+	123, // 156: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	108, // 157: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 158: hb.FromRunner.ended:type_name -> hb.Done
+	131, // 159: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	132, // 160: hb.FromRunner.note:type_name -> hb.RunnerNote
+	108, // 161: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	126, // 162: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	127, // 163: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	164, // [164:164] is the sub-list for method output_type
+	164, // [164:164] is the sub-list for method input_type
+	164, // [164:164] is the sub-list for extension type_name
+	164, // [164:164] is the sub-list for extension extendee
+	0,   // [0:164] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -13693,8 +13761,9 @@ func file_hb_proto_init() {
 		(*Command_Deed)(nil),
 		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
+		(*Command_DeleteTask)(nil),
 	}
-	file_hb_proto_msgTypes[104].OneofWrappers = []any{
+	file_hb_proto_msgTypes[105].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -13703,7 +13772,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[120].OneofWrappers = []any{
+	file_hb_proto_msgTypes[121].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -13716,7 +13785,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[121].OneofWrappers = []any{
+	file_hb_proto_msgTypes[122].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -13731,7 +13800,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   134,
+			NumMessages:   135,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

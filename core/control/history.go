@@ -1,0 +1,114 @@
+package control
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/ledger"
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+// tailLimit is how long the answer about an element waits for the end of its output.
+const tailLimit = 2 * time.Second
+
+// Keeper is a Backend that knows what its node keeps of the tasks that have ended.
+type Keeper interface {
+	Kept(ctx context.Context) *api.Kept
+}
+
+// deleteTask has a task expire now, and answers with the record that it had.
+func (s server) deleteTask(r *http.Request) (any, error) {
+	id, err := pathTask(r)
+	if err != nil {
+		return nil, err
+	}
+	ctx := r.Context()
+	t, err := one[*wire.Task](ctx, s, node.GetTask{Task: id})
+	if err != nil {
+		return nil, err
+	}
+	if !callerOf(ctx).owns(t.GetSpec()) {
+		return nil, core.Faultf(core.CodeDenied, "only its submitter or an administrator may delete task %s", ledger.Name(t))
+	}
+	if t, err = one[*wire.Task](ctx, s, node.DeleteTask{Task: id}); err != nil {
+		return nil, err
+	}
+	return taskOf(forCaller(ctx, t), s.namesIn(ctx, t), nil), nil
+}
+
+// elements returns those of a task. It reads a page of records at a time: all would take a
+// hundred times the memory of the answer.
+func (s server) elements(ctx context.Context, t *wire.Task) ([]Element, error) {
+	all := make([]Element, 0, t.Elements)
+	for size := pageSize(ctx); ; {
+		v, err := one[node.TasksView](ctx, s, node.ListElements{Task: core.TaskID(t.Id), After: len(all), Limit: size})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, elementsOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...))...)
+		if len(v.Tasks) < size || len(all) >= int(t.Elements) {
+			return all, nil
+		}
+	}
+}
+
+// fromNewest turns a query for very many of the newest tasks into one that can be answered a page
+// at a time, by finding where it begins.
+func (s server) fromNewest(ctx context.Context, q ledger.Query) (ledger.Query, error) {
+	if !q.Newest || q.Limit > 0 && q.Limit <= pageSize(ctx) || tellsRunning(q) && q.Limit > 0 {
+		return q, nil
+	}
+	back := q
+	for left := q.Limit + 1; q.Limit > 0 && left > 0; left -= back.Limit { // to the one before the first
+		back.Limit = min(left, pageSize(ctx))
+		v, err := one[node.TasksView](ctx, s, node.ListTasks{Query: back})
+		if err != nil || len(v.Tasks) < back.Limit {
+			q.Newest = false
+			return q, err
+		}
+		back.Before = ledger.CursorOf(v.Tasks[0])
+	}
+	if q.Newest = false; q.Limit > 0 {
+		q.After = back.Before
+	}
+	return q, nil
+}
+
+// withTails returns an element's record with the whole tails of its output. The log has short
+// ones for a large array, so they are read from the member that ran it. If that fails, the record
+// stays as it is, and says that it is truncated.
+func (s server) withTails(ctx context.Context, t *wire.Task) *wire.Task {
+	r := t.GetResult()
+	if t.N == 0 || !r.GetTruncated() || max(len(r.StdoutTail), len(r.StderrTail)) >= ledger.KeepTail || len(t.Attempts) == 0 {
+		return t
+	}
+	ctx, cancel := context.WithTimeout(ctx, tailLimit)
+	defer cancel()
+	var tails [2][]byte
+	whole, gaps := false, false
+	for reply := range s.backend.Ask(ctx, node.FollowOutput{Task: core.TaskID(t.Id)}) {
+		if o, is := reply.Body.(node.Output); is && o.Attempt == t.Attempts[len(t.Attempts)-1].N && (o.Stream == 1 || o.Stream == 2) {
+			tail := append(tails[o.Stream-1], o.Data...)
+			tails[o.Stream-1], gaps = tail[max(0, len(tail)-ledger.KeepTail):], gaps || o.At > 0
+		}
+		if _, whole = reply.Body.(*wire.Task); reply.Last {
+			break
+		}
+	}
+	for i, short := range [][]byte{r.StdoutTail, r.StderrTail} {
+		whole = whole && slices.Equal(tails[i][max(0, len(tails[i])-len(short)):], short)
+	}
+	if !whole {
+		return t
+	}
+	t = proto.CloneOf(t)
+	t.Result.StdoutTail, t.Result.StderrTail, t.Result.Truncated = tails[0], tails[1], gaps || r.OutputLost != ""
+	return t
+}
