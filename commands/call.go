@@ -15,6 +15,7 @@ import (
 
 	"hb/commands/cmdline"
 	"hb/commands/console"
+	"hb/commands/follow"
 	"hb/commands/render"
 	"hb/commands/sshrelay"
 	"hb/core"
@@ -25,6 +26,9 @@ import (
 
 // answerTime is how long a client waits for what is answered at once.
 const answerTime = 10 * time.Second
+
+// noticeDelay is how long a command waits before it says what it waits for.
+const noticeDelay = time.Second
 
 // call is one run of one command.
 type call struct {
@@ -38,7 +42,6 @@ type call struct {
 	quiet bool
 	// stdout fails with a fault; stderr is for people.
 	stdout, stderr io.Writer
-	patience       *patience // with the node, while it tells the output of tasks; nil: without end
 }
 
 // action makes the library's form of a command's function. It takes at most
@@ -65,7 +68,7 @@ func action(max int, run func(*call) error) cli.ActionFunc {
 			if cmdline.TakesCommand(c.Command) {
 				own := cmdline.OwnArgs(c.Command, k.name())
 				line := append(strings.Fields(k.name()), k.words[:own]...)
-				return fault.WithHint("a command stands behind --: %s -- %s", render.CommandLine(line), asCommand(k.words[own:]))
+				return fault.WithHint("a command stands behind --: %s -- %s", render.CommandLine(line), follow.AsCommand(k.words[own:]))
 			}
 			return fault
 		}

@@ -8,8 +8,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/follow"
 	"hb/core/api"
 	"hb/core/bundle"
+	"hb/core/client"
 )
 
 func copyCommand() *cli.Command {
@@ -56,7 +58,7 @@ Examples:
 }
 
 func runCopy(c *call) error {
-	spec, cargo, err := copySpec(c)
+	job, err := copySpec(c)
 	if err != nil {
 		return err
 	}
@@ -64,45 +66,45 @@ func runCopy(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := cargo.load(c, cl, spec, true); err != nil {
+	if err := c.upload(cl, job, true); err != nil {
 		return err
 	}
-	id := api.MintTask().String()
-	spec.Task = &id
-	return runAndWait(c, cl, *spec, cargo)
+	job.Spec.Task = new(api.MintTask().String())
+	return c.runJob(cl, job, follow.Options{Fold: c.Bool("fold")})
 }
 
 // copySpec is the task that puts files into their places.
-func copySpec(c *call) (*api.Spec, *cargo, error) {
+func copySpec(c *call) (*client.Job, error) {
 	to := c.String("to")
 	switch {
 	case c.NArg() == 0:
-		return nil, nil, usage("no files to copy").WithHint("hb copy --to PATH FILE...")
+		return nil, usage("no files to copy").WithHint("hb copy --to PATH FILE...")
 	case to == "":
-		return nil, nil, usage("--to is missing: it says where the members store the files").WithHint("hb copy --to PATH FILE...")
+		return nil, usage("--to is missing: it says where the members store the files").WithHint("hb copy --to PATH FILE...")
 	case !filepath.IsAbs(to):
-		return nil, nil, usage("--to %s: must be an absolute path, like /etc/motd", to)
+		return nil, usage("--to %s: must be an absolute path, like /etc/motd", to)
 	}
 	mode := uint64(0)
 	if word := c.String("mode"); word != "" {
 		var err error
 		if mode, err = strconv.ParseUint(word, 8, 32); err != nil || mode == 0 || mode > 0o777 {
-			return nil, nil, usage("--mode %s: must be octal digits, like 600", word)
+			return nil, usage("--mode %s: must be octal digits, like 600", word)
 		}
 	}
-	cargo := &cargo{own: true}
+	job := &client.Job{}
 	for _, file := range c.Args().Slice() {
 		if info, err := os.Stat(file); err == nil && info.IsDir() { // before all that is in it is sent
-			return nil, nil, usage("%s is a directory, but hb copy copies only files", file).WithHint("name the files in it, like %s/*, or send the directory to a command with hb run --send", strings.TrimSuffix(file, "/"))
+			return nil, usage("%s is a directory, but hb copy copies only files", file).WithHint("name the files in it, like %s/*, or send the directory to a command with hb run --send", strings.TrimSuffix(file, "/"))
 		}
-		cargo.items = append(cargo.items, bundle.Item{Path: file, Name: filepath.Base(file)})
+		job.Send = append(job.Send, bundle.Item{Path: file, Name: filepath.Base(file)})
 	}
-	if len(cargo.items) > 1 && !strings.HasSuffix(to, "/") {
+	if len(job.Send) > 1 && !strings.HasSuffix(to, "/") {
 		to += "/" // it must be a directory
 	}
-	return &api.Spec{
+	job.Spec = api.Spec{
 		On: c.String("on"), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
 		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true,
 		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
-	}, cargo, nil
+	}
+	return job, nil
 }

@@ -8,31 +8,32 @@ import (
 	"strings"
 
 	"hb/core/bundle"
+	"hb/core/client"
 )
 
 // addDirectories sends the directories of what --fetch names, empty, where no file brings them
 // along: a command that writes out/x finds out there, as it does here.
-func (g *cargo) addDirectories(c *call) error {
-	if g.each != nil {
-		return g.addForLines(c)
+func addDirectories(job *client.Job, fetch []string) error {
+	if job.Lines != nil {
+		return addForLines(job, fetch)
 	}
 	var paths []string
-	for _, word := range c.StringSlice("fetch") {
+	for _, word := range fetch {
 		path, _, _ := strings.Cut(word, ":")
 		paths = append(paths, path)
 	}
-	g.items = append(g.items, missingDirectories(g.items, paths)...)
+	job.Send = append(job.Send, missingDirectories(job.Send, paths)...)
 	return nil
 }
 
 // addForLines does the same for each line. What all lines lack is sent once.
-func (g *cargo) addForLines(c *call) error {
-	if !c.IsSet("fetch") {
+func addForLines(job *client.Job, fetch []string) error {
+	if len(fetch) == 0 {
 		return nil
 	}
-	lacks, same := make([][]bundle.Item, len(g.each.lines)), true
+	lacks, same := make([][]bundle.Item, len(job.Lines)), true
 	for n := range lacks {
-		all, err := g.each.fetches(c, g.each.item(uint32(n+1)))
+		all, err := lineFetches(fetch, job.Line(uint32(n+1)))
 		if err != nil {
 			return err
 		}
@@ -40,9 +41,9 @@ func (g *cargo) addForLines(c *call) error {
 		for _, f := range all {
 			paths = append(paths, f.from)
 		}
-		brought := g.items
-		if g.each.files != nil {
-			brought = slices.Concat(g.items, g.each.files[n])
+		brought := job.Send
+		if job.LineFiles != nil {
+			brought = slices.Concat(job.Send, job.LineFiles[n])
 		}
 		lacks[n] = missingDirectories(brought, paths)
 		same = same && slices.Equal(lacks[n], lacks[0])
@@ -50,12 +51,12 @@ func (g *cargo) addForLines(c *call) error {
 	switch {
 	case len(lacks) == 0:
 	case same:
-		g.items = append(g.items, lacks[0]...)
-	case g.each.files == nil:
-		g.each.files = lacks
+		job.Send = append(job.Send, lacks[0]...)
+	case job.LineFiles == nil:
+		job.LineFiles = lacks
 	default:
 		for n := range lacks {
-			g.each.files[n] = append(g.each.files[n], lacks[n]...)
+			job.LineFiles[n] = append(job.LineFiles[n], lacks[n]...)
 		}
 	}
 	return nil

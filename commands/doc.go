@@ -14,6 +14,7 @@
 //	console     streams, progress bars, signals and exit codes
 //	render      tables, JSON, and numbers as text
 //	live        views that update themselves on a terminal
+//	follow      the output and exit codes of tasks
 //	chart       plots
 //	sshrelay    the transport of --via
 //

@@ -55,7 +55,7 @@ func runDrain(c *call) error {
 	}
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	long := time.AfterFunc(firstLook, func() {
+	long := time.AfterFunc(noticeDelay, func() {
 		if !c.Bool("no-wait") && !c.quiet && c.isTerminal() {
 			fmt.Fprintln(c.stderr, "hb: waiting for the tasks that run there; hb tasks --status running lists them")
 		}

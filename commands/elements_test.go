@@ -1,18 +1,12 @@
 package commands
 
 import (
-	"bytes"
-	"flag"
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
 	"hb/commands/render"
-	"hb/core/control"
 )
 
 func TestAgesAreSaidAsPeopleSayThem(t *testing.T) {
@@ -46,29 +40,5 @@ func TestOfALongOutputTheLastLinesAreShown(t *testing.T) {
 		if len(lines) != c.lines || lines[0] != c.first || lines[len(lines)-1] != c.last || more != c.more {
 			t.Errorf("%s: %d lines from %.20q to %.20q, more: %v", name, len(lines), lines[0], lines[len(lines)-1], more)
 		}
-	}
-}
-
-func TestALongLineIsNotCopiedWithEachPiece(t *testing.T) {
-	var out bytes.Buffer
-	o := &elements{c: &call{Context: cli.NewContext(nil, flag.NewFlagSet("", 0), nil), stdout: &out}}
-	e, piece := &element{label: "1"}, bytes.Repeat([]byte("x"), 32<<10)
-	const pieces = 1000
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	for range pieces {
-		if err := o.take(e, &control.Output{Stream: "stdout", Data: piece}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	runtime.ReadMemStats(&after)
-	if took := after.TotalAlloc - before.TotalAlloc; took > 20*pieces*uint64(len(piece)) {
-		t.Errorf("a line of %d MiB took %d MiB", pieces*len(piece)>>20, took>>20)
-	}
-	if err := o.take(e, &control.Output{Stream: "stdout", Data: []byte("\nrest")}); err != nil {
-		t.Fatal(err)
-	}
-	if out.Len() != len("1: \n")+pieces*len(piece) || string(e.rest[0]) != "rest" {
-		t.Errorf("%d bytes were printed, and %q is left", out.Len(), e.rest[0])
 	}
 }

@@ -2,55 +2,22 @@ package commands
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"hb/commands/render"
-	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/hostlist"
 )
 
-// blockPause is how long --block waits before it asks again.
-const blockPause = 500 * time.Millisecond
-
-// submitWhenTaken submits a task; with --block, again and again while the
-// cluster has no room for it.
-func submitWhenTaken(ctx context.Context, c *call, cl *client.Client, spec api.Spec) (*api.Submitted, error) {
-	for {
-		got, err := cl.Submit(ctx, spec)
-		var f *core.Fault
-		if !errors.As(err, &f) {
-			return got, err
-		}
-		if hint, is := strings.CutSuffix(f.Hint, " -- "+spec.Name); is { // to be pasted, it needs quotes
-			words := append([]string{spec.Name}, spec.Args...)
-			f.Hint = cmp.Or(forLocalFile(words), hint+" -- "+asCommand(words))
-		}
-		if !c.Bool("block") || f.Code != core.CodeBusy {
-			return got, err
-		}
-		timer := time.NewTimer(blockPause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return nil, err
-		}
-	}
-}
-
 // dryRun prints how the leader would place a task.
-func dryRun(c *call, cl *client.Client, spec api.Spec) error {
-	e, err := askExplanation(c, cl, spec)
+func dryRun(c *call, cl *client.Client, spec api.Spec, turns *api.Turns) error {
+	e, err := askExplanation(c, cl, spec, turns)
 	switch {
 	case err != nil:
 		return err
@@ -85,8 +52,8 @@ func everywhere(c *call, e *api.Explanation) string {
 }
 
 // explain says it on stderr.
-func explain(c *call, cl *client.Client, spec api.Spec) error {
-	e, err := askExplanation(c, cl, spec)
+func explain(c *call, cl *client.Client, spec api.Spec, turns *api.Turns) error {
+	e, err := askExplanation(c, cl, spec, turns)
 	if err != nil || c.quiet {
 		return err
 	}
@@ -101,14 +68,14 @@ func explain(c *call, cl *client.Client, spec api.Spec) error {
 	return err
 }
 
-func askExplanation(c *call, cl *client.Client, spec api.Spec) (*api.Explanation, error) {
+func askExplanation(c *call, cl *client.Client, spec api.Spec, turns *api.Turns) (*api.Explanation, error) {
 	ctx, cancel, err := c.answerContext()
 	if err != nil {
 		return nil, err
 	}
 	defer cancel()
-	if c.Bool("drain") {
-		return cl.ExplainTurns(ctx, turnsOf(c, spec))
+	if turns != nil {
+		return cl.ExplainTurns(ctx, *turns)
 	}
 	return cl.Explain(ctx, spec)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/console"
+	"hb/commands/follow"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -174,7 +175,7 @@ func fetchAfter(c *call, cl *client.Client, id string, end error) error {
 	case failed == nil:
 		return end
 	case end == nil:
-		return notOfTask(failed, true)
+		return follow.OwnFailure(failed)
 	}
 	console.Report(c.stderr, failed, c.quiet)
 	return end

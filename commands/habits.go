@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -20,11 +21,7 @@ import (
 // in another sense without a word.
 
 // warn prints a warning and a hint on stderr.
-func (c *call) warn(message, hint string) {
-	if !c.quiet {
-		fmt.Fprintf(c.stderr, "hb: %s\nhint: %s\n", render.Safe(message), render.Safe(hint))
-	}
-}
+func (c *call) warn(message, hint string) { c.console().Warn(message, hint) }
 
 // shellCode returns the index of the word that a shell runs as code, as in
 // sh -c CODE, or -1.
@@ -44,16 +41,12 @@ func shellCode(argv []string) int {
 
 // warnOfParallelHabits warns of words that mean something else to GNU parallel.
 // It is called before hb adds {} to a command that has no place for the line.
-func (c *call) warnOfParallelHabits(spec *api.Spec) {
-	words := slices.Concat(spec.Argv, spec.Args)
-	if c.IsSet("script") {
-		words = c.behind
-	}
+func warnOfParallelHabits(c *console.Console, words []string) {
 	// Not ${1}, and not a repetition in a regular expression, as in a{2} or [0-9]{3}.
 	foreign := regexp.MustCompile(`(?:^|[\s'"=/:])(\{(?:[0-9]+(?:\.|/|//|/\.)?|%|=.*=)\})`)
 	for _, word := range words {
 		if m := foreign.FindStringSubmatch(word); m != nil {
-			c.warn(m[1]+" stays as it is", "hb fills in only {}, {.}, {/}, {//}, {/.} and {#}")
+			c.Warn(m[1]+" stays as it is", "hb fills in only {}, {.}, {/}, {//}, {/.} and {#}")
 			break
 		}
 	}
@@ -61,16 +54,16 @@ func (c *call) warnOfParallelHabits(spec *api.Spec) {
 	switch {
 	case code < 0:
 	case items.Marked(strings.ReplaceAll(words[code], "{#}", "")):
-		c.warn("the shell reads each line as code: a space, a quote or a ; in a line changes the command", `pass the line as an argument: sh -c 'COMMAND "$1"' sh {}`)
+		c.Warn("the shell reads each line as code: a space, a quote or a ; in a line changes the command", `pass the line as an argument: sh -c 'COMMAND "$1"' sh {}`)
 	case code == len(words)-1 && !slices.ContainsFunc(words, items.Marked) && regexp.MustCompile(`\$\{?[1@*]`).MatchString(words[code]):
-		c.warn("the shell gets the line as $0, and $1 is empty", "give the shell a name first: sh -c 'COMMAND' sh {}")
+		c.Warn("the shell gets the line as $0, and $1 is empty", "give the shell a name first: sh -c 'COMMAND' sh {}")
 	}
 }
 
 // warnOfUnreadInput warns if data waits in a pipe on stdin that the task did not get.
-func (c *call) warnOfUnreadInput() {
+func (c *call) warnOfUnreadInput(o *taskOptions) {
 	in, ok := c.App.Reader.(*os.File)
-	if !ok || c.Bool("stdin") || c.String("each") == "-" || c.String("script") == "-" {
+	if !ok || o.Stdin || o.Each == "-" || o.Script == "-" {
 		return
 	}
 	if info, err := in.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
@@ -105,12 +98,13 @@ func (c *call) warnOfUnrunnableHook(cl *client.Client, command string) {
 }
 
 // printFilled prints on stderr the command that each line would run.
-func (c *call) printFilled(spec *api.Spec, each *eachLine) {
-	for n := range each.count() {
+func (c *call) printFilled(job *client.Job) {
+	spec := &job.Spec
+	for n := range job.Lines {
 		if c.quiet {
 			return
 		}
-		item, argv, args := each.item(uint32(n+1)), slices.Clone(spec.Argv), slices.Clone(spec.Args)
+		item, argv, args := job.Line(uint32(n+1)), slices.Clone(spec.Argv), slices.Clone(spec.Args)
 		for _, words := range [][]string{argv, args} {
 			for i := range words {
 				words[i] = item.Fill(words[i])

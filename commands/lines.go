@@ -3,11 +3,10 @@ package commands
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"os"
-	"unicode/utf8"
 
+	"hb/commands/console"
 	"hb/core"
 	"hb/core/items"
 	"hb/core/ledger"
@@ -94,9 +93,9 @@ func (l *lineCounter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// tellReturns says that some of the lines end as on Windows. Where all do, that is no part of
+// warnOfReturns says that some of the lines end as on Windows. Where all do, that is no part of
 // them; here it may be meant.
-func (c *call) tellReturns(lines [][]byte) {
+func warnOfReturns(c *console.Console, lines [][]byte) {
 	n := 0
 	for _, line := range lines {
 		if bytes.HasSuffix(line, []byte("\r")) {
@@ -104,14 +103,6 @@ func (c *call) tellReturns(lines [][]byte) {
 		}
 	}
 	if n > 0 {
-		fmt.Fprintf(c.stderr, "hb: %d of %d lines end with a carriage return, as on Windows, which the command gets, too\nhint: dos2unix removes them\n", n, len(lines))
+		c.Notef("hb: %d of %d lines end with a carriage return, as on Windows, which the command gets, too\nhint: dos2unix removes them", n, len(lines))
 	}
-}
-
-// shownLine is a line as people and JSON get it.
-func shownLine(line []byte) string {
-	if utf8.Valid(line) {
-		return string(line)
-	}
-	return string(bytes.ToValidUTF8(line, []byte("\uFFFD")))
 }

@@ -172,7 +172,7 @@ func (c *call) holdNote(n hold.Note) {
 func (c *call) lockPatience(name string) time.Duration {
 	switch {
 	case c.isTerminal() || runsUnder(name):
-		return firstLook
+		return noticeDelay
 	case name == "": // members that do not lead are meant to wait
 		return 0
 	}

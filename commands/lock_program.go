@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"hb/commands/follow"
 	"hb/core"
 	"hb/core/holdd"
 )
@@ -47,7 +48,7 @@ func executable(argv []string) (string, error) {
 	case errors.Is(err, fs.ErrPermission):
 		return "", core.Faultf(core.CodeNotExec, "%s: cannot be executed", argv[0])
 	}
-	return "", core.Faultf(core.CodeNotFound, "%s: no such command", argv[0]).WithHint("%s", forShell(argv))
+	return "", core.Faultf(core.CodeNotFound, "%s: no such command", argv[0]).WithHint("%s", follow.ShellHint(argv))
 }
 
 // lookPath finds a program as execvp(3) does, also for a caller who has no PATH.

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"math"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/console"
+	"hb/commands/follow"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -77,57 +77,17 @@ func printAllLogs(c *call) error {
 	cl.NoReconnect = c.Bool("no-reconnect")
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	if !c.Bool("follow") {
-		limit, err := c.answerLimit(answerTime)
-		if err != nil {
+	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: lastOf}
+	if !o.Follow {
+		if o.Timeout, err = c.answerLimit(answerTime); err != nil {
 			return err
 		}
-		var end context.CancelCauseFunc
-		ctx, end = context.WithCancelCause(c.Context.Context)
-		defer end(nil)
-		c.patience = newPatience(limit, func() { end(errNoAnswer) })
+		ctx = c.Context.Context
 	}
 	ctx = c.whileRead(ctx)
-	err = printLogs(ctx, c, cl, id)
-	switch {
-	case errors.Is(context.Cause(ctx), console.ErrUnread):
+	err = follow.Logs(ctx, c.console(), cl, id, o)
+	if errors.Is(context.Cause(ctx), console.ErrUnread) {
 		return console.ErrUnread
-	case errors.Is(context.Cause(ctx), errNoAnswer):
-		return core.Faultf(core.CodeTimeout, "no answer in time").WithHint("--timeout gives the node longer")
-	}
-	return err
-}
-
-// printLogs prints the output of a task, or of all its elements.
-func printLogs(ctx context.Context, c *call, cl *client.Client, id string) error {
-	follow, whole := c.Bool("follow"), false
-	ask, asked := cl.Task, func() {}
-	if follow { // the task goes on without a leader, too
-		ask, asked = cl.TakenTask, c.sayNoLeader(ctx, cl)
-	}
-	task, err := ask(ctx, id)
-	asked()
-	if err != nil {
-		if task, err = lastOf(ctx, cl, id, err); err != nil {
-			return err
-		}
-		id = task.ID
-	}
-	if follow {
-		defer c.sayWhyQueued(ctx, cl, id)()
-	}
-	if task.Items != nil {
-		whole, err = logLines(ctx, c, cl, task, follow)
-	} else if len(task.Elements) == 0 {
-		_, whole, err = (&outputReader{c: c, print: c.copyOutput}).run(ctx, cl, id, follow)
-	} else {
-		out := newElements(c, task)
-		out.pieces = true
-		out.read(ctx, cl, func(ctx context.Context, cl *client.Client, e *element) { out.output(ctx, cl, e, follow) })
-		whole, err = !out.short, out.failed
-	}
-	if err == nil && !whole {
-		return core.Faultf(core.CodeTaskLost, "some of the output of task %s is missing here", id)
 	}
 	return err
 }
@@ -146,31 +106,4 @@ func lastOf(ctx context.Context, cl *client.Client, name string, unheard error) 
 		return nil, core.Faultf(core.CodeUnheard, "the schedule %s has made no task yet", name)
 	}
 	return cl.Task(ctx, *schedule.Task)
-}
-
-// errNoAnswer ends what asks a node that does not answer.
-var errNoAnswer = errors.New("no answer in time")
-
-// patience is how long a node may say nothing, however long all that it says takes. The
-// time that the reader of the output takes does not count.
-type patience struct {
-	limit time.Duration
-	timer *time.Timer
-}
-
-// newPatience calls over when the node has said nothing for so long; 0: never.
-func newPatience(limit time.Duration, over func()) *patience {
-	if limit == 0 {
-		return nil
-	}
-	return &patience{limit, time.AfterFunc(limit, over)}
-}
-
-// rest stops the clock until the function that it gives is called.
-func (p *patience) rest() (goOn func()) {
-	if p == nil {
-		return func() {}
-	}
-	p.timer.Stop()
-	return func() { p.timer.Reset(p.limit) }
 }

@@ -20,13 +20,13 @@ func needFlags() []cli.Flag {
 }
 
 // readNeeds reads the flags, and says at once what makes no sense.
-func readNeeds(c *call, spec *api.Spec) error {
-	for _, list := range c.StringSlice("need") {
+func (o *taskOptions) readNeeds(spec *api.Spec) error {
+	for _, list := range o.Need {
 		for word := range strings.SplitSeq(list, ",") {
 			spec.Need = append(spec.Need, strings.TrimSpace(word))
 		}
 	}
-	for _, list := range c.StringSlice("at-most") {
+	for _, list := range o.AtMost {
 		spec.AtMost = append(spec.AtMost, keyLimits(list)...)
 	}
 	if _, err := wire.ParseAmounts(spec.Need); err != nil {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/console"
+	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/cron"
@@ -27,58 +29,32 @@ func orderFlags() []cli.Flag {
 	}
 }
 
-// readOrder reads what a task is to wait for.
-func readOrder(c *call, spec *api.Spec, now time.Time) (err error) {
-	if spec.After, err = taskList(c, "after"); err != nil {
-		return err
-	}
-	if spec.AfterEnded, err = taskList(c, "after-ended"); err != nil {
-		return err
-	}
-	spec.At, err = beginsAt(c, now)
-	return err
-}
-
-// taskList reads the IDs of one of the flags.
-func taskList(c *call, flag string) (ids []string, err error) {
-	ids = c.listed(flag)
-	if c.IsSet(flag) && len(ids) == 0 {
-		return nil, usage("--%s has no ID", flag).WithHint("leave the flag out, or name a task")
-	}
-	return ids, nil
-}
-
-// shownTime is how a time is printed back.
-const shownTime = "2006-01-02 15:04:05 MST"
-
 // beginsAt is when a task is to begin, as --at or --in say it; nil: at once. What a person
 // may have meant otherwise is printed back.
-func beginsAt(c *call, now time.Time) (*time.Time, error) {
-	at, note := now.Add(c.Duration("in")), ""
+func (o *taskOptions) beginsAt(c *console.Console, now time.Time) (*time.Time, error) {
+	at, note := now.Add(o.In), ""
 	switch {
-	case c.IsSet("at") && c.IsSet("in"):
+	case o.At != "" && o.given["in"]:
 		return nil, usage("--at and --in contradict each other")
-	case c.IsSet("at"):
+	case o.At != "":
 		var err error
-		if at, note, err = parseTime(c.String("at"), now); err != nil {
+		if at, note, err = parseTime(o.At, now); err != nil {
 			return nil, err
 		}
-	case !c.IsSet("in"):
+	case !o.given["in"]:
 		return nil, nil
 	}
 	if at.Year() >= 2200 {
-		return nil, usage("%s is too far in the future", at.Format(shownTime))
+		return nil, usage("%s is too far in the future", at.Format(render.TimeLayout))
 	}
-	if !c.quiet {
-		fmt.Fprintf(c.stderr, "hb: the task starts at %s%s\n", at.Format(shownTime), note)
-	}
+	c.Notef("hb: the task starts at %s%s", at.Format(render.TimeLayout), note)
 	return &at, nil
 }
 
 // tellFirst says when the task begins that a --key has named before.
 func (c *call) tellFirst(ctx context.Context, cl *client.Client, id string) {
 	if first, err := cl.Task(ctx, id); err == nil && first.At != nil && !c.quiet {
-		fmt.Fprintf(c.stderr, "hb: this is task %s, which had the same --key and starts at %s\n", id, first.At.Local().Format(shownTime))
+		fmt.Fprintf(c.stderr, "hb: this is task %s, which had the same --key and starts at %s\n", id, first.At.Local().Format(render.TimeLayout))
 	}
 }
 
@@ -176,39 +152,4 @@ func (c *call) placeOf(t *api.TaskRow) string {
 		return "after " + slices.Concat(t.After, t.AfterEnded)[0]
 	}
 	return fmt.Sprintf("after %d tasks", before)
-}
-
-// clockTimes writes the times in what a task waits for, which the cluster has in UTC, as the
-// clocks in a zone show them.
-func clockTimes(text string, zone *time.Location) string {
-	return regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`).ReplaceAllStringFunc(text, func(word string) string {
-		at, err := time.Parse(time.RFC3339, word)
-		if err != nil {
-			return word
-		}
-		return at.In(zone).Format(shownTime)
-	})
-}
-
-// whyCancelled is the reason behind a task that was cancelled because of another.
-func whyCancelled(t *api.Task) string {
-	if why := orEmpty(t.Reason); !strings.HasPrefix(why, "cancelled") && why != "" {
-		return ": " + why
-	}
-	return ""
-}
-
-// onceBegun gives a task when it is held no more: only then it has its elements.
-func onceBegun(ctx context.Context, cl *client.Client, id string) (*api.Task, error) {
-	for pause := firstLook / 4; ; pause = min(2*pause, mostPause) {
-		task, err := cl.TakenTask(ctx, id)
-		if err != nil || task.Status != api.Held {
-			return task, err
-		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(pause):
-		}
-	}
 }

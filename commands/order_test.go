@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hb/commands/render"
 )
 
 func TestWhenATaskIsToBegin(t *testing.T) {
@@ -59,7 +61,7 @@ func TestWhatATaskWaitsForIsToldByTheLocalClock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := clockTimes("for the end of task x (held); until 2026-12-24T21:00:00Z", berlin)
+	got := render.LocalTimes("for the end of task x (held); until 2026-12-24T21:00:00Z", berlin)
 	if want := "for the end of task x (held); until 2026-12-24 22:00:00 CET"; got != want {
 		t.Errorf("%q, not %q", got, want)
 	}

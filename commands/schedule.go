@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/follow"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -157,17 +158,17 @@ hb refuses another one (exit code 65) unless you give --replace.`,
 }
 
 func runScheduleAdd(c *call) error {
-	want, cargo, err := wantedSchedule(c)
+	made, err := wantedSchedule(c)
 	if err != nil {
 		return err
 	}
-	defer cargo.close()
+	want := made.NewSchedule
 	cl, err := c.client()
 	if err != nil {
 		return err
 	}
 	c.warnOfUnrunnableHook(cl, want.Spec.OnFailure)
-	if err := cargo.load(c, cl, &want.Spec, false); err != nil {
+	if err := made.upload(c, cl); err != nil {
 		return err
 	}
 	change := c.previewReplacement(cl, want)
@@ -203,7 +204,7 @@ func inFront(want *api.NewSchedule, c *call) error {
 		name, command = want.Cron, c.behind
 	}
 	return usage("a schedule has a name, which stands before its cron line").
-		WithHint("%s -- %s", render.CommandLine([]string{"hb", "schedule", "add", name, want.Name}), asCommand(command))
+		WithHint("%s -- %s", render.CommandLine([]string{"hb", "schedule", "add", name, want.Name}), follow.AsCommand(command))
 }
 
 // unquoted refuses a cron line whose fields are words of their own; a shell may have put
@@ -231,7 +232,7 @@ func scheduleHint(want *api.NewSchedule, command []string) string {
 	if want.Event != "" {
 		when = []string{want.Name, "--event", want.Event}
 	}
-	return fmt.Sprintf("a command stands behind --: hb schedule add %s -- %s", render.CommandLine(when), asCommand(command))
+	return fmt.Sprintf("a command stands behind --: hb schedule add %s -- %s", render.CommandLine(when), follow.AsCommand(command))
 }
 
 // ofSchedule makes an action of what is done with the schedule that is named.

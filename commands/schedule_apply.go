@@ -168,8 +168,7 @@ func (f *scheduleFile) compareOne(c *call, cl *client.Client, name string) (*api
 	if err != nil {
 		return nil, nil, err
 	}
-	defer made.cargo.close()
-	if err := made.cargo.load(c, cl, &made.Spec, false); err != nil {
+	if err := made.upload(c, cl); err != nil {
 		return nil, nil, err
 	}
 	change, err := asked(c, func(ctx context.Context) (*api.ScheduleChange, error) {

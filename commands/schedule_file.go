@@ -2,7 +2,6 @@ package commands
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,8 +15,8 @@ import (
 
 	"hb/commands/cmdline"
 	"hb/commands/console"
+	"hb/commands/follow"
 	"hb/core"
-	"hb/core/api"
 	"hb/core/config"
 	"hb/core/items"
 	"hb/core/textfile"
@@ -36,18 +35,13 @@ type scheduleFile struct {
 	group     string
 	schedules map[string]any
 	line      func(path string) int
-}
-
-// defined is a schedule of a file, and what its tasks bring along.
-type defined struct {
-	*api.NewSchedule
-	cargo *cargo
+	console   *console.Console // for warnings
 }
 
 // readScheduleFile reads a file as people save it, or the standard input for "-". All that
 // is no TOML is told.
 func readScheduleFile(c *call, name string) (*scheduleFile, error) {
-	f := &scheduleFile{name: name, dir: filepath.Dir(name)}
+	f := &scheduleFile{name: name, dir: filepath.Dir(name), console: c.console()}
 	var data []byte
 	var err error
 	if name == "-" {
@@ -107,14 +101,14 @@ func (c *call) tellAll(faults []error) error {
 	return faults[last]
 }
 
-// define reads one schedule. Its cargo is the caller's to close.
+// define reads one schedule.
 func (f *scheduleFile) define(name string) (*defined, error) {
 	path := "schedules." + name
 	keys, is := f.schedules[name].(map[string]any)
 	if !is {
 		return nil, f.fault(path, fmt.Sprintf("is outside any schedule: each needs a heading, like [schedules.%s]", name))
 	}
-	l := &scheduleLine{file: f, name: name, keys: map[string]any{}}
+	l := &scheduleEntry{file: f, name: name, keys: map[string]any{}}
 	for key, value := range keys {
 		l.keys[strings.ReplaceAll(key, "_", "-")] = value // as hb.toml has them
 	}
@@ -134,45 +128,36 @@ func (f *scheduleFile) define(name string) (*defined, error) {
 	return made, nil
 }
 
-// scheduleLine makes a command line of the keys of a schedule.
-type scheduleLine struct {
+// scheduleEntry fills the options of a schedule from its keys in a file.
+type scheduleEntry struct {
 	file *scheduleFile
 	name string
 	keys map[string]any
-	at   string // the key that is looked at, by its path
-
-	flags  []string
-	words  []string // in front of "--"
-	behind []string
-	called string // what lists call its tasks
-	stdin  string
+	at   string // the path of the key that is wrong
+	o    *scheduleOptions
 }
 
-// read has hb schedule add read the line.
-func (l *scheduleLine) read() (*defined, error) {
-	app := appWith("", func(command string) bool { return command == "schedule" })
-	commands := app.Commands[0].Subcommands
-	add := commands[slices.IndexFunc(commands, func(c *cli.Command) bool { return c.Name == "add" })]
-	if err := l.split(add.Flags); err != nil {
+// read returns the schedule.
+func (l *scheduleEntry) read() (*defined, error) {
+	l.o = newScheduleOptions(strings.NewReader(""))
+	l.o.want.Name = l.name
+	if err := l.fill(scheduleAddCommand().Flags); err != nil {
 		return nil, err
 	}
-	made := &defined{}
-	add.Action = action(-1, func(c *call) (err error) {
-		made.NewSchedule, made.cargo, err = wantedSchedule(c)
-		return err
-	})
-	app.Reader = strings.NewReader(l.stdin)
-	line := slices.Concat([]string{"hb", "schedule", "add"}, l.flags, []string{"--", l.name}, l.words, []string{"--"}, l.behind)
-	if err := app.RunContext(context.Background(), line); err != nil {
+	label := l.o.Label
+	l.o.Label = "" // unlike --name, the key is also allowed for a defined task
+	made, err := l.o.define(l.file.console)
+	if err != nil {
 		return nil, err
 	}
-	made.Spec.Name = cmp.Or(l.called, made.Spec.Name)
-	made.cargo.asInGit()
+	made.job.Checkout = true // so that the same files in any checkout are the same schedule
+	made.job.Spec.Name = cmp.Or(label, made.Spec.Name)
+	made.Spec = made.job.Spec
 	return made, nil
 }
 
-// split tells the keys that are words of the line from its flags.
-func (l *scheduleLine) split(flags []cli.Flag) error {
+// fill stores all keys in the options.
+func (l *scheduleEntry) fill(flags []cli.Flag) error {
 	var err error
 	take := func(key string) string {
 		value, there := l.keys[key]
@@ -183,21 +168,17 @@ func (l *scheduleLine) split(flags []cli.Flag) error {
 		}
 		return text
 	}
-	if cron := take("cron"); cron != "" {
-		l.words = append(l.words, cron)
-	} else if l.keys["event"] == nil && err == nil {
+	if l.o.want.Cron = take("cron"); l.o.want.Cron != "" && l.keys["event"] != nil {
+		return usage("it has cron and event; only one of them is possible")
+	} else if l.o.want.Cron == "" && l.keys["event"] == nil && err == nil {
 		return usage("it needs a time: cron = \"30 2 * * *\", or event = \"agreed-down\"")
 	}
-	task := take("task")
-	if task != "" {
-		l.words = append(l.words, task)
-	}
-	l.called = take("name")
+	l.o.Defined = take("task")
+	l.o.Label = take("name")
 	if _, there := l.keys["stdin"]; there {
-		l.stdin = take("stdin")
-		l.flags = append(l.flags, "--stdin")
+		l.o.Stdin, l.o.stdin = true, strings.NewReader(take("stdin"))
 	}
-	if err := cmp.Or(err, l.command(task != "")); err != nil {
+	if err := cmp.Or(err, l.command(l.o.Defined != "")); err != nil {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.keys)) {
@@ -208,14 +189,14 @@ func (l *scheduleLine) split(flags []cli.Flag) error {
 	return nil
 }
 
-func (l *scheduleLine) fault(key, format string, args ...any) error {
+func (l *scheduleEntry) fault(key, format string, args ...any) error {
 	l.at = "schedules." + l.name + "." + key
 	return usage(format, args...)
 }
 
 // command finds what is run: a program and its arguments, a line for a shell, or a task or
 // a script with arguments.
-func (l *scheduleLine) command(named bool) error {
+func (l *scheduleEntry) command(named bool) error {
 	command, args := l.keys["command"], l.keys["args"]
 	delete(l.keys, "command")
 	delete(l.keys, "args")
@@ -232,14 +213,14 @@ func (l *scheduleLine) command(named bool) error {
 		return l.fault("args", "the command has its arguments itself")
 	}
 	if line, is := command.(string); is {
-		if l.behind = []string{"/bin/sh", "-c", line, l.name}; line == "" {
+		if l.o.Command = []string{"/bin/sh", "-c", line, l.name}; line == "" {
 			return l.fault("command", "is empty")
 		}
 		if l.keys["each"] != nil {
 			code, marks := items.ShellArguments(line)
-			l.behind = append([]string{"/bin/sh", "-c", code, l.name}, marks...)
+			l.o.Command = append([]string{"/bin/sh", "-c", code, l.name}, marks...)
 		}
-		l.called = cmp.Or(l.called, l.name)
+		l.o.Label = cmp.Or(l.o.Label, l.name)
 		return nil
 	}
 	key, words := "command", command
@@ -252,12 +233,12 @@ func (l *scheduleLine) command(named bool) error {
 	if !ok || key == "command" && len(list) == 0 {
 		return l.fault(key, `must be a list of words, like ["/usr/local/bin/backup", "--all"]`)
 	}
-	l.behind = list
+	l.o.Command = list
 	return nil
 }
 
-// flag makes a flag of a key.
-func (l *scheduleLine) flag(flags []cli.Flag, key string, value any) error {
+// flag stores a key that is a flag of hb schedule add.
+func (l *scheduleEntry) flag(flags []cli.Flag, key string, value any) error {
 	var names []string
 	var f cli.Flag
 	for _, known := range flags {
@@ -278,13 +259,10 @@ func (l *scheduleLine) flag(flags []cli.Flag, key string, value any) error {
 	}
 	if _, is := f.(*cli.BoolFlag); is {
 		on, is := value.(bool)
-		if on {
-			l.flags = append(l.flags, "--"+key)
-		}
 		if !is {
 			return l.fault(key, "must be true or false")
 		}
-		return nil
+		return setField(l.o.fields()[key], strconv.FormatBool(on))
 	}
 	list, ok := wordsOf(value)
 	if _, many := f.(*cli.StringSliceFlag); !ok || !many && len(list) != 1 {
@@ -304,23 +282,26 @@ func (l *scheduleLine) flag(flags []cli.Flag, key string, value any) error {
 		case key == "send" || key == "script" || key == "each":
 			word = near
 		}
-		l.flags = append(l.flags, "--"+key+"="+cmdline.PlainValue(f, word))
+		l.o.given[key] = true
+		if err := setField(l.o.fields()[key], word); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
 // named reports whether a word of send says by which name its file arrives.
-func (l *scheduleLine) named(word string) bool {
+func (l *scheduleEntry) named(word string) bool {
 	_, err := os.Lstat(l.file.near(word))
 	return err != nil && strings.Contains(word, ":")
 }
 
 // arrival is the name by which a file of send arrives: it is seen from the file of schedules.
-func (l *scheduleLine) arrival(word string) string {
+func (l *scheduleEntry) arrival(word string) string {
 	if l.keys["each"] != nil && items.Marked(word) {
 		return word // and each line has its own
 	}
-	return arrival(word)
+	return follow.SentName(word)
 }
 
 // near is where a file lies that the file names: beside it.

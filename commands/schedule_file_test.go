@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/console"
 	"hb/core/config"
 	"hb/core/control"
 )
@@ -19,7 +20,7 @@ func fileOf(t *testing.T, text string) *scheduleFile {
 		t.Fatalf("%v in:\n%s", findings, text)
 	}
 	schedules, _ := tree["schedules"].(map[string]any)
-	return &scheduleFile{name: "test.toml", dir: ".", schedules: schedules, line: line}
+	return &scheduleFile{console: &console.Console{Quiet: true}, name: "test.toml", dir: ".", schedules: schedules, line: line}
 }
 
 // asShown is a schedule that was asked for, as the cluster shows it.
@@ -78,7 +79,6 @@ func TestEachFlagOfAScheduleIsInItsFile(t *testing.T) {
 			t.Errorf("%s = %s: %v", key, value, err)
 			continue
 		}
-		made.cargo.close()
 		switch key {
 		case "send":
 			made.Spec.Files = &control.Blob{}
@@ -133,9 +133,9 @@ send = ["data/{}"]
 			if err != nil {
 				t.Fatal(err)
 			}
-			all := made.cargo.items
-			if made.cargo.each != nil {
-				all = made.cargo.each.files[0]
+			all := made.job.Send
+			if made.job.Lines != nil {
+				all = made.job.LineFiles[0]
 			}
 			for _, i := range all {
 				names = append(names, i.Name)

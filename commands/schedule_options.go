@@ -1,48 +1,96 @@
 package commands
 
 import (
+	"io"
+	"maps"
+	"time"
+
+	"hb/commands/console"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 )
+
+// scheduleOptions describe a schedule, from the flags of hb schedule add or from a file.
+type scheduleOptions struct {
+	taskOptions
+	want   api.NewSchedule
+	within time.Duration
+}
+
+func newScheduleOptions(stdin io.Reader) *scheduleOptions {
+	return &scheduleOptions{taskOptions: taskOptions{commandName: "hb schedule add", schedule: true, stdin: stdin, given: map[string]bool{}}}
+}
+
+// fields returns a pointer to the field of each flag.
+func (o *scheduleOptions) fields() map[string]any {
+	fields := o.taskOptions.fields()
+	maps.Copy(fields, map[string]any{
+		"event": &o.want.Event, "tz": &o.want.Zone, "overlap": &o.want.Overlap, "catch-up": &o.want.CatchUp,
+		"within": &o.within, "replace": &o.want.Replace,
+	})
+	return fields
+}
+
+// defined is a schedule with the job that it submits.
+type defined struct {
+	*api.NewSchedule
+	job *client.Job
+}
+
+// define checks the options, and reads the local files that they name.
+func (o *scheduleOptions) define(c *console.Console) (*defined, error) {
+	job, err := o.job(c)
+	if err != nil {
+		return nil, err
+	}
+	if o.Each != "" && len(job.Lines) == 0 {
+		return nil, core.Faultf(core.CodeBadInput, "--each %s: there are no lines, so the schedule would never run anything", o.Each)
+	}
+	o.want.Within, o.want.Spec = o.within.Seconds(), job.Spec
+	return &defined{&o.want, job}, nil
+}
+
+// upload sends the files of the schedule, and completes its spec.
+func (d *defined) upload(c *call, cl *client.Client) error {
+	err := c.upload(cl, d.job, false)
+	d.Spec = d.job.Spec
+	return err
+}
 
 // wantedSchedule reads the flags and words of hb schedule add, and what its tasks bring
 // along. Of the words those stay that say what is run.
-func wantedSchedule(c *call) (*api.NewSchedule, *cargo, error) {
-	want := &api.NewSchedule{
-		Event: c.String("event"), Zone: c.String("tz"), Overlap: c.String("overlap"), CatchUp: c.String("catch-up"),
-		Within: c.Duration("within").Seconds(), Replace: c.Bool("replace"),
+func wantedSchedule(c *call) (_ *defined, err error) {
+	o := newScheduleOptions(c.App.Reader)
+	if o.given, err = c.readFlags(o.fields()); err != nil {
+		return nil, err
 	}
+	want := &o.want
 	into := []*string{&want.Name, &want.Cron}
 	if want.Event != "" {
 		into = into[:1]
 	}
 	if len(c.words) < len(into) {
-		return nil, nil, usage("hb schedule add needs a name, and a cron line or --event").WithHint("hb schedule add rotate '*/5 * * * *' -- rotate")
+		return nil, usage("hb schedule add needs a name, and a cron line or --event").WithHint("hb schedule add rotate '*/5 * * * *' -- rotate")
 	}
 	for i, word := range into {
 		*word = c.words[i]
 	}
 	c.words = c.words[len(into):]
 	if err := inFront(want, c); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if len(c.words)+len(c.behind) == 0 && !c.IsSet("script") {
-		return nil, nil, usage("nothing to run").WithHint("%s", scheduleHint(want, []string{"CMD"}))
+	if len(c.words)+len(c.behind) == 0 && o.Script == "" {
+		return nil, usage("nothing to run").WithHint("%s", scheduleHint(want, []string{"CMD"}))
 	}
 	if err := unquoted(want, c); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if len(c.words) > 1 {
-		return nil, nil, usage("hb schedule add takes no further argument: %q", c.words[1]).WithHint("%s", scheduleHint(want, c.words))
+		return nil, usage("hb schedule add takes no further argument: %q", c.words[1]).WithHint("%s", scheduleHint(want, c.words))
 	}
-	spec, cargo, err := taskSpec(c)
-	if err != nil {
-		return nil, nil, err
+	if o.Command = c.behind; len(c.words) > 0 {
+		o.Defined = c.words[0]
 	}
-	if cargo.each != nil && cargo.each.count() == 0 {
-		cargo.close()
-		return nil, nil, core.Faultf(core.CodeBadInput, "--each %s: there are no lines, so the schedule would never run anything", c.String("each"))
-	}
-	want.Spec = *spec
-	return want, cargo, nil
+	return o.define(c.console())
 }

@@ -1,20 +1,15 @@
 package commands
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
-	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
-	"hb/commands/render"
+	"hb/commands/follow"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hostlist"
-	"hb/core/wire"
 )
 
 func submitCommand() *cli.Command {
@@ -91,58 +86,75 @@ func taskFlags() []cli.Flag {
 	})
 }
 
-func runSubmit(c *call, wait bool) error {
-	spec, cargo, err := taskSpec(c)
+func runSubmit(c *call, wait bool) (err error) {
+	o := &taskOptions{Command: c.behind, commandName: c.name(), stdin: c.App.Reader, Wait: wait}
+	if o.given, err = c.readFlags(o.fields()); err != nil {
+		return err
+	}
+	if len(c.words) > 0 {
+		o.Defined = c.words[0]
+	}
+	job, err := o.job(c.console())
 	if err != nil {
 		return err
 	}
-	defer cargo.close()
-	if cargo.each != nil && spec.Array == 0 {
-		return noLines(c)
+	if o.Each != "" && len(job.Lines) == 0 { // not an error: ls may find nothing
+		c.console().Notef("hb: the input has no lines, so there is nothing to run")
+		return nil
+	}
+	if o.Drain {
+		o.Follow.Turns = &api.Turns{Spec: job.Spec, Reboot: o.Reboot, Check: strings.Fields(o.Check)}
 	}
 	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	c.warnOfUnrunnableHook(cl, spec.OnFailure)
-	if c.Bool("dry-run") {
-		c.printFilled(spec, cargo.each)
-		return dryRun(c, cl, *spec)
+	c.warnOfUnrunnableHook(cl, o.OnFailure)
+	if o.DryRun {
+		c.printFilled(job)
+		return dryRun(c, cl, job.Spec, o.Follow.Turns)
 	}
-	if c.Bool("explain") {
-		if err := explain(c, cl, *spec); err != nil {
+	if o.Explain {
+		if err := explain(c, cl, job.Spec, o.Follow.Turns); err != nil {
 			return err
 		}
 	}
-	if err := checkFailureLine(c, cl, spec.OnFailure); err != nil {
+	if err := checkFailureLine(c, cl, o.OnFailure); err != nil {
 		return err
 	}
-	if err := cargo.load(c, cl, spec, wait); err != nil {
+	if err := c.upload(cl, job, o.Wait); err != nil {
 		return err
 	}
-	defer c.warnOfUnreadInput() // by then a slow writer has written
+	defer c.warnOfUnreadInput(o) // by then a slow writer has written
 	id := api.MintTask().String()
-	spec.Task = &id
-	if wait {
-		return fetchAfter(c, cl, id, runAndWait(c, cl, *spec, cargo))
+	job.Spec.Task = &id
+	if !o.Wait {
+		return submitOnly(c, cl, job.Spec, o.Follow.Block)
 	}
-	ctx, cancel, err := c.answerContext()
-	if c.Bool("block") {
-		ctx, cancel = c.waitContext()
+	if o.Each != "" && len(o.Fetch) > 0 {
+		o.Follow.Fetcher = &lineFetcher{c: c, client: cl, job: job, paths: o.Fetch, slots: make(chan struct{}, fetchesAtOnce)}
+	}
+	return fetchAfter(c, cl, id, c.runJob(cl, job, o.Follow))
+}
+
+// submitOnly submits a task, and prints its ID.
+func submitOnly(c *call, cl *client.Client, spec api.Spec, block bool) error {
+	limit, err := c.answerLimit(answerTime)
+	if block {
+		limit = 0
 	} else if err != nil {
 		return err
 	}
+	ctx, cancel := c.limited(limit)
 	defer cancel()
-	taken := c.sayNoLeader(ctx, cl)
-	got, err := submitWhenTaken(ctx, c, cl, *spec)
-	taken()
+	made, err := follow.Submit(ctx, c.console(), cl, spec, block)
 	if err != nil {
 		return err
 	}
-	if spec.At != nil && got.Task != id {
-		c.tellFirst(ctx, cl, got.Task)
+	if spec.At != nil && made.Task != *spec.Task {
+		c.tellFirst(ctx, cl, made.Task)
 	}
-	return c.printMade(got)
+	return c.printMade(made)
 }
 
 // checkFailureLine refuses a command line for --on-failure while the cluster has members
@@ -162,145 +174,4 @@ func checkFailureLine(c *call, cl *client.Client, command string) error {
 	}
 	return usage("--on-failure %q: must be one program or a task's name, while there are members of an older hb (%s)",
 		command, strings.Join(status.Features.HeldBackBy, ", ")).WithHint("put the command line into a script, and name that")
-}
-
-// taskSpec reads the flags and words of submit and run, and what the task brings along.
-func taskSpec(c *call) (*api.Spec, *cargo, error) {
-	spec := &api.Spec{
-		On: c.String("on"), Where: c.StringSlice("where"), Once: c.Bool("once"),
-		Retries: uint32(min(c.Uint("retries"), 1<<20)), TimeLimit: c.Duration("time-limit").Seconds(),
-		Key: c.String("key"), Env: c.StringSlice("env"), Cwd: c.String("cwd"),
-		Priority: c.String("priority"), Weight: c.Float64("weight"), Prefer: c.String("prefer"), Exclusive: c.String("exclusive"),
-		Keep: c.Duration("keep").Seconds(), NoQueue: c.Bool("no-queue"), NoTruncate: c.Bool("no-truncate"),
-	}
-	if err := checkGiven(c, "on", "key", "exclusive", "prefer", "priority", "cwd", "array", "each", "check", "on-failure", "script"); err != nil {
-		return nil, nil, err
-	}
-	if err := elementFlags(c, spec); err != nil {
-		return nil, nil, err
-	}
-	if err := readNeeds(c, spec); err != nil {
-		return nil, nil, err
-	}
-	if err := readOrder(c, spec, time.Now()); err != nil {
-		return nil, nil, err
-	}
-	cargo, err := newCargo(c)
-	if err != nil {
-		return nil, nil, err
-	}
-	script := c.String("script")
-	switch {
-	case spec.TimeLimit < 0:
-		return nil, nil, usage("--time-limit %v: must be more than 0, like 4h", core.FormatDuration(c.Duration("time-limit")))
-	case spec.Cwd != "" && !filepath.IsAbs(spec.Cwd):
-		return nil, nil, usage("--cwd %s: must be an absolute path on the member that runs the task", spec.Cwd)
-	case spec.Cwd != "" && cargo.own:
-		return nil, nil, usage("--cwd %s: a task with --send or --fetch runs in a directory of its own", spec.Cwd)
-	case spec.Once && spec.Retries > 0:
-		return nil, nil, usage("--once and --retries contradict each other")
-	case (spec.On != "" || spec.All) && spec.Retries > 0 && !spec.Rerun:
-		return nil, nil, usage("--on and --all imply --once, which --retries contradicts").WithHint("--rerun lifts that")
-	case script == "-" && c.Bool("stdin"):
-		return nil, nil, usage("--stdin is for the task, and --script - takes the same input")
-	case script != "" && len(c.words) > 0:
-		return nil, nil, usage("--script and a NAME exclude each other: %q", c.words[0]).WithHint("the arguments of the script stand behind --: --script %s -- %s", render.CommandLine([]string{script}), render.CommandLine(append(c.words, c.behind...)))
-	case script != "":
-		if script == "-" {
-			script = "/dev/stdin"
-		}
-		if err := cargo.readScript(spec, script, c.behind); err != nil {
-			return nil, nil, err
-		}
-	case len(c.words) == 1:
-		spec.Name, spec.Args = c.words[0], c.behind
-	case len(c.behind) == 0 && c.Bool("reboot"): // that is all
-	case len(c.behind) == 0:
-		return nil, nil, usage("nothing to run").WithHint("the command stands behind --: %s -- CMD...", c.name())
-	default:
-		spec.Argv = c.behind
-	}
-	if c.IsSet("name") && len(spec.Argv) == 0 {
-		return nil, nil, usage("--name is for a command or a script: a task that hb.toml defines has its name")
-	} else if c.IsSet("name") {
-		spec.Name = c.String("name")
-	}
-	if c.Bool("stdin") {
-		if err := cargo.readStdin(c, spec); err != nil {
-			cargo.close()
-			return nil, nil, err
-		}
-	}
-	if cargo.each, err = newEachLine(c, spec, cargo.items); err == nil {
-		err = cargo.addDirectories(c)
-	}
-	if err != nil {
-		cargo.close()
-		return nil, nil, err
-	}
-	escape(spec)
-	return spec, cargo, nil
-}
-
-// escape has the words of a task arrive byte by byte where some are not UTF-8, as names
-// of files from older machines are.
-func escape(spec *api.Spec) {
-	words := [][]string{{spec.Cwd}, spec.Argv, spec.Args, spec.Env}
-	if utf8.ValidString(strings.Join(slices.Concat(words...), "")) {
-		return
-	}
-	for _, list := range words {
-		for i, word := range list {
-			list[i] = wire.Escape(word)
-		}
-	}
-	spec.Escaped, spec.Cwd = true, words[0][0]
-}
-
-// elementFlags reads the flags of tasks with elements.
-func elementFlags(c *call, spec *api.Spec) (err error) {
-	spec.All, spec.SkipDown, spec.Rerun = c.Bool("all"), c.Bool("skip-down"), c.Bool("rerun")
-	spec.Parallel, spec.OnFailure = uint32(min(c.Uint("parallel"), 1<<20)), c.String("on-failure")
-	if spec.Array, err = parseArray(c.String("array")); err != nil {
-		return err
-	}
-	if spec.MaxFailures, err = parseMaxFailures(c.String("max-failures")); err != nil {
-		return err
-	}
-	if err := eachConflict(c); err != nil {
-		return err
-	}
-	listed := hostlist.IsList(spec.On)
-	if _, err := hostlist.Expand(spec.On); listed && err != nil {
-		return usage("--on %s: %v", spec.On, err)
-	}
-	if listed && (c.IsSet("each") || spec.Array > 0 || c.Command.Name == "add") {
-		return usage("--on %s: a list is not for --each, --array or a schedule", spec.On).WithHint("tag those members with hb tag, and use --where")
-	}
-	spec.All = spec.All || listed
-	many := spec.All || spec.Array > 0 || c.IsSet("each")
-	waits := c.Command.Name == "run" || c.Bool("wait")
-	switch {
-	case spec.All && spec.Array > 0, spec.All && spec.On != "" && !listed:
-		return usage("--all, --array and --on: --all goes with neither")
-	case !many && (c.IsSet("parallel") || c.IsSet("max-failures")):
-		return usage("--parallel and --max-failures are for --each, --all and --array")
-	case !spec.All && (spec.SkipDown || c.Bool("drain")):
-		return usage("--skip-down and --drain are for --all")
-	case spec.Rerun && spec.Once:
-		return usage("--rerun and --once contradict each other")
-	case c.Bool("fold") && !(many && waits):
-		return usage("--fold is for hb run with --all or --array")
-	case c.Bool("last-attempt") && !waits:
-		return usage("--last-attempt is for hb run, and --wait")
-	case c.Bool("no-truncate") && !waits:
-		return usage("--no-truncate is for hb run, and --wait: nobody else reads what the task prints meanwhile")
-	case c.IsSet("fetch") && (!waits || c.Bool("drain")):
-		return usage("--fetch is for hb run, and --wait, without --drain").WithHint("hb fetch gets it later, if the task has a directory of its own, as --send gives it one")
-	case c.Bool("drain") && !waits:
-		return usage("--drain is for hb run")
-	case (c.IsSet("check") || c.Bool("reboot")) && !c.Bool("drain"):
-		return usage("--check and --reboot are for --drain")
-	}
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/commands/console"
+	"hb/commands/follow"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -45,18 +46,7 @@ func waitForTask(ctx context.Context, c *call, id string) error {
 	if err != nil {
 		return err
 	}
-	said := c.sayWhyQueued(ctx, cl, id)
-	task, err := cl.WaitTaken(ctx, id)
-	said()
-	if err != nil {
-		return waitFault(ctx, id, err)
-	}
-	if c.isJSON() {
-		if err := render.JSON(c.stdout, task); err != nil {
-			return err
-		}
-	}
-	return verdict(task)
+	return follow.Wait(ctx, c.console(), cl, id)
 }
 
 func runTaskShow(c *call) error {
@@ -130,7 +120,7 @@ func aboutTask(c *call, id string, ask func(context.Context, *client.Client, str
 		return (&render.Table{Rows: [][]string{{task.ID, task.Name, task.Status, orEmpty(task.Reason),
 			strconv.Itoa(len(task.Attempts)), number(task.Exit), render.Command(task.Name, task.Argv, task.Args)}}}).Plain(c.stdout)
 	}
-	if why := whyNoneBegins(ctx, cl, task); task.Waiting == nil && why != "" {
+	if why := cl.WhyElementsWait(ctx, task); task.Waiting == nil && why != "" {
 		task.Waiting = &why
 	}
 	return printTask(c, task)
@@ -149,7 +139,7 @@ func printTask(c *call, t *api.Task) error {
 		add("item", "unknown: "+*t.ItemLost)
 	}
 	add("reason", orEmpty(t.Reason))
-	add("waiting", clockTimes(orEmpty(t.Waiting), time.Local))
+	add("waiting", render.LocalTimes(orEmpty(t.Waiting), time.Local))
 	add("after", strings.Join(t.After, " "))
 	add("after end", strings.Join(t.AfterEnded, " "))
 	add("at", c.when(t.At))
@@ -199,7 +189,7 @@ func printTask(c *call, t *api.Task) error {
 			add("memory", memoryOf(t.Result))
 		}
 		if n := t.Result.EndedChildren; n > 0 {
-			add("left running", processes(int(n))+", which ended with it")
+			add("left running", render.Processes(int(n))+", which ended with it")
 		}
 		if len(t.Result.Unlimited) > 0 {
 			add("no limits", runnerd.NoLimits(t.Result.Unlimited))

@@ -1,15 +1,12 @@
 package commands
 
 import (
-	"context"
 	"fmt"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
-	"hb/core/api"
-	"hb/core/client"
 	"hb/core/hostlist"
 )
 
@@ -70,17 +67,4 @@ func yesOrNo(b bool) string {
 		return "yes"
 	}
 	return "no"
-}
-
-// specFor makes of words what they run: a task by name if members define such a
-// one, else a command.
-func specFor(ctx context.Context, cl *client.Client, words []string) (api.Spec, error) {
-	list, err := cl.Defined(ctx)
-	if err != nil {
-		return api.Spec{}, err
-	}
-	if list.Has(words[0]) {
-		return api.Spec{Name: words[0], Args: words[1:]}, nil
-	}
-	return api.Spec{Argv: words}, nil
 }

@@ -8,10 +8,12 @@ import (
 	"hb/core"
 )
 
-// listed gives the words of a flag that may be repeated, and may have commas or spaces
-// between them, as the output of a loop has.
-func (c *call) listed(flag string) (words []string) {
-	for _, list := range c.StringSlice(flag) {
+// listed returns the words of a flag that may be repeated; see splitLists.
+func (c *call) listed(flag string) []string { return splitLists(c.StringSlice(flag)) }
+
+// splitLists splits each value at commas and spaces, as the output of a loop has them.
+func splitLists(values []string) (words []string) {
+	for _, list := range values {
 		words = append(words, strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })...)
 	}
 	return words

@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"hb/commands/render"
@@ -54,8 +53,7 @@ func unplaced(ctx context.Context, cl *client.Client, v *Facts) (names []string)
 		if t.Submitted == nil || v.now.Sub(*t.Submitted) < unplacedAfter {
 			continue
 		}
-		// core/dispatch words it so where it is not for want of a free slot.
-		if full, err := cl.Task(ctx, t.ID); err == nil && strings.HasPrefix(render.Text(full.Waiting), "no member may run it") {
+		if full, err := cl.Task(ctx, t.ID); err == nil && client.Classify(render.Text(full.Waiting)) == client.ReasonNoMember {
 			names = append(names, t.Name)
 		}
 	}

@@ -92,3 +92,8 @@ func (c *Console) Print(doc any, records []any, t *render.Table) error {
 	}
 	return t.Write(c.Stdout, c.Width(), c.Color())
 }
+
+// Warn prints a warning and a hint on the standard error, unless the user asked for quiet.
+func (c *Console) Warn(message, hint string) {
+	c.Notef("hb: %s\nhint: %s", render.Safe(message), render.Safe(hint))
+}

@@ -1,12 +1,15 @@
 package render
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"hb/core/api"
 )
@@ -131,4 +134,34 @@ func Text(s *string) string {
 		return ""
 	}
 	return *s
+}
+
+// Processes returns "a process" or "N processes".
+func Processes(n int) string {
+	if n == 1 {
+		return "a process"
+	}
+	return fmt.Sprintf("%d processes", n)
+}
+
+// TimeLayout is the layout of a time with its zone.
+const TimeLayout = "2006-01-02 15:04:05 MST"
+
+// LocalTimes rewrites the UTC times in a node's message for zone.
+func LocalTimes(text string, zone *time.Location) string {
+	return regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`).ReplaceAllStringFunc(text, func(word string) string {
+		at, err := time.Parse(time.RFC3339, word)
+		if err != nil {
+			return word
+		}
+		return at.In(zone).Format(TimeLayout)
+	})
+}
+
+// ValidUTF8 replaces invalid bytes with U+FFFD.
+func ValidUTF8(line []byte) string {
+	if utf8.Valid(line) {
+		return string(line)
+	}
+	return string(bytes.ToValidUTF8(line, []byte("\uFFFD")))
 }

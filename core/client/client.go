@@ -267,12 +267,5 @@ func (a *absence) pause(ctx context.Context, err error) bool {
 	case time.Since(a.since) >= goneAfter && a.client.Gone != nil && !a.client.told.Swap(true):
 		a.client.Gone(err)
 	}
-	t := time.NewTimer(retryPause)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return sleep(ctx, retryPause)
 }

@@ -26,3 +26,51 @@ func IsOlder(err error) bool {
 	var f *core.Fault
 	return errors.As(err, &f) && strings.HasPrefix(f.Message, "the node runs an older hb")
 }
+
+// Reason classifies the text with which a node explains a task or a candidate.
+type Reason int
+
+// The reasons that a program may act on.
+const (
+	ReasonOther       Reason = iota
+	ReasonNoMember           // Task.Waiting: no member may run it, even with a free slot
+	ReasonNotItsTurn         // Task.Waiting: an earlier member or step of a rolling run is not done
+	ReasonNotStarted         // Task.Reason: too many other elements had failed
+	ReasonCancelled          // Task.Reason: a user has cancelled it
+	ReasonNotSelected        // Candidate.Why: the task is not meant for this member
+	ReasonUnreachable        // Candidate.Why: the member is down, drained or silent
+)
+
+// reasonTexts is the only place where the client depends on the wording of reasons. Released
+// nodes send them, and the log stores them, as text alone. A text that ends in * is a prefix.
+var reasonTexts = []struct {
+	text   string
+	reason Reason
+}{
+	{"no member may run it*", ReasonNoMember},
+	{"it is not the turn of *", ReasonNotItsTurn},
+	{"the step before it has not ended", ReasonNotItsTurn},
+	{"not started*", ReasonNotStarted},
+	{"cancelled*", ReasonCancelled},
+	{"not *", ReasonNotSelected},
+	{"left", ReasonNotSelected},
+	{"down", ReasonUnreachable},
+	{"drained", ReasonUnreachable},
+	{"does not answer", ReasonUnreachable},
+}
+
+// Classify returns the Reason of a text.
+func Classify(text string) Reason {
+	for _, row := range reasonTexts {
+		if prefix, ok := strings.CutSuffix(row.text, "*"); text == row.text || ok && strings.HasPrefix(text, prefix) {
+			return row.reason
+		}
+	}
+	return ReasonOther
+}
+
+// withoutDelay removes the time until the next attempt, which changes, from a reason.
+func withoutDelay(reason string) string {
+	reason, _, _ = strings.Cut(reason, " again in ")
+	return reason
+}

@@ -122,16 +122,16 @@ func (c *Client) Cancel(ctx context.Context, id string) (*api.Task, error) {
 	return post[api.Task](ctx, c, taskPath(id, "/cancel"), nil)
 }
 
-// Submit makes a task durable. Its ID is minted here, so that asking again
-// after a lost answer cannot make a second one.
-func (c *Client) Submit(ctx context.Context, s api.Spec) (*api.Submitted, error) {
+// SubmitSpec stores a task whose files, if any, are uploaded already. The ID is chosen here,
+// so that a retry after a lost answer cannot create a second task.
+func (c *Client) SubmitSpec(ctx context.Context, s api.Spec) (*api.Submitted, error) {
 	if s.Task == nil {
 		s.Task = new(api.MintTask().String())
 	}
 	got, err := persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, "/v1/tasks", s) })
 	if IsOlder(err) && s.Fetch != nil {
 		s.Fetch = nil
-		return c.Submit(ctx, s)
+		return c.SubmitSpec(ctx, s)
 	}
 	if isLost(err) || isCode(err, core.CodeTimeout) {
 		var f *core.Fault

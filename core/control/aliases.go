@@ -1,6 +1,8 @@
 package control
 
 import (
+	"context"
+
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -88,7 +90,6 @@ type (
 
 // The client is defined in hb/core/client.
 type (
-	Client     = client.Client
 	EventQuery = client.EventQuery
 	Place      = client.Place
 	TaskQuery  = client.TaskQuery
@@ -101,8 +102,14 @@ const (
 	ScriptPrefix = api.ScriptPrefix
 )
 
-// NewClient calls [client.New].
-func NewClient(sockets ...string) *Client { return client.New(sockets...) }
+// Client is a [client.Client] whose Submit takes a Spec.
+type Client struct{ *client.Client }
+
+// NewClient returns a client for the sockets, which it tries in this order.
+func NewClient(sockets ...string) *Client { return &Client{client.New(sockets...)} }
+
+// Submit calls SubmitSpec.
+func (c *Client) Submit(ctx context.Context, s Spec) (*Submitted, error) { return c.SubmitSpec(ctx, s) }
 
 // IsOlder calls [client.IsOlder].
 func IsOlder(err error) bool { return client.IsOlder(err) }

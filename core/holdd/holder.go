@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hold"
 	"hb/core/proc"
 	"hb/netutil"
@@ -28,8 +29,8 @@ type Program struct {
 
 // Config describes the work under a lock.
 type Config struct {
-	Client  *control.Client
-	Request control.NewLock // without a session
+	Client  *client.Client
+	Request api.NewLock // without a session
 	Options hold.Options
 
 	Programs  [hold.Roles]Program
@@ -74,7 +75,7 @@ func Run(ctx context.Context, c Config) Result {
 	defer cancel()
 	h := &holder{Config: c, ctx: ctx, machine: hold.New(c.Options), inbox: make(chan func(), 16)}
 	h.processes = processes{last: proc.Timer{Signal: syscall.SIGKILL}, jobControl: make(chan os.Signal, 16)}
-	h.node.brief = control.NewClient()
+	h.node.brief = client.New()
 	h.node.brief.Dial, h.node.brief.NoReconnect = c.Client.Connect, true
 
 	signals := make(chan os.Signal, 16)

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/control"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/hold"
 )
 
@@ -20,9 +21,9 @@ const answerWithin = 5 * time.Second
 
 // node is the holder's connection with its node.
 type node struct {
-	brief   *control.Client // for single requests; it does not wait for a node that is away
-	conn    syscall.Conn    // the session's stream, if it is local; closing it releases the lock
-	session string          // empty: none is open
+	brief   *client.Client // for single requests; it does not wait for a node that is away
+	conn    syscall.Conn   // the session's stream, if it is local; closing it releases the lock
+	session string         // empty: none is open
 	hangUp  context.CancelFunc
 
 	// A node of hb 0.2 or earlier answers no renewals. The last line of its stream
@@ -44,7 +45,7 @@ func (h *holder) inSession(session string, f func()) {
 func (h *holder) acquire() {
 	n := &h.node
 	want := h.Request
-	want.Session = control.MintSession()
+	want.Session = api.MintSession()
 	if n.older {
 		want = want.ForOlderNode()
 	}
@@ -54,7 +55,7 @@ func (h *holder) acquire() {
 		h.inSession(want.Session, func() { h.connected(got.Conn) })
 	}})
 	go func() {
-		err := h.Client.Lock(ctx, want, func(l *control.Lock) error {
+		err := h.Client.Lock(ctx, want, func(l *api.Lock) error {
 			received := now()
 			h.inSession(want.Session, func() { h.granted(l, received) })
 			return nil
@@ -63,7 +64,7 @@ func (h *holder) acquire() {
 	}()
 }
 
-func (h *holder) granted(l *control.Lock, received core.Instant) {
+func (h *holder) granted(l *api.Lock, received core.Instant) {
 	fence, left, held := leaseOf(l)
 	if !held {
 		return
@@ -81,12 +82,12 @@ func (h *holder) streamEnded(err error) {
 		f = core.Faultf(core.CodeInternal, "the node has ended the lock without a reason")
 	case !errors.As(err, &f):
 		f = core.Faultf(core.CodeInternal, "the node has ended the lock: %v", err)
-	case control.IsOlder(f) && !h.node.older && !h.Request.NeedsReady:
+	case client.IsOlder(f) && !h.node.older && !h.Request.NeedsReady:
 		h.meetOlder()
 		h.node.hangUp()
 		h.acquire()
 		return
-	case control.IsOlder(f):
+	case client.IsOlder(f):
 		f = core.Faultf(core.CodeInternal, "%s", f.Message).WithHint("%s", f.Hint) // not a conflict
 	}
 	h.step(hold.Lost{Fault: f})
@@ -107,13 +108,13 @@ func (h *holder) renew(f hold.Renew) {
 		}
 		return
 	}
-	renewal := control.LockRenewal{Session: n.session, Ready: f.Ready}
+	renewal := api.LockRenewal{Session: n.session, Ready: f.Ready}
 	go func() {
 		ctx, cancel := context.WithTimeout(h.ctx, answerWithin)
 		defer cancel()
 		l, err := n.brief.RenewLock(ctx, renewal)
 		h.inSession(renewal.Session, func() {
-			if control.IsOlder(err) {
+			if client.IsOlder(err) {
 				h.meetOlder()
 				h.renew(f)
 				h.step(hold.Tick{})
@@ -124,7 +125,7 @@ func (h *holder) renew(f hold.Renew) {
 	}()
 }
 
-func leaseOf(l *control.Lock) (fence core.Fence, left time.Duration, held bool) {
+func leaseOf(l *api.Lock) (fence core.Fence, left time.Duration, held bool) {
 	if l == nil || !l.Held || l.Fence == nil || l.Left == nil {
 		return 0, 0, false
 	}
@@ -164,12 +165,12 @@ func (h *holder) connected(conn net.Conn) {
 }
 
 // withSessions calls f with the sessions of the lock; with none if the node does not say.
-func (h *holder) withSessions(f func([]control.LockSession)) {
+func (h *holder) withSessions(f func([]api.LockSession)) {
 	session := h.node.session
 	go func() {
 		ctx, cancel := context.WithTimeout(h.ctx, answerWithin)
 		defer cancel()
-		var sessions []control.LockSession
+		var sessions []api.LockSession
 		if list, err := h.node.brief.Locks(ctx); err == nil {
 			for _, l := range list.Locks {
 				if l.Name == h.Request.Name {
@@ -182,7 +183,7 @@ func (h *holder) withSessions(f func([]control.LockSession)) {
 }
 
 func (h *holder) findHolders() {
-	h.withSessions(func(sessions []control.LockSession) {
+	h.withSessions(func(sessions []api.LockSession) {
 		var holders []string
 		for _, s := range sessions {
 			if s.Held && s.Session != h.node.session {
@@ -196,7 +197,7 @@ func (h *holder) findHolders() {
 }
 
 func (h *holder) findPreferred() {
-	h.withSessions(func(sessions []control.LockSession) {
+	h.withSessions(func(sessions []api.LockSession) {
 		waits := false
 		for _, s := range sessions {
 			switch {

@@ -3,7 +3,8 @@ package wire
 import (
 	"strconv"
 	"strings"
-	"unicode/utf8"
+
+	"hb/core"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -12,23 +13,8 @@ import (
 // that has words of other bytes says so (escaped), and writes \xfc for a byte that is
 // no UTF-8, and \\ for a backslash, in all of its words.
 
-// Escape writes a word so that Unescape gives it back, byte by byte.
-func Escape(word string) string {
-	var b strings.Builder
-	for len(word) > 0 {
-		r, size := utf8.DecodeRuneInString(word)
-		switch {
-		case r == utf8.RuneError && size == 1:
-			b.WriteString(`\x` + strconv.FormatUint(uint64(word[0])|0x100, 16)[1:])
-		case r == '\\':
-			b.WriteString(`\\`)
-		default:
-			b.WriteString(word[:size])
-		}
-		word = word[size:]
-	}
-	return b.String()
-}
+// Escape returns word as valid UTF-8; see core.EscapeBytes.
+func Escape(word string) string { return core.EscapeBytes(word) }
 
 // Unescape gives the word that Escape has written. A backslash that Escape would not
 // have written stands for itself.

@@ -1,11 +1,11 @@
-package commands
+package client
 
 import (
 	"strings"
 	"testing"
 	"time"
 
-	"hb/core/control"
+	"hb/core/api"
 )
 
 func TestMissingOutputIsNoticed(t *testing.T) {
@@ -25,17 +25,17 @@ func TestMissingOutputIsNoticed(t *testing.T) {
 		"no record of it is left":      {long, "", "", "", false},
 	} {
 		tail := tails{}
-		tail.add(&control.Output{Attempt: 1, Stream: "stdout", Data: []byte("an earlier attempt's")})
+		tail.add(&api.Output{Attempt: 1, Stream: "stdout", Data: []byte("an earlier attempt's")})
 		for i := 0; i < len(c.stdout); i += 999 {
-			tail.add(&control.Output{Attempt: 2, Stream: "stdout", Data: []byte(c.stdout[i:min(i+999, len(c.stdout))])})
+			tail.add(&api.Output{Attempt: 2, Stream: "stdout", Data: []byte(c.stdout[i:min(i+999, len(c.stdout))])})
 		}
-		tail.add(&control.Output{Attempt: 2, Stream: "stderr", Data: []byte(c.stderr)})
-		task := &control.Task{Result: &control.Result{StdoutTail: c.out, StderrTail: c.err}}
+		tail.add(&api.Output{Attempt: 2, Stream: "stderr", Data: []byte(c.stderr)})
+		task := &api.Task{Result: &api.Result{StdoutTail: c.out, StderrTail: c.err}}
 		if got := tail.missing(task); got != c.missing {
 			t.Errorf("%s: missing %v", name, got)
 		}
 	}
-	if (&tails{}).missing(&control.Task{}) {
+	if (&tails{}).missing(&api.Task{}) {
 		t.Error("a task that has not ended misses output")
 	}
 }
@@ -55,17 +55,17 @@ func TestAShortOutputIsCompletedFromTheRecord(t *testing.T) {
 		"no record of it is left":        {"", "", "", "", ""},
 	} {
 		var tail tails
-		tail.add(&control.Output{Attempt: 1, Stream: "stdout", Data: []byte("an earlier attempt's")})
+		tail.add(&api.Output{Attempt: 1, Stream: "stdout", Data: []byte("an earlier attempt's")})
 		if c.stdout+c.stderr != "" {
-			tail.add(&control.Output{Attempt: 2, Stream: "stdout", Data: []byte(c.stdout)})
-			tail.add(&control.Output{Attempt: 2, Stream: "stderr", Data: []byte(c.stderr)})
+			tail.add(&api.Output{Attempt: 2, Stream: "stdout", Data: []byte(c.stdout)})
+			tail.add(&api.Output{Attempt: 2, Stream: "stderr", Data: []byte(c.stderr)})
 		}
-		task := &control.Task{
-			Attempts: []control.Attempt{{N: 1}, {N: 2}},
-			Result:   &control.Result{StdoutTail: c.keptOut, StderrTail: c.keptErr},
+		task := &api.Task{
+			Attempts: []api.Attempt{{N: 1}, {N: 2}},
+			Result:   &api.Result{StdoutTail: c.keptOut, StderrTail: c.keptErr},
 		}
 		more := ""
-		if err := tail.complete(task, func(piece *control.Output) error {
+		if err := tail.complete(task, func(piece *api.Output) error {
 			tail.add(piece)
 			more += piece.Stream + " " + string(piece.Data)
 			return nil
@@ -76,7 +76,7 @@ func TestAShortOutputIsCompletedFromTheRecord(t *testing.T) {
 			t.Errorf("%s: something is missing still", name)
 		}
 	}
-	if err := (&tails{}).complete(&control.Task{}, nil); err != nil {
+	if err := (&tails{}).complete(&api.Task{}, nil); err != nil {
 		t.Error(err)
 	}
 }
@@ -84,10 +84,10 @@ func TestAShortOutputIsCompletedFromTheRecord(t *testing.T) {
 func TestOutputThatHasExpiredIsCalledSo(t *testing.T) {
 	now, reason := time.Now(), "no space left on device"
 	long := now.Add(-2 * time.Hour)
-	for want, task := range map[string]*control.Task{
-		"the member has deleted it":            {Ended: &long, Result: &control.Result{}},
-		"the member could not store it: no sp": {Ended: &long, Result: &control.Result{OutputLost: &reason}},
-		"the member has stored no more":        {Ended: &now, Result: &control.Result{}},
+	for want, task := range map[string]*api.Task{
+		"the member has deleted it":            {Ended: &long, Result: &api.Result{}},
+		"the member could not store it: no sp": {Ended: &long, Result: &api.Result{OutputLost: &reason}},
+		"the member has stored no more":        {Ended: &now, Result: &api.Result{}},
 	} {
 		if got := whyMissing(task, now); !strings.HasPrefix(got, want) {
 			t.Errorf("it says %q, not %q", got, want)

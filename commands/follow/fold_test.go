@@ -1,4 +1,4 @@
-package commands
+package follow
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/control"
+	"hb/core/api"
 	"hb/core/ledger"
 )
 
@@ -37,12 +37,12 @@ func TestEqualTextsStandOnceBehindNamesThatLeaveRoomForThem(t *testing.T) {
 }
 
 func TestHowLongSeveralMembersAreDown(t *testing.T) {
-	task := &control.Task{}
+	task := &api.Task{}
 	for name, ago := range map[string]time.Duration{"a": 5 * time.Minute, "b": 5 * time.Minute, "c": 3 * time.Hour} {
 		since := time.Now().Add(-ago - time.Second)
-		task.Missing = append(task.Missing, control.Missing{Node: name, Why: ledger.Down, Since: &since})
+		task.Missing = append(task.Missing, api.Missing{Node: name, Why: ledger.Down, Since: &since})
 	}
-	task.Missing = append(task.Missing, control.Missing{Node: "d", Why: "drained"})
+	task.Missing = append(task.Missing, api.Missing{Node: "d", Why: "drained"})
 	for _, c := range []struct {
 		nodes []string
 		want  string

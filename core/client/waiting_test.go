@@ -1,18 +1,16 @@
-package commands
+package client
 
 import (
 	"context"
 	"path/filepath"
 	"testing"
 	"time"
-
-	"hb/core/control"
 )
 
 func TestAWaitThatIsOverBlamesNobodyForIt(t *testing.T) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
 	defer cancel()
-	if why := whyWaiting(ctx, control.NewClient(filepath.Join(t.TempDir(), "s")), "id"); why != "" {
+	if why := whyWaiting(ctx, New(filepath.Join(t.TempDir(), "s")), "id"); why != "" {
 		t.Errorf("it says %q", why)
 	}
 }

@@ -1,0 +1,262 @@
+package follow
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// maxDocumentOutput is how many bytes of each stream of an element a JSON document has.
+const maxDocumentOutput = 1 << 20
+
+// elementPrinter prints the output of elements line by line, each behind its label.
+type elementPrinter struct {
+	c       *console.Console
+	fold    bool
+	rolling bool // the elements are the steps of a rolling run
+	logs    bool // JSON has each piece instead of a document, and failures are not reported
+	all     map[uint32]*element
+	orphans int
+}
+
+// element is the state of one element's output.
+type element struct {
+	label   string
+	node    *string
+	partial [2][]byte  // the unfinished line of each stream
+	kept    keptOutput // for --fold and JSON
+	failure string     // for --fold
+}
+
+// keptOutput holds the standard output and error of an element.
+type keptOutput struct {
+	streams   [2]bytes.Buffer
+	truncated bool
+}
+
+// add appends a piece, up to maxDocumentOutput.
+func (k *keptOutput) add(piece *api.Output) {
+	stream := &k.streams[streamIndex(piece)]
+	room := min(len(piece.Data), maxDocumentOutput-stream.Len())
+	stream.Write(piece.Data[:room])
+	k.truncated = k.truncated || room < len(piece.Data)
+}
+
+// outputFields is the output of an element in JSON.
+type outputFields struct {
+	Stdout    string `json:"stdout"`
+	Stderr    string `json:"stderr"`
+	Truncated bool   `json:"truncated"`
+}
+
+func (k *keptOutput) fields() outputFields {
+	return outputFields{render.ValidUTF8(k.streams[0].Bytes()), render.ValidUTF8(k.streams[1].Bytes()), k.truncated}
+}
+
+// Label returns the name of an element's member if the task runs on all, or else its number.
+func Label(task *api.Task, e *api.Element) string {
+	if task.All && e.Node != nil {
+		return *e.Node
+	}
+	return strconv.Itoa(int(e.N))
+}
+
+func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error {
+	p := &elementPrinter{c: r.console, fold: r.Fold, rolling: r.Turns != nil}
+	end, err := r.print(ctx, task, p)
+	if err == nil {
+		err = p.summarize(end.Task)
+	}
+	if err != nil {
+		return waitError(ctx, task.ID, err)
+	}
+	if p.rolling {
+		noteDrained(ctx, r.console, r.client, end.Task)
+	}
+	return exitErrorWithOutput(end.Task, !end.Incomplete || r.console.IsJSON())
+}
+
+func (p *elementPrinter) label(n uint32) string { return p.all[n].label }
+
+func (p *elementPrinter) event(_ context.Context, event client.TaskEvent) error {
+	switch e := p.all[event.Element]; event.Kind {
+	case client.Started:
+		p.all = map[uint32]*element{}
+		for _, e := range event.Task.Elements {
+			p.all[e.N] = &element{label: Label(event.Task, &e), node: e.Node}
+		}
+	case client.Printed:
+		return p.output(event.Element, event.Output)
+	case client.ElementEnded:
+		defer p.ended(e, event)
+		return p.endLines(e)
+	}
+	return nil
+}
+
+// output prints the lines that a piece completes, and keeps the unfinished one.
+func (p *elementPrinter) output(n uint32, piece *api.Output) error {
+	e, stream := p.all[n], streamIndex(piece)
+	switch {
+	case p.c.IsJSON() && p.logs:
+		return render.JSON(p.c.Stdout, struct {
+			Element uint32  `json:"element"`
+			Node    *string `json:"node"`
+			*api.Output
+		}{n, e.node, piece})
+	case p.c.IsJSON():
+		e.kept.add(piece)
+		return nil
+	}
+	end := bytes.LastIndexByte(piece.Data, '\n') + 1
+	if end > 0 {
+		lines := append(e.partial[stream], piece.Data[:end]...)
+		e.partial[stream] = nil
+		if err := p.write(e, stream, lines); err != nil {
+			return err
+		}
+	}
+	e.partial[stream] = append(e.partial[stream], piece.Data[end:]...)
+	return nil
+}
+
+// write prints whole lines, or keeps them for --fold.
+func (p *elementPrinter) write(e *element, stream int, lines []byte) error {
+	if p.fold {
+		e.kept.streams[stream].Write(lines)
+		return nil
+	}
+	return printLabelled(streamOf(p.c, stream), e.label, lines)
+}
+
+func printLabelled(into io.Writer, label string, lines []byte) error {
+	for line := range bytes.Lines(lines) {
+		if _, err := fmt.Fprintf(into, "%s: %s", render.Safe(label), line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endLines writes the unfinished lines of an element.
+func (p *elementPrinter) endLines(e *element) (err error) {
+	for stream, line := range e.partial {
+		if e.partial[stream] = nil; len(line) > 0 {
+			err = cmp.Or(err, p.write(e, stream, append(line, '\n')))
+		}
+	}
+	return err
+}
+
+// flush prints unfinished lines, and the output that was kept for --fold.
+func (p *elementPrinter) flush() error {
+	texts := [2]map[string]string{{}, {}}
+	for _, n := range slices.Sorted(maps.Keys(p.all)) {
+		e := p.all[n]
+		if err := p.endLines(e); err != nil {
+			return err
+		}
+		for stream := range texts {
+			if kept := &e.kept.streams[stream]; kept.Len() > 0 && !p.c.IsJSON() {
+				texts[stream][e.label] += kept.String() // the steps of a turn share a label
+			}
+		}
+	}
+	for stream := range texts {
+		for _, g := range foldTexts(texts[stream], p.c.Width()) {
+			if err := printLabelled(streamOf(p.c, stream), g.head, []byte(g.text)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// ended reports an element that has not succeeded.
+func (p *elementPrinter) ended(e *element, event client.TaskEvent) {
+	e.kept.truncated = e.kept.truncated || event.Incomplete
+	p.orphans += orphans(event.Task)
+	switch failure := p.failure(event.Task); {
+	case failure == "" || p.logs || p.c.IsJSON():
+	case p.fold:
+		e.failure = failure
+	default:
+		p.c.Notef("%s: %s", render.Safe(e.label), render.Safe(failure))
+	}
+}
+
+// failure describes how an element has failed, or returns "".
+func (p *elementPrinter) failure(t *api.Task) string {
+	switch cannotRun := t.Result != nil && t.Result.Error != nil; {
+	case t.Exit != nil && *t.Exit == 0:
+	case cannotRun && p.rolling:
+		return *t.Result.Error
+	case cannotRun:
+		return "cannot run: " + *t.Result.Error
+	case !p.rolling:
+		return statusText(t.Status, t.Exit)
+	case len(t.Attempts) > 0:
+		return t.Name + " " + statusText(t.Status, t.Exit) // the name says which step it was
+	case client.Classify(render.Text(t.Reason)) != client.ReasonNotStarted:
+		return render.Text(t.Reason)
+	}
+	return ""
+}
+
+func statusText(status string, exit *int) string {
+	if exit == nil {
+		return status
+	}
+	return fmt.Sprintf("%s, exit %d", status, *exit)
+}
+
+// summarize prints the folded failures or the JSON document, and the members that were missed.
+func (p *elementPrinter) summarize(task *api.Task) error {
+	failures := map[string]string{}
+	for _, n := range slices.Sorted(maps.Keys(p.all)) {
+		if e := p.all[n]; e.failure != "" {
+			failures[e.label] = e.failure
+		}
+	}
+	for _, g := range foldTexts(failures, p.c.Width()) {
+		p.c.Notef("%s: %s", render.Safe(g.head), render.Safe(g.text))
+	}
+	if p.c.IsJSON() {
+		if err := render.JSON(p.c.Stdout, p.document(task)); err != nil {
+			return err
+		}
+	}
+	noteMissing(p.c, task, p.fold)
+	noteOrphans(p.c, p.orphans)
+	return nil
+}
+
+// document returns the record of a task with the output of its elements.
+func (p *elementPrinter) document(task *api.Task) any {
+	type withOutput struct {
+		api.Element
+		outputFields
+	}
+	doc := struct {
+		*api.Task
+		Elements []withOutput `json:"elements"`
+	}{Task: task}
+	for _, e := range task.Elements {
+		row := withOutput{Element: e}
+		if printed := p.all[e.N]; printed != nil {
+			row.outputFields = printed.kept.fields()
+		}
+		doc.Elements = append(doc.Elements, row)
+	}
+	return doc
+}

@@ -1,0 +1,87 @@
+package follow
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"hb/commands/render"
+)
+
+// ShellHint suggests a shell if a command is a single word that only a shell would split, and
+// env if it begins with a variable. Otherwise it returns "".
+func ShellHint(argv []string) string {
+	if isLine(argv) {
+		return "a line for a shell needs one: " + AsCommand(argv)
+	}
+	if len(argv) > 1 {
+		if argv[0] == "-c" { // as with flock(1)
+			return "a line for a shell needs one: sh " + render.CommandLine(argv)
+		}
+		if name, _, assigns := strings.Cut(argv[0], "="); assigns && !strings.ContainsAny(name, "/ ") {
+			return "a variable needs env: " + render.CommandLine(append([]string{"env"}, argv...))
+		}
+	}
+	return ""
+}
+
+// isLine reports whether a command is a single word that only a shell would split.
+func isLine(argv []string) bool { return len(argv) == 1 && strings.ContainsAny(argv[0], " \t|&;<>") }
+
+// AsCommand returns what to type after -- to run words.
+func AsCommand(words []string) string {
+	if isLine(words) {
+		return "sh -c " + render.CommandLine(words)
+	}
+	return render.CommandLine(words)
+}
+
+// localFileHint says how to send a command that is a local file, as users of sbatch and at
+// expect. Otherwise it returns "".
+func localFileHint(argv []string) string {
+	if len(argv) == 0 {
+		return ""
+	}
+	if info, err := os.Stat(argv[0]); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	file := render.CommandLine(argv[:1])
+	if isScript(argv[0]) {
+		args := ""
+		if len(argv) > 1 {
+			args = " -- " + render.CommandLine(argv[1:])
+		}
+		return "to run this machine's " + file + " there: --script " + file + args
+	}
+	return "to run this machine's " + file + " there: --send " + file + " -- ./" + render.CommandLine(append([]string{SentName(argv[0])}, argv[1:]...))
+}
+
+// SentName returns the name that a sent file has in the task's directory: its relative path if
+// it is below the current directory, and otherwise its last element.
+func SentName(file string) string {
+	if last := BaseName(file); last == "." || !filepath.IsLocal(file) {
+		return last
+	}
+	return filepath.Clean(file)
+}
+
+// BaseName returns the last element of a path. It returns ".", which stands for the contents
+// of a directory, for "." and "..".
+func BaseName(file string) string {
+	if last := filepath.Base(file); last != ".." {
+		return last
+	}
+	return "."
+}
+
+// isScript reports whether a file is readable and not a compiled program.
+func isScript(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	magic, err := io.ReadAll(io.LimitReader(f, 4))
+	return err == nil && string(magic) != "\x7fELF"
+}

@@ -1,0 +1,80 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"hb/commands/console"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// LogOptions are the flags of hb logs.
+type LogOptions struct {
+	Follow      bool
+	LastAttempt bool
+	// Timeout is how long the node may stay silent; 0 means no limit. Time that the reader of
+	// the output takes does not count.
+	Timeout time.Duration
+	// Resolve returns the task that id stands for, if the node has answered with err.
+	Resolve func(ctx context.Context, cl *client.Client, id string, err error) (*api.Task, error)
+}
+
+// Logs prints the output of a task, or of all its elements.
+func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string, o LogOptions) (err error) {
+	r := &run{Options: Options{KeepOrder: true, LastAttempt: o.LastAttempt}, console: c, client: cl, noWait: !o.Follow}
+	if o.Timeout > 0 {
+		silent := core.Faultf(core.CodeTimeout, "no answer in time").WithHint("--timeout gives the node longer")
+		var cancel context.CancelCauseFunc
+		ctx, cancel = context.WithCancelCause(ctx)
+		defer cancel(nil)
+		r.idle = &idleTimer{o.Timeout, time.AfterFunc(o.Timeout, func() { cancel(silent) })}
+		defer func() {
+			if errors.Is(context.Cause(ctx), silent) {
+				err = silent
+			}
+		}()
+	}
+	get, stopNote := cl.Task, func() {}
+	if o.Follow { // the task continues without a leader, too
+		get, stopNote = cl.TakenTask, noteNoLeader(ctx, c, cl)
+	}
+	record, err := get(ctx, id)
+	if stopNote(); err != nil {
+		if record, err = o.Resolve(ctx, cl, id, err); err != nil {
+			return err
+		}
+	}
+	task := cl.Attach(record)
+	var p printer = plainPrinter{c}
+	if task.HasLines() {
+		p = &linePrinter{c: c, id: task.ID, bar: new(console.Bar)}
+	} else if task.HasElements() {
+		p = &elementPrinter{c: c, logs: true}
+	}
+	end, err := r.print(ctx, task, p)
+	if err == nil && end.Incomplete {
+		return core.Faultf(core.CodeTaskLost, "some of the output of task %s is missing here", task.ID)
+	}
+	return err
+}
+
+// idleTimer fires when the node has been silent for limit. A nil idleTimer never does.
+type idleTimer struct {
+	limit time.Duration
+	timer *time.Timer
+}
+
+func (t *idleTimer) stop() {
+	if t != nil {
+		t.timer.Stop()
+	}
+}
+
+func (t *idleTimer) restart() {
+	if t != nil {
+		t.timer.Reset(t.limit)
+	}
+}

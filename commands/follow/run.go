@@ -1,0 +1,242 @@
+// Package follow prints what tasks do, for hb run, hb copy, hb logs and hb tasks wait.
+//
+// All of them range over the one stream of client.TaskHandle.FollowWith, in run.print. A
+// printer shows its events: unchanged for a single task, with a label on each line for
+// elements, and element by element for --each. The package also turns ^C into a cancellation,
+// and a task's end into an exit code.
+package follow
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"syscall"
+	"time"
+
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// Options are the flags that say how a task is submitted and printed.
+type Options struct {
+	Block       bool // wait while the cluster has no room for the task
+	Fold        bool
+	KeepOrder   bool
+	LastAttempt bool
+	Turns       *api.Turns // unless nil, the run is a rolling one; its Spec is ignored
+	Fetcher     Fetcher    // nil if no files of lines are fetched
+}
+
+// Fetcher copies the files of lines while other lines still run.
+type Fetcher interface {
+	// Ended is called for each line of the task id, in the order of printing.
+	Ended(ctx context.Context, id string, line *api.EndedElement)
+	// Finish waits for all copies, and returns their errors.
+	Finish(ctx context.Context) []error
+	// RetryHint extends a command that retries the failed lines by one that gets their files.
+	RetryHint(retry string) string
+}
+
+// A printer shows the events of a task.
+type printer interface {
+	// label returns what stands before the notes about an element.
+	label(element uint32) string
+	// event shows an event, after run.print has shown the notes that all printers share.
+	event(ctx context.Context, e client.TaskEvent) error
+	// flush is called when the stream has ended, with or without an error.
+	flush() error
+}
+
+// run is one use of this package.
+type run struct {
+	Options
+	console   *console.Console
+	client    *client.Client
+	job       *client.Job   // nil if the task was submitted earlier
+	interrupt chan struct{} // closed at the first ^C
+	noOutput  bool
+	noWait    bool
+	idle      *idleTimer
+}
+
+// Run submits an uploaded job whose Spec has an ID, prints its output, and returns its exit
+// code as an error. The first ^C cancels the task. A second one, any other signal and a
+// closed output leave it running.
+func Run(ctx context.Context, c *console.Console, cl *client.Client, job *client.Job, o Options) error {
+	ctx, detach := context.WithCancelCause(ctx)
+	defer detach(nil)
+	console.SurviveSIGPIPE()
+	r := &run{Options: o, console: c, client: cl, job: job, interrupt: make(chan struct{}), noOutput: c.Quiet}
+	defer followSignals(ctx, r.interrupt, detach)()
+	err := r.submitAndFollow(ctx)
+	select {
+	case <-r.interrupt:
+		if err == nil {
+			return console.ErrInterrupted
+		}
+		return console.Interrupted{Err: err}
+	default:
+		return err
+	}
+}
+
+func (r *run) submitAndFollow(ctx context.Context) error {
+	if r.Turns != nil {
+		return r.runRolling(ctx)
+	}
+	submitting, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	go cancelOn(submitting, r.interrupt, func() {
+		select {
+		case <-time.After(submitGrace):
+			stop(detached{sig: syscall.SIGINT})
+		case <-submitting.Done():
+		}
+	})
+	made, err := Submit(submitting, r.console, r.client, r.job.Spec, r.Block)
+	if err != nil {
+		return submitError(submitting, *r.job.Spec.Task, err)
+	}
+	stop(nil)
+	return r.follow(ctx, r.client.Handle(made, r.job.Spec))
+}
+
+// follow prints a task that was just submitted, and returns its exit code as an error.
+func (r *run) follow(ctx context.Context, task *client.TaskHandle) (err error) {
+	defer cancelOnInterrupt(ctx, r.console, r.client, task.ID, r.interrupt)()
+	switch {
+	case task.HasLines():
+		err = r.followLines(ctx, task)
+	case task.HasElements():
+		err = r.followElements(ctx, task)
+	default:
+		r.noOutput = r.noOutput || r.console.IsJSON()
+		err = r.followSingle(ctx, task)
+	}
+	if errors.Is(err, console.ErrUnread) {
+		return leaveUnread(ctx, r.console, r.client, task.ID, r.interrupt)
+	}
+	return err
+}
+
+// print passes the events of a task to p, and returns the last one.
+func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (last client.TaskEvent, err error) {
+	c := r.console
+	defer func() { err = cmp.Or(err, p.flush()) }()
+	lineOpen := false // the unlabelled output does not end with a line break
+	note := func(element uint32, format string, args ...any) {
+		who := render.Safe(p.label(element))
+		if lineOpen {
+			who, lineOpen = "\n"+who, false
+		}
+		c.Notef("%s: %s", who, fmt.Sprintf(format, args...))
+	}
+	for e, err := range task.FollowWith(ctx, client.FollowOptions{
+		NoOutput: r.noOutput, NoReasons: c.Quiet, NoRepair: c.IsJSON(), NoWait: r.noWait, LastAttempt: r.LastAttempt, KeepOrder: r.KeepOrder,
+	}) {
+		if err != nil {
+			return last, err
+		}
+		r.idle.stop()
+		switch {
+		case e.Kind == client.Waiting:
+			c.Notef("hb: waiting: %s", render.Safe(render.LocalTimes(e.Reason, time.Local)))
+		case e.Kind == client.OutputLost:
+			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
+		case c.IsJSON():
+		case e.Kind == client.Retried && e.Task != nil:
+			note(e.Element, "attempt %d began here and has printed nothing", e.Attempt)
+		case e.Kind == client.Retried:
+			note(e.Element, "attempt %d began here", e.Attempt)
+		case e.Kind == client.Printed:
+			if e.Output.Gap > 0 {
+				note(e.Element, "%d bytes of output are missing here: the member has not stored them", e.Output.Gap)
+			}
+			_, plain := p.(plainPrinter)
+			lineOpen = plain && !bytes.HasSuffix(e.Output.Data, []byte("\n"))
+		}
+		if err := p.event(ctx, e); err != nil {
+			return last, err
+		}
+		r.idle.restart()
+		last = e
+	}
+	return last, nil
+}
+
+// plainPrinter copies the output of a single task.
+type plainPrinter struct{ c *console.Console }
+
+func (plainPrinter) label(uint32) string { return "hb" }
+func (plainPrinter) flush() error        { return nil }
+
+func (p plainPrinter) event(_ context.Context, e client.TaskEvent) error {
+	switch {
+	case e.Kind != client.Printed:
+		return nil
+	case p.c.IsJSON():
+		return render.JSON(p.c.Stdout, e.Output)
+	}
+	_, err := streamOf(p.c, streamIndex(e.Output)).Write(e.Output.Data)
+	return err
+}
+
+// streamIndex returns 0 for the standard output and 1 for the standard error.
+func streamIndex(piece *api.Output) int {
+	if piece.Stream == "stderr" {
+		return 1
+	}
+	return 0
+}
+
+// streamOf returns the writer for a task's stream.
+func streamOf(c *console.Console, index int) io.Writer {
+	switch {
+	case index == 0:
+		return c.Verbatim()
+	case c.Quiet:
+		return io.Discard
+	}
+	return console.Checked(c.Stderr)
+}
+
+func (r *run) followSingle(ctx context.Context, task *client.TaskHandle) error {
+	end, err := r.print(ctx, task, plainPrinter{r.console})
+	if err != nil {
+		return waitError(ctx, task.ID, err)
+	}
+	if r.console.IsJSON() {
+		if err := render.JSON(r.console.Stdout, end.Task); err != nil {
+			return err
+		}
+	}
+	if r.job != nil {
+		noteOrphans(r.console, orphans(end.Task))
+	}
+	return exitErrorWithOutput(end.Task, !end.Incomplete)
+}
+
+// Wait waits for the end of a task, and returns its exit code as an error.
+func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string) error {
+	r := &run{console: c, client: cl, noOutput: true}
+	return r.followSingle(ctx, cl.Attach(&api.Task{ID: id}))
+}
+
+// orphans returns how many processes a task had left running, which hb has ended.
+func orphans(task *api.Task) int {
+	if task.Result == nil {
+		return 0
+	}
+	return int(task.Result.EndedChildren)
+}
+
+func noteOrphans(c *console.Console, n int) {
+	if n > 0 && !c.IsJSON() {
+		c.Notef("hb: the command has ended; hb also ended %s that it had left running\nhint: for a task that hb.toml defines, keep_children = true leaves them running", render.Processes(n))
+	}
+}

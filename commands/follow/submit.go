@@ -1,0 +1,75 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// blockPause is how long --block waits before it asks again.
+const blockPause = 500 * time.Millisecond
+
+// Submit submits a task. With block it retries while the cluster has no room for it.
+func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api.Spec, block bool) (*api.Submitted, error) {
+	defer noteNoLeader(ctx, c, cl)()
+	for {
+		got, err := cl.SubmitSpec(ctx, spec)
+		var f *core.Fault
+		if !errors.As(err, &f) {
+			return got, err
+		}
+		if hint, is := strings.CutSuffix(f.Hint, " -- "+spec.Name); is { // to be pasted, it needs quotes
+			words := append([]string{spec.Name}, spec.Args...)
+			f.Hint = cmp.Or(localFileHint(words), hint+" -- "+AsCommand(words))
+		}
+		if !block || f.Code != core.CodeBusy {
+			return got, err
+		}
+		timer := time.NewTimer(blockPause)
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+			timer.Stop()
+			return nil, err
+		}
+	}
+}
+
+// noteNoLeader prints a note if a request takes long because there is no leader, until end is
+// called.
+func noteNoLeader(ctx context.Context, c *console.Console, cl *client.Client) (end func()) {
+	if c.Quiet {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(noLeaderDelay):
+		}
+		asked, stop := context.WithTimeout(ctx, requestTimeout)
+		defer stop()
+		if s, err := cl.Status(asked); err == nil && s.Leader.ID == nil {
+			fmt.Fprintf(c.Stderr, "hb: waiting for a leader: %s\n", render.Safe(cmp.Or(render.Text(s.Plight), "none is known yet")))
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}
+
+// noLeaderDelay is how long a request may take before hb checks whether there is a leader.
+const noLeaderDelay = time.Second

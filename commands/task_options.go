@@ -1,0 +1,264 @@
+package commands
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/console"
+	"hb/commands/follow"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/hostlist"
+	"hb/core/items"
+)
+
+// taskOptions describe a task as hb run, hb submit and hb schedule add get it from flags, and
+// hb schedule apply from a file. Each field is the flag of that name.
+type taskOptions struct {
+	// Spec has the fields that need no conversion.
+	api.Spec
+
+	TimeLimit, Keep, In    time.Duration
+	Array, MaxFailures, At string
+	Need, AtMost           []string
+	Script, Each, Label    string // Label is --name
+	Send, Fetch            []string
+	Stdin, Null            bool
+	Drain, Reboot          bool
+	Check                  string
+	Follow                 follow.Options
+	Wait, DryRun, Explain  bool
+
+	Defined string   // the argument in front of "--": a task of hb.toml
+	Command []string // the words after "--"
+
+	commandName string // like "hb run", for hints
+	schedule    bool
+	stdin       io.Reader
+	given       map[string]bool
+}
+
+// fields returns a pointer to the field of each flag.
+func (o *taskOptions) fields() map[string]any {
+	return map[string]any{
+		"on": &o.On, "where": &o.Where, "once": &o.Once, "retries": &o.Retries, "time-limit": &o.TimeLimit, "key": &o.Key,
+		"env": &o.Env, "cwd": &o.Cwd, "priority": &o.Priority, "weight": &o.Weight, "exclusive": &o.Exclusive,
+		"prefer": &o.Prefer, "keep": &o.Keep, "no-queue": &o.NoQueue, "no-truncate": &o.NoTruncate, "on-failure": &o.OnFailure,
+		"all": &o.All, "array": &o.Array, "parallel": &o.Parallel, "max-failures": &o.MaxFailures, "skip-down": &o.SkipDown,
+		"rerun": &o.Rerun, "drain": &o.Drain, "reboot": &o.Reboot, "check": &o.Check, "each": &o.Each, "null": &o.Null,
+		"after": &o.After, "after-ended": &o.AfterEnded, "at": &o.At, "in": &o.In, "need": &o.Need, "at-most": &o.AtMost,
+		"send": &o.Send, "fetch": &o.Fetch, "stdin": &o.Stdin, "script": &o.Script, "name": &o.Label,
+		"wait": &o.Wait, "dry-run": &o.DryRun, "explain": &o.Explain, "block": &o.Follow.Block, "fold": &o.Follow.Fold,
+		"keep-order": &o.Follow.KeepOrder, "last-attempt": &o.Follow.LastAttempt,
+	}
+}
+
+// maxCount bounds --retries and --parallel, so that they fit their fields.
+const maxCount = 1 << 20
+
+// setField stores the value of a flag, which cmdline.CheckValue has accepted. A list grows.
+func setField(field any, value string) (err error) {
+	switch f := field.(type) {
+	case *string:
+		*f = value
+	case *[]string:
+		*f = append(*f, value)
+	case *bool:
+		*f, err = strconv.ParseBool(value)
+	case *time.Duration:
+		*f, err = core.ParseDuration(value)
+	case *float64:
+		*f, err = strconv.ParseFloat(value, 64)
+	case *uint32:
+		var n uint64
+		n, err = strconv.ParseUint(value, 10, 64)
+		*f = uint32(min(n, maxCount))
+	default:
+		err = fmt.Errorf("a flag has no field for its value %q", value)
+	}
+	return err
+}
+
+// readFlags stores the flags of the call in their fields, and returns the names of those that
+// were given. A flag without a field is an error, so that none can be ignored.
+func (c *call) readFlags(fields map[string]any) (given map[string]bool, err error) {
+	given = map[string]bool{}
+	for _, flag := range c.Command.Flags {
+		name := flag.Names()[0]
+		if !c.IsSet(name) {
+			continue
+		}
+		given[name] = true
+		values := c.StringSlice(name)
+		if _, list := flag.(*cli.StringSliceFlag); !list {
+			values = []string{c.String(name)}
+		}
+		for _, value := range values {
+			if err := setField(fields[name], value); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return given, nil
+}
+
+// job checks the options, and reads the local files and input that they name. A job with an
+// empty list of lines is returned unprepared.
+func (o *taskOptions) job(c *console.Console) (_ *client.Job, err error) {
+	job := &client.Job{Spec: o.Spec, Script: o.Script, OwnDirectory: len(o.Send)+len(o.Fetch) > 0}
+	spec := &job.Spec
+	spec.TimeLimit, spec.Keep = o.TimeLimit.Seconds(), o.Keep.Seconds()
+	if err := cmp.Or(o.readElements(spec), o.readNeeds(spec), o.readOrder(spec)); err != nil {
+		return nil, err
+	}
+	if spec.At, err = o.beginsAt(c, time.Now()); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(o.readFiles(job), o.readCommand(job)); err != nil {
+		return nil, err
+	}
+	if o.Each != "" {
+		if err := o.addLines(c, job); err != nil || len(job.Lines) == 0 {
+			return job, err
+		}
+	}
+	if err := addDirectories(job, o.Fetch); err != nil {
+		return nil, err
+	}
+	return job, job.Prepare()
+}
+
+// readOrder splits the lists of tasks that spec waits for.
+func (o *taskOptions) readOrder(spec *api.Spec) error {
+	spec.After, spec.AfterEnded = splitLists(o.After), splitLists(o.AfterEnded)
+	switch {
+	case o.given["after"] && len(spec.After) == 0:
+		return usage("--after has no ID").WithHint("leave the flag out, or name a task")
+	case o.given["after-ended"] && len(spec.AfterEnded) == 0:
+		return usage("--after-ended has no ID").WithHint("leave the flag out, or name a task")
+	}
+	return nil
+}
+
+// readFiles parses --send and --fetch.
+func (o *taskOptions) readFiles(job *client.Job) error {
+	for _, word := range o.Send {
+		if o.Each != "" && items.Marked(word) {
+			continue // addLines finds a file for each line
+		}
+		file, err := parseSend(word)
+		if err != nil {
+			return err
+		}
+		job.Send = append(job.Send, file)
+	}
+	for _, word := range o.Fetch {
+		if _, _, err := parseFetch(word, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readCommand sets what the job runs, and its input.
+func (o *taskOptions) readCommand(job *client.Job) error {
+	spec := &job.Spec
+	switch {
+	case spec.Cwd != "" && !filepath.IsAbs(spec.Cwd):
+		return usage("--cwd %s: must be an absolute path on the member that runs the task", spec.Cwd)
+	case spec.Cwd != "" && job.OwnDirectory:
+		return usage("--cwd %s: a task with --send or --fetch runs in a directory of its own", spec.Cwd)
+	case spec.Once && spec.Retries > 0:
+		return usage("--once and --retries contradict each other")
+	case (spec.On != "" || spec.All) && spec.Retries > 0 && !spec.Rerun:
+		return usage("--on and --all imply --once, which --retries contradicts").WithHint("--rerun lifts that")
+	case o.Script == "-" && o.Stdin:
+		return usage("--stdin is for the task, and --script - takes the same input")
+	case o.Script != "" && o.Defined != "":
+		return usage("--script and a NAME exclude each other: %q", o.Defined).WithHint("the arguments of the script stand behind --: --script %s -- %s", render.CommandLine([]string{o.Script}), render.CommandLine(append([]string{o.Defined}, o.Command...)))
+	case o.Defined == "" && o.Script == "" && len(o.Command) == 0 && !o.Reboot:
+		return usage("nothing to run").WithHint("the command stands behind --: %s -- CMD...", o.commandName)
+	case o.Label != "" && (o.Defined != "" || o.Script == "" && len(o.Command) == 0):
+		return usage("--name is for a command or a script: a task that hb.toml defines has its name")
+	case o.Defined != "":
+		spec.Name, spec.Args = o.Defined, o.Command
+	default:
+		spec.Name, job.Argv = o.Label, o.Command
+	}
+	if o.Script == "-" {
+		job.Script = "/dev/stdin"
+	}
+	if o.Stdin {
+		job.Stdin = o.stdin
+	}
+	return nil
+}
+
+// checkEach refuses flags that make no sense with --each, or without it.
+func (o *taskOptions) checkEach() error {
+	switch {
+	case o.Each == "" && (o.Null || o.Follow.KeepOrder):
+		return usage("--null and --keep-order are for --each")
+	case o.Each == "":
+	case o.All || o.Array != "":
+		return usage("--each, --all and --array exclude each other")
+	case o.Each == "-" && (o.Stdin || o.Script == "-"):
+		return usage("--each - reads the standard input, which --stdin and --script - would also read").WithHint("write the lines to a file, and give its name to --each")
+	case o.Follow.Fold:
+		return usage("--fold is for --all and --array")
+	}
+	return nil
+}
+
+// readElements checks the flags of tasks with elements, and those that need a wait.
+func (o *taskOptions) readElements(spec *api.Spec) (err error) {
+	if spec.Array, err = parseArray(o.Array); err != nil {
+		return err
+	}
+	if spec.MaxFailures, err = parseMaxFailures(o.MaxFailures); err != nil {
+		return err
+	}
+	if err := o.checkEach(); err != nil {
+		return err
+	}
+	listed := hostlist.IsList(spec.On)
+	if _, err := hostlist.Expand(spec.On); listed && err != nil {
+		return usage("--on %s: %v", spec.On, err)
+	}
+	if listed && (o.Each != "" || spec.Array > 0 || o.schedule) {
+		return usage("--on %s: a list is not for --each, --array or a schedule", spec.On).WithHint("tag those members with hb tag, and use --where")
+	}
+	spec.All = spec.All || listed
+	many := spec.All || spec.Array > 0 || o.Each != ""
+	switch {
+	case spec.All && spec.Array > 0, spec.All && spec.On != "" && !listed:
+		return usage("--all, --array and --on: --all goes with neither")
+	case !many && (o.given["parallel"] || o.given["max-failures"]):
+		return usage("--parallel and --max-failures are for --each, --all and --array")
+	case !spec.All && (spec.SkipDown || o.Drain):
+		return usage("--skip-down and --drain are for --all")
+	case spec.Rerun && spec.Once:
+		return usage("--rerun and --once contradict each other")
+	case o.Follow.Fold && (!many || !o.Wait):
+		return usage("--fold is for hb run with --all or --array")
+	case o.Follow.LastAttempt && !o.Wait:
+		return usage("--last-attempt is for hb run, and --wait")
+	case o.NoTruncate && !o.Wait:
+		return usage("--no-truncate is for hb run, and --wait: nobody else reads what the task prints meanwhile")
+	case o.given["fetch"] && (!o.Wait || o.Drain):
+		return usage("--fetch is for hb run, and --wait, without --drain").WithHint("hb fetch gets it later, if the task has a directory of its own, as --send gives it one")
+	case o.Drain && !o.Wait:
+		return usage("--drain is for hb run")
+	case (o.given["check"] || o.Reboot) && !o.Drain:
+		return usage("--check and --reboot are for --drain")
+	}
+	return nil
+}

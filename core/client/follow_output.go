@@ -1,0 +1,94 @@
+package client
+
+import (
+	"context"
+	"fmt"
+
+	"hb/core/api"
+)
+
+// outputReader turns the output of a task, or of one of its elements, into events.
+type outputReader struct {
+	*taskStream
+	element  uint32
+	only     uint32 // the only attempt that is reported; 0 means all
+	noStderr bool   // it has been reported already
+	attempt  uint32 // the latest that was announced
+	ends     tails
+}
+
+// run reads the output to its end. It returns the record, and whether nothing was missing.
+func (r *outputReader) run(ctx context.Context) (task *api.Task, whole bool, err error) {
+	follow := !r.NoWait && r.kind != lineTask
+	if r.LastAttempt && r.kind != lineTask {
+		if err := r.readStderr(ctx); err != nil {
+			return nil, false, err
+		}
+		follow = false
+	}
+	take := func(piece *api.Output) error { return r.take(ctx, piece) }
+	if task, err = r.output(ctx, follow, take); err != nil {
+		return nil, false, err
+	}
+	if !r.NoRepair {
+		if err := r.ends.complete(task, take); err != nil {
+			return nil, false, err
+		}
+	}
+	if n := len(task.Attempts); n > 0 {
+		err = r.announce(ctx, task.Attempts[n-1].N, task)
+	}
+	if err == nil && r.ends.missing(task) {
+		err = r.emit(ctx, TaskEvent{Kind: OutputLost, Element: r.element, Task: task, Reason: r.client.whyLost(ctx, task)})
+	}
+	if whole = r.ends.whole(task); !whole {
+		r.incomplete.Store(true)
+	}
+	return task, whole, err
+}
+
+func (r *outputReader) output(ctx context.Context, follow bool, each func(*api.Output) error) (*api.Task, error) {
+	switch {
+	case r.element > 0:
+		return r.client.OutputOfTaken(ctx, fmt.Sprintf("%s.%d", r.ID, r.element), follow, each)
+	case r.NoWait:
+		return r.client.Output(ctx, r.ID, follow, each)
+	}
+	return r.client.OutputOfTaken(ctx, r.ID, follow, each)
+}
+
+// readStderr is the first pass for LastAttempt: it reports the standard error as it comes,
+// and finds out which attempt is the last.
+func (r *outputReader) readStderr(ctx context.Context) error {
+	task, err := r.output(ctx, true, func(piece *api.Output) error {
+		if err := r.announce(ctx, piece.Attempt, nil); err != nil || piece.Stream != "stderr" {
+			return err
+		}
+		return r.emit(ctx, TaskEvent{Kind: Printed, Element: r.element, Output: piece})
+	})
+	if err == nil && len(task.Attempts) > 0 {
+		r.only = task.Attempts[len(task.Attempts)-1].N
+	}
+	r.attempt, r.noStderr = r.only, true
+	return err
+}
+
+func (r *outputReader) take(ctx context.Context, piece *api.Output) error {
+	if r.only > 0 && piece.Attempt != r.only {
+		return nil
+	}
+	r.ends.add(piece)
+	if err := r.announce(ctx, piece.Attempt, nil); err != nil || r.noStderr && piece.Stream == "stderr" {
+		return err
+	}
+	return r.emit(ctx, TaskEvent{Kind: Printed, Element: r.element, Output: piece})
+}
+
+// announce emits Retried if attempt is new and not the first.
+func (r *outputReader) announce(ctx context.Context, attempt uint32, ended *api.Task) error {
+	before := r.attempt
+	if r.attempt = max(before, attempt); attempt <= max(before, 1) {
+		return nil
+	}
+	return r.emit(ctx, TaskEvent{Kind: Retried, Element: r.element, Attempt: attempt, Task: ended})
+}

@@ -1,0 +1,83 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"hb/core/api"
+)
+
+// whyWaiting returns why a task does not run yet, or why the node cannot say. It returns "" if
+// the task runs.
+func whyWaiting(ctx context.Context, c *Client, id string) string {
+	asked, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	switch task, err := c.Task(asked, id); {
+	case ctx.Err() != nil: // the wait is over
+		return ""
+	case errors.Is(err, ErrTimeout):
+		return fmt.Sprintf("the node has not answered for %.0f s", queryTimeout.Seconds())
+	case errors.Is(err, ErrNoQuorum):
+		return err.Error()
+	case err != nil:
+		return ""
+	case task.Waiting == nil:
+		return c.WhyElementsWait(asked, task)
+	default:
+		return *task.Waiting
+	}
+}
+
+// WhyElementsWait returns why none of a task's elements runs, or "" if one does or none waits.
+// A running step of a rolling run does not count: it may be a reboot from which the member has
+// not come back.
+func (c *Client) WhyElementsWait(ctx context.Context, task *api.Task) string {
+	next := ""
+	for _, e := range task.Elements {
+		switch e.Status {
+		case "queued":
+			next = cmp.Or(next, fmt.Sprintf("%s.%d", task.ID, e.N))
+		case "assigned", "running", "cancelling":
+			if e.Step == nil {
+				return ""
+			}
+		}
+	}
+	if next == "" {
+		return ""
+	}
+	first, err := c.Task(ctx, next)
+	if err != nil || first.Waiting == nil || Classify(*first.Waiting) == ReasonNotItsTurn {
+		return ""
+	}
+	return *first.Waiting
+}
+
+const (
+	// A queued task is first asked why after firstPoll, and then less and less often, so that
+	// many waiting clients do not keep the leader busy.
+	firstPoll = time.Second
+	maxPoll   = 15 * time.Second
+	// queryTimeout limits the requests that only explain something.
+	queryTimeout = 10 * time.Second
+)
+
+// explainWaiting emits each reason why the task does not run yet, until ctx ends.
+func (s *taskStream) explainWaiting(ctx context.Context) {
+	id := s.ID
+	if s.kind == lineTask && !s.delayed {
+		id += ".1" // the record of the whole task can be very long
+	}
+	seen := map[string]bool{}
+	for pause := firstPoll; sleep(ctx, pause); pause = min(2*pause, maxPoll) {
+		reason := whyWaiting(ctx, s.client, id)
+		key := withoutDelay(reason)
+		if key != "" && !seen[key] && s.emit(ctx, TaskEvent{Kind: Waiting, Reason: reason}) != nil {
+			return
+		}
+		seen[key] = true
+	}
+}
