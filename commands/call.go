@@ -22,6 +22,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/core/config/paths"
 )
 
 // answerTime is how long a client waits for what is answered at once.
@@ -245,20 +246,13 @@ func (c *call) sockets() ([]string, error) {
 		}
 	}
 	path, explicit := c.configPath()
-	if path != "" {
-		conf, findings := config.Load(path)
-		if explicit && len(findings) > 0 {
+	if explicit {
+		if _, findings := config.Load(path); len(findings) > 0 {
 			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors in the file")
 		}
-		if conf.Node.Socket != "" {
-			return []string{conf.Node.Socket}, nil
-		}
 	}
-	system := config.DefaultSocket(0, os.Getenv)
-	if own := config.DefaultSocket(os.Getuid(), os.Getenv); own != system {
-		return []string{own, system}, nil
-	}
-	return []string{system}, nil
+	sockets, _ := paths.Sockets(path) // a faulty default file must not lock the user out
+	return sockets, nil
 }
 
 // configPath is the configuration to read, and whether somebody named it;

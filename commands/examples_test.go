@@ -71,7 +71,7 @@ func examples(ts *testscript.TestScript, neg bool, args []string) {
 
 func allPaths() (all [][]*cli.Command) {
 	for _, c := range App("").Commands {
-		all = append(all, paths(c)...)
+		all = append(all, commandPaths(c)...)
 	}
 	return all
 }

@@ -12,7 +12,7 @@ func TestShortHelpFitsTwoScreens(t *testing.T) {
 	app := App("test")
 	used := 0
 	for _, c := range app.Commands {
-		for _, path := range paths(c) {
+		for _, path := range commandPaths(c) {
 			name := fullName(path)
 			var b strings.Builder
 			if err := printShortHelp(&b, app, path); err != nil {

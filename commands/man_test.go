@@ -116,7 +116,7 @@ func commandPage(c *cli.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "hb-%s 1 \"\" \"hb\" \"User Commands\"\n==================================================\n\n", c.Name)
 	fmt.Fprintf(&b, "# NAME\nhb-%s - %s\n\n# SYNOPSIS\n", c.Name, marked(c.Usage))
-	for _, path := range paths(c) {
+	for _, path := range commandPaths(c) {
 		for line := range strings.SplitSeq(synopsis(path), "\n") {
 			fmt.Fprintf(&b, "%s\n\n", marked(line))
 		}
@@ -129,7 +129,7 @@ func commandPage(c *cli.Command) string {
 	if examples != "" {
 		b.WriteString("# EXAMPLES" + prose(examples) + "\n\n")
 	}
-	for _, path := range paths(c)[1:] {
+	for _, path := range commandPaths(c)[1:] {
 		sub := path[len(path)-1]
 		description, examples, _ := strings.Cut(sub.Description, "\nExamples:\n")
 		fmt.Fprintf(&b, "# %s\n%s: %s.\n\n", strings.ToUpper(fullName(path)), fullName(path), marked(sub.Usage))
@@ -148,8 +148,8 @@ func commandPage(c *cli.Command) string {
 	return b.String()
 }
 
-// paths is a command and its subcommands.
-func paths(c *cli.Command) [][]*cli.Command {
+// commandPaths is a command and its subcommands.
+func commandPaths(c *cli.Command) [][]*cli.Command {
 	out := [][]*cli.Command{{c}}
 	for _, sub := range c.Subcommands {
 		out = append(out, []*cli.Command{c, sub})
@@ -229,7 +229,7 @@ func TestManPagesRenderWithoutWarnings(t *testing.T) {
 func TestEveryCommandAndFlagIsExplained(t *testing.T) {
 	app := App("")
 	for _, c := range app.Commands {
-		for _, path := range paths(c) {
+		for _, path := range commandPaths(c) {
 			last := path[len(path)-1]
 			if last.Usage == "" || last.Description == "" {
 				t.Errorf("%s is not explained", fullName(path))

@@ -75,6 +75,30 @@ comes through a proxy is the user that the proxy runs as, here www-data, with th
 These include submitting tasks, unless **submit** under [socket] in hb.toml says otherwise;
 **limit_except** is what lets only requests through that read.
 
+# THE GO LIBRARY
+Go programs use the package **hb/core/client**, as the command line does. It finds the socket,
+continues over restarts of the node, and keeps leases: the context of a function under
+**WithLock** or **WhileLeader** is cancelled two seconds before its lease ends, even if the node
+hangs. hb cannot kill a function, so it must return by then, or rely on its fencing token.
+
+    c, err := client.Open()
+    err = c.WithLock(ctx, "backup", func(ctx context.Context, fence uint64) error { ... })
+    task, err := c.Submit(ctx, client.Job{Argv: []string{"wc"}, Stdin: file})
+    for event, err := range task.Follow(ctx) { ... }
+    for value, err := range c.Watch(ctx, "config") { ... }
+    for members, err := range c.WatchMembers(ctx) { ... }
+
+The module is called hb, so your go.mod says where it is, in a checkout or at a git URL:
+
+    require hb v0.0.0
+    replace hb => ../hb
+    // or: replace hb => git.example.org/hb.git v0.3.0
+
+Then run **go mod tidy**, for a private URL with GOPRIVATE=git.example.org. **go doc -all
+hb/core/client** is the reference. A program cannot embed a node; for your tests,
+**hb/core/client/clienttest** starts one. Only these two packages and **hb/core/api** keep
+their names in later releases.
+
 # ERRORS
 An error is {"error":{"code","message","hint"}}. The code is the exit status of the command
 line in the same case (hb(1)). The HTTP status follows from it: 400 for 64, 403 for 77, 404

@@ -34,3 +34,9 @@ type ErrorDetail struct {
 	Message string  `json:"message"`
 	Hint    *string `json:"hint"`
 }
+
+// OlderNodeError is the error of a request that the node is too old to understand.
+type OlderNodeError struct{ *core.Fault }
+
+// Unwrap returns the fault.
+func (e OlderNodeError) Unwrap() error { return e.Fault }

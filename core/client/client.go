@@ -2,12 +2,14 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -16,6 +18,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/config/paths"
 )
 
 // retryPause is how long a client waits before it asks a node again that was
@@ -268,4 +271,26 @@ func (a *absence) pause(ctx context.Context, err error) bool {
 		a.client.Gone(err)
 	}
 	return sleep(ctx, retryPause)
+}
+
+// Open returns a client for this machine's node. It finds the socket as the command line
+// does: in HB_SOCKET, in the file that HB_CONFIG names or the default hb.toml, or at its
+// default path. It connects at the first request.
+func Open() (*Client, error) {
+	if socket := os.Getenv("HB_SOCKET"); socket != "" {
+		return New(socket), nil
+	}
+	named := os.Getenv("HB_CONFIG")
+	sockets, err := paths.Sockets(cmp.Or(named, paths.DefaultPath(os.Getuid(), os.Getenv)))
+	if err != nil && named != "" {
+		return nil, core.Faultf(core.CodeConfig, "%s: %v", named, errnoOf(err))
+	}
+	return New(sockets...), nil
+}
+
+// WithoutReconnect returns a client for the same node that has NoReconnect set.
+func (c *Client) WithoutReconnect() *Client {
+	brief := New()
+	brief.Dial, brief.NoReconnect = c.Connect, true
+	return brief
 }

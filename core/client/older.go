@@ -5,11 +5,12 @@ import (
 	"strings"
 
 	"hb/core"
+	"hb/core/api"
 )
 
 // asOlder gives a fault other words where a node lacks what its client asks for: then the
 // node is of an older version, as until it is started again after an upgrade.
-func asOlder(f *core.Fault) *core.Fault {
+func asOlder(f *core.Fault) error {
 	what, lacks := strings.CutPrefix(f.Message, "the local API has no ")
 	if !lacks {
 		_, what, lacks = strings.Cut(f.Message, "json: unknown field ")
@@ -17,15 +18,12 @@ func asOlder(f *core.Fault) *core.Fault {
 	if !lacks {
 		return f
 	}
-	return core.Faultf(core.CodeNo, "the node runs an older hb, which does not know %s", what).
-		WithHint("hb status shows its version; restart the node to run the installed one")
+	return api.OlderNodeError{Fault: core.Faultf(core.CodeNo, "the node runs an older hb, which does not know %s", what).
+		WithHint("hb status shows its version; restart the node to run the installed one")}
 }
 
 // IsOlder reports whether a request has failed because the node runs an older hb.
-func IsOlder(err error) bool {
-	var f *core.Fault
-	return errors.As(err, &f) && strings.HasPrefix(f.Message, "the node runs an older hb")
-}
+func IsOlder(err error) bool { return errors.As(err, new(api.OlderNodeError)) }
 
 // Reason classifies the text with which a node explains a task or a candidate.
 type Reason int

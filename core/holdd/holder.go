@@ -13,13 +13,10 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/hold"
+	"hb/core/lease"
 	"hb/core/proc"
 	"hb/netutil"
 )
-
-// lookEvery bounds the holder's sleep: Go's timers do not count the time for which
-// the machine is suspended, and leases do.
-const lookEvery = 200 * time.Millisecond
 
 // A Program is what runs in one role.
 type Program struct {
@@ -65,7 +62,9 @@ type holder struct {
 	result  Result
 	done    bool
 
-	node      node
+	lease     lease.Driver
+	brief     *client.Client // does not wait for a node that is away
+	conn      syscall.Conn   // the session's stream, if it is local
 	processes processes
 }
 
@@ -75,8 +74,11 @@ func Run(ctx context.Context, c Config) Result {
 	defer cancel()
 	h := &holder{Config: c, ctx: ctx, machine: hold.New(c.Options), inbox: make(chan func(), 16)}
 	h.processes = processes{last: proc.Timer{Signal: syscall.SIGKILL}, jobControl: make(chan os.Signal, 16)}
-	h.node.brief = client.New()
-	h.node.brief.Dial, h.node.brief.NoReconnect = c.Client.Connect, true
+	h.brief = c.Client.WithoutReconnect()
+	h.lease.Config = lease.Config{
+		Context: ctx, Request: c.Request, Stream: c.Client, Brief: h.brief,
+		Post: h.post, Step: h.step, Queue: h.answer, Note: c.Note, Connected: h.connected,
+	}
 
 	signals := make(chan os.Signal, 16)
 	c.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
@@ -91,7 +93,7 @@ func Run(ctx context.Context, c Config) Result {
 			if sig == syscall.SIGCONT {
 				h.step(hold.Resumed{})
 			}
-		case <-time.After(min(lookEvery, h.machine.Next().Sub(now()))):
+		case <-time.After(min(lease.MaxSleep, h.machine.Next().Sub(lease.Now()))):
 			h.step(hold.Tick{})
 		}
 	}
@@ -101,7 +103,7 @@ func Run(ctx context.Context, c Config) Result {
 // step gives the machine an event, and then those that its effects cause at once.
 func (h *holder) step(ev hold.Event) {
 	for h.pending = append(h.pending, ev); len(h.pending) > 0; h.pending = h.pending[1:] {
-		for _, f := range h.machine.Step(now(), h.pending[0]) {
+		for _, f := range h.machine.Step(lease.Now(), h.pending[0]) {
 			h.carry(f)
 		}
 	}
@@ -121,11 +123,11 @@ func (h *holder) post(f func()) {
 func (h *holder) carry(f hold.Effect) {
 	switch f := f.(type) {
 	case hold.Acquire:
-		h.acquire()
+		h.lease.Acquire()
 	case hold.Renew:
-		h.renew(f)
+		h.lease.Renew(f)
 	case hold.Release:
-		h.release(f.Reason)
+		h.lease.Release(f.Reason)
 	case hold.FindPreferred:
 		h.findPreferred()
 	case hold.Impatient:
@@ -206,7 +208,7 @@ func (h *holder) probe() {
 func (h *holder) setAddresses(until core.Instant) {
 	all := true
 	err := h.eachAddress(func(a *netutil.Shared) error {
-		usable, err := a.Set(until.Sub(now()))
+		usable, err := a.Set(until.Sub(lease.Now()))
 		all = all && usable
 		return err
 	})
@@ -229,5 +231,3 @@ func text(err error) string {
 	}
 	return err.Error()
 }
-
-func now() core.Instant { return core.Instant(netutil.BootClock()) }

@@ -38,7 +38,7 @@ func (h *holder) start(f hold.Start) {
 		}
 		return
 	case hold.Command:
-		c.Env, c.Deadline, c.KeepOpen = environ(append(h.Env, "HB_FENCE="+f.Fence.String())), h.processes.deadline, h.node.conn
+		c.Env, c.Deadline, c.KeepOpen = environ(append(h.Env, "HB_FENCE="+f.Fence.String())), h.processes.deadline, h.conn
 		h.Notify(h.processes.jobControl, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGCONT)
 	}
 	w, err := proc.Start(c)

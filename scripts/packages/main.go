@@ -61,6 +61,9 @@ func pack(tree, scripts, version, arch string, at time.Time, dir string) error {
 	if err != nil {
 		return err
 	}
+	if arch == "arm" {
+		arch = "arm6" // as it is compiled; armhf for Debian, armv6hl for RPM
+	}
 	for _, kind := range []string{"deb", "rpm"} {
 		contents, err := contentsOf(tree, at)
 		if err != nil {

@@ -1,0 +1,122 @@
+package commands
+
+import (
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client/clienttest"
+)
+
+func TestEachKindOfRunWithEachOutputFlag(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: what takes real nodes is NOT tested in this run")
+	}
+	t.Parallel()
+	node := clienttest.Start(t, "--name", "a", "--slots", "2")
+	hb := func(t *testing.T, args ...string) (stdout, stderr string, code int) {
+		var out, errs strings.Builder
+		cmd := exec.Command("hb", append([]string{"--socket", node.Socket, "--timeout", "1m"}, args...)...)
+		cmd.Stdout, cmd.Stderr = &out, &errs
+		if slices.Contains(args, "--each") {
+			cmd.Stdin = strings.NewReader("x\ny\n")
+		}
+		if err := cmd.Run(); cmd.ProcessState == nil {
+			t.Fatal(err)
+		}
+		return out.String(), errs.String(), cmd.ProcessState.ExitCode()
+	}
+	for _, kind := range []struct {
+		flags  string
+		labels []string // in front of the output of each run of the command
+		folded string   // the label with --fold; empty if that is refused
+	}{
+		{"", []string{""}, ""},
+		{"--all", []string{"a: "}, "a: "},
+		{"--array 1-2", []string{"1: ", "2: "}, "1-2 (2): "},
+		{"--each -", []string{"", ""}, ""},
+		{"--all --drain", []string{"a: "}, "a: "},
+	} {
+		for _, flag := range []string{"", "-o plain", "--last-attempt", "--no-truncate", "--fold", "--keep-order", "--json", "-o jsonl", "--quiet"} {
+			for _, exit := range []int{0, 3} {
+				flags := fmt.Sprint(kind.flags, " ", flag)
+				t.Run(fmt.Sprint(flags, " exit ", exit), func(t *testing.T) {
+					script := fmt.Sprint("echo OUT; echo ERR >&2; exit ", exit)
+					stdout, stderr, code := hb(t, append(strings.Fields("run "+flags), "--", "sh", "-c", script, "sh")...)
+					if strings.Contains(flags, "--drain") && exit != 0 {
+						defer hb(t, "resume", "a")
+					}
+					labels, wantCode := kind.labels, exit
+					switch {
+					case flag == "--fold" && kind.folded == "", flag == "--keep-order" && kind.flags != "--each -":
+						labels, wantCode = nil, int(core.CodeUsage)
+					case flag == "--fold":
+						labels = []string{kind.folded}
+					case flag == "--quiet" && stdout+stderr != "":
+						t.Errorf("it prints %q and %q", stdout, stderr)
+					case flag == "--quiet":
+						labels = nil
+					case strings.Contains(flag, "json"):
+						checkRunJSON(t, stdout, len(labels))
+						labels, stdout = nil, ""
+					}
+					if code != wantCode {
+						t.Errorf("exit code %d, want %d: %s", code, wantCode, stderr)
+					}
+					notes := regexp.MustCompile(`(?m)^.*[^R\n]\n`) // hb's own lines do not end in ERR
+					for word, got := range map[string]string{"OUT": stdout, "ERR": notes.ReplaceAllString(stderr, "")} {
+						var want []string
+						for _, label := range labels {
+							want = append(want, label+word+"\n")
+						}
+						if lines := slices.Sorted(strings.Lines(got)); !slices.Equal(lines, want) {
+							t.Errorf("got %q, want %q", lines, want)
+						}
+					}
+				})
+			}
+		}
+	}
+}
+
+// checkRunJSON checks that stdout is only JSON, and has the output of so many runs.
+func checkRunJSON(t *testing.T, stdout string, runs int) {
+	t.Helper()
+	type output struct{ Stdout, Stderr string }
+	found := 0
+	for in := json.NewDecoder(strings.NewReader(stdout)); in.More(); {
+		var doc struct {
+			output
+			Elements []output
+			Result   api.Result
+		}
+		if err := in.Decode(&doc); err != nil {
+			t.Fatalf("%v: %s", err, stdout)
+		}
+		for _, o := range append(doc.Elements, doc.output, output{doc.Result.StdoutTail, doc.Result.StderrTail}) {
+			found += count(o == output{"OUT\n", "ERR\n"})
+		}
+	}
+	if found != runs {
+		t.Errorf("the JSON has the output of %d runs, want %d: %s", found, runs, stdout)
+	}
+}
+
+func TestEveryFlagOfATaskHasItsField(t *testing.T) {
+	fields := newScheduleOptions(nil).fields()
+	for _, command := range []*cli.Command{runCommand(), submitCommand(), scheduleAddCommand()} {
+		for _, flag := range command.Flags {
+			if name := flag.Names()[0]; fields[name] == nil {
+				t.Errorf("hb %s --%s has no row in fields", command.Name, name)
+			}
+		}
+	}
+}
