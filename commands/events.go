@@ -10,10 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
-	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/ledger"
 )
 
 func eventsCommand() *cli.Command {
@@ -21,9 +19,21 @@ func eventsCommand() *cli.Command {
 		Name:  "events",
 		Usage: "print what happens in the cluster",
 		Description: `Prints events as they happen, one per line: time, kind, subject and detail. With
---since it prints past events and ends; with -f it then goes on with new ones.
-If the node restarts, hb events continues where it was, and does not repeat
-events from the replicated log.
+--since or --until it prints past events in the order of their times, and ends;
+with -f it then goes on with new ones. If the node restarts, hb events continues
+where it was, and does not repeat events from the replicated log.
+
+` + timeWords + `
+
+--brief tells what happened to the cluster in few lines. It leaves out tasks and
+values, and most of what only this node thinks of members; what happened to many
+members at once shares a line:
+
+    hb events --since yesterday --brief
+
+Each node keeps its last 5,000 to 10,000 events of tasks and values in memory,
+schedule-fired and schedule-skipped among them. It stores all others on disk for
+30 days, up to 4 MiB: about 25,000 events.
 
 Kinds of events:
 
@@ -39,6 +49,10 @@ Kinds of events:
     leader, voters    the leader, or the voters, have changed
     task-submitted, task-assigned, task-done
     schedule-fired, schedule-skipped
+    schedule-failed   the first failure of a schedule after a success
+    schedule-overdue  a schedule has not succeeded within its --overdue-after
+    schedule-recovered
+                      its first success after one of these two
     value-set, value-unset
     lock-acquired, lock-released
                       a service has got its lock, or has given it up, and why
@@ -47,8 +61,8 @@ Kinds of events:
     admin             what else an administrator did, and who it was
     health            the HEALTH in hb status of this node has changed, for at
                       least two seconds
-    gap               events before this one were lost, because nobody read them in
-                      time; no flag hides it
+    gap               events up to this time are missing, and why; only a --kind
+                      that excludes all missing events hides it
 
 The detail of agreed-down is the reason: crash (the member does not answer),
 unreachable (it lives, but the leader has no path to it, not even by a relay),
@@ -81,12 +95,14 @@ file, CMD gets one event twice.
     hb events --kind agreed-down --detail crash --detail overdue \
         --cursor-file /var/lib/page/cursor --exec /usr/local/bin/page`,
 		Flags: inGroups([][2]string{
-			{"Which events", "kind subject detail by since follow"},
+			{"Which events", "kind subject detail by since until brief follow"},
 			{"A command for each event", "exec cursor-file"},
 			{"When it ends", "count for no-reconnect"},
 		}, append([]cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing new events (the default without --since)"},
-			&cli.StringFlag{Name: "since", Usage: "print events of the last `DURATION`, like 10m, or after a cursor, the number that --json shows with each event; 0: all that this node still has"},
+			&cli.StringFlag{Name: "since", Usage: "print events from `TIME` on, or after a cursor, the number that --json shows with each event; 0: all that this node still has"},
+			&cli.StringFlag{Name: "until", Usage: "print past events up to `TIME`"},
+			&cli.BoolFlag{Name: "brief", Usage: "only the main events of the cluster"},
 			&cli.StringFlag{Name: "cursor-file", Usage: "start at the position in `FILE`, if it exists, and keep it up to date"},
 			&cli.StringSliceFlag{Name: "kind", Usage: "only events of this `KIND`; may be repeated, or a list"},
 			&cli.StringSliceFlag{Name: "subject", Usage: "only events about this `SUBJECT`: a member, task, schedule or key; may be repeated"},
@@ -100,8 +116,7 @@ file, CMD gets one event twice.
 
 // eventKinds are all kinds of events.
 func eventKinds() []string {
-	return append(render.MemberEventKinds(), "leader", "voters", "task-submitted", "task-assigned", "task-done", "schedule-fired", "schedule-skipped", "value-set", "value-unset",
-		ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked, ledger.Administered, "health", "gap")
+	return append(render.ClusterEventKinds(), "task-submitted", "task-assigned", "task-done", "value-set", "value-unset")
 }
 
 func runEvents(c *call) error {
@@ -109,9 +124,13 @@ func runEvents(c *call) error {
 		return err
 	}
 	q := client.EventQuery{Since: c.String("since"), Kinds: c.listed("kind"), Subjects: c.StringSlice("subject"), Details: c.StringSlice("detail"), By: c.StringSlice("by")}
-	from, err := eventsFrom(&q)
+	span, err := eventSpan(c, &q)
 	if err != nil {
 		return err
+	}
+	brief := c.Bool("brief")
+	if brief && len(q.Kinds) == 0 {
+		q.Kinds = render.StoredEventKinds()
 	}
 	q.Follow = c.Bool("follow") || q.Since == ""
 	file := c.String("cursor-file")
@@ -119,7 +138,7 @@ func runEvents(c *call) error {
 		return err
 	}
 	if q.Since != "0" || q.After != (client.Place{}) { // where a file says, nothing is too old
-		from = time.Time{}
+		span.since = time.Time{}
 	}
 	q.Begun = func(cursor string, at client.Place) error { return writeCursor(file, cursor, at) }
 	s, err := c.newStream()
@@ -127,8 +146,19 @@ func runEvents(c *call) error {
 		return err
 	}
 	return c.runStream(s, func(ctx context.Context) error {
+		if q.Since == "0" && file == "" {
+			past, err := pastEvents(ctx, s.client, &q, span, brief)
+			for i := 0; i < len(past) && err == nil; i++ {
+				if err = c.handleEvent(ctx, &past[i]); err == nil {
+					err = s.counted()
+				}
+			}
+			if err != nil || !q.Follow {
+				return err
+			}
+		}
 		return s.client.Events(ctx, q, func(e *api.Event, at client.Place) error {
-			if e.Time.Before(from) {
+			if !span.holds(e) || brief && render.Minor(e) {
 				return nil
 			}
 			if err := c.handleEvent(ctx, e); err != nil {
@@ -142,18 +172,18 @@ func runEvents(c *call) error {
 	})
 }
 
-// eventsFrom reads --since. Of a duration it makes the cursor for everything, and the time
-// before which events are left out.
-func eventsFrom(q *client.EventQuery) (from time.Time, err error) {
-	if _, err := strconv.ParseUint(q.Since, 10, 64); err == nil || q.Since == "" {
-		return time.Time{}, nil
+// eventSpan reads --since and --until. For a time it sets the cursor of q to the beginning.
+func eventSpan(c *call, q *client.EventQuery) (timeSpan, error) {
+	if c.IsSet("until") && c.Bool("follow") {
+		return timeSpan{}, usage("--until and --follow exclude each other").WithHint("--for ends hb events after a time")
 	}
-	ago, err := core.ParseDuration(q.Since)
-	if err != nil || ago <= 0 {
-		return time.Time{}, usage("--since %s: must be a duration, like 10m, or the cursor of an event, which is a number", q.Since)
+	since := q.Since
+	if _, err := strconv.ParseUint(since, 10, 64); err == nil {
+		since = ""
+	} else if since != "" || c.IsSet("until") {
+		q.Since = "0"
 	}
-	q.Since = "0"
-	return time.Now().Add(-ago), nil
+	return c.selectedSpan(since)
 }
 
 // handleEvent prints an event, or has the user's command see it.
@@ -178,11 +208,7 @@ func printEvent(c *call, e *api.Event) error {
 
 // eventLine is an event for people.
 func eventLine(e *api.Event) string {
-	form := "15:04:05.000"
-	if e.Time.Local().Format(time.DateOnly) != time.Now().Format(time.DateOnly) {
-		form = "2006-01-02T15:04:05" // one column, for awk
-	}
-	line := fmt.Sprintf("%s  %-18s  %-26s  %s", e.Time.Local().Format(form),
+	line := fmt.Sprintf("%s  %-18s  %-26s  %s", stampOf(e.Time),
 		render.Safe(e.Kind), render.Safe(e.Subject), render.Safe(render.EventDetail(e)))
 	return strings.TrimRight(line, " ")
 }

@@ -102,7 +102,7 @@ func printEntry(c *call, e *api.Entry) error {
 	}
 	at := "-"
 	if e.Time != nil {
-		at = e.Time.Local().Format("15:04:05.000")
+		at = stampOf(*e.Time)
 	}
 	line := fmt.Sprintf("%8s  term %-3s  %-12s  %s", render.Safe(e.Index), render.Safe(e.Term), at, render.Safe(e.Text))
 	_, err := fmt.Fprintln(c.stdout, render.Clip(line, entryLines*c.width()))

@@ -1,12 +1,14 @@
 package commands
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 )
@@ -102,7 +104,12 @@ const listWords = `Lists the tasks that this node knows, oldest first. STATUS is
     unknown      its member failed, and hb may not run it again (--once)
 
 A task with several elements (--all, --array, --each) is running until all have
-ended.`
+ended.
+
+If a schedule has submitted some of the tasks, a column SCHEDULE names it; -o plain
+has no such column.
+
+` + timeWords
 
 func listFlags() []cli.Flag {
 	return []cli.Flag{
@@ -110,7 +117,9 @@ func listFlags() []cli.Flag {
 		&cli.StringFlag{Name: "name", Usage: "only tasks called `NAME`"},
 		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`"},
 		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted or owns, on any member, or USER@MEMBER on that one; also prints who it was"},
-		&cli.DurationFlag{Name: "since", Usage: "only tasks submitted in the last `DURATION`"},
+		&cli.StringFlag{Name: "schedule", Usage: "only tasks that the schedule `NAME` submitted"},
+		&cli.StringFlag{Name: "since", Usage: "only tasks submitted at `TIME` or later"},
+		&cli.StringFlag{Name: "until", Usage: "only tasks submitted before `TIME`"},
 		&cli.IntFlag{Name: "limit", Usage: "only the `N` newest of them"},
 	}
 }
@@ -132,14 +141,21 @@ func runTaskList(c *call) error {
 	if c.IsSet("limit") && q.Newest < 1 {
 		return usage("--limit %d: must be 1 or more", q.Newest)
 	}
-	if c.IsSet("since") {
-		q.Since = time.Now().Add(-c.Duration("since"))
+	span, err := c.selectedSpan(c.String("since"))
+	q.Since, q.Until, q.Schedule = span.since, span.until, c.String("schedule")
+	if err != nil {
+		return err
 	}
 	whole := &api.Tasks{Schema: "hb.tasks/1", Tasks: []api.TaskRow{}}
 	for more := true; more; {
 		page, err := taskPage(c, cl, q)
 		if err != nil {
 			return err
+		}
+		// A node before hb 0.3 ignores --until and --schedule.
+		page.Tasks = slices.DeleteFunc(page.Tasks, func(t api.TaskRow) bool { return !q.Until.IsZero() && t.Submitted != nil && t.Submitted.After(q.Until) })
+		if q.Schedule != "" && slices.ContainsFunc(page.Tasks, func(t api.TaskRow) bool { return t.Schedule == nil }) {
+			return core.Faultf(core.CodeUsage, "the node runs an older hb, which cannot list the tasks of a schedule")
 		}
 		if c.form == "json" { // one document
 			whole.Tasks = append(whole.Tasks, page.Tasks...)
@@ -179,6 +195,11 @@ func printTasks(c *call, list *api.Tasks, goesOn bool) error {
 	if by {
 		t.Header = append(t.Header, "BY")
 	}
+	// A list of several pages has the column whatever its first page holds.
+	scheduled := c.form == "table" && (goesOn || list.Next != nil || slices.ContainsFunc(list.Tasks, func(t api.TaskRow) bool { return t.Schedule != nil }))
+	if scheduled {
+		t.Header, t.Shrink, t.Drop, t.Paint = slices.Insert(t.Header, 2, "SCHEDULE"), []int{1, 2, 4, 9}, []int{7, 5, 6, 1}, 4
+	}
 	var records []any
 	for _, task := range list.Tasks {
 		try := ""
@@ -191,6 +212,9 @@ func printTasks(c *call, list *api.Tasks, goesOn bool) error {
 		})
 		if by {
 			t.Rows[len(t.Rows)-1] = append(t.Rows[len(t.Rows)-1], orEmpty(task.By))
+		}
+		if scheduled {
+			t.Rows[len(t.Rows)-1] = slices.Insert(t.Rows[len(t.Rows)-1], 2, render.Text(task.Schedule))
 		}
 		records = append(records, render.Record("hb.taskrow/1", task))
 	}

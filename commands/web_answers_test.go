@@ -92,12 +92,14 @@ func TestThePageNamesWhatIsWrongTheWorstFirst(t *testing.T) {
 				t.Errorf("%+v says not what to do", f)
 			}
 		}
-		if len(look.Members) != c.scene.members || len(look.Events) == 0 {
-			t.Errorf("%d members, %d events", len(look.Members), len(look.Events))
+		var story web.Story
+		r.get("story", 200, &story)
+		if len(look.Members) != c.scene.members || len(story.Events) == 0 || story.Lanes[0].Name != "leader" {
+			t.Errorf("%d members, %+v", len(look.Members), story)
 		}
-		r.get("look?since="+look.Events[len(look.Events)-1].Cursor, 200, &look)
-		if len(look.Events) != 0 {
-			t.Errorf("it tells again of %v", look.Events)
+		cursor := look.Cursor
+		if r.get("look?since="+cursor, 200, &look); look.Cursor != cursor || cursor == "0" {
+			t.Errorf("nothing has happened, and the cursor went from %s to %s", cursor, look.Cursor)
 		}
 	}
 }

@@ -186,6 +186,8 @@ func (s *scene) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 		last(&wire.Explained{Waits: "there is no leader to place it"})
 	case node.ListSchedules:
 		last(node.SchedulesView{Schedules: s.schedules()})
+	case node.ListLocks:
+		last(s.locks())
 	case node.ProbeMesh:
 		last(s.mesh())
 	default:
@@ -263,8 +265,16 @@ func (s *scene) events() (list []node.Record) {
 	for i, m := range s.view.Members[:min(20, s.members)] {
 		add(9*time.Hour-time.Duration(i)*time.Second, "agreed-up", m.Name, "")
 	}
+	if s.members >= 3 {
+		add(8*time.Hour, "lock-acquired", "web", "on web3, with 10.0.0.200/24@eth0")
+		add(5*time.Hour+3*time.Second, "agreed-down", "web3", "crash")
+		add(5*time.Hour+time.Second, "lock-lost", "web", "on web3: the lease has expired")
+		add(5*time.Hour, "lock-acquired", "web", "on web1, with 10.0.0.200/24@eth0")
+		add(4*time.Hour, "agreed-up", "web3", "instance 2 at 10.0.0.3:7117")
+	}
 	add(40*time.Minute, "schedule-fired", "nightly", "")
 	if s.trouble {
+		add(39*time.Minute, "schedule-failed", "nightly", "failed: exit 2")
 		for _, name := range []string{"web2", "web3", "web4"} {
 			add(4*time.Minute+2*time.Second, "member-suspect", name, "no answer to web1")
 			add(4*time.Minute, "member-dead", name, "no answer to web1")
@@ -288,7 +298,24 @@ func (s *scene) schedules() []*wire.Schedule {
 	}
 	nightly := sched("nightly", "30 2 * * *", "backup", "--all")
 	nightly.Ended.Status = status
+	for day := range ledger.KeepRuns {
+		run := &wire.LastEnd{Task: task.Id, Status: ledger.Succeeded, Nanos: s.ago(time.Duration(ledger.KeepRuns-1-day)*24*time.Hour + 39*time.Minute), Member: "web1", TookNanos: 95e9}
+		if day == 6 || day == ledger.KeepRuns-1 {
+			run.Status = status
+		}
+		nightly.Runs = append(nightly.Runs, run)
+	}
 	return []*wire.Schedule{sched("certificates", "@daily", "renew"), nightly, sched("metrics", "*/5 * * * *", "push-metrics")}
+}
+
+func (s *scene) locks() node.LocksView {
+	if s.members < 3 {
+		return node.LocksView{}
+	}
+	service := &wire.LockService{Addresses: []string{"10.0.0.200/24@eth0"}}
+	return node.LocksView{Locks: []*wire.Lock{{Name: "web", Sessions: []*wire.LockSession{
+		{Node: 1, Fence: 7, SinceNanos: s.ago(5 * time.Hour), Service: service}, {Node: 2, Service: service},
+	}}}}
 }
 
 func (s *scene) mesh() node.MeshView {

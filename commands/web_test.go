@@ -40,8 +40,8 @@ func openPage(t *testing.T, socket string) string {
 func (b *browser) show(s *scene) {
 	b.t.Helper()
 	b.open(openPage(b.t, serveScene(b.t, s)))
-	b.until(fmt.Sprintf(`document.querySelectorAll("#members li").length === %d && document.querySelectorAll("#tasks li").length === %d && document.querySelector("#trips").textContent`,
-		s.members, min(s.tasks, 50)))
+	b.until(fmt.Sprintf(`document.querySelectorAll("#members li").length === %d && document.querySelectorAll("#tasks li").length === %d && document.querySelector("#trips").textContent && document.querySelector("#lanes .lane")`,
+		s.members, min(s.tasks, 4))) // the tasks are of four jobs
 }
 
 // keep writes a picture, if somebody wants to look.
@@ -58,6 +58,7 @@ func TestThePageFitsEveryScreenWhateverThereIs(t *testing.T) {
 		scene       scene
 	}{
 		{"nothing", "all is well", scene{members: 1}},
+		{"three", "all is well", scene{members: 3, tasks: 40}},
 		{"hundred", "all is well", scene{members: 100, tasks: 10_000}},
 		{"trouble", "8 things to look at", scene{members: 100, tasks: 400, trouble: true}},
 	} {
@@ -67,6 +68,9 @@ func TestThePageFitsEveryScreenWhateverThereIs(t *testing.T) {
 			b.size(width, width == 1280)
 			if over := b.eval(`document.documentElement.scrollWidth - document.documentElement.clientWidth`); over != 0.0 {
 				t.Errorf("%s is %v wider than a window of %d", c.name, over, width)
+			}
+			if top := b.eval(`Math.max(...["#timeline", "#events", "#schedules"].map((at) => document.querySelector(at).getBoundingClientRect().top))`); width == 1280 && top.(float64) > 600 {
+				t.Errorf("%s: the timeline, events or schedules begin only at %v", c.name, top)
 			}
 			b.keep(c.name, width)
 		}
@@ -82,6 +86,8 @@ func TestThePageShowsNamesAsTheyAreAndIsUsedByKeyboard(t *testing.T) {
 	b := startBrowser(t)
 	name := "<img src=x onerror=alert(1)>\u202e"
 	b.show(&scene{members: 3, tasks: 12, name: name})
+	b.eval(`document.querySelectorAll("#tasks .choice button")[1].click()`)
+	b.until(`document.querySelectorAll("#tasks li").length === 12`)
 	shown := strings.ReplaceAll(name, "\u202e", `\u202e`)
 	for _, at := range []string{"#members bdi", "#tasks .rows .command"} {
 		if got := b.eval(`document.querySelector("` + at + `").textContent`); got != shown && got != "'"+shown+"'" {

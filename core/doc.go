@@ -45,6 +45,7 @@
 //	          ledger      what the log means: directory, tasks; snapshots
 //	          dispatch    which member gets which task
 //	          timetable   which schedules are due
+//	          events      what a node has seen happen, and where some of it is missing
 //	          clocks      whose wall clock disagrees with most voters
 //	          lock        the leases of locks, at the clients' end and at the leader's
 //	          hold        when the work under a lock starts and stops
@@ -54,7 +55,7 @@
 //	floor 2   node        all of them as one machine; Event, Effect, Request
 //	floor 3   store       write-ahead log and snapshots on a small file system interface
 //	          recovery    what is left of a log whose majority is gone; snapshots taken away
-//	          history     the records of ended tasks, on disk
+//	          history     the records of ended tasks, and events, on disk
 //	          api         the JSON types of the local HTTP API
 //	          client      the Go library for that API; the command line uses it too
 //	          control     the server of that API
@@ -95,6 +96,7 @@
 //	               it is composed below node; its tests run it with detect/swim
 //	dispatch     → ledger    it reads the tasks and proposes what to do next
 //	timetable    → ledger    it reads the schedules and proposes what to do next
+//	events       → ledger    it keeps what administrators did for as long as the ledger does
 //	lock         → ledger    it reads who has a lock, and proposes the end of who fell silent
 //	rolling      → ledger    it reads the tasks in turns, and proposes whose is next
 //	runnerd      → proc      it ends what tasks have started

@@ -1,6 +1,8 @@
 package render
 
 import (
+	"slices"
+
 	"hb/core/api"
 	"hb/core/ledger"
 )
@@ -19,8 +21,43 @@ func MemberEventKinds() []string {
 		ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}
 }
 
-// ClusterEventKinds returns the kinds of events that overviews show: all but those of single
-// tasks.
+// StoredEventKinds returns the kinds of events that a node keeps on disk: all but those of tasks
+// and values.
+func StoredEventKinds() []string {
+	return append(MemberEventKinds(), "leader", "voters", "health", ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked,
+		ledger.ScheduleFailed, ledger.ScheduleOverdue, ledger.ScheduleRecovered, ledger.Administered, "gap")
+}
+
+// ClusterEventKinds returns the kinds of events that hb top shows.
 func ClusterEventKinds() []string {
-	return append(MemberEventKinds(), "leader", "voters", "gap", "schedule-fired", "schedule-skipped", ledger.Administered, "health")
+	return append(StoredEventKinds(), "schedule-fired", "schedule-skipped")
+}
+
+// Minor reports whether an event says only what other events say, too: what one node thinks of a
+// member, or that the cluster is degraded.
+func Minor(e *api.Event) bool {
+	return slices.Contains([]string{"member-alive", "member-suspect", "member-dead", "member-left"}, e.Kind) || e.Kind == "health" && e.Detail == "degraded"
+}
+
+// Brief shortens events that are sorted by time. It leaves out minor ones, except where they end
+// a time without a quorum or without a member, and folds bursts.
+func Brief(events []api.Event) (kept []api.Event) {
+	stopped, unreachable := false, map[string]bool{}
+	for _, e := range events {
+		keep := !Minor(&e)
+		switch e.Kind {
+		case "health":
+			stops := e.Detail == "no-quorum" || e.Detail == "isolated"
+			keep, stopped = stops || stopped, stops
+		case "member-unreachable":
+			unreachable[e.Subject] = true
+		case "member-alive", "agreed-up", "agreed-down":
+			keep = keep || unreachable[e.Subject]
+			delete(unreachable, e.Subject)
+		}
+		if keep {
+			kept = append(kept, e)
+		}
+	}
+	return FoldEvents(kept)
 }

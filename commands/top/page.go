@@ -242,7 +242,7 @@ func (v *View) side() []string {
 func (v *View) tail() []string {
 	v.mutex.Lock()
 	defer v.mutex.Unlock()
-	lines, widest, events := []string{"RECENT EVENTS"}, 0, foldEvents(v.events)
+	lines, widest, events := []string{"RECENT EVENTS"}, 0, render.FoldEvents(v.events)
 	events = events[max(0, len(events)-eventsShown):]
 	for _, e := range events {
 		widest = max(widest, len(e.Subject))

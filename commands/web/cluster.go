@@ -26,7 +26,7 @@ func New(cl *client.Client, version string, timeout time.Duration) *Site {
 	p := &source{client: cl, version: version}
 	site := &Site{Answers: map[string]Answer{}, Streams: map[string]http.HandlerFunc{"output": p.output}}
 	for name, answer := range map[string]func(context.Context, *http.Request) (any, error){
-		"look": p.look, "load": p.load, "mesh": p.mesh, "tasks": p.tasks, "task": p.task, "work": p.work,
+		"look": p.look, "load": p.load, "mesh": p.mesh, "tasks": p.tasks, "task": p.task, "work": p.work, "story": p.story,
 	} {
 		site.Answers[name] = func(r *http.Request) (any, error) {
 			ctx, cancel := context.WithTimeout(r.Context(), timeout)
@@ -41,17 +41,14 @@ func New(cl *client.Client, version string, timeout time.Duration) *Site {
 type Overview struct {
 	Status  *api.Status     `json:"status"`
 	Members []api.Member    `json:"members"`
-	Spare   int             `json:"spare"` // voters that may still be lost
-	Events  []api.Event     `json:"events"`
+	Spare   int             `json:"spare"`  // voters that may still be lost
+	Cursor  string          `json:"cursor"` // of the newest event: when it changes, the story has
 	Wrong   []judge.Finding `json:"wrong"`
 }
 
-// initialEvents is how many events the page gets when it opens.
-const initialEvents = 100
-
-// look returns the state of the cluster, and the events after the cursor ?since=.
+// look returns the state of the cluster, and looks for events after the cursor ?since=.
 func (p *source) look(ctx context.Context, r *http.Request) (any, error) {
-	g := Overview{Events: []api.Event{}}
+	g := Overview{Cursor: cmp.Or(r.FormValue("since"), "0")}
 	var err error
 	if g.Status, err = p.client.Status(ctx); err != nil {
 		return nil, err
@@ -61,19 +58,16 @@ func (p *source) look(ctx context.Context, r *http.Request) (any, error) {
 		return nil, err
 	}
 	g.Members, g.Spare = members.Members, g.Status.VotersToSpare(members.Members)
-	q := client.EventQuery{Since: cmp.Or(r.FormValue("since"), "0"), Kinds: render.ClusterEventKinds()}
+	q := client.EventQuery{Since: g.Cursor, Kinds: render.StoredEventKinds()}
 	err = p.client.Events(ctx, q, func(e *api.Event, _ client.Place) error {
-		g.Events = append(g.Events, *e)
-		g.Events[len(g.Events)-1].Detail = render.EventDetail(e)
+		g.Cursor = e.Cursor
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	g.Events = g.Events[max(0, len(g.Events)-initialEvents):]
-	g.Wrong = worstFirst(judge.Cluster(&judge.Facts{
-		Version: p.version, Now: time.Now(), Node: &judge.Node{Status: g.Status, Members: members},
-	}))
+	found := judge.Cluster(&judge.Facts{Version: p.version, Now: time.Now(), Node: &judge.Node{Status: g.Status, Members: members}})
+	g.Wrong = worstFirst(clusterProblems(found, g.Status, g.Members))
 	return g, nil
 }
 

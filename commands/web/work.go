@@ -26,6 +26,8 @@ type TaskRow struct {
 	Submitted *time.Time `json:"submitted"`
 	Ended     *time.Time `json:"ended"`
 	Exit      *int       `json:"exit"`
+	Job       string     `json:"job"` // the name of its schedule, or else its own
+	Scheduled bool       `json:"scheduled"`
 }
 
 // tasks returns the newest ?limit= tasks, filtered by ?status= and ?node=.
@@ -37,7 +39,7 @@ func (p *source) tasks(ctx context.Context, r *http.Request) (any, error) {
 	}
 	list := []TaskRow{}
 	for _, t := range slices.Backward(page.Tasks) {
-		list = append(list, TaskRow{t.ID, render.Command(t.Name, t.Argv, t.Args), t.Status, t.Node, t.Submitted, t.Ended, t.Exit})
+		list = append(list, TaskRow{t.ID, render.Command(t.Name, t.Argv, t.Args), t.Status, t.Node, t.Submitted, t.Ended, t.Exit, cmp.Or(render.Text(t.Schedule), t.Name), t.Schedule != nil})
 	}
 	return list, nil
 }
@@ -77,20 +79,24 @@ func (p *source) task(ctx context.Context, r *http.Request) (any, error) {
 
 // WorkView holds the schedules, and the problems with tasks and schedules.
 type WorkView struct {
-	Schedules []scheduleRow   `json:"schedules"`
-	Wrong     []judge.Finding `json:"wrong"`
+	Schedules []scheduleRow    `json:"schedules"`
+	Locks     []api.LockRecord `json:"locks"`
+	Wrong     []judge.Finding  `json:"wrong"`
 }
 
 // scheduleRow is a schedule in a list.
 type scheduleRow struct {
-	Name    string           `json:"name"`
-	When    string           `json:"when"`
-	Command string           `json:"command"`
-	Paused  bool             `json:"paused"`
-	Next    *time.Time       `json:"next"`
-	Task    *string          `json:"task"`
-	Last    *time.Time       `json:"last"`
-	Ended   *api.ScheduleEnd `json:"ended"`
+	Name    string            `json:"name"`
+	When    string            `json:"when"`
+	Command string            `json:"command"`
+	Paused  bool              `json:"paused"`
+	Next    *time.Time        `json:"next"`
+	Task    *string           `json:"task"`
+	Last    *time.Time        `json:"last"`
+	Ended   *api.ScheduleEnd  `json:"ended"`
+	Runs    []api.ScheduleRun `json:"runs"`
+	Failing bool              `json:"failing"`
+	Overdue bool              `json:"overdue"`
 }
 
 func (p *source) work(ctx context.Context, _ *http.Request) (any, error) {
@@ -102,16 +108,21 @@ func (p *source) work(ctx context.Context, _ *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := WorkView{Schedules: []scheduleRow{}}
+	locks, err := p.client.Locks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := WorkView{Schedules: []scheduleRow{}, Locks: append([]api.LockRecord{}, locks.Locks...)}
 	for _, s := range all.Schedules {
 		row := scheduleRow{Name: s.Name, When: cmp.Or(render.Text(s.Cron), "on "+render.Text(s.Event)), Command: render.Command(s.Spec.Name, s.Spec.Argv, s.Spec.Args), Paused: s.Paused, Task: s.Task, Last: s.Last, Ended: s.Ended}
+		row.Runs, row.Failing, row.Overdue = append([]api.ScheduleRun{}, s.Runs...), s.Failing, s.Overdue
 		if len(s.Next) > 0 {
 			row.Next = &s.Next[0]
 		}
 		out.Schedules = append(out.Schedules, row)
 	}
 	wrong := judge.Cluster(&judge.Facts{Node: &judge.Node{Schedules: all}})
-	out.Wrong = worstFirst(slices.Concat(wrong, problems, p.failed(ctx, time.Now())))
+	out.Wrong = worstFirst(slices.Concat(wrong, vacantLocks(out.Locks), problems, p.failed(ctx, time.Now())))
 	return out, nil
 }
 
@@ -123,7 +134,8 @@ const (
 	failedNamed  = 5
 )
 
-// failed reports the tasks that have failed recently.
+// failed reports the tasks that have failed recently, but for those of schedules, whose state
+// is reported.
 func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
 	page, err := p.client.TaskPage(ctx, client.TaskQuery{Newest: failedAsked, Status: []string{api.Failed, api.TimedOut, api.Unknown}})
 	if err != nil {
@@ -131,7 +143,7 @@ func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
 	}
 	var names []string
 	for _, t := range slices.Backward(page.Tasks) {
-		if t.Ended != nil && now.Sub(*t.Ended) < failedWithin {
+		if t.Schedule == nil && t.Ended != nil && now.Sub(*t.Ended) < failedWithin {
 			names = append(names, fmt.Sprintf("%s (%s)", t.Name, t.ID))
 		}
 	}

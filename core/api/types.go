@@ -268,8 +268,9 @@ type Task struct {
 	Schema    string     `json:"schema"`
 	ID        string     `json:"id"`
 	Name      string     `json:"name"`
-	Argv      []string   `json:"argv"` // empty for a task that hb.toml defines
-	Args      []string   `json:"args"` // arguments for such a task
+	Schedule  *string    `json:"schedule"` // the schedule that submitted it
+	Argv      []string   `json:"argv"`     // empty for a task that hb.toml defines
+	Args      []string   `json:"args"`     // arguments for such a task
 	Status    string     `json:"status"`
 	Reason    *string    `json:"reason"`
 	Key       *string    `json:"key"`
@@ -383,7 +384,8 @@ type TaskRow struct {
 	After      []string   `json:"after"` // the tasks that it waits for, or waited for
 	AfterEnded []string   `json:"after_ended"`
 	At         *time.Time `json:"at"`
-	By         *string    `json:"by"` // as in Task
+	By         *string    `json:"by"`       // as in Task
+	Schedule   *string    `json:"schedule"` // as in Task
 }
 
 // Output is the shape hb.output/1: a piece of a task's output. The last line of the stream
@@ -412,6 +414,9 @@ type Event struct {
 	Index *string `json:"index"`
 	// By is the user who caused it, as USER@MEMBER; null: no user did.
 	By *string `json:"by"`
+	// MissingSince is, for a gap, from when events are missing, if that is known. They are
+	// missing up to Time.
+	MissingSince *time.Time `json:"missing_since,omitempty"`
 }
 
 // Entry is the shape hb.entry/1: one entry of the replicated log.

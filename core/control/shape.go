@@ -252,6 +252,8 @@ func eventOf(v node.Record) Event {
 		Detail:  v.Detail,
 		Index:   position(v.Index),
 		By:      text(v.By),
+
+		MissingSince: wallTime(v.From),
 	}
 }
 

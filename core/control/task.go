@@ -33,6 +33,7 @@ func taskOf(t *wire.Task, who names, runs node.RunsView) *Task {
 		Schema:    "hb.task/1",
 		ID:        ledger.Name(t),
 		Name:      spec.GetName(),
+		Schedule:  text(t.GetSchedule()),
 		Argv:      list(spec.GetArgv()),
 		Args:      list(spec.GetArgs()),
 		Status:    wordOf(t, runs),
@@ -177,6 +178,7 @@ func tasksOf(v node.TasksView, who names, runs node.RunsView) Tasks {
 		row := TaskRow{
 			ID:        ledger.Name(t),
 			Name:      t.GetSpec().GetName(),
+			Schedule:  text(t.GetSchedule()),
 			Argv:      list(t.GetSpec().GetArgv()),
 			Args:      list(t.GetSpec().GetArgs()),
 			Status:    wordOf(t, runs),

@@ -17,6 +17,7 @@ import (
 
 	"hb/core"
 	"hb/core/config"
+	"hb/core/history"
 	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/pki"
@@ -98,7 +99,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: runnerd.Unlimited(),
 		Boot: boot, Plain: d.credentials == nil, Vault: d.credentials.vault(),
 		Notary: d.credentials.notary(), CertifiedUntil: d.credentials.until(), RenewBefore: pki.RenewBefore,
-		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.beacons != nil, Rand: newRand(), History: d.records,
+		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.beacons != nil, Rand: newRand(), History: d.records, Events: history.Events{DB: d.history},
 	}, restored)
 	d.machine, d.tasks.secrets = machine, secrets{open: machine.Secret, data: conf.Node.Data, given: map[core.Fence]string{}}
 	return d, nil

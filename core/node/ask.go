@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/events"
 	"hb/core/wire"
 )
 
@@ -15,7 +16,7 @@ type clients struct {
 	waiting []waiter          // in order of asking
 	ended   bool              // some of waiting have had their last reply, or no client any more
 	due     core.Instant      // when one of waiting must be served at the latest
-	ring    ring
+	events  *events.Journal
 	taking  []*meshPart // in meshes of anybody
 	tickets uint64      // of probes, meshes, questions, surveys and recalls
 	recalls map[uint64]func(Recalled)

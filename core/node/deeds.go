@@ -36,9 +36,10 @@ func (n *Node) record(id uint64, subject, text string) {
 // entries themselves have not been applied here.
 func (n *Node) tellActs(after uint64) {
 	for _, a := range n.ledger.Acts() {
-		if a.Index > after {
-			ev := ledger.EventOf(a)
-			n.emitAt(Record{Wall: a.Nanos, Index: a.Index, Kind: ev.Kind, Subject: ev.Subject, Detail: ev.Detail, By: a.By})
+		ev := ledger.EventOf(a)
+		rec := Record{Wall: a.Nanos, Index: a.Index, Kind: ev.Kind, Subject: ev.Subject, Detail: ev.Detail, By: a.By}
+		if a.Index > after && !n.clients.events.Has(rec) {
+			n.emitAt(rec)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/events"
 	"hb/core/ledger"
 	"hb/core/wire"
 )
@@ -63,12 +64,12 @@ func TestWhatAUserHasDoneIsToldWithHisNameAlsoAfterARestart(t *testing.T) {
 	}
 
 	// As a node that begins with a snapshot of all this, or is given one.
-	s.n.clients.ring = newRing(2)
+	s.n.clients.events = events.Open(nil, "n1", 2)
 	s.n.tellActs(0)
 	if got := s.admin(); !slices.Equal(got, want) {
 		t.Errorf("told again is %q", got)
 	}
-	s.n.clients.ring = newRing(3)
+	s.n.clients.events = events.Open(nil, "n1", 3)
 	s.n.tellActs(s.n.ledger.Acts()[1].Index)
 	if got := s.admin(); !slices.Equal(got, want[2:]) {
 		t.Errorf("told of what is new is %q", got)
@@ -99,22 +100,6 @@ func featured(t *testing.T, level core.Features) *ledger.State {
 		t.Fatalf("the ledger is at level %d", l.Features())
 	}
 	return l
-}
-
-func TestWhatWasDoneToTheClusterOutlivesOtherEvents(t *testing.T) {
-	r := newRing(3)
-	r.add(Record{Kind: "task-done"})
-	deed := r.add(Record{Kind: ledger.Administered})
-	for range eventsKept {
-		r.add(Record{Kind: "task-done"})
-	}
-	if r.records[0].Cursor != deed.Cursor {
-		t.Fatalf("the oldest is %+v", r.records[0])
-	}
-	gap, is := r.gap(deed.Cursor)
-	if oldest := r.records[1].Cursor; !is || gap.Cursor != oldest-1 || gap.Detail != fmt.Sprintf("%d events are not kept any more", oldest-1-deed.Cursor) {
-		t.Errorf("behind it is the gap %+v (%t)", gap, is)
-	}
 }
 
 func TestARotationOfTheKeysIsToldWithWhoAskedForIt(t *testing.T) {

@@ -95,7 +95,7 @@ func (n *Node) tellHealth() {
 		n.observe()
 	}
 	if word := n.health(); n.condition.SetState(n.now, word) {
-		n.emit("health", n.opts.Name, word)
+		n.emitState(Record{Wall: n.wall(), Kind: "health", Subject: n.opts.Name, Detail: word})
 	}
 }
 

@@ -249,6 +249,6 @@ func (n *Node) tellVoters() {
 	slices.Sort(names)
 	if text := fmt.Sprint(names); text != n.voterNames {
 		n.voterNames, n.notices.wanted = text, true
-		n.emit("voters", n.opts.Name, text)
+		n.emitState(Record{Wall: n.wall(), Kind: "voters", Subject: n.opts.Name, Detail: text})
 	}
 }

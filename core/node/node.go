@@ -38,6 +38,7 @@ import (
 	"hb/core/detect/kinds"
 	"hb/core/discover"
 	"hb/core/dispatch"
+	"hb/core/events"
 	"hb/core/health"
 	"hb/core/ledger"
 	"hb/core/lock"
@@ -168,7 +169,7 @@ func New(o Options, from Restored) *Node {
 	n.pulls.remote, n.questions.by = map[uint64]outputAsk{}, map[core.NodeID]netip.AddrPort{}
 	n.refusals = refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}}
 	n.clients.open, n.clients.users = map[uint64]bool{}, map[uint64]string{}
-	n.clients.ring = newRing(uint32(from.Instance))
+	n.clients.events = events.Open(o.Events, o.Name, from.Instance)
 	n.identify(from)
 	n.makeParts(from)
 	n.checkWay()

@@ -245,17 +245,6 @@ func TestANodeSaysWhichClusterItIsOf(t *testing.T) {
 	}
 }
 
-func TestTheRingForgetsTheOldestOnly(t *testing.T) {
-	r := newRing(7)
-	for range eventsKept + 1 {
-		r.add(Record{})
-	}
-	first, last := r.records[0].Cursor, r.records[len(r.records)-1].Cursor
-	if len(r.records) != eventsKept/2+1 || last-first != uint64(len(r.records)-1) || last != 7<<40+eventsKept+1 {
-		t.Errorf("%d records, %d to %d", len(r.records), first, last)
-	}
-}
-
 func join(s *solo, name, detector string, features uint32, cluster []byte) {
 	s.t.Helper()
 	row := member.Row{ID: 42, Name: name, Addr: s.n.opts.Addr, Instance: 1, Status: core.Alive}

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/detect/kinds"
+	"hb/core/events"
 	"hb/core/ledger"
 	"hb/core/replog"
 	"hb/core/wire"
@@ -66,6 +67,8 @@ type Options struct {
 	Vault Vault
 	// History has what Archive effects gave it. The node reads it only in a Later.
 	History History
+	// Events keeps events from one start to the next; nil: nothing does.
+	Events events.Store
 	// Rand is the node's only source of chance.
 	Rand *rand.Rand
 }

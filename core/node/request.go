@@ -475,17 +475,4 @@ type (
 	// Position is where the events of now begin: behind a cursor, and behind an entry
 	// of the log.
 	Position struct{ Cursor, Index uint64 }
-
-	// Record is one event for `hb events`. Index is the log's entry that it comes
-	// from, the same on all members and told again by a node that starts; 0: only
-	// this node has seen it.
-	Record struct {
-		Cursor  uint64
-		Wall    int64
-		Index   uint64
-		Kind    string
-		Subject string
-		Detail  string
-		By      string // who asked for what it tells, as USER@MEMBER; empty: nobody did
-	}
 )

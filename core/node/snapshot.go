@@ -89,7 +89,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 		return
 	}
 	n.barForgotten()
-	n.tellActs(known)
+	n.skipEvents(known)
 	for _, m := range n.ledger.Members() {
 		n.agreedChanged(m)
 	}
@@ -103,6 +103,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 func (n *Node) makeSnapshot(f replog.WantSnapshot) {
 	meta := &raftpb.SnapshotMetadata{Index: &f.Index, Term: &f.Term, ConfState: f.Conf}
 	n.archive()
+	n.clients.events.Reached(f.Index, n.ledger.Wall())
 	n.saving = saving{meta, n.ledger.Version()}
 	n.put(SaveSnapshot{Index: f.Index, Term: f.Term, Meta: encodeMeta(meta), Ledger: n.saving.ledger, Keep: f.Keep})
 }

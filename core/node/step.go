@@ -68,7 +68,7 @@ func (n *Node) begin(now core.Instant) {
 		}
 		n.log(false, fmt.Sprintf("%s cluster %s (%s)", what, n.self.clusterName, n.self.cluster))
 	}
-	n.tellActs(0)
+	n.beginEvents()
 	n.replogStep(replog.Tick{})
 	n.barForgotten()
 	for _, m := range n.ledger.Members() {

@@ -156,7 +156,7 @@ func (n *Node) rowChanged(f membership.Changed) {
 		delete(n.unmet, row.ID)
 		delete(n.refusals.asked, row.ID)
 	}
-	if n.unmet[row.ID] == nil && (f.Before.Status != row.Status || f.Before.Instance != row.Instance) {
+	if n.unmet[row.ID] == nil && (f.Before.Status != row.Status || f.Before.Instance != row.Instance) && !n.isReplayed(row) {
 		n.emit("member-"+row.Status.String(), row.Name, f.Why)
 	}
 	if !row.Living() || row.Status == core.Suspect {
@@ -342,7 +342,7 @@ func (n *Node) leaderRecord(leader leaderHint) Record {
 func (n *Node) leaderChanged() {
 	leader := n.leader()
 	if leader.id != 0 && (leader.id != n.lastLeader.id || leader.term != n.lastLeader.term) {
-		n.emitAt(n.leaderRecord(leader))
+		n.emitState(n.leaderRecord(leader))
 		n.notices.wanted = true
 		n.counted.leaders++
 		n.condition.look, n.condition.observed = true, 0 // other members may be watched now

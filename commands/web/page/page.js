@@ -4,16 +4,21 @@ import { again, ask, enter } from './ask.js'
 import { chart, draw } from './chart.js'
 import { openDetail } from './detail.js'
 import { el, linked, plain, rows, say, set } from './dom.js'
+import { byJob, showLocks, showSchedules } from './jobs.js'
 import { most, showMembers } from './members.js'
 import { showMesh } from './mesh.js'
-import { choices, showSchedules, showTasks, showWrong } from './tasks.js'
+import { choices, showTasks, showWrong } from './tasks.js'
+import { showTimeline } from './timeline.js'
 import { clock, many } from './words.js'
 
 const id = (name) => document.getElementById(name)
 
 // seen is what the page knows.
-const seen = { look: null, load: { times: [], queued: [], members: [] }, work: { schedules: [], wrong: [] }, events: [], tasks: [], fault: null, at: null }
-let choice = 'newest', limit = 50
+const seen = { look: null, load: { times: [], queued: [], members: [] }, work: { schedules: [], locks: [], wrong: [] }, story: { events: [] }, tasks: [], fault: null, at: null }
+let choice = 'by job', limit = 50, hours = 24
+
+// perJob is how many more tasks are asked for when they are grouped.
+const perJob = 8
 
 // trouble is all that is wrong: first that nothing is known, then what the node says.
 function trouble() {
@@ -61,7 +66,7 @@ function eventRow() {
   return [el('li', {}, parts.time, parts.kind, parts.subject, parts.detail), (e) => {
     say(parts.time, clock(e.time))
     say(parts.kind, e.kind)
-    set(parts.kind, 'class', /dead|down|unreachable|skipped/.test(e.kind) || e.detail === 'no-quorum' ? 'kind bad' : 'kind')
+    set(parts.kind, 'class', e.alarming ? 'kind bad' : 'kind')
     say(parts.subject, e.subject)
     if (!parts.detail.hasChildNodes()) parts.detail.append(...linked(e.detail)) // an event does not change
   }]
@@ -99,13 +104,17 @@ function showNow() {
   document.title = `${wrong.length ? `(${wrong.length}) ` : ''}${plain(name)} – hb`
   rows(id('figures'), figures(seen.look), (f) => f.name, figure)
   showMembers(id('members'), members, seen.load, !id('members').querySelector('.few'))
-  showTasks(id('tasks'), seen.tasks, choice)
-  set(id('more-tasks'), 'hidden', seen.tasks.length < limit)
+  const tasks = choice === 'by job' ? byJob(seen.tasks) : seen.tasks
+  showTasks(id('tasks'), tasks, choice)
+  set(id('more-tasks'), 'hidden', id('tasks').querySelector('.few') ? tasks.length <= 6 : seen.tasks.length < limit)
   showSchedules(id('schedules'), seen.work.schedules)
-  rows(id('events').querySelector('ul'), seen.events, (e) => e.cursor, eventRow)
+  showLocks(id('locks'), seen.work.locks)
+  rows(id('events').querySelector('ul'), seen.story.events, (e) => e.cursor + e.subject, eventRow)
+  whole(id('all-schedules'), seen.work.schedules.length, 8, 'schedule')
+  whole(id('all-locks'), seen.work.locks.length, 4, 'lock')
   whole(id('all-members'), members.length, 12, 'member')
   set(id('all-members'), 'class', members.length > most ? 'more many' : 'more')
-  whole(id('all-events'), seen.events.length, 15, 'event')
+  whole(id('all-events'), seen.story.events.length, 18, 'event')
 }
 
 // keeping has an answer kept, and shown; without one the page says why.
@@ -141,28 +150,40 @@ function whenOthers(members) {
   states = now
 }
 
+// story asks for the timeline and the events of the last day.
+async function story() {
+  seen.story = await ask('story')
+  showTimeline(id('lanes'), seen.story, hours)
+}
+
+let cursor = '0', retell = () => {}
+
 async function look() {
-  const since = seen.events[0]?.cursor ?? '0'
-  seen.look = await ask('look', { since })
+  seen.look = await ask('look', { since: cursor })
   seen.at = new Date()
   whenOthers(seen.look.members)
-  const fresh = seen.look.events.reverse()
-  const anew = since === '0' || fresh.some((e) => e.kind === 'gap') // then the node tells all that it has
-  seen.events = [...fresh, ...(anew ? [] : seen.events)].slice(0, 100)
+  if (seen.look.cursor !== cursor) retell()
+  cursor = seen.look.cursor
+}
+
+// choose fills a group of buttons of which one is pressed.
+function choose(group, names, chosen) {
+  names.forEach((name, i) => group.append(el('button', { type: 'button', 'aria-pressed': String(i === 0), on: { click: (event) => {
+    for (const other of group.children) set(other, 'aria-pressed', String(other === event.target))
+    chosen(name)
+  } } }, name)))
 }
 
 function chooseTasks(refresh) {
-  const group = id('tasks').querySelector('.choice')
-  for (const name of Object.keys(choices)) {
-    group.append(el('button', { type: 'button', 'aria-pressed': String(name === choice), on: { click: (event) => {
-      for (const other of group.children) set(other, 'aria-pressed', String(other === event.target))
-      choice = name
-      limit = 50
-      refresh()
-    } } }, name))
-  }
+  choose(id('tasks').querySelector('.choice'), Object.keys(choices), (name) => {
+    choice = name
+    limit = 50
+    refresh()
+  })
   id('more-tasks').addEventListener('click', () => {
-    limit = Math.min(2000, limit * 4)
+    const list = id('tasks').querySelector('ul')
+    if (!list.classList.contains('few')) limit = Math.min(2000, limit * 4)
+    list.classList.remove('few')
     refresh()
   })
 }
@@ -186,10 +207,17 @@ async function begin() {
     return show()
   }
   again(2, keeping(look), true)
-  chooseTasks(again(2, optional(async () => { seen.tasks = await ask('tasks', { limit, status: choices[choice] }) })))
-  again(10, optional(async () => { seen.work = await ask('work') }))
+  chooseTasks(again(2, optional(async () => { seen.tasks = await ask('tasks', { limit: choice === 'by job' ? limit * perJob : limit, status: choices[choice] }) })))
+  const jobs = [again(10, optional(async () => { seen.work = await ask('work') })), again(60, optional(story))]
+  retell = () => jobs.forEach((now) => now())
+  choose(id('timeline').querySelector('.choice'), ['24 h', '1 h'], (name) => {
+    hours = parseInt(name, 10)
+    showTimeline(id('lanes'), seen.story, hours)
+  })
+  addEventListener('resize', () => seen.story.lanes && showTimeline(id('lanes'), seen.story, hours))
   again(60, optional(async () => { seen.load = await ask('load') }))
-  for (const [list, button] of [['members', 'all-members'], ['events', 'all-events']]) {
+  for (const list of ['members', 'events', 'schedules', 'locks']) {
+    const button = `all-${list}`
     id(button).addEventListener('click', () => {
       id(list).querySelector('ul').classList.remove('few')
       set(id(button), 'hidden', true)

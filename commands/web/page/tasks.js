@@ -1,13 +1,14 @@
-// Tasks and schedules, as lists.
+// Tasks and problems, as lists.
 
 import { el, linked, rows, say, set } from './dom.js'
-import { ago, lasting, until } from './words.js'
+import { ago, lasting } from './words.js'
 
 const bad = ['failed', 'timed-out', 'unknown']
 const open = ['queued', 'held', 'assigned', 'running', 'cancelling']
 
 // choices are the lists of tasks that can be looked at.
 export const choices = {
+  'by job': [],
   newest: [],
   running: ['assigned', 'running', 'cancelling'],
   waiting: ['queued', 'held'],
@@ -39,53 +40,34 @@ export function showTasks(section, tasks, choice) {
   rows(section.querySelector('ul'), tasks, (t) => t.id, taskRow)
   const none = section.querySelector('.none')
   set(none, 'hidden', tasks.length > 0)
-  if (choice !== 'newest') say(none, `None ${choice === 'failed' ? 'has failed' : `is ${choice}`}.`)
+  if (choices[choice]?.length !== 0) say(none, `None ${choice === 'failed' ? 'has failed' : `is ${choice}`}.`)
   else if (!none.querySelector('code')) none.replaceChildren('None yet. ', el('code', {}, 'hb run -- COMMAND'), ' runs one on the best member.')
 }
 
-function scheduleRow() {
-  const parts = { last: el('span', { class: 'status' }), name: el('bdi', { class: 'command' }), where: el('span', { class: 'where' }), when: el('span', { class: 'when' }) }
-  const link = el('a', {}, parts.last, parts.name, parts.where, parts.when)
-  return [el('li', {}, link), (s) => {
-    const status = s.ended?.status ?? (s.task ? 'running' : 'new')
-    set(link, 'href', s.task ? `#task=${s.ended?.task ?? s.task}` : undefined)
-    set(parts.last, 'class', `status ${mood(status)}`)
-    say(parts.last, status)
-    say(parts.name, s.name)
-    set(parts.name, 'title', s.command)
-    say(parts.where, s.when)
-    say(parts.when, s.paused ? 'paused' : s.next ? until(s.next) : '')
-  }]
-}
-
-// showSchedules brings the list up to date.
-export function showSchedules(section, schedules) {
-  rows(section.querySelector('ul'), schedules, (s) => s.name, scheduleRow)
-  set(section.querySelector('.none'), 'hidden', schedules.length > 0)
-}
-
-// wrongRow says at once what to do when it is among few, or bad: else a long list would hide
-// the rest.
+// wrongRow always gives the whole reason. It says at once what to do only if it is open: else a
+// long list would hide the rest of the page.
 function wrongRow(open) {
-  const parts = { what: el('p', { class: 'what' }), more: el('div', { hidden: !open, tabindex: -1 }) }
+  const parts = { what: el('p', { class: 'what' }), why: el('p'), more: el('div', { hidden: !open, tabindex: -1 }) }
   parts.button = el('button', { type: 'button', hidden: open, on: { click: () => {
     set(parts.button, 'hidden', true)
     set(parts.more, 'hidden', false)
     parts.more.focus()
   } } }, 'what to do')
-  const row = el('li', {}, parts.what, parts.button, parts.more)
+  const row = el('li', {}, parts.what, parts.why, parts.button, parts.more)
   return [row, (f) => {
     const said = JSON.stringify(f)
     if (parts.said === said) return
     parts.said = said
     set(row, 'class', f.severity)
     parts.what.replaceChildren(...linked(f.what))
-    parts.more.replaceChildren(el('p', {}, ...linked(f.why)), el('ul', { class: 'remedy' }, ...(f.remedy ?? []).map((line) => el('li', {}, ...linked(line)))))
+    parts.why.replaceChildren(...linked(f.why ?? ''))
+    set(parts.why, 'hidden', !f.why)
+    parts.more.replaceChildren(el('ul', { class: 'remedy' }, ...(f.remedy ?? []).map((line) => el('li', {}, ...linked(line)))))
   }]
 }
 
 // showWrong names what is not well, the worst first.
 export function showWrong(section, wrong) {
-  rows(section.querySelector('ul'), wrong, (f) => f.id, (f) => wrongRow(f.severity === 'bad' || wrong.length <= 3))
+  rows(section.querySelector('ul'), wrong, (f) => f.id, (f) => wrongRow(f === wrong[0] || wrong.length <= 2))
   set(section, 'hidden', wrong.length === 0)
 }

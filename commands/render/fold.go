@@ -1,11 +1,10 @@
-package top
+package render
 
 import (
 	"slices"
 	"strings"
 	"time"
 
-	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/hostlist"
 )
@@ -17,9 +16,9 @@ const (
 	burstLeast = 4
 )
 
-// foldEvents merges events of one kind about many members at about the same time, so that a
+// FoldEvents merges events of one kind about many members at about the same time, so that a
 // failing rack does not push everything else off the screen.
-func foldEvents(events []api.Event) (folded []api.Event) {
+func FoldEvents(events []api.Event) (folded []api.Event) {
 	var bursts [][]api.Event
 	latest := map[string]int{} // by kind, a burst
 	for _, e := range events {
@@ -37,12 +36,12 @@ func foldEvents(events []api.Event) (folded []api.Event) {
 		}
 		slices.Sort(names)
 		names = slices.Compact(names)
-		if len(names) < burstLeast || !slices.Contains(render.MemberEventKinds(), burst[0].Kind) {
+		if len(names) < burstLeast || !slices.Contains(MemberEventKinds(), burst[0].Kind) {
 			folded = append(folded, burst...)
 			continue
 		}
 		e := burst[len(burst)-1]
-		e.Subject, e.Detail = render.Plural(len(names), "member"), hostlist.Few(names)+commonReason(burst)
+		e.Subject, e.Detail = Plural(len(names), "member"), hostlist.Few(names)+commonReason(burst)
 		e.By = nil // of one of them
 		folded = append(folded, e)
 	}

@@ -1,4 +1,4 @@
-package top
+package render
 
 import (
 	"fmt"
@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"hb/commands/render"
 	"hb/core/api"
 )
 
@@ -32,7 +31,7 @@ func TestWhatManyMembersDoAtOnceIsOneEvent(t *testing.T) {
 		}
 	}
 	var got []string
-	for _, e := range foldEvents(events) {
+	for _, e := range FoldEvents(events) {
 		got = append(got, fmt.Sprintf("%v %s %s: %s", e.Time.Sub(start), e.Kind, e.Subject, e.Detail))
 	}
 	want := []string{
@@ -60,7 +59,7 @@ func TestAnEventNamesWhoChangedTheClusterOnce(t *testing.T) {
 		{api.Event{Kind: "drained", Detail: "by al@a", By: &by}, "by al@a"},
 		{api.Event{Kind: "task-submitted", Detail: "backup", By: &by}, "backup"},
 	} {
-		if got := render.EventDetail(&c.e); got != c.want {
+		if got := EventDetail(&c.e); got != c.want {
 			t.Errorf("%s is told as %q, not %q", c.e.Kind, got, c.want)
 		}
 	}

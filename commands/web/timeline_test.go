@@ -1,0 +1,72 @@
+package web
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"hb/core/api"
+)
+
+// drawn returns the timeline after the second 100 of events that are lines of second|kind|subject|detail.
+func drawn(t *testing.T, lines ...string) string {
+	var events []api.Event
+	for _, line := range lines {
+		words := strings.Split(line, "|")
+		at, err := time.ParseDuration(words[0] + "s")
+		if err != nil {
+			t.Fatal(err)
+		}
+		events = append(events, api.Event{Time: time.Unix(0, 0).Add(at), Kind: words[1], Subject: words[2], Detail: words[3]})
+	}
+	var b strings.Builder
+	for _, lane := range timeline(events, time.Unix(100, 0)) {
+		b.WriteString(lane.Name + ":")
+		for _, s := range lane.Spans {
+			to := ""
+			if s.To != nil {
+				to = fmt.Sprint(s.To.Unix())
+			}
+			fmt.Fprintf(&b, " %s %d-%s", s.State, s.From.Unix(), to)
+		}
+		b.WriteString("\n")
+	}
+	return b.String()
+}
+
+func TestTheTimelineShowsEachStateFromItsBeginningToItsEnd(t *testing.T) {
+	got := drawn(t,
+		"1|leader|a|term 1", "2|agreed-down|old|crash", "3|agreed-up|old|", "50|lock-acquired|web|on a",
+		"110|agreed-down|a|crash", "110|lock-lost|web|on a: the lease has expired", "111|leader|b|term 2", "112|lock-acquired|web|on b", "120|agreed-up|a|",
+		"130|link-down|a|the link between a and b is down, and c relays for them", "131|link-down|a|the link between a and c passes no UDP",
+		"140|link-up|a|the link between a and b is no longer reported broken",
+		"150|health|b|no-quorum", "160|health|b|healthy", "161|leader|b|term 3", "170|schedule-failed|backup|failed: exit 3, task x", "180|schedule-recovered|backup|",
+	)
+	want := `leader: ok 1-111 ok 111- bad 150-160
+a: bad 110-120
+links: warn 130-140 warn 131-
+lock web: ok 50-110 bad 110-112 ok 112-
+schedule backup: bad 170-180
+`
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestTheTimelineClaimsNothingAcrossAGap(t *testing.T) {
+	if got, want := drawn(t, "110|agreed-down|a|crash", "150|gap|b|"), "a: bad 110-150\nunknown: off 100-150\n"; got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestManyMembersShareALaneAndTheWorstHaveTheirOwn(t *testing.T) {
+	lines := []string{"110|agreed-down|z|crash"}
+	for i := range 50 {
+		lines = append(lines, fmt.Sprintf("120|agreed-down|m%d|restart", i))
+	}
+	got := strings.Split(drawn(t, lines...), "\n")
+	if len(got) != lanesEach+2 || got[0] != "z: bad 110-" || !strings.HasPrefix(got[lanesEach], "47 more members:") {
+		t.Errorf("got %.40q", got)
+	}
+}
