@@ -85,6 +85,9 @@ whoever asks first. If no such member is there, nobody gets the lock, and hb
 check is critical until one returns, or until an administrator chooses one with
 --move NODE --force. The cluster remembers such a lock until --forget.
 
+The holder has stopped only when its CMD has ended. If that can take more than
+five seconds, the COMMAND of --ready must still succeed meanwhile.
+
 With --prefer, the holder hands the lock over when NODE asks for it, and is
 ready. If the lock comes back within two minutes, the holder tries once more
 after 30 seconds, and then no more. --move NODE has the holder end CMD, hands

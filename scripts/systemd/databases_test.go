@@ -34,6 +34,7 @@ type database struct {
 	// on the one that starts later.
 	prepare, second string
 	crash           string   // kills the server
+	slowDisk        string   // makes the server's next checkpoint or snapshot take 15 seconds
 	client          []string // with the host to follow
 	// What the client is asked. insert answers 1, and role "role master" on a primary.
 	create, insert, role, rows string
@@ -46,6 +47,8 @@ func databases(page string) []database {
 			printf 'host %s postgres 10.0.0.0/24 trust\n' all replication >>/etc/postgresql/15/main/pg_hba.conf`,
 		second: "su postgres -c '" + regexp.MustCompile(`(?m)^cd .*pg_basebackup.*$`).FindString(page) + "'",
 		crash:  "kill -9 $(head -1 /var/lib/postgresql/15/main/postmaster.pid)",
+		slowDisk: `p=$(pgrep -f '[p]ostgres:.*checkpointer') && kill -STOP $p
+			(sleep 15; kill -CONT $p) >/dev/null 2>&1 &`,
 		client: []string{"/usr/lib/postgresql/15/bin/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-U", "postgres", "-h"},
 		create: "CREATE TABLE IF NOT EXISTS t (n int); SELECT 1;",
 		insert: "WITH i AS (INSERT INTO t VALUES (%d) RETURNING 1) SELECT * FROM i;",
@@ -53,13 +56,14 @@ func databases(page string) []database {
 		rows:   "SELECT 'rows ' || string_agg(n::text, ' ') FROM t;",
 	}, {
 		name: "cache", program: "/usr/bin/redis-server", address: "10.0.0.8",
-		prepare: "systemctl disable --now redis-server",
-		crash:   "kill -9 $(redis-cli --no-auth-warning -a PASSWORD info | sed -n 's/^process_id:\\([0-9]*\\).*/\\1/p')",
-		client:  []string{"redis-cli", "--no-auth-warning", "-a", "PASSWORD", "-h"},
-		create:  "SADD created 1",
-		insert:  "SADD t %d",
-		role:    `EVAL "return 'role ' .. string.match(redis.call('info', 'replication'), 'role:(%a+)')" 0`,
-		rows:    `EVAL "return 'rows ' .. table.concat(redis.call('smembers', 't'), ' ')" 0`,
+		prepare:  "systemctl disable --now redis-server",
+		crash:    "kill -9 $(redis-cli --no-auth-warning -a PASSWORD info | sed -n 's/^process_id:\\([0-9]*\\).*/\\1/p')",
+		slowDisk: "redis-cli --no-auth-warning -a PASSWORD config set rdb-key-save-delay 7500000", // for each of two keys
+		client:   []string{"redis-cli", "--no-auth-warning", "-a", "PASSWORD", "-h"},
+		create:   "SADD created 1",
+		insert:   "SADD t %d",
+		role:     `EVAL "return 'role ' .. string.match(redis.call('info', 'replication'), 'role:(%a+)')" 0`,
+		rows:     `EVAL "return 'rows ' .. table.concat(redis.call('smembers', 't'), ' ')" 0`,
 	}}
 }
 
@@ -154,6 +158,11 @@ var pairFaultKinds = []struct {
 		return failed
 	}},
 	{"an administrator moves the lock", func(p *pairs, db database, primary, standby int) time.Time {
+		p.machines[primary].sh(fmt.Sprintf("hb lock %s --move web%d", db.name, standby+1))
+		return time.Time{}
+	}},
+	{"the lock is moved from a primary that is slow to stop", func(p *pairs, db database, primary, standby int) time.Time {
+		p.machines[primary].sh(db.slowDisk)
 		p.machines[primary].sh(fmt.Sprintf("hb lock %s --move web%d", db.name, standby+1))
 		return time.Time{}
 	}},
