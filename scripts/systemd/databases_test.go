@@ -56,11 +56,16 @@ func databases(page string) []database {
 		rows:   "SELECT 'rows ' || string_agg(n::text, ' ') FROM t;",
 	}, {
 		name: "cache", program: "/usr/bin/redis-server", address: "10.0.0.8",
-		prepare:  "systemctl disable --now redis-server",
+		prepare: `systemctl disable --now redis-server
+			runuser -u redis -- redis-server --dir /var/lib/redis --daemonize yes
+			until redis-cli sadd earlier 1; do sleep 0.1; done
+			` + regexp.MustCompile(`redis-cli config set [a-z ]+`).FindString(page) + `
+			until redis-cli info | grep aof_rewrite_in_progress:0; do sleep 0.1; done
+			redis-cli shutdown`,
 		crash:    "kill -9 $(redis-cli --no-auth-warning -a PASSWORD info | sed -n 's/^process_id:\\([0-9]*\\).*/\\1/p')",
-		slowDisk: "redis-cli --no-auth-warning -a PASSWORD config set rdb-key-save-delay 7500000", // for each of two keys
+		slowDisk: "redis-cli --no-auth-warning -a PASSWORD config set rdb-key-save-delay 5000000", // for each of three keys
 		client:   []string{"redis-cli", "--no-auth-warning", "-a", "PASSWORD", "-h"},
-		create:   "SADD created 1",
+		create:   `EVAL "redis.call('sadd', 'created', 1); return redis.call('scard', 'earlier')" 0`,
 		insert:   "SADD t %d",
 		role:     `EVAL "return 'role ' .. string.match(redis.call('info', 'replication'), 'role:(%a+)')" 0`,
 		rows:     `EVAL "return 'rows ' .. table.concat(redis.call('smembers', 't'), ' ')" 0`,
