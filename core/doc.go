@@ -57,6 +57,7 @@
 //	          recovery    what is left of a log whose majority is gone; snapshots taken away
 //	          history     the records of ended tasks, and events, on disk
 //	          api         the JSON types of the local HTTP API
+//	          lease       the requests with which a holder takes, renews and releases a lock
 //	          client      the Go library for that API; the command line uses it too
 //	          control     the server of that API
 //	          config      TOML to a checked Config
@@ -103,7 +104,9 @@
 //	recovery     → store, history    it works on the data directories of nodes that do not run
 //	enroll       → pki, store, config    what is founded or let in is kept on disk, under a
 //	               name that hb.toml would take
-//	client       → api       it sends and receives those types
+//	lease        → api       it sends and receives those types
+//	client       → api, lease, config/paths    likewise; it holds locks, and finds the socket
+//	client/clienttest  → client    it returns one for each node
 //	control      → api, client    it serves those types, and keeps aliases for older importers
 //	control      → node, ledger    its JSON is made from the node's answers, and it
 //	               names the elements of tasks
@@ -111,6 +114,7 @@
 //	commands/cmdline   → commands/render    it quotes command lines
 //	commands/sshrelay  → commands/render    likewise
 //	commands/live      → commands/console, commands/render    it prints
+//	commands/follow    → commands/console, commands/render    it prints
 //	commands/simulate  → commands/console, commands/render, commands/chart    it prints and plots
 //	commands/check     → commands/render, commands/doctor/judge    it shares limits with hb doctor
 //	commands/probe     → commands/console, commands/render, commands/doctor    it samples members as that does
