@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/console"
 	"hb/commands/follow"
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -22,8 +24,9 @@ func logsCommand() *cli.Command {
 		ArgsUsage: "ID|SCHEDULE",
 		Description: `Prints what a task has written so far, whichever member runs it: its stdout on
 stdout and its stderr on stderr, for all its attempts. Given the name of a
-schedule, it prints the output of the schedule's last task. With -f it goes on
-until the task ends; ^C ends hb logs, never the task.
+schedule, it prints the output of the schedule's last task, and says on stderr if
+that failed. With -f it goes on until the task ends; ^C ends hb logs, never
+the task.
 
 A task on many members (--all) or with many elements (--array) prints the output
 of all, with the same labels as in hb run; ID.N selects element N. With --each,
@@ -77,7 +80,12 @@ func printAllLogs(c *call) error {
 	cl.NoReconnect = c.Bool("no-reconnect")
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: lastOf}
+	var run *api.Task // of a schedule
+	resolve := func(ctx context.Context, cl *client.Client, name string, unheard error) (_ *api.Task, err error) {
+		run, err = lastOf(ctx, cl, name, unheard)
+		return run, err
+	}
+	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: resolve}
 	if !o.Follow {
 		if o.Timeout, err = c.answerLimit(answerTime); err != nil {
 			return err
@@ -89,7 +97,29 @@ func printAllLogs(c *call) error {
 	if errors.Is(context.Cause(ctx), console.ErrUnread) {
 		return console.ErrUnread
 	}
+	if run != nil && !c.quiet {
+		if o.Follow && run.Ended == nil {
+			if ended, err := cl.Task(ctx, run.ID); err == nil {
+				run = ended
+			}
+		}
+		c.warnOfRun(id, run)
+	}
 	return err
+}
+
+// warnOfRun says if the output of a schedule's last run may be incomplete.
+func (c *call) warnOfRun(schedule string, run *api.Task) {
+	what := "has not ended"
+	switch {
+	case run.Status == api.Succeeded:
+		return
+	case run.Ended != nil && run.Status == api.Cancelled:
+		what = "was cancelled"
+	case run.Ended != nil:
+		what = "failed (" + cmp.Or(render.Text(run.Reason), run.Status) + ")"
+	}
+	fmt.Fprintf(c.stderr, "hb: the last run of %s, task %s, %s\n", render.Safe(schedule), run.ID, render.Safe(what))
 }
 
 // lastOf is the last task of a schedule, if what nobody knows as a task is the name of one.

@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,8 +23,8 @@ func scheduleCommand() *cli.Command {
 	name := func(word, usage, description string, run func(*call, context.Context, *client.Client, string) error) *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: plainWords(1, ofSchedule(run))}
 	}
-	show := name("show", "show a schedule, and when it is due next",
-		"Shows everything that the cluster knows about a schedule, confirmed by a majority. It\nexits 66 if there is no schedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+	show := name("show", "show a schedule, its last runs, and when it is due next",
+		"Shows everything that the cluster knows about a schedule, confirmed by a majority, and\nits last 20 runs; hb tasks --schedule lists older ones. It exits 66 if there is no\nschedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
 	show.Flags = tomlFlag()
 	return &cli.Command{
 		Name:  "schedule",
@@ -41,6 +40,7 @@ Examples:
 		Subcommands: []*cli.Command{
 			scheduleAddCommand(),
 			scheduleApplyCommand(),
+			scheduleImportCommand(),
 			{Name: "list", Usage: "list the schedules, and when each is due next", Description: scheduleWords + `
 
 Examples:
@@ -70,17 +70,19 @@ The columns of the list:
     WHEN      the cron line, or the event
     NEXT      when the schedule is due next
     LAST      when it submitted its last task, and TASK, the ID of that task
-    ENDED     the result of the last task that has ended, with its exit code
+    ENDED     the result of the last task that has ended, with its exit code,
+              and whether the schedule is overdue
     FIRED     how often it has submitted a task
     SKIPPED   how often it was due and submitted none`
 
 func scheduleAddCommand() *cli.Command {
-	flags := inGroups([][2]string{{"The schedule", "tz event overlap catch-up within replace"}}, []cli.Flag{
+	flags := inGroups([][2]string{{"The schedule", "tz event overlap catch-up within overdue-after replace"}}, []cli.Flag{
 		&cli.StringFlag{Name: "tz", Usage: "read the cron line in the time zone `ZONE`, like Europe/Berlin (default: UTC)"},
-		&cli.StringFlag{Name: "event", Usage: "instead of a cron line: submit the task at each event of this `KIND`: succeeded:NAME, failed:NAME, set:KEY, agreed-up, agreed-down, drained or resumed"},
+		&cli.StringFlag{Name: "event", Usage: "instead of a cron line: submit the task at each event of this `KIND`: succeeded:NAME, failed:NAME, overdue:NAME, recovered:NAME, set:KEY, agreed-up, agreed-down, drained or resumed"},
 		&cli.StringFlag{Name: "overlap", Usage: "what to do if the last task still runs: `WORD` is skip (default), queue, or allow (default with --event)"},
 		&cli.StringFlag{Name: "catch-up", Usage: "how many tasks make up for times missed in an interruption: `WORD` is skip (none), once (one for all, default) or all (one for each)"},
 		&cli.DurationFlag{Name: "within", Usage: "make up only for times missed in the last `DURATION`, at least 1m (default: no limit)"},
+		&cli.DurationFlag{Name: "overdue-after", Usage: "report the schedule as overdue when it has not succeeded for `DURATION`, whatever the reason"},
 		&cli.BoolFlag{Name: "replace", Usage: "replace a schedule of this name that has another definition"},
 	})
 	// What one who waits for a task asks for, and a key, make no sense here.
@@ -119,11 +121,16 @@ Events: with --event the schedule submits a task at each event instead:
     hb schedule add vanish --event agreed-down -- /usr/local/bin/page
     hb schedule add verify --event succeeded:backup -- /usr/local/bin/verify
     hb schedule add alarm --event failed:backup,report -- /usr/local/bin/page
+    hb schedule add late --event 'overdue:*' -- /usr/local/bin/page
 
 These events are in the replicated log, so without a majority there are none.
 succeeded:NAME and failed:NAME stand for the end of any task called NAME or made
 by the schedule NAME. A task that timed out or whose result is unknown has
 failed; a cancelled one has not. hb warns if nothing has that NAME yet.
+overdue:NAME comes once when the schedule NAME has not succeeded within its
+--overdue-after, also if it is paused; recovered:NAME at its first success after
+that or after a failure. The NAME * stands for all other schedules, and all tasks
+that an hb.toml defines. hb-jobs(7) has recipes for mail and webhooks.
 agreed-down means that a member is down for any reason except a restart from
 which it returns in time. agreed-down:crash,overdue selects reasons; hb help
 events lists them.
@@ -149,6 +156,7 @@ what the last task has left there:
 
 The task gets HB_SCHEDULE and HB_SCHEDULED_TIME (in Unix seconds), or with
 --event HB_EVENT_KIND, HB_EVENT_SUBJECT (for tasks: the ID) and HB_EVENT_DETAIL.
+For events of tasks and schedules HB_EVENT_NAME is the name of the job.
 
 If the schedule exists already, the same definition changes nothing and exits 0;
 hb refuses another one (exit code 65) unless you give --replace.`,
@@ -294,7 +302,7 @@ func runScheduleList(c *call) error {
 			orEmpty(sc.Task), render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
 		}
 		if people {
-			row = slices.Insert(row, ended, endOf(sc))
+			row = slices.Insert(row, ended, stateOf(sc))
 		}
 		t.Rows = append(t.Rows, row)
 		records = append(records, sc)
@@ -332,62 +340,6 @@ func nextOf(c *call, sc *api.Schedule) string {
 		return ""
 	}
 	return c.when(&sc.Next[0])
-}
-
-func runScheduleShow(c *call, ctx context.Context, cl *client.Client, name string) error {
-	sc, err := cl.Schedule(ctx, name)
-	if err != nil {
-		return err
-	}
-	if c.Bool("toml") {
-		return c.printExported([]api.Schedule{*sc})
-	}
-	if c.isJSON() {
-		return render.JSON(c.stdout, sc)
-	}
-	facts := [][2]string{{"schedule", sc.Name}, {"when", whenOf(sc)}}
-	add := func(name, value string) {
-		if value != "" {
-			facts = append(facts, [2]string{name, value})
-		}
-	}
-	if sc.Paused {
-		add("paused", "yes")
-	}
-	for i := range sc.Next {
-		add("next", c.when(&sc.Next[i]))
-	}
-	add("overlap", sc.Overlap)
-	if sc.Event == nil {
-		add("catch up", sc.CatchUp)
-	}
-	if sc.Within != nil {
-		add("within", c.length(*sc.Within))
-	}
-	add("group", orEmpty(sc.Group))
-	add("set", c.when(sc.Set))
-	add("by", orEmpty(sc.By))
-	add("fired", strconv.FormatUint(sc.Fired, 10))
-	add("skipped", strconv.FormatUint(sc.Skipped, 10))
-	add("last", c.when(sc.Last))
-	add("last task", orEmpty(sc.Task))
-	if end := sc.Ended; end != nil {
-		add("last end", fmt.Sprintf("%s at %s", endOf(sc), c.when(end.At)))
-	}
-	if !sc.Cronie {
-		add("days", "read as before hb 0.2, not as cron does; to add it again has them read anew")
-	}
-	facts = append(facts, c.factsOf(&sc.Spec)...)
-	if c.form == "plain" { // scripts of 0.1 count the columns: what it did not print comes behind them
-		newer := []string{"within", "group", "by", "last end", "days", "need", "at most", "files", "input"}
-		slices.SortStableFunc(facts, func(a, b [2]string) int { return cmp.Compare(slices.Index(newer, a[0]), slices.Index(newer, b[0])) })
-		var row []string
-		for _, f := range facts {
-			row = append(row, f[1])
-		}
-		return (&render.Table{Rows: [][]string{row}}).Plain(c.stdout)
-	}
-	return render.Pairs(c.stdout, facts, c.width(), c.color())
 }
 
 // length shows a duration: to people as they write it, to programs as every version did.

@@ -44,7 +44,7 @@ are the flags of hb schedule add. command is a list of words, or a line for
 
     [schedules.report]
     cron = "@hourly"
-    command = "df -h / | mail -s disks root"
+    command = "df -h / | logger -t disks"
 
 Instead of command, use task = "NAME" or script = "FILE", with args = ["ARG"].
 stdin = "TEXT" is the task's standard input. Paths of files are relative to

@@ -65,6 +65,9 @@ func settings(sc *api.Schedule) []string {
 	if sc.Within != nil {
 		s.seconds("within", *sc.Within)
 	}
+	if sc.OverdueAfter != nil {
+		s.seconds("overdue-after", *sc.OverdueAfter)
+	}
 	s.task(&sc.Spec)
 	return s.lines
 }

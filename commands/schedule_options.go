@@ -14,8 +14,8 @@ import (
 // scheduleOptions describe a schedule, from the flags of hb schedule add or from a file.
 type scheduleOptions struct {
 	taskOptions
-	want   api.NewSchedule
-	within time.Duration
+	want                 api.NewSchedule
+	within, overdueAfter time.Duration
 }
 
 func newScheduleOptions(stdin io.Reader) *scheduleOptions {
@@ -27,7 +27,7 @@ func (o *scheduleOptions) fields() map[string]any {
 	fields := o.taskOptions.fields()
 	maps.Copy(fields, map[string]any{
 		"event": &o.want.Event, "tz": &o.want.Zone, "overlap": &o.want.Overlap, "catch-up": &o.want.CatchUp,
-		"within": &o.within, "replace": &o.want.Replace,
+		"within": &o.within, "overdue-after": &o.overdueAfter, "replace": &o.want.Replace,
 	})
 	return fields
 }
@@ -47,7 +47,7 @@ func (o *scheduleOptions) define(c *console.Console) (*defined, error) {
 	if o.Each != "" && len(job.Lines) == 0 {
 		return nil, core.Faultf(core.CodeBadInput, "--each %s: there are no lines, so the schedule would never run anything", o.Each)
 	}
-	o.want.Within, o.want.Spec = o.within.Seconds(), job.Spec
+	o.want.Within, o.want.OverdueAfter, o.want.Spec = o.within.Seconds(), o.overdueAfter.Seconds(), job.Spec
 	return &defined{&o.want, job}, nil
 }
 

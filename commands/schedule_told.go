@@ -27,6 +27,12 @@ func (c *call) tellNext(sc *api.Schedule) {
 	if zone, err := time.LoadLocation(sc.Zone); err == nil && len(sc.Next) > 0 {
 		fmt.Fprintf(c.stderr, "hb: %s is due next on %s (%s)\n", sc.Name, sc.Next[0].In(zone).Format("Mon 2006-01-02 15:04:05 -07:00"), sc.Zone)
 	}
+	for i := 1; i < len(sc.Next) && sc.OverdueAfter != nil; i++ {
+		if pause := sc.Next[i].Sub(sc.Next[i-1]); pause.Seconds() >= *sc.OverdueAfter {
+			fmt.Fprintf(c.stderr, "hb: %s will be overdue even if every run succeeds: up to %s pass between two runs\n", sc.Name, core.FormatDuration(pause))
+			break
+		}
+	}
 }
 
 // tellUnknown warns of schedules that wait for the end of something that nobody knows: its name
@@ -52,10 +58,10 @@ func (c *call) tellUnknown(cl *client.Client, wanted ...*api.NewSchedule) {
 // awaitedNames are the tasks and schedules for whose end an event stands.
 func awaitedNames(event string) []string {
 	kind, names, _ := strings.Cut(event, ":")
-	if kind != "succeeded" && kind != "failed" {
+	if !slices.Contains([]string{"succeeded", "failed", "overdue", "recovered"}, kind) {
 		return nil
 	}
-	return strings.Split(names, ",")
+	return slices.DeleteFunc(strings.Split(names, ","), func(name string) bool { return name == "*" })
 }
 
 // knownNames are those of the wanted schedules, of all that the cluster has, of what they run,

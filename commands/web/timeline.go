@@ -60,7 +60,9 @@ func change(e *api.Event) (t track, state, text string) {
 		return track{"member", e.Subject, ""}, state, e.Subject + ": " + e.Detail
 	case "member-unreachable":
 		return track{"member", e.Subject, "reach"}, "warn", e.Subject + ": unreachable"
-	case "member-alive", "member-dead", "member-left":
+	case "member-dead": // without a majority there is no agreed-down
+		return track{"member", e.Subject, "reach"}, "bad", e.Subject + ": dead"
+	case "member-alive", "member-left":
 		return track{"member", e.Subject, "reach"}, "", ""
 	case "member-impaired":
 		return track{"member", e.Subject, "work"}, "warn", e.Subject + " " + e.Detail

@@ -268,9 +268,8 @@ type Task struct {
 	Schema    string     `json:"schema"`
 	ID        string     `json:"id"`
 	Name      string     `json:"name"`
-	Schedule  *string    `json:"schedule"` // the schedule that submitted it
-	Argv      []string   `json:"argv"`     // empty for a task that hb.toml defines
-	Args      []string   `json:"args"`     // arguments for such a task
+	Argv      []string   `json:"argv"` // empty for a task that hb.toml defines
+	Args      []string   `json:"args"` // arguments for such a task
 	Status    string     `json:"status"`
 	Reason    *string    `json:"reason"`
 	Key       *string    `json:"key"`
@@ -322,6 +321,8 @@ type Task struct {
 	// also for each of Elements. ItemLost is why the lines are not known.
 	Item     *string `json:"item"`
 	ItemLost *string `json:"item_lost"`
+	// Schedule is the schedule that submitted it.
+	Schedule *string `json:"schedule"`
 	// ItemN is the number of that line, or of an array's element, which a retry keeps.
 	ItemN uint32 `json:"item_n,omitempty"`
 	// Fetch is as in Spec. Only the user who submitted the task sees it.

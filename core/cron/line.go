@@ -56,6 +56,9 @@ func Parse(line, zone string, reading Reading) (Line, error) {
 		return l, err
 	case strings.HasPrefix(words[0], "@"):
 		meant, known := shorthands[words[0]]
+		if words[0] == "@reboot" {
+			return l, wrong(line, "a cluster does not boot").WithHint("use a systemd unit, or --event agreed-up, which comes whenever a member is up")
+		}
 		if !known || len(words) != 1 {
 			return l, wrong(line, "the words that begin with @ are @hourly, @daily, @weekly, @monthly, @yearly and @every")
 		}
@@ -115,7 +118,7 @@ func Advice(line string) string {
 }
 
 func loadZone(name string) (*time.Location, error) {
-	if name == "Local" { // would be another on each member
+	if name == "Local" || name == "localtime" { // would be another on each member
 		name = "local"
 	}
 	zone, err := time.LoadLocation(name)

@@ -64,6 +64,6 @@ export function byJob(tasks) {
     const counts = new Map()
     for (const t of all) counts.set(t.status, (counts.get(t.status) ?? 0) + 1)
     const lead = all.find((t) => mood(t.status) === 'bad') ?? all[0]
-    return all.length === 1 ? { ...lead, command: lead.scheduled ? job : lead.command } : { ...lead, command: job, exit: 0, node: [...counts].map(([status, n]) => `${n} ${status}`).join(', ') }
+    return all.length === 1 ? { ...lead, command: lead.scheduled ? job : lead.command } : { ...lead, command: job, exit: 0, node: [...counts].sort(([a], [b]) => (mood(b) === 'bad') - (mood(a) === 'bad')).map(([status, n]) => `${n} ${status}`).join(', ') }
   })
 }
