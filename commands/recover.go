@@ -128,6 +128,9 @@ func runRecover(c *call) error {
 	if c.Bool("paused") {
 		plan.From.Ledger.Pause()
 	}
+	if err := plan.KeepRecords(dir); err != nil {
+		return err
+	}
 	kept, err := plan.Carry(files, r)
 	if err != nil {
 		return err

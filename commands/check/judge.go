@@ -90,6 +90,7 @@ func (v *Facts) Judge(limits Limits) *Result {
 		add(Critical, v.outage())
 		add(Warning, v.status.QueueFull)
 		add(Warning, render.Paused(v.status))
+		add(Warning, render.Missing(v.status.Kept, v.now.Add(-lossWarned)))
 		add(Warning, v.wrongClocks())
 		add(Warning, v.silencedSchedules())
 		s.Figures = v.figures()
@@ -278,3 +279,6 @@ func applyLag(s *api.Status) (float64, bool) {
 
 // HasLeader reports whether a quorum has confirmed a leader.
 func (v *Facts) HasLeader() bool { return v.led }
+
+// lossWarned is how long a check warns after results of tasks were deleted early or lost.
+const lossWarned = 24 * time.Hour

@@ -48,11 +48,9 @@ func (s *Store) ClearKeeping(wanted, kept func(ID) bool, now time.Time) (here []
 		unused = AtLeast
 	}
 	short := unused == AtLeast && s.Room(0) != nil
-	stays := func(id ID, size int64) bool {
-		return wanted(id) || kept(id) && (unused == Unused || size <= smallKept && !short)
-	}
+	stays := func(id ID, size int64) bool { return kept(id) && (unused == Unused || size <= smallKept && !short) }
 	for _, file := range files {
-		id, size, err := s.clear(file.Name(), stays, now, unused)
+		id, size, err := s.clear(file.Name(), wanted, stays, now, unused)
 		if err != nil {
 			return here, bytes, err
 		}
@@ -66,7 +64,7 @@ func (s *Store) ClearKeeping(wanted, kept func(ID) bool, now time.Time) (here []
 
 // clear drops a file of the store's that nothing needs, if it was not used for so long.
 // Size is that of a blob which stays, or -1.
-func (s *Store) clear(name string, stays func(ID, int64) bool, now time.Time, unused time.Duration) (id ID, size int64, err error) {
+func (s *Store) clear(name string, wanted func(ID) bool, stays func(ID, int64) bool, now time.Time, unused time.Duration) (id ID, size int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	path := filepath.Join(s.dir, name)
@@ -81,10 +79,10 @@ func (s *Store) clear(name string, stays func(ID, int64) bool, now time.Time, un
 		s.noteLarge(id, info.Size(), info.ModTime())
 	}
 	switch {
-	case bad == nil && kind == "" && stays(id, info.Size()):
+	case bad == nil && kind == "" && wanted(id):
 		_ = os.Chtimes(path, now, now) // it counts as unused from the end of the task on
 		return id, info.Size(), nil
-	case bad == nil && kind == "" && (age <= unused || s.held[id] > 0):
+	case bad == nil && kind == "" && (age <= unused || s.held[id] > 0 || stays(id, info.Size())):
 		return id, info.Size(), nil
 	case bad == nil && kind == "":
 		return id, -1, s.drop(id)

@@ -65,7 +65,7 @@ func sections() []section {
 		{"detector", "How members notice that another member has failed."},
 		{"log", "The replicated log: the cluster's record of its members, tasks, schedules, locks and shared values, on which a majority of the voters agrees."},
 		{"metrics", "Metrics for Prometheus. The local socket always serves them at /metrics. The packages install alerts and a dashboard in /usr/share/hb/monitoring."},
-		{"output", "What tasks print, and the files that they leave in their working directories. Together they take at most a tenth of the disk, and leave 15 % of it free. To make room, hb deletes the oldest first and what failed tasks left last, but nothing within an hour of the task's end."},
+		{"output", "How long the results of tasks are kept: their records and lines, what they print, and their files. Together they take at most a tenth of the disk, and leave 15 % of it free. Beyond that the job that takes the most gives way first; hb-operations(7) has the rules."},
 		{"copy", "Where hb copy may write on this machine. With allow_exec = true, administrators of any member may write anywhere on it."},
 		{tasksSection, "Tasks that can be run on this machine by name. Each has a section of its own, [tasks.NAME]."},
 	}
@@ -210,7 +210,7 @@ func clusterKeys() []key {
 			func(c *Config) any { return &c.Metrics.Listen }},
 		{"output", "keep", period, `"14d"`,
 			`from "1h" to "3650d", like "14d"`, between(time.Hour, 3650*24*time.Hour),
-			"How long this is kept after a task has ended, if the disk has room.",
+			"How long a task that ran on this machine is kept after its end, unless it has --keep. The value at the task's end counts. Of a task that ran on several members, the longest counts.",
 			func(c *Config) any { return &c.Output.Keep }},
 		{"copy", "into", list, `[]`,
 			`absolute paths of directories, like ["/srv/www"]`, checkPath,

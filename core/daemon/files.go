@@ -22,7 +22,6 @@ import (
 	"hb/core/blobs"
 	"hb/core/control"
 	"hb/core/node"
-	"hb/core/runnerd"
 	"hb/core/space"
 	"hb/core/wire"
 	"hb/netutil"
@@ -57,7 +56,7 @@ type files struct {
 	budget  space.Budget
 	stalls  stalls
 	sweep   func(bytes, inodes int64) error // has old results give way
-	// kept returns the blobs of the tasks that have ended and not expired; true: it holds lines.
+	// kept returns the blobs of the tasks that have ended and not expired.
 	kept func() (map[string]bool, error)
 
 	mu    sync.Mutex
@@ -374,13 +373,7 @@ func (f *files) clear() ([]blobs.ID, error) {
 	if err != nil {
 		return nil, err
 	}
-	u, err := space.Of(f.dataDir)
-	short := err == nil && runnerd.RoomForOutput(u.Total.Bytes, u.Free.Bytes, 0) == 0
-	stays := func(id blobs.ID) bool {
-		lines, is := kept[string(id[:])]
-		return wanted(id) || is && (lines || !short) // inputs can be sent again
-	}
-	here, bytes, err := f.store.Clear(stays, time.Now())
+	here, bytes, err := f.store.ClearKeeping(wanted, func(id blobs.ID) bool { return kept[string(id[:])] }, time.Now())
 	f.bytes.Store(bytes)
 	return slices.DeleteFunc(here, func(id blobs.ID) bool { return !wanted(id) }), err
 }

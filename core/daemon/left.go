@@ -47,7 +47,7 @@ func notBelow(path string) error {
 var (
 	// errGone is of a directory that is not kept any more, and errAbsent of one without that
 	// file.
-	errGone   = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them for 14 days, if their disks have room")
+	errGone   = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early")
 	errAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left")
 )
 

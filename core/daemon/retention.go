@@ -26,7 +26,8 @@ const (
 	// sweepRest is how many times as long as a sweep took the next one waits, unless the disk is
 	// short: very many outputs cost a hundredth of a processor at most.
 	sweepRest = 100
-	// leastHistory is what the records of tasks may take however full the disk is.
+	// leastHistory is what the records of tasks may take however full the disk is, unless that is
+	// more than all results may take of an empty one.
 	leastHistory = 64 << 20
 )
 
@@ -76,15 +77,14 @@ func (d *daemon) retention(ctx context.Context) (node.RetentionView, error) {
 	return node.RetentionView{}, errStopping
 }
 
-// keptBlobs returns the blobs of the tasks that have ended and not expired, and for each whether
-// it holds lines.
+// keptBlobs returns the blobs of the tasks that have ended and not expired.
 func (d *daemon) keptBlobs() (map[string]bool, error) {
 	view, err := d.retention(d.ctx)
 	if err != nil {
 		return nil, err
 	}
 	kept := map[string]bool{}
-	note := func(id []byte, lines bool) { kept[string(id)] = kept[string(id)] || lines }
+	note := func(id []byte) { kept[string(id)] = true }
 	view.Records.EndedBlobs(note)
 	return kept, d.records.Blobs(note)
 }
@@ -149,6 +149,15 @@ func (s *sweeper) room(bytes, inodes int64) (int64, int64, error) {
 	return bytes, runnerd.RoomForOutput(int64(min(st.Files, 1<<60)), int64(min(st.Ffree, 1<<60)), inodes), nil
 }
 
+func (s *sweeper) leastRecords() int64 {
+	var st unix.Statfs_t
+	if s.statfs(s.dataDir, &st) != nil {
+		return leastHistory
+	}
+	size := int64(st.Blocks) * st.Bsize
+	return min(leastHistory, runnerd.RoomForOutput(size, size, 0))
+}
+
 // sweep deletes what has expired, then output and last records beyond their room.
 func (s *sweeper) sweep() error {
 	s.mu.Lock()
@@ -175,7 +184,7 @@ func (s *sweeper) sweep() error {
 		err = s.sweepOutput(summary.Bytes, 0, 0)
 		s.rested = time.Now().Add(sweepRest * time.Since(began))
 	}
-	dropped, failed := s.records.Shrink(max(leastHistory, roomBytes), time.Now().UnixNano(), history.LastRunsOf(view.Schedules))
+	dropped, failed := s.records.Shrink(max(s.leastRecords(), roomBytes), time.Now().UnixNano(), history.LastRunsOf(view.Schedules))
 	s.tellDropped("records", dropped)
 	return cmp.Or(err, failed)
 }

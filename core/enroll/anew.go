@@ -98,7 +98,7 @@ func worth(s *ledger.State) string {
 	switch {
 	case len(s.Credentials()) > 1:
 		return "other members"
-	case s.Records() > 0:
+	case s.Records() > 0 || s.HasArchived():
 		return "tasks"
 	case len(s.Schedules()) > 0:
 		return "schedules"

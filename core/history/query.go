@@ -204,13 +204,13 @@ func (r *elementReader) read(n int) (*wire.Task, error) {
 	return e, err
 }
 
-// Blobs yields the ID of each blob that a record refers to, and whether it holds lines.
-func (h *Tasks) Blobs(yield func(id []byte, lines bool)) error {
+// Blobs yields the ID of each blob that a record refers to.
+func (h *Tasks) Blobs(yield func(id []byte)) error {
 	if err := h.Settle(); err != nil {
 		return err
 	}
-	return h.db.Scan(blobsBucket, nil, func(key, value []byte) bool {
-		yield(key[:len(key)-keySize], value[0] == 1)
+	return h.db.Scan(blobsBucket, nil, func(key, _ []byte) bool {
+		yield(key[:len(key)-keySize])
 		return true
 	})
 }

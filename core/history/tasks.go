@@ -23,7 +23,7 @@ const (
 	partsBucket   Bucket = "parts"    // key, kind, number → records of elements, or the order of their ends
 	idsBucket     Bucket = "ids"      // task ID → key
 	expiryBucket  Bucket = "expiry"   // time, key → nothing
-	blobsBucket   Bucket = "blobs"    // blob ID, key → whether it holds lines
+	blobsBucket   Bucket = "blobs"    // blob ID, key → nothing
 	outputsBucket Bucket = "attempts" // fence → Owner, of this member's attempts that left something
 
 	summaryKey = "tasks" // in derived
@@ -281,8 +281,8 @@ func (h *Tasks) index(r head, b *Batch) error {
 	}
 	b.Put(idsBucket, t.Id, r.key)
 	b.Put(expiryBucket, r.expiryKey(), nil)
-	for id, lines := range ledger.BlobsOf(t.Spec) {
-		b.Put(blobsBucket, slices.Concat(id, r.key), []byte{byteOf(lines)})
+	for id := range ledger.BlobsOf(t.Spec) {
+		b.Put(blobsBucket, slices.Concat(id, r.key), nil)
 	}
 	h.summary.Records += 1 + int64(t.Elements)
 	h.summary.Bytes += r.size()

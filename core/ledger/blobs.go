@@ -6,11 +6,11 @@ import (
 	"hb/core/wire"
 )
 
-// BlobsOf yields the ID of each blob that a spec refers to, and whether it holds the task's lines.
-func BlobsOf(spec *wire.Spec) iter.Seq2[[]byte, bool] {
-	return func(yield func([]byte, bool) bool) {
+// BlobsOf yields the ID of each blob that a spec refers to.
+func BlobsOf(spec *wire.Spec) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
 		for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems()} {
-			if len(b.GetId()) > 0 && !yield(b.Id, b == spec.Items) {
+			if len(b.GetId()) > 0 && !yield(b.Id) {
 				return
 			}
 		}
@@ -41,12 +41,12 @@ func (s *State) Blobs() map[string]bool {
 	return ids
 }
 
-// EndedBlobs calls yield like BlobsOf for each task that has ended.
-func (v View) EndedBlobs(yield func(id []byte, lines bool)) {
+// EndedBlobs calls yield with the ID of each blob of each task that has ended.
+func (v View) EndedBlobs(yield func(id []byte)) {
 	for _, k := range v {
 		if k.past != nil && k.past.submitted.n == 0 {
-			for id, lines := range BlobsOf(k.past.spec) {
-				yield(id, lines)
+			for id := range BlobsOf(k.past.spec) {
+				yield(id)
 			}
 		}
 	}

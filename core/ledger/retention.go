@@ -91,6 +91,14 @@ type Moved struct {
 	Deleted      []core.TaskID // tasks that expire now, of these or of earlier ones
 }
 
+// Count returns the number of records, elements included.
+func (m Moved) Count() (n int) {
+	for _, r := range m.Records {
+		n += 1 + len(r.ends)
+	}
+	return n
+}
+
 // TakeMoved returns what has moved since the last call, and whether there is anything to tell.
 func (s *State) TakeMoved() (Moved, bool) {
 	a := &s.archive

@@ -95,11 +95,20 @@ func (f Recall) Read(h History) Recalled {
 	return ev
 }
 
+// manyMoved is from how many records on a move shrinks the ledger, instead of making room for
+// those that have just ended.
+const manyMoved = 1000
+
 // archive hands over the records that have left the ledger. It comes before every look at the
 // history, and before the ledger is saved or replaced.
 func (n *Node) archive() {
-	if moved, ok := n.ledger.TakeMoved(); ok {
-		n.put(Archive(moved))
+	moved, ok := n.ledger.TakeMoved()
+	if !ok {
+		return
+	}
+	n.put(Archive(moved))
+	if count := moved.Count(); count >= manyMoved {
+		n.replog.Shed(count)
 	}
 }
 

@@ -126,12 +126,33 @@ func (s *Snapshot) restoreHistory(dataDir string, self core.NodeID) error {
 	if len(s.export) == 0 {
 		return nil
 	}
-	db, cluster := history.Open(dataDir, func(string) {}), s.Ledger.Cluster() // the import makes up for damage
+	return changeHistory(dataDir, s.Ledger.Cluster(), self, func(h *history.Tasks) error { return h.Import(bytes.NewReader(s.export)) })
+}
+
+// KeepRecords adds to the history in a data directory the records that left the ledger while the
+// furthest log was read. Call it before Carry.
+func (p *Plan) KeepRecords(dataDir string) error {
+	moved, _ := p.From.Ledger.TakeMoved()
+	if moved.After == moved.Index {
+		return nil
+	}
+	err := changeHistory(dataDir, p.From.Ledger.Cluster(), core.NodeID(p.Own.Identity.GetNode()), func(h *history.Tasks) error {
+		h.Add(moved)
+		return h.Settle()
+	})
+	if err != nil {
+		return core.Faultf(core.CodeIO, "the older records of tasks cannot be stored: %v", err)
+	}
+	return nil
+}
+
+func changeHistory(dataDir string, cluster core.ClusterID, self core.NodeID, change func(*history.Tasks) error) error {
+	db := history.Open(dataDir, func(string) {}) // the node says what it lacks after a repair
 	records := history.NewTasks(db)
 	records.SetSelf(self)
 	err := db.Claim(cluster[:])
 	if err == nil {
-		err = records.Import(bytes.NewReader(s.export))
+		err = change(records)
 	}
 	return errors.Join(err, db.Close())
 }

@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var migrateFrom = flag.String("migrate-from", "", "the program of a release whose records TestPowerCutsDuringTheMoveToTheHistoryLoseNothing begins with")
+
+// manyRecords makes more records than the ledger holds, and returns the IDs of their tasks.
+func (c *cluster) manyRecords(n *node, arrays int) (ids []string) {
+	for range arrays {
+		id := strings.TrimSpace(c.must(n, "submit", "--array", "1-700", "--exclusive", "one", "--", "sleep", "100"))
+		c.must(n, "task", "cancel", id)
+		ids = append(ids, id)
+	}
+	for _, id := range ids {
+		c.hb(n, "task", "wait", id, "--timeout", "60s") // its exit code is that of a cancelled task
+	}
+	return ids
+}
+
+// records returns what a node says of tasks and their elements, or "" if it lacks one.
+func (c *cluster) records(n *node, ids []string) string {
+	var all strings.Builder
+	for _, id := range ids {
+		var task struct {
+			Status, Ended string
+			Elements      []struct{ Status string }
+		}
+		if r := c.hb(n, "task", "show", "--json", id); json.Unmarshal([]byte(r.out), &task) != nil || task.Ended == "" {
+			return ""
+		}
+		fmt.Fprintln(&all, id, task)
+	}
+	return all.String()
+}
+
+func (c *cluster) awaitRecords(n *node, ids []string, want string) {
+	c.t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); c.records(n, ids) != want; {
+		if time.Now().After(deadline) {
+			c.t.Fatalf("%s does not have the records:\n%s", n.Name, c.must(n, "status"))
+		}
+	}
+}
+
+func TestAMemberGetsItsLostHistoryFromAnother(t *testing.T) {
+	t.Parallel()
+	c := loopback(t, 2)
+	c.startAll()
+	a, b := c.nodes[0], c.nodes[1]
+	c.must(b, "wait", "members=2", "leader", "--timeout", "90s")
+	ids := c.manyRecords(a, 5)
+	want := c.records(a, ids)
+	// A snapshot takes the place of the entries that had the records.
+	snapshots := func() []string {
+		names, _ := filepath.Glob(filepath.Join(b.Data(), "snap", "*.snap")) // the pattern is good
+		return names
+	}
+	c.awaitRecords(b, ids, want)
+	for before := snapshots(); slices.Equal(before, snapshots()); {
+		c.must(a, "log", "append", strings.Repeat("x", 64<<10))
+	}
+	c.kill(b)
+	if err := os.WriteFile(filepath.Join(b.Data(), "history.db"), []byte(strings.Repeat("rot", 1<<16)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.start(b)
+	c.awaitRecords(b, ids, want)
+	if c.kill(b); want == "" || !strings.Contains(b.Log.String(), "the file is damaged") {
+		t.Errorf("the records are %q, and the node said:\n%s", want, b.Log)
+	}
+}
+
+// The node is alone, so nobody can make up for what it loses.
+func TestPowerCutsDuringTheMoveToTheHistoryLoseNothing(t *testing.T) {
+	if *migrateFrom == "" {
+		t.Skip("SKIPPED: without -migrate-from, power cuts during an upgrade are NOT tested in this run")
+	}
+	c := loopback(t, 1)
+	n, disk := c.nodes[0], c.volumes()[0]
+	n.Program = *migrateFrom
+	c.start(n)
+	c.recovered()
+	ids := c.manyRecords(n, 30)
+	want := c.records(n, ids)
+	c.kill(n)
+	n.Program = ""
+	luck := rand.New(rand.NewPCG(3, uint64(*powerCuts)))
+	for cut := range *powerCuts {
+		c.start(n)
+		// The first cuts fall into the start and the move, the later ones around snapshots.
+		for range cut + cut*luck.IntN(20) {
+			c.hb(n, "log", "append", strings.Repeat("x", 64<<10))
+		}
+		disk.cut()
+		c.kill(n)
+		disk.remount()
+	}
+	c.start(n)
+	c.recovered()
+	if got := c.records(n, ids); got != want || want == "" {
+		t.Errorf("the records are\n%.500s\nwant\n%.500s", got, want)
+	}
+	if _, err := os.Stat(filepath.Join(n.Data(), "history.db")); err != nil {
+		t.Errorf("nothing has moved: %v", err)
+	}
+}

@@ -1,0 +1,20 @@
+package main
+
+// retentionBugs break what hb promises about the results of tasks.
+var retentionBugs = []bug{
+	{mutant{"a result expires early", []change{{
+		"core/history/outputs.go",
+		"		o.expires = by.expires\n",
+		"		o.expires = by.expires - int64(grace)\n",
+	}}}, "core/history.TestRecordAndOutputExpireTogether"},
+	{mutant{"a result of a small job gives way", []change{{
+		"core/history/outputs.go",
+		"sizes[o.job] <= share || o.pinned",
+		"share < 0 || o.pinned",
+	}}}, "core/history.TestTheLargestJobGivesWayFirst"},
+	{mutant{"a key is forgotten with its record", []change{{
+		"core/ledger/retention.go",
+		"p.spec.Key != \"\" && until >= s.wall {\n",
+		"p.spec.Key != \"\" && until < 0 {\n",
+	}}}, "core/ledger.TestAKeyOutlastsTheMoveOfItsTaskAndEndsInTime"},
+}
