@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// roundTripMost is the longest round trip that hb is made for, and RoundTripWarn
-	// the one above which hb check warns, in milliseconds.
+	// roundTripMost is the longest round trip that hb is made for, in milliseconds.
 	roundTripMost = 600
+	// RoundTripWarn is the round trip above which hb check warns, in milliseconds.
 	RoundTripWarn = 450
 	// linksNamed is how many broken links the one line of hb check describes.
 	linksNamed = 3

@@ -14,7 +14,7 @@ import (
 	"hb/core/client/clienttest"
 )
 
-// buildElsewhere builds testdata/program in a new module, which gets hb from a git URL as
+// buildElsewhere builds scripts/cmd/library in a new module, which gets hb from a git URL as
 // hb-api(7) describes. Git maps the URL to a local repository.
 func buildElsewhere(t *testing.T) string {
 	t.Helper()
@@ -24,7 +24,7 @@ func buildElsewhere(t *testing.T) string {
 	dir := t.TempDir()
 	repo, program := filepath.Join(dir, "git", "hb"), filepath.Join(dir, "program")
 	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
-	if err = errors.Join(err, os.CopyFS(filepath.Join(repo, "core"), os.DirFS("..")), os.CopyFS(program, os.DirFS("testdata/program"))); err != nil {
+	if err = errors.Join(err, os.CopyFS(filepath.Join(repo, "core"), os.DirFS("..")), os.CopyFS(program, os.DirFS("../../scripts/cmd/library"))); err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command("sh", "-ec", `

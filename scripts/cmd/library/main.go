@@ -1,4 +1,4 @@
-// This program is built in a module of its own. It leads, locks, submits and watches.
+// Library leads, locks, submits and watches. A test of core/client builds it in another module.
 package main
 
 import (
