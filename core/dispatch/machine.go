@@ -395,7 +395,7 @@ func (m *Machine) proposeExpiry(now core.Instant) {
 	} else {
 		ids = l.Stale(ledger.KeyAfterSuccess, ledger.KeyAfterFailure, expireMost)
 	}
-	if len(ids) == 0 && !l.Overfull() { // any entry moves records to the history
+	if len(ids) == 0 && !l.KeysDue(m.opt.Wall()) && !l.Overfull() { // any entry moves records to the history
 		return
 	}
 	x := &wire.Expire{}

@@ -16,7 +16,7 @@ import (
 
 // A --key outlasts the move of its task to the history: the ledger keeps a wire.HeldKey in the
 // place of the record. No key is forgotten before its time. When there are too many, new ones
-// are refused.
+// are refused. Only an Expire frees keys: a leader whose clock is in doubt proposes none.
 
 const (
 	// KeyAfterSuccess and KeyAfterFailure are how long after its task's end a key lasts, without
@@ -112,11 +112,6 @@ func (s *State) judgeKey(o *Outcome, spec *wire.Spec) (answered bool) {
 		return false
 	}
 	first := s.tasks.withKey(spec)
-	for s.archives() && first != nil && first.past != nil && keyUntil(first.past) < s.wall {
-		s.move(first) // the ledger has one record for a key
-		first = s.tasks.withKey(spec)
-	}
-	s.archive.keys.lapse(s.wall)
 	var holder core.TaskID
 	same := false
 	if first != nil {
@@ -131,6 +126,12 @@ func (s *State) judgeKey(o *Outcome, spec *wire.Spec) (answered bool) {
 		o.Verdict = refuse(core.CodeBadInput, "key %q already belongs to task %v, which is a different task", spec.Key, holder)
 	}
 	return true
+}
+
+// KeysDue reports whether an Expire at the Unix time now, in nanoseconds, would free a held key.
+func (s *State) KeysDue(now int64) bool {
+	list := s.archive.keys.list
+	return len(list) > 0 && list[0].UntilNanos < now
 }
 
 // Keys returns how many keys are taken.

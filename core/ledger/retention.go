@@ -156,7 +156,6 @@ func (s *State) overBy(factor int) bool {
 // moveOldest keeps the ended tasks within their bounds. What the present entry has ended stays,
 // for its outcomes speak of it.
 func (s *State) moveOldest() {
-	s.archive.keys.lapse(s.wall)
 	s.tasks.shrinkFresh()
 	if s.overBy(2) { // one large task must not push out all others
 		for _, e := range s.bulky() {
@@ -193,8 +192,8 @@ func (s *State) move(e *entry) {
 	a.index, a.submit = s.applied, max(a.submit, core.Fence(p.submitted.at).Index())
 	a.millis = max(a.millis, Minted(p.id, p.ended))
 	a.moved = append(a.moved, Record{s.applied, p, e.ends})
-	if until := keyUntil(p); p.spec.Key != "" && until >= s.wall {
-		a.keys.add(heldKey(p, until))
+	if p.spec.Key != "" {
+		a.keys.add(heldKey(p, keyUntil(p)))
 	}
 	s.tasks.drop(e)
 }
@@ -240,10 +239,11 @@ func (s *State) EndedRecords() (records int, since int64) {
 // than the task's end: a client's clock that runs ahead must not make the IDs of others look old.
 func Minted(id core.TaskID, endedNanos int64) int64 { return min(mintedMillis(id), endedNanos/1e6) }
 
-// Due returns up to limit tasks that have expired by the Unix time now, in nanoseconds.
+// Due returns up to limit tasks that have expired, or whose key has, by the Unix time now, in
+// nanoseconds.
 func (s *State) Due(now int64, limit int) (ids []core.TaskID) {
 	for e := range s.tasks.ended.each() {
-		if len(ids) < limit && e.past.expires < now {
+		if p := e.past; len(ids) < limit && (p.expires < now || p.spec.Key != "" && keyUntil(p) < now) {
 			ids = append(ids, e.past.id)
 		}
 	}

@@ -118,12 +118,20 @@ func TestAKeyOutlastsTheMoveOfItsTaskAndEndsInTime(t *testing.T) {
 	b.no(core.CodeBadInput, submit(11, withKey("day", time.Hour)))
 
 	b.now += int64(KeyAfterSuccess + time.Minute)
+	if o := b.yes(submit(10, withKey("day", 0))); o.Earlier == nil {
+		t.Fatal("the time of an entry that is no Expire, which may be wrong, frees a key")
+	}
+	if due := b.Due(b.now, 9); !b.KeysDue(b.now) || !slices.Equal(due, []core.TaskID{tid(4)}) {
+		t.Fatalf("due are %v, and held keys: %t", due, b.KeysDue(b.now))
+	}
+	b.yes(expire(4))
 	for n, key := range []string{"day", "recent"} {
 		if o := b.yes(submit(byte(12+n), withKey(key, 0))); core.TaskID(o.Task.Id) != tid(byte(12+n)) {
 			t.Errorf("the key %s lasts for more than a day", key)
 		}
 	}
 	b.now += int64(28 * 24 * time.Hour)
+	b.yes(expire())
 	if o := b.yes(submit(14, withKey("month", 30*24*time.Hour))); core.TaskID(o.Earlier.Task) != tid(1) {
 		t.Errorf("after 29 days the key gives %v", o.Earlier)
 	}
@@ -141,5 +149,6 @@ func TestNewKeysAreRefusedBeforeOldOnesAreForgotten(t *testing.T) {
 		t.Errorf("the oldest key gives %v", o.Earlier)
 	}
 	b.now += int64(KeyAfterSuccess)
+	b.yes(expire())
 	b.yes(submit(5, withKey("e", 0)))
 }

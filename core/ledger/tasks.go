@@ -197,11 +197,12 @@ func (s *State) expire(c *wire.Expire) {
 		switch e := s.lookup(b); {
 		case e == nil || e.past == nil || e.isElement():
 		case s.archives():
-			s.move(e) // the history deletes it, and its output with it
+			s.move(e) // the history deletes it when it is due, and its output with it
 		default:
 			s.forget(e)
 		}
 	}
+	s.archive.keys.lapse(s.wall)
 }
 
 // known finds the task that a command names, or refuses the command.

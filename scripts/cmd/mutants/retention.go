@@ -14,7 +14,7 @@ var retentionBugs = []bug{
 	}}}, "core/history.TestTheLargestJobGivesWayFirst"},
 	{mutant{"a key is forgotten with its record", []change{{
 		"core/ledger/retention.go",
-		"p.spec.Key != \"\" && until >= s.wall {\n",
-		"p.spec.Key != \"\" && until < 0 {\n",
+		"		a.keys.add(heldKey(p, keyUntil(p)))\n",
+		"		_ = heldKey(p, keyUntil(p))\n",
 	}}}, "core/ledger.TestAKeyOutlastsTheMoveOfItsTaskAndEndsInTime"},
 }
