@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -45,7 +46,13 @@ func FoldEvents(events []api.Event) (folded []api.Event) {
 		e.By = nil // of one of them
 		folded = append(folded, e)
 	}
-	slices.SortStableFunc(folded, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
+	order := map[string]int{} // by cursor: events of one log entry have the same time
+	for i, e := range events {
+		order[e.Cursor] = i
+	}
+	slices.SortStableFunc(folded, func(a, b api.Event) int {
+		return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(order[a.Cursor], order[b.Cursor]))
+	})
 	return folded
 }
 
