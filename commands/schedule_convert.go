@@ -169,6 +169,6 @@ func jobScript(e *cron.Entry, name string, env []string) string {
 		"out=$("+job+" 2>&1)", "status=$?",
 		`[ -z "$out" ] || {`,
 		`  printf '%s\n' "$out"`,
-		`  printf '%s\n' `+headers+` "Subject: Cron <$LOGNAME@$HB_NODE> `+name+`" "" "$out" | /usr/sbin/sendmail -i -t || exit`,
+		`  printf '%s\n' `+headers+` "Subject: Cron <$LOGNAME@$HB_NODE> `+name+`" "" "$out" | /usr/sbin/sendmail -odi -i -t || exit`,
 		"}", "exit $status"), "\n") + "\n"
 }
