@@ -25,8 +25,10 @@ up, or only on those that you select with --on or --where.
 
 hb writes each file next to its target and then renames it, so no program sees
 half of it. A file that is identical already stays as it is ("kept" instead of
-"wrote"). A replaced file keeps its owner, unless you give --owner; hb does not
-replace links. Each member gets the data once, from any member that has it.
+"wrote"). A replaced file keeps its ACL, its extended attributes and, unless you
+give --owner, its owner. It gets the mode of FILE or --mode, and hb says if that
+is a change. hb does not replace links or mount points. Each member gets the
+data once, from any member that has it.
 
 Users who may submit tasks can copy to the directories that a member's
 hb.toml(5) lists under [copy]. Administrators can copy anywhere on a member that

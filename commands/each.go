@@ -70,5 +70,5 @@ func (o *taskOptions) addLines(c *console.Console, job *client.Job) (err error) 
 			job.LineFiles[n] = append(job.LineFiles[n], file)
 		}
 	}
-	return checkFetches(job, o.Fetch)
+	return nil
 }

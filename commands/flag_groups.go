@@ -16,7 +16,7 @@ func taskFlagGroups() [][2]string {
 		{"Where it runs", "on where need"},
 		{"When it starts", "after after-ended at in priority exclusive at-most"},
 		{"If it fails or takes too long", "retries once time-limit on-failure key"},
-		{"Input, files and environment", "env cwd script stdin send fetch"},
+		{"Input, files and environment", "env cwd script stdin send fetch exclude"},
 		{"Many members, elements or lines", "each all array parallel max-failures null keep-order fold drain reboot check"},
 		{"What hb does", "wait dry-run explain"},
 		{"Seldom needed", "name prefer weight keep no-queue block rerun skip-down last-attempt no-truncate"},

@@ -44,6 +44,9 @@ func helpSummary(b *strings.Builder, path []*cli.Command) {
 	paragraphs := strings.Split(c.Description, "\n\n")
 	intro := paragraphs[0]
 	example := slices.IndexFunc(paragraphs, func(p string) bool { return strings.HasPrefix(p, "    "+name) })
+	if example < 0 { // it may need another command first
+		example = slices.IndexFunc(paragraphs, func(p string) bool { return strings.Contains(p, "\n    "+name) })
+	}
 	if example == 1 {
 		fmt.Fprintf(b, "\n%s\n\n%s\n", intro, paragraphs[1])
 	} else {

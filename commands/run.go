@@ -84,14 +84,21 @@ times, holes and symbolic links. They have the same names there as here,
 in/a.wav for example; files from outside the current directory have no directory
 there. --send FILE:NAME gives FILE another name. Of ., .. and DIR/. it copies
 the contents. It refuses devices, pipes, sockets, and links that lead out of
-what you send. Files can have any size, and each member gets them only once,
-from any member that has them.
+what you send. Files can have up to 64 GiB together. Each member gets them only
+once, from any member that has them, and of files that it got before only those
+that have changed. --exclude leaves files out, of --send and of --fetch: a
+pattern without a slash matches a name at any depth, one with a slash a path in
+the task's directory.
 
 --fetch copies what the task leaves in its directory, whatever the exit code is:
-out/a.mp3 to out/a.mp3 here, or to TO. The directory out exists when the task
-starts. With --all and --array each member or element gets a directory of its
-own here. hb fetch copies the files later. If the member that has them is down,
-hb waits half a minute for it.
+out/a.mp3 to out/a.mp3 here, or to TO. TO is a directory if it ends in a slash,
+and - prints the file. PATH may be a pattern, like 'out/*.csv' or '**/*.csv'.
+The directory out exists when the task starts. With --all and --array, and with
+--each unless {} or the like is in the flag, each element gets a directory of
+its own, named after its member or number: 3/out/a.mp3, or with the directory TO
+TO/3/a.mp3. hb refuses two results for one place. If the member that has the
+files is down, hb waits half a minute for it. hb fetch copies them later, and hb
+help fetch says when a file of yours is replaced.
 
 Exit code: hb run exits with the exit code of CMD, or with 128 plus the number
 of the signal that ended CMD. It exits 124 if CMD reached its time limit, 143 if
@@ -113,7 +120,8 @@ attempt.
 
 When CMD ends, hb ends the processes that CMD left running, and says so. To
 start a process that stays, like a server, define a task with keep_children =
-true in hb.toml(5).
+true in hb.toml(5). Setuid programs such as sudo and sendmail get no privileges,
+unless allow_setuid there allows it.
 
 With --json hb prints only the record of the task, once the task has ended. With
 --all or --array the record has the stdout and stderr of each element, up to 1

@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"errors"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -112,7 +114,11 @@ func TestATextIsTheSameBehindTOML(t *testing.T) {
 
 func TestTheFilesOfAScheduleAreNamedAsSeenFromItsFile(t *testing.T) {
 	dir := t.TempDir()
-	tree(t, dir, map[string]string{"data/x": "", "data/at 12:30": "", "list": "x\n"})
+	for name, text := range map[string]string{"data/x": "", "data/at 12:30": "", "list": "x\n"} {
+		if err := errors.Join(os.MkdirAll(dir+"/data", 0o755), os.WriteFile(dir+"/"+name, []byte(text), 0o444)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	for _, from := range []string{".", dir} { // where hb schedule apply is typed
 		file := fileOf(t, `
 [schedules.common]

@@ -24,8 +24,9 @@ member that should finish it first runs it, and if that member fails, another
 one runs it again (unless you give --once). hb logs prints its output, hb tasks
 wait waits for it, and hb run does all this in one command.
 
---fetch, --fold, --keep-order, --last-attempt and --no-truncate work only with
---wait. hb help run explains tasks by name, order, resources, --each and files.
+--fold, --keep-order, --last-attempt and --no-truncate work only with --wait.
+Without it the task remembers --fetch, and hb fetch ID copies those files later.
+hb help run explains tasks by name, order, resources, --each and files.
 
 If hb refuses the task, the exit code says why: 1 if a task that it must follow
 has failed already; 65 if its --key belongs to a task with other content; 66 for
@@ -44,7 +45,7 @@ Examples:
 
 // waitingFlags are those of commands that may wait for the task that they submit.
 func waitingFlags() []cli.Flag {
-	return grouped(append(slices.Concat(taskFlags(), eachFlags(), orderFlags(), needFlags()), fetchFlag(),
+	return grouped(append(slices.Concat(taskFlags(), eachFlags(), orderFlags(), needFlags()), fetchFlag(), excludeFlag(),
 		&cli.StringFlag{Name: "name", Usage: "call it `NAME` in lists and events, instead of by its program"},
 		&cli.BoolFlag{Name: "last-attempt", Usage: "print on stdout only what the last attempt printed there, when it ends"},
 		&cli.BoolFlag{Name: "no-truncate", Usage: "lose no output: if the member's disk has no room for more, pause the task until you have read it"}))
@@ -128,13 +129,21 @@ func runSubmit(c *call, wait bool) (err error) {
 	defer c.warnOfUnreadInput(o) // by then a slow writer has written
 	id := api.MintTask().String()
 	job.Spec.Task = &id
-	if !o.Wait {
+	if !o.Drain {
+		job.Spec.Fetch = job.FetchPlan()
+	}
+	switch {
+	case !o.Wait && len(o.Fetch) > 0:
+		c.warnOfUnstoredPlan(cl, job)
+		fallthrough
+	case !o.Wait:
 		return submitOnly(c, cl, job.Spec, o.Follow.Block)
+	case len(o.Fetch) == 0:
+		return c.runJob(cl, job, o.Follow)
 	}
-	if o.Each != "" && len(o.Fetch) > 0 {
-		o.Follow.Fetcher = &lineFetcher{c: c, client: cl, job: job, paths: o.Fetch, slots: make(chan struct{}, fetchesAtOnce)}
-	}
-	return fetchAfter(c, cl, id, c.runJob(cl, job, o.Follow))
+	fetcher := newRunFetcher(c.console(), cl, job)
+	o.Follow.Fetcher = fetcher
+	return fetcher.after(c, c.runJob(cl, job, o.Follow))
 }
 
 // submitOnly submits a task, and prints its ID.

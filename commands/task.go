@@ -95,7 +95,13 @@ func runTaskRetry(c *call) error {
 		return err
 	}
 	defer done()
-	got, err := cl.Retry(ctx, id, c.Bool("failed"))
+	var only []uint32
+	if c.IsSet("only") {
+		if only, err = parseNumbers(c.String("only")); err != nil {
+			return err
+		}
+	}
+	got, err := cl.RetryElements(ctx, id, c.Bool("failed"), only)
 	if err != nil {
 		return err
 	}

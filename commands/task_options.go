@@ -30,7 +30,7 @@ type taskOptions struct {
 	Array, MaxFailures, At string
 	Need, AtMost           []string
 	Script, Each, Label    string // Label is --name
-	Send, Fetch            []string
+	Send, Fetch, Exclude   []string
 	Stdin, Null            bool
 	Drain, Reboot          bool
 	Check                  string
@@ -55,7 +55,7 @@ func (o *taskOptions) fields() map[string]any {
 		"all": &o.All, "array": &o.Array, "parallel": &o.Parallel, "max-failures": &o.MaxFailures, "skip-down": &o.SkipDown,
 		"rerun": &o.Rerun, "drain": &o.Drain, "reboot": &o.Reboot, "check": &o.Check, "each": &o.Each, "null": &o.Null,
 		"after": &o.After, "after-ended": &o.AfterEnded, "at": &o.At, "in": &o.In, "need": &o.Need, "at-most": &o.AtMost,
-		"send": &o.Send, "fetch": &o.Fetch, "stdin": &o.Stdin, "script": &o.Script, "name": &o.Label,
+		"send": &o.Send, "fetch": &o.Fetch, "exclude": &o.Exclude, "stdin": &o.Stdin, "script": &o.Script, "name": &o.Label,
 		"wait": &o.Wait, "dry-run": &o.DryRun, "explain": &o.Explain, "block": &o.Follow.Block, "fold": &o.Follow.Fold,
 		"keep-order": &o.Follow.KeepOrder, "last-attempt": &o.Follow.LastAttempt,
 	}
@@ -130,9 +130,6 @@ func (o *taskOptions) job(c *console.Console) (_ *client.Job, err error) {
 			return job, err
 		}
 	}
-	if err := addDirectories(job, o.Fetch); err != nil {
-		return nil, err
-	}
 	return job, job.Prepare()
 }
 
@@ -149,7 +146,7 @@ func (o *taskOptions) readOrder(spec *api.Spec) error {
 }
 
 // readFiles parses --send and --fetch.
-func (o *taskOptions) readFiles(job *client.Job) error {
+func (o *taskOptions) readFiles(job *client.Job) (err error) {
 	for _, word := range o.Send {
 		if o.Each != "" && items.Marked(word) {
 			continue // addLines finds a file for each line
@@ -160,12 +157,11 @@ func (o *taskOptions) readFiles(job *client.Job) error {
 		}
 		job.Send = append(job.Send, file)
 	}
-	for _, word := range o.Fetch {
-		if _, _, err := parseFetch(word, false); err != nil {
-			return err
-		}
+	if len(o.Exclude) > 0 && !job.OwnDirectory {
+		return usage("--exclude is for --send and --fetch")
 	}
-	return nil
+	job.Fetch, err = parsePlan(o.Fetch, o.Exclude)
+	return err
 }
 
 // readCommand sets what the job runs, and its input.
@@ -253,8 +249,8 @@ func (o *taskOptions) readElements(spec *api.Spec) (err error) {
 		return usage("--last-attempt is for hb run, and --wait")
 	case o.NoTruncate && !o.Wait:
 		return usage("--no-truncate is for hb run, and --wait: nobody else reads what the task prints meanwhile")
-	case o.given["fetch"] && (!o.Wait || o.Drain):
-		return usage("--fetch is for hb run, and --wait, without --drain").WithHint("hb fetch gets it later, if the task has a directory of its own, as --send gives it one")
+	case o.given["fetch"] && o.Drain:
+		return usage("--fetch does not work with --drain").WithHint("hb fetch gets it later, if the task has a directory of its own, as --send gives it one")
 	case o.Drain && !o.Wait:
 		return usage("--drain is for hb run")
 	case (o.given["check"] || o.Reboot) && !o.Drain:

@@ -71,7 +71,10 @@ Examples:
 			definedCommand(),
 			deleteCommand(),
 			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: plainWords(1, runTaskRetry),
-				Flags: []cli.Flag{&cli.BoolFlag{Name: "failed", Usage: "only the elements that did not succeed, and the members where it failed or that it did not reach"}},
+				Flags: []cli.Flag{
+					&cli.BoolFlag{Name: "failed", Usage: "only the elements that did not succeed, and the members where it failed or that it did not reach"},
+					&cli.StringFlag{Name: "only", Usage: "only the elements ID.N whose N is in `LIST`, like 3,7-9, whatever their result; with --failed, those too"},
+				},
 				Description: retryWords + `
 
 Examples:
@@ -90,7 +93,8 @@ tasks retry exits 66.
 With --failed, hb runs only those elements of a task (--each, --array, --all)
 again that did not succeed or never started, with the same numbers and lines. It
 leaves out elements that may still run because their member was lost. If there
-is nothing to run again, it exits 1.`
+is nothing to run again, it exits 1. --only is for elements whose files are
+lost: hb fetch prints that command.`
 
 const listWords = `Lists the tasks that this node knows, oldest first. STATUS is one of:
 

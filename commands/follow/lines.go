@@ -38,7 +38,7 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	notes.Stderr, beside.console = p, &notes
 	end, err := beside.print(ctx, task, p)
 	stop()
-	var unfetched []error
+	var unfetched error
 	if r.Fetcher != nil {
 		unfetched = r.Fetcher.Finish(ctx)
 	}
@@ -47,11 +47,11 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	}
 	p.summarize(end.Task)
 	result := exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
-	if last := len(unfetched) - 1; result == nil && last >= 0 {
-		result, unfetched = OwnFailure(unfetched[last]), unfetched[:last]
+	if result == nil {
+		return OwnFailure(unfetched)
 	}
-	for _, err := range unfetched {
-		console.Report(c.Stderr, err, c.Quiet)
+	if unfetched != nil {
+		console.Report(c.Stderr, unfetched, c.Quiet)
 	}
 	return result
 }
@@ -123,7 +123,7 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 		p.running = time.Now().Add(-e.Ended.Sub(*e.Started))
 	}
 	if p.fetcher != nil {
-		p.fetcher.Ended(ctx, p.id, e)
+		p.fetcher.Ended(ctx, e, p.bar.Clear)
 	}
 	if p.c.IsJSON() {
 		record := lineRecord{
@@ -202,7 +202,7 @@ func (p *linePrinter) summarize(task *api.Task) {
 		line := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(task.Argv[0])
 		hint = "a line for a shell needs one: sh -c " + render.CommandLine([]string{line, "sh", "{}"})
 	} else if p.fetcher != nil {
-		hint = p.fetcher.RetryHint(hint)
+		hint = p.fetcher.Hint(hint)
 	}
 	p.c.Notef("hb: %s%s\nhint: %s", render.Safe(render.Text(task.Reason)), unstarted, render.Safe(hint))
 }

@@ -29,17 +29,19 @@ type Options struct {
 	KeepOrder   bool
 	LastAttempt bool
 	Turns       *api.Turns // unless nil, the run is a rolling one; its Spec is ignored
-	Fetcher     Fetcher    // nil if no files of lines are fetched
+	Fetcher     Fetcher    // nil if no files are fetched
 }
 
 // Fetcher copies the files of lines while other lines still run.
 type Fetcher interface {
-	// Ended is called for each line of the task id, in the order of printing.
-	Ended(ctx context.Context, id string, line *api.EndedElement)
-	// Finish waits for all copies, and returns their errors.
-	Finish(ctx context.Context) []error
-	// RetryHint extends a command that retries the failed lines by one that gets their files.
-	RetryHint(retry string) string
+	// Submitted is called with the ID of any task that the cluster has accepted.
+	Submitted(id string)
+	// Ended is called for each line, in the order of printing. It calls clearBar before it prints.
+	Ended(ctx context.Context, line *api.EndedElement, clearBar func())
+	// Finish waits for all copies, and returns an error if files are missing.
+	Finish(ctx context.Context) error
+	// Hint extends a command that retries the failed lines by one that gets their files.
+	Hint(retry string) string
 }
 
 // A printer shows the events of a task.
@@ -103,6 +105,9 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 		return submitError(submitting, *r.job.Spec.Task, err)
 	}
 	stop(nil)
+	if r.Fetcher != nil {
+		r.Fetcher.Submitted(made.Task)
+	}
 	return r.follow(ctx, r.client.Handle(made, r.job.Spec))
 }
 

@@ -325,6 +325,8 @@ type Task struct {
 	Schedule *string `json:"schedule"`
 	// ItemN is the number of that line, or of an array's element, which a retry keeps.
 	ItemN uint32 `json:"item_n,omitempty"`
+	// ItemsAreNumbers says that the task repeats elements of an array, and has no lines.
+	ItemsAreNumbers bool `json:"items_are_numbers,omitempty"`
 	// Fetch is as in Spec. Only the user who submitted the task sees it.
 	Fetch *FetchPlan `json:"fetch,omitempty"`
 }

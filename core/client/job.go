@@ -7,11 +7,13 @@ import (
 	"io"
 	"slices"
 	"syscall"
+	"time"
 	"unicode/utf8"
 
 	"hb/core"
 	"hb/core/api"
 	"hb/core/bundle"
+	"hb/core/fetch"
 	"hb/core/items"
 )
 
@@ -26,6 +28,9 @@ type Job struct {
 	Stdin io.Reader
 	// Send lists the files that are copied into the task's directory.
 	Send []File
+	// Fetch says where the results go, for Client.Download. It is stored with the task, and its
+	// Exclude also applies to Send.
+	Fetch fetch.Plan
 	// OwnDirectory makes each attempt run in a new directory, even if nothing is sent.
 	OwnDirectory bool
 	// Lines, unless nil, makes a task with an element for each line. The line replaces {} in
@@ -42,7 +47,8 @@ type Job struct {
 	Progress func(size int64) Progress
 
 	prepared bool
-	script   []byte // the text of Script, if it travels as a file
+	sent     time.Time // when Upload began
+	script   []byte    // the text of Script, if it travels as a file
 }
 
 // File is a file or directory to send: Path is its local path, and Name its path in the
@@ -70,6 +76,7 @@ func (c *Client) Submit(ctx context.Context, job Job) (*TaskHandle, error) {
 	if err := c.Upload(ctx, &job); err != nil {
 		return nil, err
 	}
+	job.Spec.Fetch = job.FetchPlan()
 	made, err := c.SubmitSpec(ctx, job.Spec)
 	if err != nil {
 		return nil, err
@@ -88,6 +95,10 @@ func (j *Job) Prepare() error {
 		return core.Faultf(core.CodeBadInput, "the job has no lines")
 	case j.LineFiles != nil && len(j.LineFiles) != len(j.Lines):
 		return core.Faultf(core.CodeUsage, "the job has %d lines, but files for %d", len(j.Lines), len(j.LineFiles))
+	}
+	j.OwnDirectory = j.OwnDirectory || len(j.Fetch.Rules) > 0
+	if err := j.prepareFiles(); err != nil {
+		return err
 	}
 	s := &j.Spec
 	if j.Script != "" {

@@ -90,7 +90,7 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 		if task.All && e.Node != nil {
 			p.Element.Member = *e.Node
 		}
-		if e.Item != nil { // FLAG
+		if e.Item != nil && !task.ItemsAreNumbers {
 			p.Element.Item.Line = []byte(*e.Item)
 		}
 		switch {

@@ -27,8 +27,8 @@ func (t *tails) add(piece *api.Output) {
 		t.attempt, t.gaps, t.ends = piece.Attempt, 0, map[string][]byte{}
 	}
 	t.gaps += piece.Gap
-	end := append(t.ends[piece.Stream], piece.Data...)
-	t.ends[piece.Stream] = append([]byte(nil), end[max(0, len(end)-tailLength):]...)
+	end := append(t.ends[piece.Stream], piece.Data[max(0, len(piece.Data)-tailLength):]...)
+	t.ends[piece.Stream] = append(end[:0], end[max(0, len(end)-tailLength):]...)
 }
 
 // missing reports whether the task has printed more than was added.
@@ -65,7 +65,7 @@ func (t *tails) complete(task *api.Task, print func(*api.Output) error) error {
 		{"stdout", task.Result.StdoutTail}, {"stderr", task.Result.StderrTail},
 	} {
 		rest, is := strings.CutPrefix(kept.text, string(t.ends[kept.stream]))
-		whole := len(kept.text) < tailLength && !strings.Contains(kept.text, "\uFFFD") // which stands for other bytes
+		whole := !task.Result.Truncated && len(kept.text) < tailLength && !strings.Contains(kept.text, "\uFFFD") // which stands for other bytes
 		if !is || rest == "" || !whole {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"hb/core"
 	"hb/core/api"
@@ -20,6 +21,7 @@ func (c *Client) Upload(ctx context.Context, job *Job) (err error) {
 	if err := job.Prepare(); err != nil {
 		return err
 	}
+	job.sent = time.Now()
 	common := job.Send
 	if job.script != nil {
 		path, err := writeScript(job.script)

@@ -32,6 +32,8 @@ func (s server) addItems(ctx context.Context, t *Task) {
 		t.ItemLost = &why
 		return
 	}
+	first, _ := all.At(1)
+	t.ItemsAreNumbers = first.Line == nil
 	if _, element, is := strings.Cut(t.ID, "."); is {
 		n, _ := strconv.ParseUint(element, 10, 32)
 		t.Item, t.ItemN = itemText(all, uint32(n))

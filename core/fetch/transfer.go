@@ -58,6 +58,9 @@ type directory struct {
 func (x *transfer) run(body io.Reader) error {
 	x.dirs, x.here, x.slots = map[string]*directory{}, map[string]bool{}, make(chan struct{}, maxCommits)
 	err := bundle.Walk(body, x.entry)
+	if err == nil && x.top == nil && x.target.Pattern == "" && !x.target.Printed() && x.target.Path == "." {
+		err = x.openTop(x.target.To, true) // the task's directory is empty
+	}
 	if err == nil {
 		x.release()
 	} else if x.held != nil {

@@ -1,15 +1,19 @@
-package commands
+package client
 
 import (
+	"os"
 	"strings"
 	"testing"
 
 	"hb/core/bundle"
+	"hb/core/fetch"
 )
 
 func TestOnlyDirectoriesThatNoFileBringsAreSentEmpty(t *testing.T) {
 	dir := t.TempDir()
-	tree(t, dir, map[string]string{"sub/f": ""})
+	if err := os.Mkdir(dir+"/sub", 0o755); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		sent, fetched, want string
 	}{
@@ -17,6 +21,7 @@ func TestOnlyDirectoriesThatNoFileBringsAreSentEmpty(t *testing.T) {
 		{"", "out/", "out"},
 		{"", "a/b/x a/b/y a/x", "a/b"}, // a comes with a/b
 		{"", "a/x a/b/x", "a a/b"},
+		{"", "out/*/x.csv", "out"},
 		{"in/f", "in/x out/x", "out"},
 		{"site", "site/sub/x site/other/x", "site/other"},
 		{".", "sub/x other/x", "other"},
@@ -25,8 +30,12 @@ func TestOnlyDirectoriesThatNoFileBringsAreSentEmpty(t *testing.T) {
 		for _, name := range strings.Fields(c.sent) {
 			items = append(items, bundle.Item{Path: dir, Name: name})
 		}
+		var plan fetch.Plan
+		for _, path := range strings.Fields(c.fetched) {
+			plan.Rules = append(plan.Rules, fetch.Rule{Path: path})
+		}
 		var got []string
-		for _, i := range missingDirectories(items, strings.Fields(c.fetched)) {
+		for _, i := range missingDirectories(items, plan.Dirs(fetch.Element{})) {
 			got = append(got, i.Name)
 		}
 		if strings.Join(got, " ") != c.want {
