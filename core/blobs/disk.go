@@ -24,7 +24,7 @@ var thisDisk = Disk{
 		if err := unix.Statfs(dir, &st); err != nil {
 			return 0, 0, err
 		}
-		return int64(st.Bavail) * st.Bsize, int64(st.Blocks) * st.Bsize, nil
+		return int64(st.Bavail) * int64(st.Bsize), int64(st.Blocks) * int64(st.Bsize), nil
 	},
 	Write: func(file *os.File, b []byte, at int64) error {
 		_, err := file.WriteAt(b, at)

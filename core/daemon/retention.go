@@ -142,7 +142,7 @@ func (s *sweeper) room(bytes, inodes int64) (int64, int64, error) {
 	if err := s.statfs(s.dataDir, &st); err != nil {
 		return 0, 0, err
 	}
-	bytes = runnerd.RoomForOutput(int64(st.Blocks)*st.Bsize, int64(st.Bavail)*st.Bsize, bytes)
+	bytes = runnerd.RoomForOutput(int64(st.Blocks)*int64(st.Bsize), int64(st.Bavail)*int64(st.Bsize), bytes)
 	if st.Files == 0 { // the file system makes them as needed
 		return bytes, math.MaxInt64, nil
 	}
@@ -154,7 +154,7 @@ func (s *sweeper) leastRecords() int64 {
 	if s.statfs(s.dataDir, &st) != nil {
 		return leastHistory
 	}
-	size := int64(st.Blocks) * st.Bsize
+	size := int64(st.Blocks) * int64(st.Bsize)
 	return min(leastHistory, runnerd.RoomForOutput(size, size, 0))
 }
 

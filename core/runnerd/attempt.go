@@ -215,7 +215,7 @@ func account(result *wire.Result, status unix.WaitStatus, usage *unix.Rusage) {
 	result.CpuNanos = usage.Utime.Nano() + usage.Stime.Nano()
 	var own unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_SELF, &own) == nil {
-		result.MaxRssBytes = memory(usage.Maxrss, own.Maxrss) << 10
+		result.MaxRssBytes = memory(int64(usage.Maxrss), int64(own.Maxrss)) << 10
 	}
 }
 

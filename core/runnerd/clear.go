@@ -39,8 +39,8 @@ func roomForOne(dir string, now int64) int64 {
 	if unix.Statfs(dir, &st) != nil {
 		return 0
 	}
-	size := int64(st.Blocks) * st.Bsize
-	return min(size/100*spoolsShare/spoolsOne, now+int64(st.Bavail)*st.Bsize-size/100*spoolsFree)
+	size := int64(st.Blocks) * int64(st.Bsize)
+	return min(size/100*spoolsShare/spoolsOne, now+int64(st.Bavail)*int64(st.Bsize)-size/100*spoolsFree)
 }
 
 func spoolsDir(dataDir string) string { return filepath.Join(dataDir, "spool") }
