@@ -133,6 +133,9 @@ func timeline(events []api.Event, from time.Time) []Lane {
 		if e.Kind == "agreed-up" || e.Kind == "agreed-down" {
 			end(track{"member", e.Subject, "reach"}, e.Time)
 		}
+		if t.aspect == "reach" && open[track{"member", t.name, ""}] != nil {
+			continue // the log has said why
+		}
 		if s := open[t]; t.kind == "" || s != nil && s.State == state && s.Text == text {
 			continue
 		}
