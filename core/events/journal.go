@@ -14,10 +14,11 @@ const (
 	// KeepFrequent is how many events of tasks and values are kept at most. When there are
 	// more, the older half is dropped.
 	KeepFrequent = 10_000
-	// KeepFor is how long the other events are kept, and KeepBytes how much they may take
-	// together: about 25,000 events. When they take more, the oldest eighth is dropped. The
-	// newest ledger.KeepActs administrative ones stay in any case.
-	KeepFor   = 30 * 24 * time.Hour
+	// KeepFor is how long the other events are kept. The newest ledger.KeepActs administrative
+	// ones stay in any case.
+	KeepFor = 30 * 24 * time.Hour
+	// KeepBytes is how much they may take together: about 25,000 events. When they take more,
+	// the oldest eighth is dropped.
 	KeepBytes = 4 << 20
 	// expireMost is how many old events one new event drops, so that a clock that is wrong for a
 	// moment does not erase the history.
@@ -56,9 +57,9 @@ func (j *Journal) Begin(index uint64, wall, now int64) (gap Record, damaged bool
 	return Record{Wall: now, Kind: Gap, Subject: j.name, Detail: j.damaged}, j.damaged != ""
 }
 
-// Skip tells the journal that the log goes on after a snapshot: the node's own at its start, or a
-// peer's. If the journal lacks events from before it, Skip returns a gap to add.
-func (j *Journal) Skip(epoch core.Epoch, index uint64, wall, now int64) (gap Record, missing bool) {
+// Resume tells the journal that the log goes on after a snapshot: the node's own at its start, or a
+// peer's. If the journal lacks events from before it, Resume returns a gap to add.
+func (j *Journal) Resume(epoch core.Epoch, index uint64, wall, now int64) (gap Record, missing bool) {
 	old := j.mark
 	gap = Record{Wall: wall, From: old.Wall, Kind: Gap, Subject: j.name}
 	switch j.mark.Epoch = epoch; {

@@ -40,7 +40,7 @@ func startedIn(db memory, start core.Instance, epoch core.Epoch, snapshot uint64
 	if gap, is := j.Begin(snapshot, int64(snapshot), 1000); is {
 		j.Add(gap)
 	}
-	if gap, is := j.Skip(epoch, snapshot, int64(snapshot), 1000); is {
+	if gap, is := j.Resume(epoch, snapshot, int64(snapshot), 1000); is {
 		j.Add(gap)
 	}
 	return j

@@ -58,7 +58,7 @@ func (n *Node) beginEvents() {
 // skipEvents follows a ledger that comes from a snapshot, whose entries after known have not
 // been applied here.
 func (n *Node) skipEvents(known uint64) {
-	gap, missing := n.clients.events.Skip(n.self.epoch, n.ledger.Applied(), n.ledger.Wall(), n.wall())
+	gap, missing := n.clients.events.Resume(n.self.epoch, n.ledger.Applied(), n.ledger.Wall(), n.wall())
 	n.tellActs(known)
 	if missing {
 		n.emitAt(gap)
