@@ -19,9 +19,9 @@ import (
 // are refused. Only an Expire frees keys: a leader whose clock is in doubt proposes none.
 
 const (
-	// KeyAfterSuccess and KeyAfterFailure are how long after its task's end a key lasts, without
-	// --keep.
+	// KeyAfterSuccess is how long after its task's success a key lasts, without --keep.
 	KeyAfterSuccess = 24 * time.Hour
+	// KeyAfterFailure is the same after any other end.
 	KeyAfterFailure = 7 * 24 * time.Hour
 	// MaxKeys is how many keys may last at once, not counting the reserves.
 	MaxKeys = 100_000

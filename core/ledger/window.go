@@ -27,7 +27,7 @@ const (
 	elementTails = 32 << 20
 	// From core.FeaturesHistory on they keep fewerTails of each stream, but leastTail each: enough
 	// for a short result or a last complaint. The rest is on the member that ran them.
-	fewerTails = 1 << 20
+	fewerTails = 512 << 10
 	leastTail  = 128
 )
 
