@@ -250,7 +250,7 @@ func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileIn
 		return p.header(h)
 	}
 	// It may have become a pipe, on which a plain open would wait.
-	f, err := in.OpenFile(at, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	f, err := in.OpenFile(at, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return p.refuse(vanished("read", shown, err))
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -219,7 +220,7 @@ func (u *unpacker) directory(name string, d directory) error {
 }
 
 func (u *unpacker) file(e *Entry) error {
-	f, err := u.into.OpenFile(e.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := u.into.OpenFile(e.Name, os.O_WRONLY|syscall.O_LARGEFILE|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return failed("make", e.Name, err)
 	}

@@ -69,7 +69,7 @@ func Create(dir *os.Root, name, shown string, perm fs.FileMode) (*File, error) {
 
 // createLocked creates a file and locks it, which tells other processes that it is in use.
 func createLocked(dir *os.Root, name string, perm fs.FileMode) (*os.File, error) {
-	file, err := dir.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, perm)
+	file, err := dir.OpenFile(name, os.O_RDWR|syscall.O_LARGEFILE|os.O_CREATE|os.O_EXCL, perm)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func hasName(file *os.File, dir *os.Root, name string) bool {
 
 // openOld opens a file for reading, without blocking if it has become a pipe.
 func openOld(dir *os.Root, name string) (*os.File, error) {
-	return dir.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	return dir.OpenFile(name, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
 }
 
 // Old returns the file that Commit would replace now, or nil if there is none. It is an error
@@ -255,7 +255,7 @@ func (f *File) linkOrCopy(name string, old fs.FileInfo) (err error) {
 		return err
 	}
 	defer func() { _ = from.Close() }() // nothing was written
-	to, err := f.dir.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, old.Mode().Perm()&0o700)
+	to, err := f.dir.OpenFile(name, os.O_WRONLY|syscall.O_LARGEFILE|os.O_CREATE|os.O_EXCL, old.Mode().Perm()&0o700)
 	if err != nil {
 		return err
 	}

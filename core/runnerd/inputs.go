@@ -114,7 +114,7 @@ func (s *sharedInputs) share(dataDir string, f core.Fence) {
 
 // linkIfEqual replaces the file that key describes in own by a hard link to other, in work.
 func linkIfEqual(own, work *os.Root, other string, key inputKey) error {
-	from, err := work.OpenFile(other, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	from, err := work.OpenFile(other, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return err
 	}
