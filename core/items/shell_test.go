@@ -14,6 +14,16 @@ func TestAShellNeverReadsALineAsCode(t *testing.T) {
 		`printf [%s] 'a {//} b' {}`:   "[a d b][" + line + "]",
 		`printf [%s] \'{//} "\"{//}"`: `['d]["d]`,
 		`printf [%s] "it's" {//}`:     "[it's][d]",
+
+		`printf [%s] "$(printf %s. {})"`:     "[" + line + ".]",
+		`printf [%s] "$(printf %s. "{}")"`:   "[" + line + ".]",
+		"printf [%s] \"`printf %s. {}`\"":    "[" + line + ".]",
+		`printf [%s] $(({#} << (1))) {//}`:   "[6][d]",
+		`printf [%s] \{//} "\{//}" a#'{//}'`: `[d][\d][a#d]`,
+
+		"# don't {}\nprintf [%s] {}":                "[" + line + "]",
+		"cat <<X\nit's {}\nX\nprintf [%s] {}":       "it's " + line + "\n[" + line + "]",
+		"cat <<-'X'\n\t$0 `a` \\{}\n\tX\necho {//}": "$0 `a` \\" + line + "\nd\n",
 	} {
 		rewritten, marks := ShellArguments(code)
 		args := []string{"-c", item.Fill(rewritten), "name"}
@@ -28,6 +38,7 @@ func TestAShellNeverReadsALineAsCode(t *testing.T) {
 
 func FuzzShellArgumentsLeaveNoMark(f *testing.F) {
 	f.Add(`a {} "{.}" '{/}' \{#} {{}}`)
+	f.Add("cat <<'X' \"$(a {})\" # {}\n{}\nX\n$(({#}))")
 	f.Fuzz(func(t *testing.T, code string) {
 		if rewritten, marks := ShellArguments(code); Marked(rewritten) || Marked(code) != (len(marks) > 0) {
 			t.Errorf("%q became %q with %q", code, rewritten, marks)
