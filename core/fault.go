@@ -1,6 +1,9 @@
 package core
 
-import "fmt"
+import (
+	"context"
+	"fmt"
+)
 
 // Code is an exit status of the command line and, at the same time, the class
 // of an error anywhere in hb (sysexits.h where it has a word for it).
@@ -55,8 +58,12 @@ type CodeError Code
 // Error names the code.
 func (c CodeError) Error() string { return fmt.Sprintf("hb error with exit code %d", int(c)) }
 
-// Is reports whether target is the CodeError of f's code.
+// Is reports whether target is the CodeError of f's code. Like the timeouts of package net, a
+// timeout also matches context.DeadlineExceeded.
 func (f *Fault) Is(target error) bool {
+	if target == context.DeadlineExceeded {
+		target = CodeError(CodeTimeout)
+	}
 	code, ok := target.(CodeError)
 	return ok && f != nil && Code(code) == f.Code
 }

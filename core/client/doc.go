@@ -17,7 +17,8 @@
 //
 // Waits and streams continue when the node restarts. Compare errors with errors.Is to
 // ErrNoNode, ErrNoQuorum and the other constants, not by their text. A deadline that passes
-// gives ErrTimeout, and a cancelled context gives context.Canceled.
+// gives ErrTimeout, which also matches context.DeadlineExceeded, and a cancelled context gives
+// context.Canceled.
 //
 // A Client is safe for concurrent use. This package and hb/core/api keep their exported names
 // in later releases; the other packages of the module do not.

@@ -18,7 +18,7 @@ import (
 // Upload sends the job's files, input and lines to the node, and refers to them in job.Spec,
 // which is then ready for SubmitSpec or a schedule.
 func (c *Client) Upload(ctx context.Context, job *Job) (err error) {
-	if err := job.Prepare(); err != nil {
+	if err := job.prepareUntil(ctx); err != nil {
 		return err
 	}
 	job.sent = time.Now()
@@ -54,6 +54,19 @@ func (c *Client) Upload(ctx context.Context, job *Job) (err error) {
 		return err
 	})
 	return err
+}
+
+// prepareUntil is Prepare, but returns when ctx ends, even if a read of Stdin blocks.
+func (j *Job) prepareUntil(ctx context.Context) error {
+	prepared, done := *j, make(chan error, 1)
+	go func() { done <- prepared.Prepare() }()
+	select {
+	case err := <-done:
+		*j = prepared
+		return err
+	case <-ctx.Done():
+		return ended(ctx)
+	}
 }
 
 // uploadFiles sends one blob: a bundle of the common files, and then one for each line. It

@@ -44,6 +44,8 @@ type LockOptions struct {
 // cancelled when a fifth of the lease is left, before another client can get the lock. The
 // client measures that time itself. WithLock then returns ErrLockLost, joined with the error
 // of f. Otherwise it returns the error of f, or why it could not call f.
+//
+// Even after ctx has ended, WithLock waits up to 5 seconds for the node to confirm the release.
 func (c *Client) WithLock(ctx context.Context, name string, f LockFunc) error {
 	return c.WithLockOptions(ctx, name, LockOptions{}, f)
 }
@@ -139,6 +141,8 @@ func (h *holder) call(f LockFunc, t turn) error {
 func (h *holder) outcome(ctx context.Context, called bool, result error) error {
 	service := h.lease.Request.Name == ""
 	switch cause := h.exit.Cause; {
+	case cause == hold.Finished && service && ctx.Err() != nil && result == ctx.Err():
+		return ended(ctx) // as on the members that do not lead
 	case cause == hold.Finished:
 		return result
 	case cause == hold.Conflict:
