@@ -8,12 +8,18 @@ import (
 	"hb/core/api"
 )
 
+// olderHostList is how nodes before 0.3 refuse a Spec that has both All and On.
+const olderHostList = "a task runs on all members, or on one of them, or is an array: choose one"
+
 // asOlder gives a fault other words where a node lacks what its client asks for: then the
 // node is of an older version, as until it is started again after an upgrade.
 func asOlder(f *core.Fault) error {
 	what, lacks := strings.CutPrefix(f.Message, "the local API has no ")
 	if !lacks {
 		_, what, lacks = strings.Cut(f.Message, "json: unknown field ")
+	}
+	if f.Message == olderHostList {
+		what, lacks = "a list of members to run on", true
 	}
 	if !lacks {
 		return f

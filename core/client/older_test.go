@@ -6,7 +6,16 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"hb/core"
 )
+
+func TestAHostListThatANodeCannotReadIsBlamedOnItsVersion(t *testing.T) {
+	err := asOlder(core.Faultf(core.CodeUsage, "a task runs on all members, or on one of them, or is an array: choose one"))
+	if !IsOlder(err) {
+		t.Errorf("got %v", err)
+	}
+}
 
 // The packages that write these texts cannot be imported here, so their sources are searched.
 func TestNodesStillWriteTheTextsThatAreClassified(t *testing.T) {

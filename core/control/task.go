@@ -248,7 +248,7 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 	case s.Array > ledger.MostElements(out):
 		return nil, core.Faultf(core.CodeUsage, "%d elements: at most %d are allowed", s.Array, ledger.MostElements(out))
 	case s.Array > 0 && s.All, s.All && s.On != "":
-		return nil, core.Faultf(core.CodeUsage, "a task runs on all members, or on one of them, or is an array: choose one")
+		return nil, core.Faultf(core.CodeUsage, "a task runs on all members, on one of them, or as an array: choose one")
 	case s.MaxFailures < -1:
 		return nil, core.Faultf(core.CodeUsage, "max_failures %d: expected a number from 0, or -1 for no limit", s.MaxFailures)
 	case s.Prefer != "" && s.Prefer != "idle":
