@@ -47,7 +47,7 @@ Examples:
     hb logs -f $id`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing until the task has ended"},
-			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr"},
+			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr; not with --follow"},
 			&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
 		},
 		Action: plainWords(1, runLogs),

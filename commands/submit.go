@@ -103,6 +103,9 @@ func runSubmit(c *call, wait bool) (err error) {
 		c.console().Notef("hb: the input has no lines, so there is nothing to run")
 		return nil
 	}
+	if err := c.completeIDs(job.Spec.After, job.Spec.AfterEnded); err != nil {
+		return err
+	}
 	if o.Drain {
 		o.Follow.Turns = &api.Turns{Spec: job.Spec, Reboot: o.Reboot, Check: strings.Fields(o.Check)}
 	}

@@ -25,6 +25,18 @@ func taskWord(c *call) (string, error) {
 	return c.wholeID(c.words[0])
 }
 
+// completeIDs replaces each prefix in the lists with its whole ID.
+func (c *call) completeIDs(lists ...[]string) (err error) {
+	for _, ids := range lists {
+		for i := range ids {
+			if ids[i], err = c.wholeID(ids[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // wholeID completes an unambiguous prefix of a task's ID, with or without the
 // number of an element. It returns any other word as it is.
 func (c *call) wholeID(word string) (string, error) {

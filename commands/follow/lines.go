@@ -16,11 +16,12 @@ import (
 
 // linePrinter prints the output of each line of --each in one piece, and a progress bar.
 type linePrinter struct {
-	c       *console.Console
-	id      string
-	job     *client.Job // nil if the lines are not known
-	fetcher Fetcher
-	kept    keptOutput // of the current line, for JSON
+	c        *console.Console
+	id       string
+	job      *client.Job   // nil if the lines are not known
+	elements []api.Element // of the task's record, which tell the lines if job is nil
+	fetcher  Fetcher
+	kept     keptOutput // of the current line, for JSON
 
 	done, failed, started int
 	cannotRun             bool // the command of some line could not be executed
@@ -132,6 +133,8 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 		}
 		if p.kept = (keptOutput{}); p.job != nil {
 			record.Item = render.ValidUTF8(p.job.Line(e.N).Line)
+		} else if i := int(e.N) - 1; i >= 0 && i < len(p.elements) && p.elements[i].Item != nil {
+			record.Item = *p.elements[i].Item
 		}
 		return render.JSON(p.c.Stdout, record)
 	}
