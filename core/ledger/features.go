@@ -44,8 +44,16 @@ func (s *State) raiseFeatures(o *Outcome, c *wire.RaiseFeatures) {
 	case c.To > uint32(level):
 		o.Verdict = refuse(core.CodeBadInput, "feature level %d: member %s knows %d", c.To, holding[0].Row.Name, level)
 	default:
-		s.features = core.Features(c.To)
+		s.raiseTo(core.Features(c.To))
 	}
+}
+
+// raiseTo lifts the level, unless it is that high already, and fills in what it adds to the state.
+func (s *State) raiseTo(level core.Features) {
+	if s.features < core.FeaturesJobState && level >= core.FeaturesJobState {
+		s.seedJobState()
+	}
+	s.features = max(s.features, level)
 }
 
 // Understood says whether this version of the program knows all that an entry

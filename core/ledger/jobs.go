@@ -70,6 +70,21 @@ func (s *State) inheritState(sc, old *wire.Schedule) {
 	sc.Failing = sc.Failing || old.GetOverdue() && !sc.Overdue // the next success is still a recovery
 }
 
+// seedJobState derives the state of each schedule from its last end, which is all that a cluster
+// below core.FeaturesJobState keeps. A job that failed before an upgrade thus recovers after it.
+func (s *State) seedJobState() {
+	for _, sc := range s.Schedules() {
+		if sc.Ended == nil || sc.Ended.Status == Cancelled {
+			continue
+		}
+		sc = proto.CloneOf(sc)
+		if sc.Failing = sc.Ended.Status != Succeeded; !sc.Failing {
+			sc.SucceededNanos = sc.Ended.Nanos
+		}
+		s.keepSchedule(sc)
+	}
+}
+
 // markOverdue records that a schedule has not succeeded in time. A paused one is overdue like
 // any other: a forgotten pause is one of the reasons why a job does not run.
 func (s *State) markOverdue(o *Outcome, c *wire.Fire) {

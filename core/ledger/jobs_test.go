@@ -107,3 +107,24 @@ func TestOlderMembersKeepSchedulesFromWatchingJobs(t *testing.T) {
 		t.Error("level 5 takes a time after which a schedule is overdue")
 	}
 }
+
+func TestAScheduleKeepsItsStateAcrossAnUpgrade(t *testing.T) {
+	b := newBook(t)
+	b.yes(upAt(1, "web1", uint32(core.FeaturesNow)))
+	b.yes(raise(5))
+	b.yes(setSchedule(schedule("broken", spec("sh")), false))
+	b.yes(setSchedule(schedule("sound", spec("sh")), false))
+	b.runByHand("broken", 1, exit(1))
+	b.runByHand("sound", 2, exit(0))
+	before, _ := b.Schedule("sound")
+	b.yes(raise(uint32(core.FeaturesNow)))
+	b.onEvent("relief", "recovered:*")
+	if got := b.runByHand("broken", 3, exit(0)); !slices.Equal(got, []string{ScheduleRecovered}) {
+		t.Errorf("the first success after the upgrade has the events %q", got)
+	}
+	b.wantCounts("relief", 1, 0)
+	b.runByHand("sound", 4, exit(1))
+	if sc, _ := b.Schedule("sound"); sc.SucceededNanos == 0 || sc.SucceededNanos != before.Ended.Nanos {
+		t.Errorf("the last success is at %d, want %d", sc.SucceededNanos, before.Ended.Nanos)
+	}
+}

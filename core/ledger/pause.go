@@ -8,7 +8,10 @@ import (
 // Pause keeps tasks from starting and schedules from firing until an Unpause. It is for a
 // ledger that begins a new epoch. It raises the feature level, because an older leader
 // would not obey.
-func (s *State) Pause() { s.paused, s.features = true, max(s.features, core.FeaturesPause) }
+func (s *State) Pause() {
+	s.paused = true
+	s.raiseTo(core.FeaturesPause)
+}
 
 // Paused reports whether the cluster is paused.
 func (s *State) Paused() bool { return s.paused }
