@@ -2,6 +2,8 @@ package commands
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"os/exec"
 	"path"
@@ -12,6 +14,9 @@ import (
 	"hb/core/config"
 	"hb/core/cron"
 )
+
+// shellWords begin a command line, although no program has their name.
+var shellWords = []string{".", "cd", "if", "for", "while", "case", "command", "exec", "export", "source", "set", "umask", "ulimit", "time"}
 
 // A conversion turns the entries of a crontab into a file of schedules and one of tasks.
 type conversion struct {
@@ -102,13 +107,13 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 		conv.note("%s: hb ends what a command leaves running; with --user it goes on", at)
 	}
 	words := strings.Fields(e.Command)
-	shellWords := []string{"cd", "if", "for", "while", "case", "command", "exec", "export", "source", "set", "umask", "ulimit", "time"}
-	if _, err := exec.LookPath(words[0]); err != nil && len(words) > 1 && config.ValidAccount(words[0]) && words[0] != "." && !slices.Contains(shellWords, words[0]) {
+	if _, err := exec.LookPath(words[0]); err != nil && len(words) > 1 && config.ValidAccount(words[0]) && !slices.Contains(shellWords, words[0]) {
 		conv.note("%s: this machine has no program %s; if that is a user, give --system", at, words[0])
 	}
 }
 
-// nameFor returns a new name for a job: that of its system crontab, or of its program.
+// nameFor returns a new name for a job: that of its system crontab, or that of its program with a
+// checksum, because other crontabs run the same programs.
 func (conv *conversion) nameFor(e *cron.Entry) string {
 	base := conv.prefix
 	if base == "" {
@@ -116,7 +121,8 @@ func (conv *conversion) nameFor(e *cron.Entry) string {
 		if i := slices.Index(words, "&&"); i >= 0 && i+1 < len(words) && slices.Contains([]string{"cd", "test", "["}, words[0]) {
 			words = words[i+1:]
 		}
-		base = plainName(conv.user + " " + path.Base(words[0]))
+		job := append([]string{e.When, e.User, conv.user, e.Command, e.Input, conv.on}, e.Env...)
+		base = plainName(cmp.Or(e.User, conv.user)+" "+path.Base(words[0])) + "-" + checksum(job...)
 	}
 	name := base
 	for n := 2; conv.names[name]; n++ {
@@ -126,14 +132,30 @@ func (conv *conversion) nameFor(e *cron.Entry) string {
 	return name
 }
 
+// checksum returns six hex digits that depend on all words.
+func checksum(words ...string) string {
+	sum := sha256.Sum256([]byte(strings.Join(words, "\x00")))
+	return hex.EncodeToString(sum[:3])
+}
+
+// longestName is the length of a plain name, which leaves room for a checksum and a number.
+const longestName = 50
+
+// shortName is plainName, but a name that had to be cut ends with a checksum of the text.
+func shortName(text string) string {
+	if name := plainName(text); len(name) == longestName {
+		return name + "-" + checksum(text)
+	}
+	return plainName(text)
+}
+
 // plainName makes of any text a name that schedules, tasks and bare keys of TOML can have.
 func plainName(text string) string {
-	const longest = 50
 	other := func(r rune) bool {
 		return r != '_' && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9')
 	}
 	name := strings.TrimLeft(strings.Join(strings.FieldsFunc(text, other), "-"), "_-")
-	if name = name[:min(len(name), longest)]; !config.ValidName(name) {
+	if name = name[:min(len(name), longestName)]; !config.ValidName(name) {
 		return "job"
 	}
 	return name

@@ -40,6 +40,12 @@ job passes what it prints to /usr/sbin/sendmail; hb logs shows it in any case.
 
 Each job runs on one member, any that may run it, unless you give --on or --all.
 
+A job is named after its program and a checksum of its line, like rsync-5f0c1e,
+so that the jobs of several crontabs do not replace each other. You may change
+the names before you apply the file. The jobs of a file that names users are
+named after that file and --on, and form a group: a later import of a file of
+the same name replaces them.
+
 In /etc/crontab and the files of /etc/cron.d each line names a user. hb knows
 this form by the file's path or by the users that it names; --system and
 --system=false decide otherwise. A job with a user becomes a task that the
@@ -118,10 +124,11 @@ func readCrontab(c *call, path string) (string, error) {
 // newConversion reads the flags, and decides what they leave open.
 func newConversion(c *call, path, text string) (*conversion, error) {
 	conv := &conversion{source: path, user: c.String("user"), zone: c.String("tz"), on: c.String("on"), all: c.Bool("all"), names: map[string]bool{}}
-	if abs, err := filepath.Abs(path); err == nil && path != "-" {
-		path = abs
-	} else {
+	stdin := path == "-"
+	if stdin {
 		conv.source, path = "standard input", "crontab"
+	} else if abs, err := filepath.Abs(path); err == nil {
+		path = abs
 	}
 	dir := filepath.Dir(path)
 	if conv.user == "" && (dir == "/var/spool/cron" || dir == "/var/spool/cron/crontabs") {
@@ -148,24 +155,33 @@ func newConversion(c *call, path, text string) (*conversion, error) {
 	if _, err := cron.Parse("@daily", conv.zone, cron.Cronie); err != nil {
 		return nil, err
 	}
-	if conv.system {
+	if conv.system && !stdin {
 		conv.prefix = plainName(filepath.Base(path))
+		if conv.on != "" {
+			conv.prefix = shortName(conv.prefix + " " + conv.on)
+		}
 		fmt.Fprintf(&conv.schedules, "group = %s\n", quoted(conv.prefix))
 	}
 	return conv, nil
 }
 
-// namesUsers reports whether the first word of some job is a user of this machine and not a program.
+// namesUsers reports whether more jobs begin with a user of this machine than with a program. One
+// job is not enough: mail, backup and news are users as well as commands.
 func namesUsers(text string) bool {
 	entries, _ := cron.ParseTable(text, true)
-	return slices.ContainsFunc(entries, func(e cron.Entry) bool {
-		if e.Err != nil {
-			return false
-		}
+	lead := 0
+	for _, e := range entries {
 		_, unknown := netutil.FindUser(e.User)
 		_, missing := exec.LookPath(e.User)
-		return unknown == nil && missing != nil
-	})
+		program := missing == nil || strings.Contains(e.User, "/") || slices.Contains(shellWords, e.User)
+		switch {
+		case unknown == nil && !program && e.Err == nil:
+			lead++
+		case unknown != nil && program:
+			lead--
+		}
+	}
+	return lead > 0
 }
 
 // localZone returns the name of the time zone in which this machine's cron runs, or "".

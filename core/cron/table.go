@@ -38,8 +38,9 @@ func (e *Entry) Getenv(name string) (string, bool) {
 func ParseTable(text string, system bool) (entries []Entry, trailing []string) {
 	var env []string
 	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimLeft(line, " \t")
-		if comment, is := strings.CutPrefix(line, "#"); is {
+		line = strings.TrimRight(strings.TrimLeft(line, " \t"), "\r")
+		joined := strings.Contains(line, "\r") // perhaps several lines, even behind a comment
+		if comment, is := strings.CutPrefix(line, "#"); is && !joined {
 			trailing = append(trailing, comment)
 			continue
 		}
@@ -49,6 +50,8 @@ func ParseTable(text string, system bool) (entries []Entry, trailing []string) {
 		e := Entry{Line: i + 1, Text: line, Comments: trailing, Env: env}
 		if name, value, is := cutVariable(line); !utf8.ValidString(line) || strings.ContainsRune(line, 0) {
 			e.Err = errors.New("it has bytes that are not text in UTF-8")
+		} else if joined {
+			e.Err = errors.New("it has a carriage return inside; lines must end with a newline")
 		} else if is {
 			same := func(kv string) bool { return strings.HasPrefix(kv, name+"=") }
 			env = append(slices.DeleteFunc(slices.Clone(env), same), name+"="+value)

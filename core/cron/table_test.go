@@ -56,3 +56,16 @@ func FuzzNoLineOfACrontabIsDropped(f *testing.F) {
 		}
 	})
 }
+
+func TestCarriageReturnsReachNoJob(t *testing.T) {
+	entries, _ := ParseTable("A=1\r\n@daily one\r\n@daily two\n# old\r@daily three\r", false)
+	if len(entries) != 3 {
+		t.Fatalf("%d entries, want 3", len(entries))
+	}
+	if a, _ := entries[0].Getenv("A"); a != "1" || entries[0].Command != "one" || entries[1].Command != "two" {
+		t.Errorf("mixed line ends give %+v", entries[:2])
+	}
+	if entries[2].Err == nil {
+		t.Error("a job behind a carriage return is dropped without a word")
+	}
+}
