@@ -24,7 +24,7 @@ func scheduleCommand() *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: plainWords(1, ofSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
-		"Shows everything that the cluster knows about a schedule, confirmed by a majority, and\nits last 20 runs; hb tasks --schedule lists older ones. It exits 66 if there is no\nschedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+		"Shows everything that the cluster knows about a schedule, confirmed by a majority, and\nits last 20 runs; hb tasks --schedule lists older ones, and those that ended while\na member ran hb 0.2. It exits 66 if there is no schedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
 	show.Flags = tomlFlag()
 	return &cli.Command{
 		Name:  "schedule",
@@ -130,7 +130,9 @@ failed; a cancelled one has not. hb warns if nothing has that NAME yet.
 overdue:NAME comes once when the schedule NAME has not succeeded within its
 --overdue-after, also if it is paused; recovered:NAME at its first success after
 that or after a failure. The NAME * stands for all other schedules, and all tasks
-that an hb.toml defines. hb-jobs(7) has recipes for mail and webhooks.
+that an hb.toml defines. With owners_only = true in hb.toml, a schedule gets
+these events only for the jobs of its own owner, even an administrator's.
+hb-jobs(7) has recipes for mail and webhooks.
 agreed-down means that a member is down for any reason except a restart from
 which it returns in time. agreed-down:crash,overdue selects reasons; hb help
 events lists them.

@@ -13,6 +13,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/cron"
+	"hb/core/ledger"
 )
 
 // tellNext says when a schedule that was just set is due, by the clocks that its line
@@ -38,9 +39,13 @@ func (c *call) tellNext(sc *api.Schedule) {
 // tellUnknown warns of schedules that wait for the end of something that nobody knows: its name
 // may be misspelt, and then they never run. It may also come later, so it is no fault.
 func (c *call) tellUnknown(cl *client.Client, wanted ...*api.NewSchedule) {
+	c.warnOfForeignJobs(cl, wanted)
 	var known []string
 	for _, want := range wanted {
 		for _, name := range awaitedNames(want.Event) {
+			if name == ledger.AnyJob {
+				continue
+			}
 			if known == nil {
 				known = c.knownNames(cl, wanted)
 			}
@@ -55,13 +60,43 @@ func (c *call) tellUnknown(cl *client.Client, wanted ...*api.NewSchedule) {
 	}
 }
 
-// awaitedNames are the tasks and schedules for whose end an event stands.
+// warnOfForeignJobs warns of schedules that wait for events which owners_only keeps from them.
+func (c *call) warnOfForeignJobs(cl *client.Client, wanted []*api.NewSchedule) {
+	if c.quiet || !slices.ContainsFunc(wanted, func(want *api.NewSchedule) bool { return len(awaitedNames(want.Event)) > 0 }) {
+		return
+	}
+	there, err := asked(c, cl.Schedules)
+	if err != nil {
+		return // the schedule itself is not affected
+	}
+	for _, want := range wanted {
+		names := awaitedNames(want.Event)
+		var foreign []string
+		for _, sc := range there.Schedules {
+			taken := slices.ContainsFunc(wanted, func(w *api.NewSchedule) bool { return w.Name == sc.Name })
+			if sc.Foreign && !taken && (slices.Contains(names, sc.Name) || slices.Contains(names, ledger.AnyJob)) {
+				foreign = append(foreign, sc.Name)
+			}
+		}
+		if len(foreign) == 0 {
+			continue
+		}
+		which := foreign[0]
+		if len(foreign) > 1 {
+			which += fmt.Sprintf(" and %d more", len(foreign)-1)
+		}
+		c.warn(fmt.Sprintf("%s does not hear of other users' schedules, because of owners_only: %s", want.Name, which),
+			"hb check and hb events --kind schedule-failed,schedule-overdue cover all users")
+	}
+}
+
+// awaitedNames are the tasks and schedules for whose end an event stands, or ledger.AnyJob.
 func awaitedNames(event string) []string {
 	kind, names, _ := strings.Cut(event, ":")
 	if !slices.Contains([]string{"succeeded", "failed", "overdue", "recovered"}, kind) {
 		return nil
 	}
-	return slices.DeleteFunc(strings.Split(names, ","), func(name string) bool { return name == "*" })
+	return strings.Split(names, ",")
 }
 
 // knownNames are those of the wanted schedules, of all that the cluster has, of what they run,
