@@ -65,7 +65,7 @@ func taskFlags() []cli.Flag {
 		&cli.Float64Flag{Name: "weight", Usage: "the `SECONDS` that it takes on an average member (default: measured from earlier tasks of the same name)"},
 		&cli.StringFlag{Name: "exclusive", Usage: "run only one task with this `KEY` at a time in the cluster; if its member fails, the next task waits until the lease of 10 s has ended"},
 		&cli.StringFlag{Name: "prefer", Usage: "choose the member that is most `idle`, instead of the one that should finish first"},
-		&cli.DurationFlag{Name: "keep", Usage: "keep its record and its --key for `DURATION` after its end, if there is room"},
+		&cli.DurationFlag{Name: "keep", Usage: "keep its record, output, files and --key for `DURATION` after its end (default: [output] keep, 14d; the key 1d, or 7d after a failure)"},
 		&cli.BoolFlag{Name: "no-queue", Usage: "refuse it if all members that may run it are down"},
 		&cli.BoolFlag{Name: "block", Usage: "if the cluster has no room for more tasks now, wait until it has"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "print which member would run it and why, and submit nothing; with --each also each command, on stderr"},

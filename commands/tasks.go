@@ -87,8 +87,8 @@ Examples:
 const retryWords = `Submits an ended task once more, as a new task with the same content, and prints
 the new ID. The new task has no --key and waits for no other tasks. hb refuses a
 task that has not ended (exit code 1). The files that --send sent with a task
-are kept for a day after its end, if there is room on disk; without them, hb
-tasks retry exits 66.
+are kept until it expires, if there is room on disk; without them, hb tasks
+retry exits 66.
 
 With --failed, hb runs only those elements of a task (--each, --array, --all)
 again that did not succeed or never started, with the same numbers and lines. It
