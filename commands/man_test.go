@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/cpuguy83/go-md2man/v2/md2man"
@@ -72,25 +73,33 @@ const apiWords = "# LOCAL API\nThe socket serves HTTP/1.1 with the JSON that --j
 	"[socket] in **hb.toml**(5) sets who may use the API and these commands, and for what. Only the user who submitted a task, " +
 	"the user that it runs as, and administrators may read the files that it was sent and those that it produced.\n"
 
-// manPages gives every page by its file name: the same words as the help.
-func manPages() map[string][]byte {
+// guides are the pages that are written by hand, in man/NAME.md.
+var guides = []string{"hb-benchmarks.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-operations.7", "hb-security.7"}
+
+// manFiles returns the files of the manual by name: each page as roff and as Markdown, and the index.
+var manFiles = sync.OnceValue(func() map[string][]byte {
 	app := App("")
-	pages := map[string][]byte{"hb.1": page(hbPage(app)), "hb.toml.5": md2man.Render([]byte(config.Manual()))}
-	for _, written := range []string{"hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-operations.7", "hb-security.7"} {
-		text, err := os.ReadFile(filepath.Join(manDir, written+".md"))
+	sources := map[string]string{"hb.1": hbPage(app), "hb.toml.5": config.Manual(), "hb-api.7": apiPage(), "hb-limits.7": limitsPage()}
+	for _, c := range app.Commands {
+		sources["hb-"+c.Name+".1"] = commandPage(c)
+	}
+	hosted := map[string]string{}
+	for name, source := range sources {
+		hosted[name] = toHosted(source)
+	}
+	for _, name := range guides {
+		text, err := os.ReadFile(filepath.Join(manDir, name+".md"))
 		if err != nil {
 			panic(err)
 		}
-		pages[written] = md2man.Render(text)
+		hosted[name], sources[name] = string(text), toMd2man(string(text))
 	}
-	pages["hb-api.7"] = page(apiPage())
-	for _, c := range app.Commands {
-		pages["hb-"+c.Name+".1"] = page(commandPage(c))
+	files := map[string][]byte{"README.md": []byte(manIndex(hosted))}
+	for name, source := range sources {
+		files[name], files[name+".md"] = md2man.Render([]byte(source)), []byte(hosted[name])
 	}
-	return pages
-}
-
-func page(markdown string) []byte { return md2man.Render([]byte(markdown)) }
+	return files
+})
 
 func hbPage(app *cli.App) string {
 	var b strings.Builder
@@ -108,7 +117,7 @@ func hbPage(app *cli.App) string {
 		}
 	})
 	b.WriteString("# FLAGS\n" + flagList(app.Flags) + durationWords + exitStatus() + "\n" + environmentWords + "\n" + fileWords + "\n" + viaWords + "\n" + apiWords)
-	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-jobs**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-api**(7), **hb.toml**(5)\n")
+	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-jobs**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-api**(7), **hb.toml**(5)\n")
 	return b.String()
 }
 
@@ -189,7 +198,7 @@ func prose(s string) string {
 }
 
 func TestManPagesSayWhatTheHelpSays(t *testing.T) {
-	pages := manPages()
+	pages := manFiles()
 	for name, want := range pages {
 		file := filepath.Join(manDir, name)
 		if *update {
@@ -202,7 +211,7 @@ func TestManPagesSayWhatTheHelpSays(t *testing.T) {
 			t.Errorf("%s is not what the commands say now (go test ./commands -update mends it): %v", file, err)
 		}
 	}
-	present, err := filepath.Glob(manDir + "/*.[157]")
+	present, err := filepath.Glob(manDir + "/*.[157]*")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +226,10 @@ func TestManPagesRenderWithoutWarnings(t *testing.T) {
 	if _, err := exec.LookPath("groff"); err != nil {
 		t.Skip("SKIPPED: groff is not installed, so how the man pages render is NOT tested in this run")
 	}
-	for name, text := range manPages() {
+	for name, text := range manFiles() {
+		if strings.HasSuffix(name, ".md") {
+			continue
+		}
 		cmd := exec.Command("groff", "-man", "-Tutf8", "-ww", "-z", "-P-c")
 		cmd.Stdin = bytes.NewReader(text)
 		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {

@@ -81,7 +81,7 @@ type operations struct {
 // What matters of the page are its sections, and its blocks with lines behind a prompt,
 // which are typed; the others of these are printed, among other things.
 var (
-	parts  = regexp.MustCompile("(?ms)^# ([^\n]+)$|^```console\n(.*?)^```")
+	parts  = regexp.MustCompile("(?ms)^## ([^\n]+)$|^```console\n(.*?)^```")
 	typed  = regexp.MustCompile(`^(web\d)# (.*)$`)
 	tokens = regexp.MustCompile(`hb1_[0-9a-v]{20,}`)
 )
