@@ -94,7 +94,10 @@ With --failed, hb runs only those elements of a task (--each, --array, --all)
 again that did not succeed or never started, with the same numbers and lines. It
 leaves out elements that may still run because their member was lost. If there
 is nothing to run again, it exits 1. --only is for elements whose files are
-lost: hb fetch prints that command.`
+lost: hb fetch prints that command.
+
+The N of ID.N counts the elements of the new task from 1, whatever their numbers
+were; hb tasks show ID says which is which.`
 
 const listWords = `Lists the tasks that this node knows, oldest first. STATUS is one of:
 

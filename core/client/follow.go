@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,6 +45,9 @@ func (c *Client) Handle(made *api.Submitted, spec api.Spec) *TaskHandle {
 // Attach returns the handle of an existing task.
 func (c *Client) Attach(task *api.Task) *TaskHandle {
 	t := &TaskHandle{ID: task.ID, client: c, delayed: task.Status == api.Held, record: task}
+	if strings.Contains(task.ID, ".") {
+		return t // an element, whose record repeats the lines of the whole task
+	}
 	if task.Items != nil {
 		t.kind = lineTask
 	} else if len(task.Elements) > 0 || t.delayed && task.All {

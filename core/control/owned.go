@@ -118,7 +118,7 @@ func taskInPath(s server, r *http.Request) (*resource, error) {
 	}
 	t, err := one[*wire.Task](r.Context(), s, node.GetTask{Task: id})
 	if err != nil {
-		return nil, err
+		return nil, s.explainMissing(r, err)
 	}
 	return &resource{kindTask, ledger.Name(t), t.GetSpec().GetBy()}, nil
 }

@@ -238,7 +238,7 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 	}
 	t, err := one[*wire.Task](r.Context(), s, ask(id))
 	if err != nil {
-		return nil, err
+		return nil, s.explainMissing(r, err)
 	}
 	out := taskOf(forCaller(r.Context(), s.withTails(r.Context(), t)), s.namesIn(r.Context(), t), s.running(r.Context(), t))
 	if t.Held {
