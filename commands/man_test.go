@@ -73,7 +73,7 @@ const apiWords = "# LOCAL API\nThe socket serves HTTP/1.1 with the JSON that --j
 	"[socket] in **hb.toml**(5) sets who may use the API and these commands, and for what. Only the user who submitted a task, " +
 	"the user that it runs as, and administrators may read the files that it was sent and those that it produced.\n"
 
-// guides are the pages that are written by hand, in man/NAME.md.
+// guides are the pages that are written by hand, as Markdown.
 var guides = []string{"hb-benchmarks.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-operations.7", "hb-security.7"}
 
 // manFiles returns the files of the manual by name: each page as roff and as Markdown, and the index.
