@@ -58,7 +58,7 @@ func TestTheUnitsAreAsConfinedAsTheyCanBe(t *testing.T) {
 	dir := units(t)
 	for unit, threshold := range map[string]string{
 		"hb-wait-online.service": "15", // in tenths: 1.5 of 10
-		"hb.service":             "94",
+		"hb.service":             "96", // without NoNewPrivileges, for allow_setuid
 	} {
 		out, err := exec.Command("systemd-analyze", "security", "--no-pager", "--offline=true", "--threshold="+threshold, filepath.Join(dir, unit)).CombinedOutput()
 		if err != nil {
