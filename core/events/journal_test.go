@@ -138,7 +138,7 @@ func TestWhatTheLogCannotTellAgainIsAGap(t *testing.T) {
 
 func TestAReplacedNodeTellsAFollowerOfTheOldOne(t *testing.T) {
 	db := memory{}
-	old := started(db, 7, 0).Add(Record{Wall: 1, Kind: "leader"})
+	old := started(db, 2, 0).Add(Record{Wall: 1, Kind: "leader"})
 	j := started(db, 1, 0)
 	j.Add(Record{Wall: 2, Kind: "health"})
 	want(t, j, old.Cursor, "gap@2000 leader@1 health@2")
@@ -166,5 +166,17 @@ func TestStoredEventsAreBoundedInSizeAndAge(t *testing.T) {
 	}
 	if got := story(j, 0); strings.Contains(got, "link-down") || !strings.HasPrefix(got, "admin@1 gap@2001 ") {
 		t.Errorf("after a month: %.100s", got)
+	}
+}
+
+func TestEarlierStartsThatStoredNothingLeaveOneGap(t *testing.T) {
+	db := memory{}
+	for start := range core.Instance(2) {
+		if got := story(started(db, 5+start, 0), 0); got != "gap@1000" {
+			t.Errorf("start %d tells %q, want one gap", 5+start, got)
+		}
+	}
+	if got := story(started(memory{}, 2, 0), 0); got != "" {
+		t.Errorf("the first start tells %q", got)
 	}
 }

@@ -55,6 +55,9 @@ func Open(store Store, name string, start core.Instance) *Journal {
 		j.damaged = fmt.Sprintf("stored events cannot be read: %v", err)
 	} else if n := j.mark.Count - len(j.stored); n > 0 {
 		j.damaged = fmt.Sprintf("%d stored events were damaged", n)
+	} else if start > 2 && len(j.stored) == 0 && j.mark.Index == 0 {
+		// As after an upgrade from hb 0.2. Start 1 is hb init or hb join, which sees no events.
+		j.damaged = "this node has no events of its earlier starts but those that its log tells"
 	}
 	j.renumber()
 	return j
