@@ -37,6 +37,9 @@ func asShown(want *control.NewSchedule) control.Schedule {
 		Name: want.Name, Cron: text(want.Cron), Event: text(want.Event), Zone: want.Zone,
 		Overlap: want.Overlap, CatchUp: want.CatchUp, Within: &want.Within, Spec: want.Spec,
 	}
+	if want.OverdueAfter != 0 {
+		sc.OverdueAfter = &want.OverdueAfter
+	}
 	if sc.Spec.Priority == "" {
 		sc.Spec.Priority = "normal"
 	}
