@@ -2,18 +2,32 @@ package runnerd
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"hb/core/wire"
 )
 
+// unflagged is set aside before any test starts an attempt.
+var unflagged = startCleanThread()
+
 func TestOnlyAnAttemptThatAllowsSetuidRunsWithoutNoNewPrivs(t *testing.T) {
-	if set, err := unix.PrctlRetInt(unix.PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0); err != nil || set != 0 {
+	// Earlier tests have set the flag on threads of this process, though never on its first one.
+	status, err := os.ReadFile("/proc/self/status")
+	if err != nil || !strings.Contains(string(status), "NoNewPrivs:\t0") {
 		t.Skip("SKIPPED: this process has no_new_privs itself, so allow_setuid is NOT tested in this run")
+	}
+	if os.Getenv("HB_TEST_FRESH") == "" {
+		cmd := exec.Command("/proc/self/exe", "-test.run", "^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), "HB_TEST_FRESH=1")
+		var out []byte
+		unflagged.do(func() { out, err = cmd.CombinedOutput() })
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return
 	}
 	w := newWorkshop(t)
 	for i := range 20 {
