@@ -73,6 +73,8 @@ func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
 	var all []Left
 	dirs := map[string]Left{}
 	o.others = map[core.Fence][]string{}
+	var st unix.Statfs_t
+	tmpfs := unix.Statfs(o.dataDir, &st) == nil && st.Type == unix.TMPFS_MAGIC
 	for _, dir := range []string{spoolsDir(o.dataDir), workDir(o.dataDir)} {
 		err := eachEntry(dir, func(info fs.FileInfo) {
 			name, suffix, _ := strings.Cut(info.Name(), ".")
@@ -80,11 +82,11 @@ func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
 			if err != nil || live(core.Fence(number)) {
 				return
 			}
-			left := usage(info)
+			left := usage(info, tmpfs)
 			if info.IsDir() {
 				path := filepath.Join(dir, info.Name())
 				if left = o.dirs[path]; left.Written != info.ModTime().UnixNano() {
-					left = usageBelow(path)
+					left = usageBelow(path, tmpfs)
 				}
 				left.Written = info.ModTime().UnixNano()
 				dirs[path] = left
@@ -143,24 +145,27 @@ func eachEntry(path string, visit func(fs.FileInfo)) error {
 	return cmp.Or(err, dir.Close())
 }
 
-// usage returns what a file takes on disk. Holes take nothing, and hard links share.
-func usage(info fs.FileInfo) Left {
+// usage returns what a file takes on disk. Holes take nothing, and hard links share,
+// except that tmpfs counts an inode for each.
+func usage(info fs.FileInfo, tmpfs bool) Left {
 	stat := info.Sys().(*syscall.Stat_t)
 	left := Left{Bytes: 512 * stat.Blocks, Inodes: 1, Written: info.ModTime().UnixNano()}
 	if !info.IsDir() && stat.Nlink > 1 {
-		left.Bytes, left.Inodes = left.Bytes/int64(stat.Nlink), 0
+		if left.Bytes /= int64(stat.Nlink); !tmpfs {
+			left.Inodes = 0
+		}
 	}
 	return left
 }
 
 // usageBelow returns what a directory takes with all in it, as far as that can be seen.
-func usageBelow(dir string) (all Left) {
+func usageBelow(dir string, tmpfs bool) (all Left) {
 	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error { // never fails
 		if err != nil {
 			return nil
 		}
 		if info, err := e.Info(); err == nil {
-			all.add(usage(info))
+			all.add(usage(info, tmpfs))
 		}
 		return nil
 	})

@@ -57,3 +57,20 @@ func TestOutputTakesATenthAndLeavesTheDiskFree(t *testing.T) {
 		}
 	}
 }
+
+// Shared inputs are hard links. Where each takes an inode, dropping them must count as making room.
+func TestHardLinksOnTmpfsCountAsInodes(t *testing.T) {
+	dir, err := os.MkdirTemp("/dev/shm", "hb-test-")
+	if err != nil {
+		t.Skipf("SKIPPED: no /dev/shm, so inodes of tmpfs are NOT tested in this run: %v", err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) }) // only empty files would stay
+	work := WorkDir(dir, 1<<20)
+	if err := errors.Join(os.MkdirAll(work, 0o700), os.WriteFile(work+"/a", nil, 0o600), os.Link(work+"/a", work+"/b")); err != nil {
+		t.Fatal(err)
+	}
+	left, err := OutputOf(dir).List(func(core.Fence) bool { return false })
+	if err != nil || len(left) != 1 || left[0].Inodes != 3 {
+		t.Errorf("a directory with two links takes %+v (%v), want 3 inodes", left, err)
+	}
+}
