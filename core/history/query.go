@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"runtime"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -14,6 +15,9 @@ import (
 	"hb/core/ledger"
 	"hb/core/wire"
 )
+
+// yieldEvery is after how many records a search lets other goroutines run.
+const yieldEvery = 128
 
 var errPartMissing = errors.New("the records of some elements are missing")
 
@@ -87,7 +91,10 @@ func (h *Tasks) Find(q ledger.Query) ([]*wire.Task, error) {
 	if err := h.Settle(); err != nil {
 		return nil, err
 	}
-	after := keyOf(q.After)
+	// One search at a time, with pauses: several would take all processors from the node's loop.
+	h.searching.Lock()
+	defer h.searching.Unlock()
+	seen, after := 0, keyOf(q.After)
 	scan, from := h.db.Scan, after
 	if q.Newest {
 		if scan, from = h.db.ScanBack, nil; q.Before != (ledger.Cursor{}) {
@@ -97,6 +104,9 @@ func (h *Tasks) Find(q ledger.Query) ([]*wire.Task, error) {
 	var failed, malformed error
 	list := q.Collect(func(yield func(*wire.Task) bool) {
 		failed = scan(tasksBucket, from, func(key, value []byte) bool {
+			if seen++; seen%yieldEvery == 0 {
+				runtime.Gosched()
+			}
 			r := head{key, value}
 			if bytes.Compare(key, after) <= 0 {
 				return !q.Newest

@@ -53,6 +53,8 @@ type Tasks struct {
 	repairs int64  // of the file, when summary was loaded
 	want    uint64 // the index up to which the ledger has moved records
 	millis  int64  // ledger.Moved.Millis
+
+	searching sync.Mutex // held by Find
 }
 
 // Summary describes the stored records.
