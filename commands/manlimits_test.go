@@ -24,7 +24,7 @@ import (
 const limitsTemplate = "../testdata/commands/limits.md"
 
 // placeholder names a unit and a constant below core, as in {{bytes ledger.MaxValueBytes}}.
-var placeholder = regexp.MustCompile(`\{\{(bytes|count|time) ([a-z/]+)\.(\w+)\}\}`)
+var placeholder = lazyRegexp(`\{\{(bytes|count|time) ([a-z/]+)\.(\w+)\}\}`)
 
 // constants reads the declarations of packages from their source, so that unexported
 // constants can be had, too. It is a types.Importer.
@@ -104,8 +104,8 @@ func limitsPage() string {
 		panic(err)
 	}
 	c := constants{}
-	return placeholder.ReplaceAllStringFunc(string(template), func(found string) string {
-		parts := placeholder.FindStringSubmatch(found)
+	return placeholder().ReplaceAllStringFunc(string(template), func(found string) string {
+		parts := placeholder().FindStringSubmatch(found)
 		v, err := c.value(parts[2], parts[3])
 		if err != nil {
 			panic(fmt.Sprintf("%s: %s: %v", limitsTemplate, found, err))
