@@ -24,11 +24,11 @@ tasks submitted with --send or --fetch have such a directory (hb help run). Its
 files are kept as long as the task's output. Given the name of a schedule, hb
 copies those of the schedule's last task.
 
-What is copied: without PATH, what you named with --fetch when you submitted the
-task, to the places that hb run would have used, starting at the current
-directory. A retry remembers them too. If you named nothing, or the task is
-another user's, hb copies everything, as for the PATH ".". A PATH like out/a
-arrives as out/a, or with --to DIR as DIR/a. It may be a pattern, like '*.csv'.
+What is copied: without PATH, everything. After your own hb submit --fetch
+without --wait, or a retry of it, hb copies only what --fetch named, to the
+places that hb run would have used; the PATH "." then gets everything. After hb
+run --fetch, hb prints the flags that do the same. A PATH like out/a arrives as
+out/a, or with --to DIR as DIR/a. It may be a pattern, like '*.csv'.
 
 For a task with several elements, each element's files go into a directory
 named after its member or number; ID.N selects element N. With --each, {.}.mp3
@@ -68,7 +68,7 @@ Examples:
 	}
 }
 
-// fetchFlag is of commands that submit a task.
+// fetchFlag returns the --fetch flag of the commands that submit a task.
 func fetchFlag() cli.Flag {
 	return &cli.StringSliceFlag{Name: "fetch", KeepSpace: true, Usage: "run it in a new directory, and copy `PATH[:TO]` from there when it ends, or with hb fetch; may be repeated"}
 }
@@ -131,7 +131,7 @@ func runFetch(c *call) error {
 				return err
 			}
 		}
-		if err := choosePlan(&o, task, c.words[1:]); err != nil {
+		if err := choosePlan(c, &o, task, c.words[1:]); err != nil {
 			return err
 		}
 		return r.download(ctx, cl, task, o)
@@ -139,14 +139,19 @@ func runFetch(c *call) error {
 }
 
 // choosePlan completes the options of hb fetch with its PATH, or else with the task's own plan.
-func choosePlan(o *client.DownloadOptions, task *api.Task, path []string) error {
+func choosePlan(c *call, o *client.DownloadOptions, task *api.Task, path []string) error {
 	plan := &o.Plan
 	if len(path) == 0 && len(plan.Rules) == 0 {
 		stored, err := client.PlanOf(task)
 		if err != nil {
 			return err
 		}
-		plan.Rules, plan.Exclude = stored.Rules, append(plan.Exclude, stored.Exclude...)
+		plan.Exclude = append(plan.Exclude, stored.Exclude...)
+		if len(stored.Rules) > 0 && task.Fetch.Waited {
+			c.console().Notef("hb: copying all files of the task\nhint: to get only what its --fetch named, in the same places: %s", fetchLine(task.ID, planFlags(stored)))
+		} else {
+			plan.Rules = stored.Rules
+		}
 	}
 	if len(plan.Rules) > 0 {
 		return nil

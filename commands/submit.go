@@ -133,7 +133,9 @@ func runSubmit(c *call, wait bool) (err error) {
 	id := api.MintTask().String()
 	job.Spec.Task = &id
 	if !o.Drain {
-		job.Spec.Fetch = job.FetchPlan()
+		if job.Spec.Fetch = job.FetchPlan(); job.Spec.Fetch != nil {
+			job.Spec.Fetch.Waited = o.Wait
+		}
 	}
 	switch {
 	case !o.Wait && len(o.Fetch) > 0:

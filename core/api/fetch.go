@@ -9,4 +9,7 @@ type FetchPlan struct {
 	// Sent is when the task's files were sent, by the submitter's clock. A fetch keeps a backup of
 	// each file that has changed since.
 	Sent *time.Time `json:"sent"`
+	// Waited reports that the submitter fetches as the task ends, as hb run does. hb fetch then
+	// copies all files by default, not only Paths.
+	Waited bool `json:"waited"`
 }

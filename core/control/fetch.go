@@ -14,7 +14,7 @@ func fetchPlanOf(p *wire.FetchPlan) *api.FetchPlan {
 	if p == nil {
 		return nil
 	}
-	return &api.FetchPlan{Paths: list(p.Paths), Exclude: list(p.Exclude), Sent: wallTime(p.SentNanos)}
+	return &api.FetchPlan{Paths: list(p.Paths), Exclude: list(p.Exclude), Sent: wallTime(p.SentNanos), Waited: p.Waited}
 }
 
 func fetchPlanFrom(p *api.FetchPlan) (*wire.FetchPlan, *core.Fault) {
@@ -31,7 +31,7 @@ func fetchPlanFrom(p *api.FetchPlan) (*wire.FetchPlan, *core.Fault) {
 			return nil, faultOf(err)
 		}
 	}
-	out := &wire.FetchPlan{Paths: p.Paths, Exclude: p.Exclude}
+	out := &wire.FetchPlan{Paths: p.Paths, Exclude: p.Exclude, Waited: p.Waited}
 	if p.Sent != nil {
 		out.SentNanos = p.Sent.UnixNano()
 	}

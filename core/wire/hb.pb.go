@@ -8413,6 +8413,7 @@ type FetchPlan struct {
 	Paths         []string               `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"` // PATH[:TO]
 	Exclude       []string               `protobuf:"bytes,2,rep,name=exclude,proto3" json:"exclude,omitempty"`
 	SentNanos     int64                  `protobuf:"varint,3,opt,name=sent_nanos,json=sentNanos,proto3" json:"sent_nanos,omitempty"` // when the files were sent: Unix time of the submitter's machine
+	Waited        bool                   `protobuf:"varint,4,opt,name=waited,proto3" json:"waited,omitempty"`                        // the submitter fetches as the task ends, as hb run does
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8466,6 +8467,13 @@ func (x *FetchPlan) GetSentNanos() int64 {
 		return x.SentNanos
 	}
 	return 0
+}
+
+func (x *FetchPlan) GetWaited() bool {
+	if x != nil {
+		return x.Waited
+	}
+	return false
 }
 
 // Turns is how a task for all members goes over them (core/ledger, turns.go): each is drained,
@@ -13012,12 +13020,13 @@ const file_hb_proto_rawDesc = "" +
 	"\x06groups\x18\xed\x04 \x03(\tR\x06groups\x12 \n" +
 	"\vowners_only\x18\xee\x04 \x01(\bR\n" +
 	"ownersOnly\x12$\n" +
-	"\x05fetch\x18\xca\a \x01(\v2\r.hb.FetchPlanR\x05fetchJ\x04\b4\x105J\x04\b5\x106\"Z\n" +
+	"\x05fetch\x18\xca\a \x01(\v2\r.hb.FetchPlanR\x05fetchJ\x04\b4\x105J\x04\b5\x106\"r\n" +
 	"\tFetchPlan\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x18\n" +
 	"\aexclude\x18\x02 \x03(\tR\aexclude\x12\x1d\n" +
 	"\n" +
-	"sent_nanos\x18\x03 \x01(\x03R\tsentNanos\"_\n" +
+	"sent_nanos\x18\x03 \x01(\x03R\tsentNanos\x12\x16\n" +
+	"\x06waited\x18\x04 \x01(\bR\x06waited\"_\n" +
 	"\x05Turns\x12\x12\n" +
 	"\x04bare\x18\x01 \x01(\bR\x04bare\x12\x16\n" +
 	"\x06reboot\x18\x02 \x01(\bR\x06reboot\x12\x14\n" +
