@@ -368,6 +368,9 @@ type Tasks struct {
 	Tasks  []TaskRow `json:"tasks"`
 	// Next is the value of ?after= for the next page; null on the last.
 	Next *string `json:"next"`
+	// Incomplete reports that the node is still fetching older records from other members, so
+	// ended tasks may be missing.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // TaskRow is a task in a list; node and attempt are those of its last attempt.

@@ -85,7 +85,7 @@ func (s server) tasks(r *http.Request) (*longList, error) {
 		q.Limit = min(left, pageSize(r.Context()))
 	}
 	page, err := s.listTasks(r.Context(), q)
-	doc := &Tasks{Schema: page.Schema, Tasks: []TaskRow{}}
+	doc := &Tasks{Schema: page.Schema, Tasks: []TaskRow{}, Incomplete: page.Incomplete}
 	return &longList{doc, "tasks", func(yield func(any, error) bool) {
 		for {
 			for i := range page.Tasks {

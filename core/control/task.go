@@ -173,7 +173,7 @@ func explanationOf(v *wire.Explained) Explanation {
 }
 
 func tasksOf(v node.TasksView, who names, runs node.RunsView) Tasks {
-	out := Tasks{Schema: "hb.tasks/1", Tasks: []TaskRow{}, Next: known(cursorWord(v.Next), v.More)}
+	out := Tasks{Schema: "hb.tasks/1", Tasks: []TaskRow{}, Next: known(cursorWord(v.Next), v.More), Incomplete: v.Incomplete}
 	for _, t := range v.Tasks {
 		row := TaskRow{
 			ID:        ledger.Name(t),

@@ -24,13 +24,13 @@ type History interface {
 	Never(id core.TaskID) bool
 	// Find collects the tasks of a query.
 	Find(q ledger.Query) ([]*wire.Task, error)
-	// Elements returns at most so many elements of a task, behind the first skip. Ended does the
+	// Elements returns up to most elements of a task, after the first skip. Ended does the
 	// same in the order of their ends.
 	Elements(id core.TaskID, skip, most int) ([]*wire.Task, error)
 	Ended(id core.TaskID, skip, most int) ([]*wire.Task, error)
 	// Fetching reports whether records are still to come from other members.
 	Fetching() bool
-	// Export writes the records that moved behind the index after, up to upTo.
+	// Export writes the records that were archived at the log indexes in (after, upTo].
 	Export(w io.Writer, after, upTo uint64) error
 }
 
@@ -83,7 +83,7 @@ func (Recalled) event()       {}
 func (GetRetention) request() {}
 func (DeleteTask) request()   {}
 
-// Read looks the tasks up. It may be called anywhere.
+// Read looks the tasks up. It may be called from any goroutine.
 func (f Recall) Read(h History) Recalled {
 	ev := Recalled{Ticket: f.Ticket, Tasks: make([]*wire.Task, len(f.Tasks)), Fetching: h.Fetching()}
 	for i, id := range f.Tasks {
@@ -195,15 +195,18 @@ func (n *Node) later(client uint64, read func(History) (any, error)) {
 
 func (n *Node) listTasks(client uint64, q ledger.Query) {
 	records := n.ledger.View()
-	n.later(client, func(h History) (_ any, err error) {
-		var older []*wire.Task
-		if h != nil {
-			older, err = h.Find(q)
-		}
-		var v TasksView
-		v.Tasks, v.Next, v.More = q.Merge(records.Find(q), older)
-		return v, err
-	})
+	n.later(client, func(h History) (any, error) { return mergeTasks(q, records.Find(q), h) })
+}
+
+// mergeTasks returns a page of the ledger's matches and those of h, which may be nil.
+func mergeTasks(q ledger.Query, recent []*wire.Task, h History) (v TasksView, err error) {
+	var older []*wire.Task
+	if h != nil {
+		v.Incomplete = h.Fetching()
+		older, err = h.Find(q)
+	}
+	v.Tasks, v.Next, v.More = q.Merge(recent, older)
+	return v, err
 }
 
 func (n *Node) listElements(client uint64, q ListElements) {
@@ -278,7 +281,7 @@ func (n *Node) needsHistory(q SubmitTask, refusal *core.Fault) bool {
 		(refusal.Code == core.CodeUnheard && ledger.Waits(q.Spec) || refusal.Message == ledger.TooOld(q.Task).Message)
 }
 
-// submitVouched submits a task once more, with what the history knows.
+// submitVouched resubmits a task with what the history knows about it.
 func (n *Node) submitVouched(client uint64, q SubmitTask, refusal *core.Fault) {
 	if !n.ledger.HasArchived() {
 		n.reply(client, refusal, true)

@@ -53,7 +53,7 @@ type (
 	ListTasks struct{ ledger.Query }
 
 	// ListElements is answered by a TasksView of a task's elements, as this
-	// node has applied them: those behind the first After, and at most Limit unless that is 0.
+	// node has applied them: those after the first After, and at most Limit unless that is 0.
 	ListElements struct {
 		Task         core.TaskID
 		After, Limit int
@@ -450,6 +450,8 @@ type (
 		Tasks []*wire.Task
 		Next  ledger.Cursor
 		More  bool
+		// Incomplete reports that older records are still to come from other members.
+		Incomplete bool
 	}
 
 	// RunsView is the attempts that run, by their tokens, and since when, as Unix time

@@ -45,6 +45,9 @@ func TestTasksThatLeftTheLedgerAreStillKnownEverywhere(t *testing.T) {
 	w.Restart(2)
 	until(t, w, 5*time.Minute, func() bool { _, found := ask(2, node.GetTask{Task: first}).(*wire.Task); return found })
 
+	if v, _ := ask(2, node.ListTasks{}).(node.TasksView); len(v.Tasks) != 4 || v.Incomplete {
+		t.Errorf("after fetching, %d tasks are listed; incomplete: %v", len(v.Tasks), v.Incomplete)
+	}
 	for host := range 3 {
 		minted := func(n byte) core.TaskID { id := first; id[6] ^= 1 + n + byte(4*host); return id } // as old as the first
 		if task, _ := ask(host, node.WaitTask{Task: ledger.ElementID(array, 1100)}).(*wire.Task); task.GetStatus() != ledger.Succeeded {
