@@ -160,14 +160,35 @@ func Check(history []Operation) error {
 	}
 	slices.Sort(names)
 	for _, name := range names {
+		// Each unanswered write doubles the search. If the history is linearizable without those
+		// that nobody saw, it is with them: they take effect last.
+		if seen := withoutUnseenSets(objects[name]); len(seen) < len(objects[name]) && porcupine.CheckOperationsTimeout(model(), seen, patience) == porcupine.Ok {
+			continue
+		}
 		switch porcupine.CheckOperationsTimeout(model(), objects[name], patience) {
 		case porcupine.Illegal:
 			return fmt.Errorf("no order explains what was seen of %s:\n%s", name, describe(objects[name]))
 		case porcupine.Unknown:
-			return fmt.Errorf("%s: %d operations were not judged within %s", name, len(objects[name]), patience)
+			return fmt.Errorf("%s: %d operations were not judged within %s:\n%s", name, len(objects[name]), patience, describe(objects[name]))
 		}
 	}
 	return nil
+}
+
+// withoutUnseenSets drops the unanswered writes of values that no other operation has seen.
+func withoutUnseenSets(list []porcupine.Operation) []porcupine.Operation {
+	seen := map[string]bool{"": true} // an unset cannot be told from another
+	for _, p := range list {
+		if o := p.Input.(Operation); o.Do == Get {
+			seen[o.Value] = true
+		} else if o.If != nil {
+			seen[*o.If] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(list), func(p porcupine.Operation) bool {
+		o := p.Input.(Operation)
+		return o.Do == Set && o.Return == Forever && !seen[o.Value]
+	})
 }
 
 func model() porcupine.Model {

@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -81,5 +82,20 @@ func TestObjectsAreJudgedEachByItself(t *testing.T) {
 	b.Object = "y"
 	if err := Check([]Operation{a, b}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestManyUnansweredWritesAreJudged(t *testing.T) {
+	var history []Operation
+	for i := range 40 {
+		history = append(history, at(1+i, 0, Operation{Do: Set, Value: fmt.Sprint("lost", i)}))
+	}
+	history = append(history, at(50, 51, Operation{Do: Get}), at(52, 53, Operation{Do: Get, Value: "lost7"}))
+	if err := Check(history); err != nil {
+		t.Error(err)
+	}
+	stale := []Operation{history[0], at(2, 3, Operation{Do: Set, Value: "a"}), at(4, 5, Operation{Do: Get})}
+	if Check(stale) == nil {
+		t.Error("a stale read passes beside an unanswered write")
 	}
 }
