@@ -258,8 +258,7 @@ func tasksOf(data string) (n int) {
 // and what to do about it; both are empty if it did not. again reports whether systemd
 // goes on trying.
 func UnitFault() (why, hint string, again bool) {
-	out, err := exec.Command("systemctl", "show", "--property=ActiveState,Result,StatusText", "hb.service").Output()
-	said := string(out)
+	said, err := unitState()
 	if err != nil || !strings.Contains(said, "Result=exit-code\n") {
 		return "", "", false
 	}
@@ -268,6 +267,21 @@ func UnitFault() (why, hint string, again bool) {
 	said, _, _ = strings.Cut(said, "\n")
 	why, hint, _ = strings.Cut(said, "; ") // so hb node puts it
 	return why, hint, again
+}
+
+// restartWait is how long unitState waits for the outcome of a restart.
+const restartWait = 3 * time.Second
+
+// unitState returns properties of hb.service. A restart clears the result and the status of the
+// previous start, so unitState waits for one that is in progress.
+func unitState() (string, error) {
+	for deadline := time.Now().Add(restartWait); ; time.Sleep(20 * time.Millisecond) {
+		out, err := exec.Command("systemctl", "show", "--property=ActiveState,NRestarts,Result,StatusText", "hb.service").Output()
+		has := func(line string) bool { return strings.Contains(string(out), line+"\n") }
+		if err != nil || !has("ActiveState=activating") || has("NRestarts=0") || has("Result=exit-code") || time.Now().After(deadline) {
+			return string(out), err
+		}
+	}
 }
 
 // lookAtProcess looks at the node's process, where this user may.
