@@ -21,7 +21,7 @@ func (s timeSpan) holds(e *api.Event) bool {
 	return !e.Time.Before(s.since) && (s.until.IsZero() || !begins.After(s.until))
 }
 
-// pastEvents returns the events that the node has of a span, sorted by time, and moves q behind
+// pastEvents returns the events that the node has of a span, sorted by time, and advances q past
 // them. The node sends them in the order in which it has learnt of them, which differs after it
 // was cut off or restarted.
 func pastEvents(ctx context.Context, cl *client.Client, q *client.EventQuery, span timeSpan, brief bool) (past []api.Event, err error) {

@@ -164,7 +164,7 @@ func formatNumbers(numbers []uint32) string {
 	return strings.Join(words, ",")
 }
 
-// maxNumbers is more elements than any task has.
+// maxNumbers exceeds the number of elements of any task.
 const maxNumbers = 1 << 17
 
 // parseNumbers reads the value of --only.

@@ -197,7 +197,7 @@ func localZone() string {
 	return strings.TrimSpace(string(name))
 }
 
-// placeTasks writes the definitions of tasks to a file, or without one behind the schedules.
+// placeTasks writes the definitions of tasks to a file, or after the schedules if none is given.
 func (conv *conversion) placeTasks(file string) error {
 	text := strings.TrimPrefix(conv.tasks.String(), "\n")
 	switch {

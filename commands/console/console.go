@@ -63,7 +63,7 @@ func (c *Console) Color() bool {
 // ManyRows is the number of rows above which a terminal shows only those that need attention.
 const ManyRows = 50
 
-// Crowded reports whether a table with so many rows is too long for the terminal.
+// Crowded reports whether a table with the given number of rows is too long for the terminal.
 func (c *Console) Crowded(rows int) bool {
 	return rows > ManyRows && c.Form == "table" && c.Width() > 0
 }

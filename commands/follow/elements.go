@@ -16,10 +16,10 @@ import (
 	"hb/core/client"
 )
 
-// maxDocumentOutput is how many bytes of each stream of an element a JSON document has.
+// maxDocumentOutput limits the bytes of each of an element's streams in a JSON document.
 const maxDocumentOutput = 1 << 20
 
-// elementPrinter prints the output of elements line by line, each behind its label.
+// elementPrinter prints the output of elements line by line, each prefixed with its label.
 type elementPrinter struct {
 	c       *console.Console
 	fold    bool

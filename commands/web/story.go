@@ -58,7 +58,7 @@ func (p *source) story(ctx context.Context, _ *http.Request) (any, error) {
 	return out, nil
 }
 
-// alarming reports whether an event tells of a failure.
+// alarming reports whether an event describes a failure.
 func alarming(e *api.Event) bool {
 	if e.Kind == "agreed-down" { // several may have been folded into one
 		planned := []string{"shutdown", "restart", "left", "forgotten"}

@@ -67,7 +67,7 @@ func (c *chunker) cut() {
 	c.length = 0
 }
 
-// entry takes the next header of a tar archive, and its contents. Behind anything else it takes
+// entry takes the next header of a tar archive, and its contents. After anything else it takes
 // all the rest.
 func (c *chunker) entry() error {
 	header, err := c.in.Peek(tarBlock)

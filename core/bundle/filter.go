@@ -67,7 +67,7 @@ func excludes(pattern string, names []string) bool {
 }
 
 // match reports for each n whether pattern matches the first n names, and whether it could match
-// with more names behind them.
+// if more names followed.
 func match(pattern, names []string) (matches []bool, longer bool) {
 	matches = make([]bool, len(names)+1)
 	matches[0] = true

@@ -44,7 +44,7 @@ type Results struct {
 	Skip bool
 }
 
-// relative returns the target of the link at name, as a relative path if it lies in r.Dir.
+// relative returns the target of the link at name. A target within r.Dir is made relative.
 func (r *Results) relative(name, target string) string {
 	if r == nil || r.Dir == "" || !strings.HasPrefix(target+"/", r.Dir+"/") {
 		return target

@@ -34,7 +34,7 @@ func (c *Client) Leader(ctx context.Context, stale bool) (*api.Leader, error) {
 	return get[api.Leader](ctx, c, "/v1/leader")
 }
 
-// Transfer hands leadership to a member by name or ID, or to whoever is best.
+// Transfer hands leadership to a member by name or ID, or to the best candidate.
 func (c *Client) Transfer(ctx context.Context, to string) (*api.Leader, error) {
 	return post[api.Leader](ctx, c, "/v1/leader/transfer", api.TransferBody{To: to})
 }
@@ -138,7 +138,7 @@ func (c *Client) SetVoters(ctx context.Context, target int) (*api.Voters, error)
 	return post[api.Voters](ctx, c, "/v1/voters", api.VotersBody{Target: target})
 }
 
-// SetVote says of a member, by name or ID, whether it shall vote: the wish is
+// SetVote sets whether a member, given by name or ID, should vote. The preference is
 // auto, promoted or demoted. Force demotes even where nobody can take its place.
 func (c *Client) SetVote(ctx context.Context, who, wish string, force bool) (*api.Voters, error) {
 	return post[api.Voters](ctx, c, "/v1/voters/vote", api.VoteBody{Node: who, Wish: wish, Force: force})

@@ -6,7 +6,7 @@ import (
 	"hb/core/api"
 )
 
-// DeleteTask has a task that has ended expire now, and returns the record that it had.
+// DeleteTask expires an ended task at once, and returns its last record.
 func (c *Client) DeleteTask(ctx context.Context, id string) (*api.Task, error) {
 	return post[api.Task](ctx, c, taskPath(id, "/delete"), nil)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// downloadsAtOnce is of how many elements files are fetched at a time.
+	// downloadsAtOnce is the number of elements that are downloaded concurrently.
 	downloadsAtOnce = 8
 	// downloadPause is how often a member that is down is asked again.
 	downloadPause = 500 * time.Millisecond

@@ -71,7 +71,7 @@ const (
 )
 
 // Submit uploads what the job brings along, and stores its task in the replicated log. The
-// task continues whatever becomes of the caller.
+// task continues even if the caller exits.
 func (c *Client) Submit(ctx context.Context, job Job) (*TaskHandle, error) {
 	if err := c.Upload(ctx, &job); err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 	"hb/core/api"
 )
 
-// TaskQuery says which tasks a list is to have; the zero value is all of them.
+// TaskQuery selects tasks. The zero value selects all of them.
 type TaskQuery struct {
 	Status []string
 	Name   string
@@ -73,8 +73,8 @@ func (c *Client) Explain(ctx context.Context, s api.Spec) (*api.Explanation, err
 	return post[api.Explanation](ctx, c, "/v1/explain", s)
 }
 
-// Retry submits a task that has ended once more, or only what has failed of it, under an ID
-// minted here.
+// Retry resubmits an ended task, or only its failed elements. The client chooses
+// the new ID.
 func (c *Client) Retry(ctx context.Context, id string, failed bool) (*api.Submitted, error) {
 	return c.RetryElements(ctx, id, failed, nil)
 }
@@ -97,22 +97,22 @@ func (c *Client) TaskPage(ctx context.Context, q TaskQuery) (*api.Tasks, error) 
 	return get[api.Tasks](ctx, c, "/v1/tasks?"+q.words().Encode())
 }
 
-// Task gives one task.
+// Task returns one task.
 func (c *Client) Task(ctx context.Context, id string) (*api.Task, error) {
 	return get[api.Task](ctx, c, taskPath(id, ""))
 }
 
-// WaitTask gives a task when it has ended.
+// WaitTask waits for a task to end, and returns it.
 func (c *Client) WaitTask(ctx context.Context, id string) (*api.Task, error) {
 	return persist(ctx, c, func() (*api.Task, error) { return get[api.Task](ctx, c, taskPath(id, "/wait")) })
 }
 
-// WaitTaken gives one that the cluster has taken, and so knows for sure, when it has ended.
+// WaitTaken is like WaitTask for a task that the cluster is known to have accepted.
 func (c *Client) WaitTaken(ctx context.Context, id string) (*api.Task, error) {
 	return outlast(ctx, c, func() (*api.Task, error) { return get[api.Task](ctx, c, taskPath(id, "/wait")) })
 }
 
-// TakenTask gives one as it is now.
+// TakenTask is like Task for a task that the cluster is known to have accepted.
 func (c *Client) TakenTask(ctx context.Context, id string) (*api.Task, error) {
 	return outlast(ctx, c, func() (*api.Task, error) { return c.Task(ctx, id) })
 }
@@ -148,7 +148,7 @@ func (c *Client) Defined(ctx context.Context) (*api.Definitions, error) {
 	return get[api.Definitions](ctx, c, "/v1/tasks/defined")
 }
 
-// Ended gives the elements of a task that have ended, behind so many of them. It waits for
+// Ended returns the ended elements of a task, skipping those already seen. It waits for
 // the next one, or for the end of the task.
 func (c *Client) Ended(ctx context.Context, id string, after int) (*api.Ended, error) {
 	path := taskPath(id, "/ended?after="+strconv.Itoa(after))

@@ -61,7 +61,7 @@ func (c *Client) WithLockOptions(ctx context.Context, name string, o LockOptions
 
 // WhileLeader calls f each time that this machine's node becomes the leader, so that f runs
 // on at most one machine. The context of f is cancelled as in WithLock, and when another node
-// is to lead. WhileLeader then drops the error of f, and waits for the next turn; it also
+// becomes the leader. WhileLeader then drops the error of f, and waits for the next turn; it also
 // waits for a node that is down. It returns when ctx ends, or when f returns by itself.
 func (c *Client) WhileLeader(ctx context.Context, f LockFunc) error {
 	return c.hold(ctx, api.NewLock{Wait: true, Patient: true}, hold.Options{Wait: true, Service: true}, f)

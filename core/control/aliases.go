@@ -111,9 +111,6 @@ func NewClient(sockets ...string) *Client { return &Client{client.New(sockets...
 // Submit calls SubmitSpec.
 func (c *Client) Submit(ctx context.Context, s Spec) (*Submitted, error) { return c.SubmitSpec(ctx, s) }
 
-// IsOlder calls [client.IsOlder].
-func IsOlder(err error) bool { return client.IsOlder(err) }
-
 // MintSession calls [api.MintSession].
 func MintSession() string { return api.MintSession() }
 

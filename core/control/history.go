@@ -23,7 +23,7 @@ type Keeper interface {
 	Kept(ctx context.Context) *api.Kept
 }
 
-// deleteTask has a task expire now, and answers with the record that it had.
+// deleteTask expires a task at once, and responds with its last record.
 func (s server) deleteTask(r *http.Request) (any, error) {
 	id, err := pathTask(r)
 	if err != nil {
@@ -43,7 +43,7 @@ func (s server) deleteTask(r *http.Request) (any, error) {
 	return taskOf(forCaller(ctx, t), s.namesIn(ctx, t), nil), nil
 }
 
-// elements returns those of a task. It reads a page of records at a time: all would take a
+// elements returns the elements of a task. It reads a page of records at a time: all would take a
 // hundred times the memory of the answer.
 func (s server) elements(ctx context.Context, t *wire.Task) ([]Element, error) {
 	all := make([]Element, 0, t.Elements)

@@ -8,7 +8,7 @@ import (
 	"hb/core/wire"
 )
 
-// snapshot answers with a snapshot as a file (core/wire, snapshot.go), and the history behind it.
+// snapshot answers with a snapshot as a file (core/wire, snapshot.go), followed by the history.
 func (s server) snapshot(w http.ResponseWriter, r *http.Request) {
 	stale, err := yesNo(r, "stale")
 	if err != nil {

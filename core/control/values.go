@@ -13,7 +13,7 @@ import (
 	"hb/core/wire"
 )
 
-// valueCommand is what is to be put in the log.
+// valueCommand returns the log command for a request.
 func valueCommand(v *NewValue, r *http.Request) (*wire.SetValue, error) {
 	if err := decode(r, v); err != nil {
 		return nil, err

@@ -33,7 +33,7 @@ func (d *daemon) openHistory(id *wire.Identity) {
 	d.claimHistory(id)
 }
 
-// claimHistory tells the history whose it is, if that is known.
+// claimHistory sets the owner of the history, if that is known.
 func (d *daemon) claimHistory(id *wire.Identity) {
 	if id == nil {
 		return

@@ -10,7 +10,7 @@ import (
 	"hb/core/node"
 )
 
-// Kept is control.Keeper's. It does not wait for the disk.
+// Kept implements control.Keeper. It does not wait for the disk.
 func (d *daemon) Kept(ctx context.Context) *api.Kept {
 	reply := <-d.Ask(ctx, node.GetRetention{Brief: true})
 	view, ok := reply.Body.(node.RetentionView)

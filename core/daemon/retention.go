@@ -117,8 +117,8 @@ func (s *sweeper) soon() {
 	}
 }
 
-// makeRoom has output give way at once until so many bytes and inodes are freed. If not that much
-// may give way, none does.
+// makeRoom evicts output until the given bytes and inodes are freed. If less than that
+// can be evicted, it evicts nothing.
 func (s *sweeper) makeRoom(bytes, inodes int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,7 +136,7 @@ func (s *sweeper) makeRoom(bytes, inodes int64) error {
 	return err
 }
 
-// room returns how many bytes and inodes results may take, if they take so many now.
+// room returns how many bytes and inodes results may use, given their current use.
 func (s *sweeper) room(bytes, inodes int64) (int64, int64, error) {
 	var st unix.Statfs_t
 	if err := s.statfs(s.dataDir, &st); err != nil {
@@ -189,7 +189,7 @@ func (s *sweeper) sweep() error {
 	return cmp.Or(err, failed)
 }
 
-// sweepOutput is the part of sweep that lists the outputs. Records take so many bytes of their room.
+// sweepOutput is the part of sweep that lists the outputs. records is the size of the history.
 func (s *sweeper) sweepOutput(records, freeBytes, freeInodes int64) error {
 	fences, known := s.live.fences()
 	if !known {
@@ -240,7 +240,7 @@ func (s *sweeper) carryOut(v history.Verdict) (err error) {
 	return cmp.Or(err, s.records.NoteDropped(time.Now().UnixNano(), v.Early))
 }
 
-// tellDropped warns of what has given way, counted by job.
+// tellDropped logs a warning about evictions, which are counted by job.
 func (s *sweeper) tellDropped(what string, byJob map[string]int64) {
 	if len(byJob) == 0 {
 		return

@@ -53,7 +53,7 @@ func (f *files) withRoom(ctx context.Context, g *wire.Grant, prepare func(contex
 	}
 }
 
-// giveWay has old results make the room that an attempt's files lack.
+// giveWay evicts old results to free the space that an attempt's files need.
 func (f *files) giveWay(lack error, spec *wire.Spec) {
 	bytes, inodes := int64(spec.GetFiles().GetSize()+spec.GetInput().GetSize()), int64(0)
 	if s, is := errors.AsType[*space.Shortage](lack); is {
@@ -101,7 +101,7 @@ func (s *stalls) overdue(now time.Time, g *wire.Grant) bool {
 	return job != nil && now.Sub(job.last) < maxStall && now.Sub(job.since) >= maxStall
 }
 
-// refuse records that an attempt has found no room, and reports whether it is to fail. Each task
+// refuse records that an attempt lacked disk space, and reports whether it must fail. Each task
 // is given back once first, so that a member with room gets its chance.
 func (s *stalls) refuse(now time.Time, g *wire.Grant) (fail bool) {
 	s.mu.Lock()

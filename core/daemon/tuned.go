@@ -22,7 +22,7 @@ func tuned() bool { return os.Getenv("HB_TUNED") != "off" }
 // starts. The heap of a node is so small, some MiB, that under load the collector would begin
 // anew a few times a second. An idle node keeps the pace that the Go runtime gives it, and has
 // given back what it needed while it was not idle, which the runtime would keep for minutes.
-// A large heap gets a smaller share for garbage; see headroom. Whoever has set GOGC has decided.
+// A large heap gets a smaller share for garbage; see headroom. An explicit GOGC disables this.
 type collector struct {
 	set    func(percent int)
 	free   func()        // collects, and gives back what is left over

@@ -40,7 +40,7 @@ type Journal struct {
 	bytes   int
 	mark    mark
 	changes []Entry // not yet saved
-	// earlier has the cursors of events from before this start that the log may tell again.
+	// earlier has the cursors of events from before this start that a log replay may repeat.
 	earlier map[Record][]uint64
 	damaged string // why stored events are missing; empty: none is
 }
@@ -77,7 +77,7 @@ func (j *Journal) Resume(epoch core.Epoch, index uint64, wall, now int64) (gap R
 }
 
 // Reached records that the journal has every event up to a log entry. The node calls it before
-// it makes a snapshot, after which the log cannot tell these events again.
+// it makes a snapshot, after which these events cannot be replayed.
 func (j *Journal) Reached(index uint64, wall int64) {
 	j.mark.Index, j.mark.Wall = index, wall
 	j.save()
@@ -122,7 +122,7 @@ func (j *Journal) Repeats(rec Record) bool {
 	return false
 }
 
-// dropEarlierCopy removes the stored copy of an event that the log tells again.
+// dropEarlierCopy removes the stored copy of an event that a log replay repeats.
 func (j *Journal) dropEarlierCopy(rec Record) {
 	key := rec.identity()
 	cursors := j.earlier[key]

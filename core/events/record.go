@@ -28,7 +28,7 @@ func Frequent(kind string) bool {
 	return strings.HasPrefix(kind, "task-") || strings.HasPrefix(kind, "value-") || kind == "schedule-fired" || kind == "schedule-skipped"
 }
 
-// InstanceBits is where the number of the start stands in a cursor.
+// InstanceBits is the bit offset of the instance number in a cursor.
 const InstanceBits = 40
 
 // size returns about how many bytes a record takes, in memory and on disk.

@@ -33,8 +33,8 @@ type mark struct {
 	Lost  loss       `json:"lost"`
 }
 
-// Open reads the events of earlier starts from a store, which may be nil. Name is the node's, and
-// start the number of this start. What cannot be read becomes a gap.
+// Open loads the events of earlier runs from store, which may be nil. name is the node's name, and
+// start its instance number. Unreadable events are reported as a gap.
 func Open(store Store, name string, start core.Instance) *Journal {
 	first := uint64(start)<<InstanceBits + 1
 	j := &Journal{store: store, name: name, first: first, next: first, earlier: map[Record][]uint64{}}

@@ -53,7 +53,7 @@ type place struct {
 	name          string
 }
 
-// author is the file of a task that has arrived at a place.
+// author identifies the result that was written to a place.
 type author struct{ task, path string }
 
 // Incomplete says that some files of a target have not arrived, while the others have.
@@ -118,7 +118,7 @@ func (s *Session) notify(format string, args ...any) {
 	}
 }
 
-// lock locks a place until unlock is called, and returns who has written there, if anybody.
+// lock locks a place until unlock is called, and returns the result written there, if any.
 func (s *Session) lock(p place) (earlier author, unlock func()) {
 	s.mu.Lock()
 	if s.written == nil {

@@ -175,7 +175,7 @@ func (db *DB) page(bucket Bucket, from []byte, back bool, most int) (found []ent
 			found, recent = append(found, recent[0]), recent[1:]
 		}
 	}
-	// Behind the end of a list that was cut, the other one is not the whole truth.
+	// Past the end of a truncated list, the other list alone would miss entries.
 	if len(recent) == 0 && !full {
 		found = append(found, stored...)
 	} else if len(stored) == 0 && !cut {
@@ -218,7 +218,7 @@ func (db *DB) Pending() int {
 	return db.pending
 }
 
-// Flush makes durable what was written before. After an error all of that is still readable, and
+// Flush makes earlier writes durable. After an error all of that is still readable, and
 // the next flush tries again.
 func (db *DB) Flush() error {
 	if db.file == nil {

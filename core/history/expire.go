@@ -46,7 +46,7 @@ func (h *Tasks) findOldest() error {
 	})
 }
 
-// delete removes the record of a task, and has its outputs expire.
+// delete removes the record of a task, and expires its outputs.
 func (h *Tasks) delete(id core.TaskID) error {
 	r, err := h.headOf(id)
 	if r.value == nil {

@@ -31,7 +31,7 @@ const (
 
 	// growBy is the step by which the file grows; bbolt's own 16 MiB would waste a small disk.
 	growBy = 1 << 20
-	// unmapAfter is after how many pages read the mapped ones leave the resident set.
+	// unmapAfter is the number of page reads after which the mapped pages are released.
 	unmapAfter = 64
 )
 
@@ -69,7 +69,7 @@ func guarded(do func() error) (err error) {
 	return do()
 }
 
-// openBolt opens a database, which must exist unless it is to be created.
+// openBolt opens a database, which must exist unless creation is requested.
 func openBolt(path string, readOnly bool) (db *bolt.DB, err error) {
 	var opened *os.File
 	open := func(name string, flag int, mode os.FileMode) (f *os.File, err error) {
@@ -127,7 +127,7 @@ func (f *file) create(fill func(*bolt.DB) error) error {
 	return cmp.Or(dir.Sync(), dir.Close())
 }
 
-// open opens the file if it exists or is to be created. The caller holds mu.
+// open opens the file if it exists or creation is requested. The caller holds mu.
 func (f *file) open(create bool) (err error) {
 	if f.closed {
 		return errClosed
@@ -150,7 +150,7 @@ func (f *file) open(create bool) (err error) {
 	return err
 }
 
-// use runs a transaction, and once more after a repair if it meets damage. Without a file it does
+// use runs a transaction. On damage it repairs the file and retries. Without a file it does
 // nothing, unless it writes.
 func (f *file) use(write bool, do func(*bolt.Tx) error) error {
 	var damaged *bolt.DB

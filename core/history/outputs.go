@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// KeptRuns is how many of a schedule's last runs never give way before they expire.
+	// KeptRuns is the number of a schedule's latest runs that are never evicted early.
 	KeptRuns = 3
 	// grace is how long an output does not give way unless the disk is about to be full: its
 	// reader may not have got to it yet.
@@ -73,7 +73,7 @@ func decodeOwner(b []byte) owner {
 	return owner{core.TaskID(b), int64(binary.BigEndian.Uint64(b[16:])), b[24] == 1, string(b[25:])}
 }
 
-// indexOutputs notes whose the outputs of a task's attempts on this member are.
+// indexOutputs records the owner of each output that a task has left on this member.
 func (h *Tasks) indexOutputs(t *wire.Task, by owner) error {
 	var value []byte
 	var b Batch

@@ -48,7 +48,7 @@ func (h *Tasks) Task(id core.TaskID) (*wire.Task, error) {
 	return nil, err
 }
 
-// whole returns the record of a task that is no element, or nil.
+// whole returns the record of a top-level task, or nil.
 func (h *Tasks) whole(id core.TaskID) (*wire.Task, error) {
 	if err := h.Settle(); err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func mayMatch(q *ledger.Query, r head) bool {
 	return q.Covers(r.submitted()) && has(q.Name) && has(q.Schedule) && has(q.By) && (len(q.Status) == 0 || slices.ContainsFunc(q.Status, has))
 }
 
-// Elements returns at most so many elements of a task, behind the first skip.
+// Elements returns up to most elements of a task, after skipping the first skip.
 func (h *Tasks) Elements(id core.TaskID, skip, most int) (list []*wire.Task, err error) {
 	t, err := h.whole(id)
 	if t == nil {
@@ -146,7 +146,7 @@ func (h *Tasks) Elements(id core.TaskID, skip, most int) (list []*wire.Task, err
 	return list, nil
 }
 
-// Ended is Elements in the order of their ends.
+// Ended is like Elements, but orders them by when they ended.
 func (h *Tasks) Ended(id core.TaskID, skip, most int) (list []*wire.Task, err error) {
 	t, err := h.whole(id)
 	if t == nil {

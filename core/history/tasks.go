@@ -88,7 +88,7 @@ func (h *Tasks) Status() Status { return *cmp.Or(h.status.Load(), &Status{}) }
 // NewTasks returns the records of tasks in a DB.
 func NewTasks(db *DB) *Tasks { return &Tasks{db: db, added: make(chan struct{}, 1)} }
 
-// SetSelf says whose history this is. Call it before Add.
+// SetSelf sets the member that owns the history. Call it before Add.
 func (h *Tasks) SetSelf(id core.NodeID) { h.self.Store(uint64(id)) }
 
 // Add takes records from the ledger. It never waits, and every later call finds them.
@@ -102,13 +102,13 @@ func (h *Tasks) Add(m ledger.Moved) {
 	}
 }
 
-// Added receives after an Add. Whoever listens calls Settle, so that the records leave memory.
+// Added returns a channel that is signaled after Add. The receiver must call Settle.
 func (h *Tasks) Added() <-chan struct{} { return h.added }
 
-// Settle writes to the DB what was added.
+// Settle writes the added records to the DB.
 func (h *Tasks) Settle() error { return h.change(func() error { return nil }) }
 
-// Sync makes durable what was added.
+// Sync makes the added records durable.
 func (h *Tasks) Sync() error {
 	if err := h.Settle(); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 	"hb/core/wire"
 )
 
-// A member that gets a snapshot in the place of log entries misses the records that those entries
+// A member that gets a snapshot instead of log entries misses the records that those entries
 // moved. It imports them from another member's export, and so does a restored cluster from its
 // snapshot file. An export is frames:
 //
@@ -30,7 +30,7 @@ const (
 	maxValue = 64 << 20
 )
 
-// A span is the log indexes behind its first number, up to its second.
+// A span is a range of log indexes that excludes its first number and includes its second.
 type span [2]uint64
 
 // spans are sorted, and do not touch. They are replaced, never changed.
@@ -68,7 +68,7 @@ func (ss spans) gap(upTo uint64) span {
 	return gap
 }
 
-// Missing returns the first indexes, behind after and up to upTo, whose records are not here.
+// Missing returns the first range of indexes in (after, upTo] whose records are not stored.
 func (h *Tasks) Missing() (after, upTo uint64, err error) {
 	var gap span
 	err = h.change(func() error {
@@ -93,7 +93,7 @@ func (h *Tasks) GiveUp(after, upTo uint64) error {
 	})
 }
 
-// Export writes the records that moved behind the index after, up to upTo.
+// Export writes the records that were archived at the log indexes in (after, upTo].
 func (h *Tasks) Export(w io.Writer, after, upTo uint64) error {
 	summary, err := h.Summary()
 	if err != nil {

@@ -44,7 +44,7 @@ func keyLife(spec *wire.Spec, status string) int64 {
 // keyUntil returns the Unix time, in nanoseconds, after which the key of an ended task is free.
 func keyUntil(p *past) int64 { return plus(p.ended, keyLife(p.spec, p.status)) }
 
-// workOf returns a hash that is equal for the specs that sameButTime takes for the same.
+// workOf returns a hash that is equal for specs that sameButTime considers equal.
 func workOf(spec *wire.Spec) []byte {
 	spec = proto.CloneOf(signedLike(withoutFetchPlan(spec), nil))
 	spec.AtNanos = min(spec.AtNanos, 1)

@@ -140,7 +140,7 @@ func (s *State) InVain(spec *wire.Spec, met ...[]byte) *wire.Verdict {
 	return nil
 }
 
-// NotAfter returns the refusal of a task that is to follow the success of one that had none.
+// NotAfter returns the refusal of a task whose dependency has not succeeded.
 func NotAfter(t *wire.Task) *wire.Verdict {
 	v := refuse(core.CodeNo, "it cannot start after task %s, which %s", Name(t), endWords(t))
 	v.Hint = "--after-ended also follows a task that did not succeed"

@@ -61,7 +61,7 @@ func (q *Query) Matches(t *wire.Task) bool {
 		(len(q.Nodes) == 0 || n > 0 && slices.Contains(q.Nodes, core.NodeID(t.Attempts[n-1].Node)))
 }
 
-// enough reports whether so many matches fill a page, and tell whether another follows.
+// enough reports whether the matches fill a page and show whether another follows.
 func (q *Query) enough(matches int) bool { return q.Limit > 0 && matches > q.Limit }
 
 // Collect returns the first matches that a page needs. They must come in the order of their
@@ -96,7 +96,7 @@ func (s *State) Page(q Query) (page []*wire.Task, next Cursor, more bool) {
 }
 
 // A View is the ledger's records as of one moment, in the order of their submits. It may be read
-// while the ledger goes on.
+// while the ledger changes.
 type View []kept
 
 // View returns the records as they are now. It copies only pointers.

@@ -75,14 +75,14 @@ type archive struct {
 	millis int64  // none was minted later
 	keys   heldKeys
 
-	// These are no replicated state.
+	// These fields are not replicated.
 	moved   []Record      // since TakeMoved
 	deleted []core.TaskID // likewise
 	after   uint64        // index, before those
 	told    bool          // TakeMoved has returned something
 }
 
-// Moved is the records that left the ledger at the indexes behind After, up to Index. A history
+// Moved holds the records that left the ledger at the indexes in (After, Index]. A history
 // that has not seen all indexes up to Index must get the rest from another member.
 type Moved struct {
 	After, Index uint64
@@ -154,7 +154,7 @@ func (s *State) overBy(factor int) bool {
 }
 
 // moveOldest keeps the ended tasks within their bounds. What the present entry has ended stays,
-// for its outcomes speak of it.
+// because its outcomes refer to it.
 func (s *State) moveOldest() {
 	s.tasks.shrinkFresh()
 	if s.overBy(2) { // one large task must not push out all others
@@ -235,7 +235,7 @@ func (s *State) EndedRecords() (records int, since int64) {
 	return x.ended.len() + x.endedElements, since
 }
 
-// Minted returns the Unix time, in milliseconds, at which the ID of a task was minted, but no later
+// Minted returns the Unix time, in milliseconds, at which the ID of a task was created, but no later
 // than the task's end: a client's clock that runs ahead must not make the IDs of others look old.
 func Minted(id core.TaskID, endedNanos int64) int64 { return min(mintedMillis(id), endedNanos/1e6) }
 

@@ -28,7 +28,7 @@ func (s shared) of(spec *wire.Spec) *wire.Spec {
 	return spec
 }
 
-// sameWork reports whether two specs want the same, whoever has submitted them and wherever
+// sameWork reports whether two specs describe the same work, regardless of their submitter and of where
 // their results go.
 func sameWork(a, b *wire.Spec) bool {
 	return proto.Equal(withoutFetchPlan(a), withoutFetchPlan(signedLike(b, a)))

@@ -149,7 +149,7 @@ func (s *State) EndedElements(parent core.TaskID, after, most int) (list []*wire
 }
 
 // ElementsLater returns a function for the records of a task's elements as they are now: those
-// behind the first skip, and at most so many. It may be called while the ledger goes on.
+// after the first skip, up to the limit. It is safe to call while the ledger changes.
 func (s *State) ElementsLater(parent core.TaskID, skip, most int) func() []*wire.Task {
 	e, ok := s.tasks.byID[parent]
 	if !ok || e.task.GetHeld() {

@@ -208,7 +208,7 @@ func (l *Log) trim() {
 	}
 }
 
-// Shed says that the state has lost so many records at once. Each brings the next snapshot nearer
+// Shed reports that the state has dropped a number of records at once. Each brings the next snapshot nearer
 // like an entry, so that a restart does not load them all again.
 func (l *Log) Shed(records int) {
 	l.disk.grown += records * (l.opt.Limits.SnapshotBytes / l.opt.Limits.SnapshotEntries)

@@ -21,7 +21,7 @@ type segment struct {
 	beside bool
 }
 
-// segmentsDir is behind the name of a spool in that of the directory with its segments.
+// segmentsDir is appended to a spool's name to form the name of its segment directory.
 const segmentsDir = ".more"
 
 func (s segment) path(spool string) string {

@@ -50,7 +50,7 @@ func (calls cleanThread) do(f func()) {
 }
 
 // setuidNote returns a hint for an attempt that has failed, if it seems to have called a program
-// that takes its rights from its file and did not get them. Else it returns "".
+// that takes its rights from its file and did not get them. Otherwise it returns "".
 func (a *attempt) setuidNote(stderr []byte) string {
 	if u := a.exec.User; u == nil && os.Geteuid() == 0 || u != nil && u.Uid == 0 {
 		return ""

@@ -216,7 +216,7 @@ func (l *lockers) startsWork(k *holder) {
 	l.primary = k
 }
 
-// behind reports whether the readiness check of a host always fails, as that of every third does.
+// behind reports whether the readiness check of a host always fails, as on one host in three.
 func (l *lockers) behind(host int) bool { return (l.w.options.Seed+uint64(host))%3 == 0 }
 
 // setAddress checks that no other machine has the address that a host's kernel is given.

@@ -60,7 +60,7 @@ type Shortage struct {
 	Need Amount
 }
 
-// Error says what is lacking.
+// Error describes the shortage.
 func (s *Shortage) Error() string {
 	reserve := s.Reserve()
 	if s.Free.Bytes-s.Need.Bytes >= reserve.Bytes {

@@ -156,7 +156,7 @@ func childrenOf(pid int) (pids []int) {
 	return pids
 }
 
-// each runs hb run --each with so many lines.
+// each runs hb run --each with the given number of lines.
 func (i *instance) each(ctx context.Context, lines int, args ...string) error {
 	c := exec.CommandContext(ctx, i.hb, append([]string{"run", "--each", "-"}, args...)...)
 	c.Env, c.Stdin = append(os.Environ(), "HB_SOCKET="+i.socket()), strings.NewReader(strings.Repeat("x\n", lines))
