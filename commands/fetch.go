@@ -46,9 +46,9 @@ follows the symbolic links in a destination that you name, but none below it.
 
 hb keeps your file, and says so, if the task has not changed the copy of it that
 was sent, or if it is newer than what a task has left that has not succeeded.
-In other doubtful cases, as when you have changed it since the submit, hb
-replaces it, keeps the old one as NAME.~1~, and says so. One result never
-replaces another of the same fetch.
+In other doubtful cases, as when you have changed it since the submit or may
+have moved its directory there, hb replaces it, keeps the old one as NAME.~1~,
+and says so. One result never replaces another of the same fetch.
 
 Only the user who submitted the task (from any machine), the user that it runs
 as, and administrators may fetch its files; others get exit code 77.

@@ -27,6 +27,8 @@ type arrival struct {
 	source string // in the task's directory
 	dir    *os.Root
 	file   *replace.File // nil for a symbolic link
+
+	resolved time.Time // of dir
 }
 
 func (a *arrival) discard() {
@@ -43,7 +45,7 @@ func (x *transfer) receive(e *bundle.Entry, name, source string) error {
 		x.fail(unwritable(x.shown(name), err))
 		return nil
 	}
-	a := &arrival{transfer: x, entry: e, name: name, source: source, dir: dir}
+	a := &arrival{transfer: x, entry: e, name: name, source: source, dir: dir, resolved: x.dirs[path.Dir(name)].resolved}
 	var done bool
 	switch {
 	case e.SameAs != "":
@@ -169,12 +171,13 @@ func (a *arrival) equals(old fs.FileInfo) bool {
 
 func (a *arrival) conflict(old fs.FileInfo) conflict {
 	e, r := a.entry, a.result
-	changed := time.Unix(old.Sys().(*syscall.Stat_t).Ctim.Unix()) // which mv and cp -p do not keep
+	changed := ctime(old) // which mv and cp -p do not keep
 	return conflict{
 		origin: e.Origin, modified: e.Modified, sent: e.Sent, partial: r.Partial,
 		old:      r.HasInputs && e.Modified.Before(r.Started.Add(-fileClockLag)),
 		samePath: filepath.Clean(a.shown(a.name)) == a.source || a.target.To == a.target.Path,
 		sameSize: old.Size() == e.Size(), localModified: old.ModTime(), localTouched: changed.After(r.Submitted),
+		localMoved: a.resolved.After(r.Submitted),
 	}
 }
 

@@ -18,6 +18,7 @@ type conflict struct {
 	sameSize      bool
 	localModified time.Time
 	localTouched  bool // the file here has changed since the task was submitted
+	localMoved    bool // it may have come here since then, with a directory or link
 }
 
 // action is what happens to the file here.
@@ -35,7 +36,7 @@ func (c conflict) decide() (action, string) {
 	switch {
 	case c.origin == bundle.Unchanged && c.sameSize && c.localModified.Equal(c.modified):
 		return backUp, "its contents differ, although its size and time do not"
-	case c.origin == bundle.Unchanged && (c.samePath || c.localTouched):
+	case c.origin == bundle.Unchanged && (c.samePath || c.localTouched || c.localMoved):
 		return keep, "the task has not changed the copy that it was sent"
 	case c.origin == bundle.Unknown && c.old && newer:
 		return keep, "it is newer than the copy that the task seems to have been sent"
@@ -47,6 +48,8 @@ func (c conflict) decide() (action, string) {
 		return backUp, "the new one is a copy of what was sent"
 	case c.localTouched, c.origin == bundle.Changed && c.samePath && !c.localModified.Equal(c.sent):
 		return backUp, "it has changed here since the task was submitted"
+	case c.localMoved:
+		return backUp, "a directory or link on its path may have been moved there since the task was submitted"
 	}
 	return overwrite, ""
 }

@@ -2,6 +2,7 @@
 //
 //	plan.go      where each result goes; pure
 //	decide.go    whether it may replace the file that is there; pure
+//	moved.go     whether that file has come there with a directory or link
 //	session.go   one run of a command that fetches: asks for results, and tells the user
 //	transfer.go  one bundle, on its way into the file system
 //	arrival.go   one file of it

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,9 @@ import (
 )
 
 var seeds = flag.Int("seeds", 25, "how many histories TestNoFileIsLostOrMislabelled tries")
+
+// A history has so many steps, and at most so many swaps among them.
+const steps, swaps = 20, 3
 
 // job is a task with a line for each element, as a cluster remembers it.
 type job struct {
@@ -34,13 +38,14 @@ type element struct {
 // world is a user's directory, and the tasks that the user has submitted from there. All contents
 // are unique, and say who wrote them.
 type world struct {
-	t      *testing.T
-	rand   *rand.Rand
-	member member
-	tmp    string
-	step   int
-	jobs   []*job
-	wrote  map[string]int // the step at which the user wrote some contents
+	t       *testing.T
+	rand    *rand.Rand
+	member  member
+	tmp     string
+	step    int
+	swapped int
+	jobs    []*job
+	wrote   map[string]int // the step at which the user put some contents into their place
 }
 
 func (w *world) pick(words ...string) string { return words[w.rand.IntN(len(words))] }
@@ -66,6 +71,32 @@ func (w *world) edit(name string) {
 	w.wrote[text] = w.step
 	if old := time.Now().Add(-time.Duration(1+w.rand.IntN(1000)) * time.Hour); w.rand.IntN(3) == 0 {
 		must(w.t, os.Chtimes(name, old, old))
+	}
+}
+
+// stash writes directories elsewhere, which swap later puts into place.
+func (w *world) stash() {
+	for n := range swaps {
+		for _, name := range []string{"out", "src/a", "1/out", "3/out"} {
+			write(w.t, fmt.Sprint(w.tmp, "/stash", n), map[string]string{name: fmt.Sprint("user stash ", n, " ", name)})
+		}
+	}
+}
+
+// swap replaces a directory by one whose files are older than every submit. Sometimes it adds a
+// file afterwards, which hides the rename in the directory's times.
+func (w *world) swap(dir string) {
+	if w.swapped == swaps {
+		return
+	}
+	stash := fmt.Sprint(w.tmp, "/stash", w.swapped)
+	w.swapped++
+	must(w.t, os.RemoveAll(dir), os.MkdirAll(path.Dir(dir), 0o755), os.Rename(stash, dir))
+	for _, text := range read(w.t, dir) {
+		w.wrote[text] = w.step
+	}
+	if w.rand.IntN(2) == 0 {
+		w.edit(dir + "/notes")
 	}
 }
 
@@ -150,9 +181,10 @@ func (w *world) check(j *job, before, after map[string]string, said string) {
 	}
 }
 
-// TestNoFileIsLostOrMislabelled sends, edits, fails, retries and fetches at random. An edit made
-// after a submit, and any file that an input or a partial result replaces, must survive with a
-// message; each result must arrive under its own line's number, or be reported.
+// TestNoFileIsLostOrMislabelled sends, edits, moves directories, fails, retries and fetches at
+// random. A file that was edited or moved into place after a submit, and any file that an input or
+// a partial result replaces, must survive with a message; each result must arrive under its own
+// line's number, or be reported.
 func TestNoFileIsLostOrMislabelled(t *testing.T) {
 	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -161,15 +193,18 @@ func TestNoFileIsLostOrMislabelled(t *testing.T) {
 			t.Chdir(t.TempDir())
 			w.edit("src/a")
 			w.edit("src/b")
+			w.stash()
 			w.submit()
-			for w.step = 1; w.step <= 20 && !t.Failed(); w.step++ {
-				switch j := w.jobs[w.rand.IntN(len(w.jobs))]; w.rand.IntN(7) {
+			for w.step = 1; w.step <= steps && !t.Failed(); w.step++ {
+				switch j := w.jobs[w.rand.IntN(len(w.jobs))]; w.rand.IntN(8) {
 				case 0:
 					w.submit()
 				case 1:
 					w.retry(j)
 				case 2, 3:
 					w.edit(w.pick("src/a", "src/b", "1/out", "2.out", "res/3/out", "1/src/a"))
+				case 4:
+					w.swap(w.pick("1", "2", "res", "res/3"))
 				default:
 					w.fetch(j)
 				}

@@ -40,8 +40,9 @@ type Session struct {
 	// It is called by one goroutine at a time.
 	Notify func(string)
 
-	mu      sync.Mutex // guards written, and is held during Notify
+	mu      sync.Mutex // guards written and named, and is held during Notify
 	written map[place]author
+	named   map[dirEntry]time.Time // see namedAt
 	seed    maphash.Seed
 	locks   [64]sync.Mutex // by place: held while a file is compared and replaced
 	stdout  sync.Mutex

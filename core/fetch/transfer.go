@@ -49,6 +49,7 @@ type directory struct {
 	name     string
 	mode     fs.FileMode // from the bundle
 	modified time.Time   // from the bundle; zero: it has no entry
+	resolved time.Time   // since when its path here has led to it, at the latest
 	ready    bool
 	failed   bool
 	created  bool
@@ -141,6 +142,7 @@ func (x *transfer) onlyFile(e *bundle.Entry) error {
 	if info, err := os.Stat(to); err == nil && info.IsDir() {
 		to += "/" + path.Base(x.target.Path)
 	}
+	resolved := x.resolvedAt(to)
 	to, err := followLink(to)
 	if err != nil {
 		return err
@@ -149,6 +151,7 @@ func (x *transfer) onlyFile(e *bundle.Entry) error {
 	if err := x.openTop(cmp.Or(dir, "."), false); err != nil {
 		return err
 	}
+	x.dirs["."].resolved = resolved // with the links that were followed
 	return x.receive(e, name, x.target.Path)
 }
 
@@ -178,6 +181,7 @@ func followLink(to string) (string, error) {
 // that it is the result itself, and does not only hold it.
 func (x *transfer) openTop(dir string, fetched bool) (err error) {
 	d := cmp.Or(x.dirs["."], &directory{name: ".", mode: 0o777})
+	d.resolved = x.resolvedAt(dir)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		parent, _ := filepath.Split(strings.TrimRight(dir, "/"))
 		if err := os.MkdirAll(cmp.Or(parent, "."), 0o777); err != nil {
@@ -221,7 +225,12 @@ func (x *transfer) makeDir(name string) bool {
 		case absent != nil:
 			err = unwritable(x.shown(name), err)
 		case info.IsDir():
-			err = nil
+			var parent fs.FileInfo
+			if parent, err = x.top.Lstat(path.Dir(name)); err != nil {
+				err = unwritable(x.shown(name), err)
+				break
+			}
+			d.resolved = later(x.dirs[path.Dir(name)].resolved, x.namedAt(parent, info, false))
 			x.makeWritable(d, info)
 		case info.Mode().Type() == fs.ModeSymlink:
 			err = core.Faultf(core.CodeBadInput, "%s is a link, which hb follows only if you name it", x.shown(name)).

@@ -7,6 +7,11 @@ var fileBugs = []bug{
 		"localTouched: changed.After(r.Submitted),\n",
 		"localTouched: changed.IsZero(),\n",
 	}}}, "core/fetch.TestNoFileIsLostOrMislabelled"},
+	{mutant{"a fetch overlooks a moved directory", []change{{
+		"core/fetch/arrival.go",
+		"a.resolved.After(r.Submitted),\n",
+		"false,\n",
+	}}}, "core/fetch.TestNoFileIsLostOrMislabelled"},
 	{mutant{"a fetch takes a partial result for a whole one", []change{{
 		"core/fetch/arrival.go",
 		"partial: r.Partial,\n",
