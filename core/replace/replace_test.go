@@ -60,7 +60,8 @@ func TestTheNewFileHasTheAttributesOfTheOld(t *testing.T) {
 			t.Skipf("SKIPPED: this file system has no %s (%v), so keeping attributes is NOT tested", name, err)
 		}
 	}
-	must(t, unix.Setxattr(dir, "system.posix_acl_default", []byte(readACL), 0))
+	otherUser := strings.Replace(readACL, "\x92\x10", "\x93\x10", 1)
+	must(t, unix.Setxattr(dir, "system.posix_acl_default", []byte(otherUser), 0))
 	for path, mode := range map[string]fs.FileMode{key: 0o640, plain: 0o751} {
 		result, err := start(t, path, "new").Commit(Options{})
 		info, statErr := os.Stat(path)
