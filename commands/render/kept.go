@@ -32,6 +32,8 @@ func Missing(k *api.Kept, since time.Time) string {
 		return "this node has not got all older records of tasks from the other members yet"
 	case k.LostUntil != nil && k.LostUntil.After(since):
 		return "some records of tasks from before " + core.Stamp(k.LostUntil.UnixNano()) + " are lost"
+	case k.HistoryDamaged != nil && k.HistoryDamaged.After(since):
+		return "this node found its history.db damaged, deleted or replaced at " + core.Stamp(k.HistoryDamaged.UnixNano()) + ": it may lack earlier events"
 	}
 	return ""
 }

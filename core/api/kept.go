@@ -27,4 +27,6 @@ type Kept struct {
 	Fetching bool `json:"fetching"`
 	// LostUntil says that no member had some records of tasks from before then; null: none are lost.
 	LostUntil *time.Time `json:"lost_until"`
+	// HistoryDamaged is when this node last found its history.db damaged, deleted or replaced.
+	HistoryDamaged *time.Time `json:"history_damaged,omitempty"`
 }

@@ -24,6 +24,7 @@ func (d *daemon) Kept(ctx context.Context) *api.Kept {
 		Outputs: output.count, OutputBytes: output.bytes, OutputSince: timeOf(output.since),
 		DroppedRecords: stored.Dropped, DroppedOutputs: stored.DroppedOutputs,
 		Dropped: timeOf(stored.DroppedAt), Fetching: stored.Fetching, LostUntil: timeOf(stored.LostUntil),
+		HistoryDamaged: timeOf(d.history.Damaged()),
 	}
 	if stored.DroppedJob != "" {
 		k.DroppedJob = &stored.DroppedJob

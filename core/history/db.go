@@ -27,8 +27,9 @@ type DB struct {
 	file    *file         // nil: there is none
 	written chan struct{} // wakes Run
 
-	flushing sync.Mutex  // held by Flush and Claim
-	failing  atomic.Bool // the last flush has failed
+	flushing   sync.Mutex   // held by Flush and Claim
+	failing    atomic.Bool  // the last flush has failed
+	lostBefore atomic.Int64 // see loadLoss
 
 	mu      sync.Mutex
 	table   map[Bucket][]entry // what the file does not have yet, sorted by key
@@ -46,7 +47,14 @@ type entry struct {
 // told of damage and of failed writes, from any goroutine.
 func Open(dataDir string, warn func(string)) *DB {
 	db := Memory()
-	db.file = newFile(dataDir, warn)
+	db.file = newFile(dataDir, warn, db.Write)
+	return db
+}
+
+// OpenReadOnly returns the DB of a data directory that must stay as it is. Damage is an error.
+func OpenReadOnly(dataDir string) *DB {
+	db := Open(dataDir, func(string) {})
+	db.file.readOnly = true
 	return db
 }
 
@@ -274,14 +282,18 @@ func (db *DB) Run(quit <-chan struct{}) {
 	}
 }
 
-// Claim says which cluster the history is of. The file of another cluster is set aside.
+// Claim says which cluster the history is of. The file of another cluster is set aside. A file
+// that was deleted or replaced since the cluster last wrote it is reported.
 func (db *DB) Claim(cluster []byte) error {
 	if db.file == nil {
 		return nil
 	}
 	db.flushing.Lock()
 	defer db.flushing.Unlock()
-	return db.file.claim(cluster)
+	if err := db.file.claim(cluster); err != nil {
+		return err
+	}
+	return db.loadLoss()
 }
 
 // Close flushes and closes the file. The DB must not be used afterwards.

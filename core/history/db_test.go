@@ -121,6 +121,37 @@ func TestTheFileOfAnotherClusterIsSetAside(t *testing.T) {
 	}
 }
 
+func TestAFileThatWasDeletedOrReplacedIsReported(t *testing.T) {
+	// start runs a node that writes once. It returns its warnings, and the file that it leaves.
+	start := func(dir, cluster string) (warnings int, damaged bool, file []byte) {
+		db := Open(dir, func(string) { warnings++ })
+		must(t, db.Claim([]byte(cluster)))
+		put(db, "a", "1")
+		must(t, db.Close())
+		file, err := os.ReadFile(filepath.Join(dir, FileName))
+		must(t, err)
+		return warnings, db.Damaged() != 0, file
+	}
+	_, _, foreign := start(t.TempDir(), "two")
+	for _, how := range []string{"deleted", "emptied", "overwritten", "older", "foreign"} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, FileName)
+		_, _, older := start(dir, "one")
+		if warnings, damaged, _ := start(dir, "one"); warnings > 0 || damaged {
+			t.Fatalf("%d warnings of a sound file", warnings)
+		}
+		must(t, os.WriteFile(path, map[string][]byte{"overwritten": []byte("x"), "older": older, "foreign": foreign}[how], 0o600))
+		if how == "deleted" {
+			must(t, os.Remove(path))
+		}
+		for _, want := range []int{1, 0} {
+			if warnings, damaged, _ := start(dir, "one"); warnings != want || !damaged {
+				t.Errorf("%s: %d warnings, want %d; the loss is remembered: %v", how, warnings, want, damaged)
+			}
+		}
+	}
+}
+
 func TestDamageIsReportedAndTheRestKept(t *testing.T) {
 	const keys = 2000
 	damages := map[string]struct {

@@ -42,10 +42,13 @@ var (
 
 // file is the bbolt database. It is opened when it is first needed.
 type file struct {
-	path    string
-	warn    func(string)
-	touched atomic.Int64 // about how many pages were read since the last unmap
-	repairs atomic.Int64
+	path     string
+	readOnly bool         // it is neither changed nor repaired
+	queue    func(*Batch) // DB.Write
+	lostAt   atomic.Int64 // when this process has found entries lost, in Unix nanoseconds
+	warn     func(string)
+	touched  atomic.Int64 // about how many pages were read since the last unmap
+	repairs  atomic.Int64
 
 	mu     sync.RWMutex // held for reading by transactions
 	bolt   *bolt.DB     // nil: not open
@@ -53,8 +56,8 @@ type file struct {
 	closed bool
 }
 
-func newFile(dataDir string, warn func(string)) *file {
-	return &file{path: filepath.Join(dataDir, FileName), warn: warn}
+func newFile(dataDir string, warn func(string), queue func(*Batch)) *file {
+	return &file{path: filepath.Join(dataDir, FileName), warn: warn, queue: queue}
 }
 
 // guarded calls do, and returns as errDamaged what bbolt makes of bad pages: a panic, or a fault
@@ -136,7 +139,7 @@ func (f *file) open(create bool) (err error) {
 		return nil
 	}
 	if _, err = os.Stat(f.path); errors.Is(err, fs.ErrNotExist) {
-		if !create {
+		if !create || f.readOnly {
 			return nil
 		}
 		err = f.create(nil)
@@ -144,7 +147,7 @@ func (f *file) open(create bool) (err error) {
 	if err != nil {
 		return err
 	}
-	if f.bolt, err = openBolt(f.path, false); errors.Is(err, errDamaged) {
+	if f.bolt, err = openBolt(f.path, f.readOnly); errors.Is(err, errDamaged) {
 		return f.repair(err)
 	}
 	return err
@@ -199,9 +202,14 @@ func (f *file) transact(db *bolt.DB, write bool, do func(*bolt.Tx) error) error 
 		f.touched.Store(0)
 		unmap(db, tx)
 	}
-	if write {
-		return tx.Commit()
+	if !write {
+		return nil
 	}
+	id := tx.ID()
+	if err := tx.Commit(); err != nil {
+		return err
+	}
+	f.mark(id)
 	return nil
 }
 
@@ -301,6 +309,9 @@ func store(tx *bolt.Tx, bucket Bucket, list []entry) error {
 
 // repair replaces the file by one with all that can still be read of it. The caller holds mu.
 func (f *file) repair(damage error) (err error) {
+	if f.readOnly {
+		return damage
+	}
 	old := f.bolt
 	if f.bolt = nil; old == nil {
 		old, _ = openBolt(f.path, true) // needs no free list; if it fails too, nothing can be read
@@ -318,7 +329,7 @@ func (f *file) repair(damage error) (err error) {
 		return fmt.Errorf("%s is damaged, and cannot be replaced: %w", f.path, err)
 	}
 	f.repairs.Add(1)
-	f.warn(fmt.Sprintf("%s: %v; the node goes on with what it could read, and asks other members for the rest; %s.damaged may be deleted", f.path, damage, FileName))
+	f.lose(fmt.Sprintf("%s: %v; the node goes on with what it could read, and asks other members for the rest; %s.damaged may be deleted", f.path, damage, FileName))
 	f.bolt, err = openBolt(f.path, false)
 	return err
 }
@@ -380,13 +391,17 @@ func salvageBucket(old, fresh *bolt.DB, bucket Bucket, back bool) (whole bool, e
 	return damage == nil, err
 }
 
-// claim sets the file aside if it is another cluster's.
+// claim sets the file aside if it is another cluster's, and checks it against its mark.
 func (f *file) claim(cluster []byte) error {
 	f.mu.Lock()
 	f.owner = bytes.Clone(cluster)
 	f.mu.Unlock()
 	found, _, err := f.page(ownerBucket, nil, false, 1)
-	if err != nil || len(found) == 0 || len(found[0].value) == 0 || bytes.Equal(found[0].value, cluster) {
+	if err != nil {
+		return err
+	}
+	foreign := len(found) > 0 && len(found[0].value) > 0 && !bytes.Equal(found[0].value, cluster)
+	if err := f.checkMark(cluster, foreign); err != nil || !foreign {
 		return err
 	}
 	f.mu.Lock()

@@ -3,7 +3,9 @@ package recovery
 import (
 	"bytes"
 	"errors"
+	"io"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -130,20 +132,37 @@ func (s *Snapshot) restoreHistory(dataDir string, self core.NodeID) error {
 }
 
 // KeepRecords adds to the history in a data directory the records that left the ledger while the
-// furthest log was read. Call it before Carry.
+// furthest log was read, and the earlier ones that only that survivor has. Call it before Carry.
 func (p *Plan) KeepRecords(dataDir string) error {
 	moved, _ := p.From.Ledger.TakeMoved()
-	if moved.After == moved.Index {
+	if moved.Index == 0 {
 		return nil
 	}
 	err := changeHistory(dataDir, p.From.Ledger.Cluster(), core.NodeID(p.Own.Identity.GetNode()), func(h *history.Tasks) error {
 		h.Add(moved)
-		return h.Settle()
+		after, upTo, err := h.Missing()
+		if err == nil && after < upTo && p.From != p.Own {
+			// The node asks the members that join again for what cannot be read, or reports it as lost.
+			_ = copyRecords(h, p.From.Where, after, moved.Index)
+		}
+		return err
 	})
 	if err != nil {
 		return core.Faultf(core.CodeIO, "the older records of tasks cannot be stored: %v", err)
 	}
 	return nil
+}
+
+// copyRecords imports the records that left the ledger at the indexes in (after, upTo] from
+// the history in another data directory.
+func copyRecords(to *history.Tasks, dataDir string, after, upTo uint64) error {
+	db := history.OpenReadOnly(dataDir)
+	r, w := io.Pipe()
+	var exporting sync.WaitGroup
+	exporting.Go(func() { w.CloseWithError(history.NewTasks(db).Export(w, after, upTo)) })
+	err := errors.Join(to.Import(r), r.Close())
+	exporting.Wait()
+	return errors.Join(err, db.Close())
 }
 
 func changeHistory(dataDir string, cluster core.ClusterID, self core.NodeID, change func(*history.Tasks) error) error {

@@ -53,6 +53,17 @@ func (c *cluster) awaitRecords(n *node, ids []string, want string) {
 	}
 }
 
+// snapshotLog makes a node replace the entries that it has by a snapshot.
+func (c *cluster) snapshotLog(n *node) {
+	snapshots := func() []string {
+		names, _ := filepath.Glob(filepath.Join(n.Data(), "snap", "*.snap")) // the pattern is good
+		return names
+	}
+	for before := snapshots(); slices.Equal(before, snapshots()); {
+		c.must(n, "log", "append", strings.Repeat("x", 64<<10))
+	}
+}
+
 func TestAMemberGetsItsLostHistoryFromAnother(t *testing.T) {
 	t.Parallel()
 	c := loopback(t, 2)
@@ -61,23 +72,56 @@ func TestAMemberGetsItsLostHistoryFromAnother(t *testing.T) {
 	c.must(b, "wait", "members=2", "leader", "--timeout", "90s")
 	ids := c.manyRecords(a, 5)
 	want := c.records(a, ids)
-	// A snapshot takes the place of the entries that had the records.
-	snapshots := func() []string {
-		names, _ := filepath.Glob(filepath.Join(b.Data(), "snap", "*.snap")) // the pattern is good
-		return names
-	}
 	c.awaitRecords(b, ids, want)
-	for before := snapshots(); slices.Equal(before, snapshots()); {
-		c.must(a, "log", "append", strings.Repeat("x", 64<<10))
-	}
+	c.snapshotLog(b)
 	c.kill(b)
 	if err := os.WriteFile(filepath.Join(b.Data(), "history.db"), []byte(strings.Repeat("rot", 1<<16)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.start(b)
 	c.awaitRecords(b, ids, want)
+	if status := c.must(b, "status", "--json"); !strings.Contains(status, `"history_damaged":"`) {
+		t.Errorf("the status is %s", status)
+	}
 	if c.kill(b); want == "" || !strings.Contains(b.Log.String(), "the file is damaged") {
 		t.Errorf("the records are %q, and the node said:\n%s", want, b.Log)
+	}
+}
+
+// The member that is recovered has missed records: some are only in the other's history, and some
+// only in its log.
+func TestRecoverKeepsTheHistoryOfAllSurvivors(t *testing.T) {
+	t.Parallel()
+	c := loopback(t, 2)
+	c.startAll()
+	a, b := c.nodes[0], c.nodes[1]
+	c.must(b, "wait", "members=2", "leader", "--timeout", "90s")
+	ids := c.manyRecords(a, 3)
+	c.awaitRecords(b, ids, c.records(a, ids))
+	c.halt(b)
+	ids = append(ids, c.manyRecords(a, 3)...)
+	c.snapshotLog(a)
+	ids = append(ids, c.manyRecords(a, 1)...)
+	want := c.records(a, ids)
+	c.halt(a)
+	read := func() string {
+		file, err := os.ReadFile(filepath.Join(a.Data(), "history.db"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(file)
+	}
+	before := read()
+	if r := c.offline("recover", "--yes", "--force", "--data", b.Data(), a.Data()); r.code != 0 || read() != before {
+		t.Fatalf("exit %d, or the other history has changed\n%s%s", r.code, r.out, r.err)
+	}
+	c.start(b)
+	c.must(b, "wait", "leader", "quorum", "--timeout", "90s")
+	if got := c.records(b, ids); got != want || want == "" {
+		t.Errorf("the records are\n%.500s\nwant\n%.500s", got, want)
+	}
+	if status := c.must(b, "status"); strings.Contains(status, "not kept") {
+		t.Errorf("the status is\n%s", status)
 	}
 }
 
