@@ -8,9 +8,10 @@ import (
 
 // Margins before the end of a lease of core.Lease.
 const (
-	termBefore = 2 * time.Second        // the command gets SIGTERM
-	killBefore = 500 * time.Millisecond // the command gets SIGKILL
-	lastBefore = 250 * time.Millisecond // the kernel kills a holder that is stopped
+	startBefore = 5 * time.Second        // work begins only earlier, so that a renewal can arrive in time
+	termBefore  = 2 * time.Second        // the command gets SIGTERM
+	killBefore  = 500 * time.Millisecond // the command gets SIGKILL
+	lastBefore  = 250 * time.Millisecond // the kernel kills a holder that is stopped
 )
 
 const (

@@ -101,6 +101,22 @@ func TestTheLeaseCountsFromTheRequest(t *testing.T) {
 	b.want("StartCommand@23s TerminateCommand@28s KillCommand@29.5s")
 }
 
+// A grant counts from the request, so little of it may be left after a wait.
+func TestAWaiterIsNotEndedAsItStarts(t *testing.T) {
+	for waited := time.Duration(0); waited < 2*core.Lease; waited += 50 * time.Millisecond {
+		b := newBench(t, Options{Command: "job", Wait: true})
+		b.pass(waited)
+		b.step(Granted{Fence: 7, Left: core.Lease})
+		sent := b.now
+		b.pass(2 * time.Second)
+		b.step(Renewed{Sent: sent, Fence: 7, Left: core.Lease})
+		b.keep(core.Lease)
+		if len(b.log) != 2 || !strings.HasPrefix(b.log[1], "StartCommand") {
+			t.Fatalf("after a wait of %v the effects are %q", waited, b.log)
+		}
+	}
+}
+
 func TestAnotherFenceEndsTheCommand(t *testing.T) {
 	b := newBench(t, Options{Command: "job", Wait: true})
 	b.renew()

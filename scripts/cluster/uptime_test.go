@@ -47,9 +47,20 @@ func TestALockThroughViaHoldsWhateverTheUptimes(t *testing.T) {
 				cmd := exec.Command(argv[0], append(argv[1:], "lock", "--lease", "3s", "deploy", "--", self)...)
 				cmd.Env = append(os.Environ(), lockFile+"="+k.file, "PATH="+dir+":"+os.Getenv("PATH"))
 				cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
+				said, err := os.CreateTemp(dir, "stderr")
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer said.Close()
+				cmd.Stderr = said
 				if err := cmd.Start(); err != nil {
 					t.Fatal(err)
 				}
+				t.Cleanup(func() {
+					if text, err := os.ReadFile(said.Name()); err == nil && t.Failed() {
+						t.Logf("%s said: %s", cmd, text)
+					}
+				})
 				t.Cleanup(func() { _, _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL), cmd.Wait() }) // it may have ended
 				return cmd
 			}
