@@ -57,9 +57,11 @@ func launch(t *testing.T, o Options) *running {
 	said := &transcript{}
 	o.Ready = func(i Info) { ready <- i }
 	o.Log = said
-	go func() { r.ended <- Run(ctx, o) }()
+	gone := make(chan struct{})
+	go func() { r.ended <- Run(ctx, o); close(gone) }()
 	t.Cleanup(func() {
 		stop()
+		await(t, gone, "the end of "+o.Config.Node.Name) // it writes to its directory until then
 		if t.Failed() {
 			t.Logf("%s said:\n%s", o.Config.Node.Name, said)
 		}
