@@ -25,6 +25,9 @@ type unreached struct {
 
 // Error names every path that was tried, and what was wrong with it.
 func (u *unreached) Error() string {
+	if len(u.paths) == 0 {
+		return "the client was given no socket"
+	}
 	var parts []string
 	for i, path := range u.paths {
 		parts = append(parts, path+": "+reason(u.errs[i]))

@@ -160,8 +160,11 @@ func (c *Client) ExplainTurns(ctx context.Context, t api.Turns) (*api.Explanatio
 	return post[api.Explanation](ctx, c, "/v1/turns/explain", t)
 }
 
-// SubmitTurns makes a task in turns durable. The ID of its spec is the caller's, so that
-// asking again after a lost answer cannot make a second one.
+// SubmitTurns makes a task in turns durable. It chooses an ID unless the spec has one, so
+// that asking again after a lost answer cannot make a second task.
 func (c *Client) SubmitTurns(ctx context.Context, t api.Turns) (*api.Submitted, error) {
+	if t.Spec.Task == nil {
+		t.Spec.Task = new(api.MintTask().String())
+	}
 	return persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, "/v1/turns", t) })
 }

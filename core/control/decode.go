@@ -3,8 +3,11 @@ package control
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 
 	"hb/core"
 
@@ -44,6 +47,18 @@ func decode(r *http.Request, into any) error {
 		return core.Faultf(core.CodeUsage, "the request has text after its JSON document")
 	}
 	return nil
+}
+
+// noFields wraps the handler of a request that has no fields, and refuses a JSON object that has
+// one: it might ask for less than the handler does. Any other body is ignored.
+func noFields(h handler) handler {
+	return func(r *http.Request) (any, error) {
+		var fields map[string]json.RawMessage
+		if decode(r, &fields) == nil && len(fields) > 0 {
+			return nil, notUnderstood(fmt.Errorf("unknown field %q", slices.Min(slices.Collect(maps.Keys(fields)))))
+		}
+		return h(r)
+	}
 }
 
 // notUnderstood words an error of the decoder's, or of what it read from.

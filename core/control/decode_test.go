@@ -53,3 +53,19 @@ func TestABodyOfTooManyValuesIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestARequestWithoutFieldsRefusesOne(t *testing.T) {
+	task := "/v1/tasks/" + MintTask().String()
+	for _, path := range []string{
+		"/v1/leave", "/v1/keys/rotate", "/v1/tokens/00/revoke", task + "/cancel", task + "/delete",
+		"/v1/schedules/a/pause", "/v1/schedules/a/resume", "/v1/schedules/a/remove",
+	} {
+		code, said := raw(t, backend(example), "POST", path, `{"dry_run":true}`)
+		if code != 400 || !strings.Contains(said, "dry_run") {
+			t.Errorf("%s: HTTP %d, %s", path, code, said)
+		}
+	}
+	if code, said := raw(t, backend(example), "POST", "/v1/leave", `{}`); code != 200 {
+		t.Errorf("an empty object: HTTP %d, %s", code, said)
+	}
+}

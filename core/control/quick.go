@@ -130,13 +130,18 @@ func (q *quick) serve(conn *limitedConn) (goesOn bool) {
 		}
 	}
 	bear(q.server.ReadHeaderTimeout)
-	for q.ctx.Err() == nil {
+	for posted := false; q.ctx.Err() == nil; {
 		n, err := conn.Read(room)
 		if err != nil {
 			return false
 		}
 		bear(q.server.IdleTimeout)
 		for unread := room[:n]; len(unread) > 0; {
+			if posted { // some clients end a body with a line break (RFC 9112, section 2.2)
+				if unread = bytes.TrimLeft(unread, "\r\n"); len(unread) == 0 {
+					break
+				}
+			}
 			r, size := quickRequest(unread, in)
 			may := false
 			if r != nil {
@@ -152,7 +157,7 @@ func (q *quick) serve(conn *limitedConn) (goesOn bool) {
 			if _, err := conn.Write(out); err != nil {
 				return false
 			}
-			unread = unread[size:]
+			unread, posted = unread[size:], r.Method == http.MethodPost
 		}
 	}
 	return false

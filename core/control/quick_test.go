@@ -143,6 +143,15 @@ func TestRequestsThatCameTogetherAreAnsweredInOrder(t *testing.T) {
 	}
 }
 
+func TestALineBreakAfterABodyIsSkipped(t *testing.T) {
+	path, _ := serveQuickly(t, Admin, backend(example), 9, io.Discard)
+	conn, in := request(t, path, "")
+	_, one := say(t, conn, in, putNote+"\r\n"+putNote)
+	if _, two := say(t, conn, in); two != one {
+		t.Errorf("got %q, want %q", two, one)
+	}
+}
+
 func TestOneQuickClientTooManyIsToldToTryAgain(t *testing.T) {
 	path, _ := serveQuickly(t, Admin, backend(example), 1, io.Discard)
 	conn, in := request(t, path, "")
