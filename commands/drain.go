@@ -55,8 +55,12 @@ func runDrain(c *call) error {
 	}
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	long := time.AfterFunc(noticeDelay, func() {
-		if !c.Bool("no-wait") && !c.quiet && c.isTerminal() {
+	delay := waitsLong // without a terminal the line ends up in a journal or a mail
+	if c.isTerminal() {
+		delay = noticeDelay
+	}
+	long := time.AfterFunc(delay, func() {
+		if !c.Bool("no-wait") && !c.quiet {
 			fmt.Fprintln(c.stderr, "hb: waiting for the tasks that run there; hb tasks --status running lists them")
 		}
 	})

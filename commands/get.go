@@ -143,11 +143,17 @@ func (c *call) watchValues() error {
 	if err != nil {
 		return err
 	}
-	seen := map[string]string{}
+	seen := map[string]string{} // the index of each key; empty while it is not set
 	return c.runStream(s, func(ctx context.Context) error {
 		return s.client.WatchValues(ctx, c.words, func(values *api.Values) error {
 			for _, key := range values.Reverted {
 				fmt.Fprintf(c.stderr, "hb: %s is back at an older value, because the cluster was restored; waiting until it is set again\n", render.Safe(key))
+			}
+			for _, key := range c.words {
+				if index, known := seen[key]; (!known || index != "") && !slices.ContainsFunc(values.Values, func(v api.Value) bool { return v.Key == key }) {
+					seen[key] = ""
+					c.console().Notef("hb: %s is not set; waiting until it is", render.Safe(key))
+				}
 			}
 			for i := range values.Values {
 				v := &values.Values[i]

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path"
 	"regexp"
@@ -60,13 +61,28 @@ func warnOfParallelHabits(c *console.Console, words []string) {
 	}
 }
 
+// warnOfQuotes warns if the command of a flag was split at spaces, although it has quotes.
+func (c *call) warnOfQuotes(flag string, words []string) {
+	opens := func(word string) bool { return strings.IndexAny(word, `'"`) == 0 }
+	if slices.ContainsFunc(words, opens) && strings.Join(words, " ") == strings.Join(strings.Fields(c.String(flag)), " ") {
+		c.warn("--"+flag+" is split at spaces, and its quotes reach the program as they are", "put the command into a script, and name that")
+	}
+}
+
+// isPipe reports whether r is a pipe.
+func isPipe(r io.Reader) bool {
+	f, ok := r.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeNamedPipe != 0
+}
+
 // warnOfUnreadInput warns if data waits in a pipe on stdin that the task did not get.
 func (c *call) warnOfUnreadInput(o *taskOptions) {
 	in, ok := c.App.Reader.(*os.File)
-	if !ok || o.Stdin || o.Each == "-" || o.Script == "-" {
-		return
-	}
-	if info, err := in.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
+	if !ok || o.Stdin || o.Each == "-" || o.Script == "-" || !isPipe(in) {
 		return
 	}
 	if waiting, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCINQ); err == nil && waiting > 0 {

@@ -58,6 +58,8 @@ func runInit(c *call) error {
 	s.tell("%s the cluster %s (%v); this machine is %s (%v)", what, s.conf.Cluster.Name, founded.Credentials.Identity.Cluster, s.name, founded.Credentials.Identity.Node)
 	if time.Now().After(founded.Token.Expiry) {
 		s.tell("the first token has expired; hb token create makes another")
+	} else if founded.Before {
+		s.tell("this is the first token again; it works only if hb token list still shows %s", founded.Token.ID())
 	}
 	if err := c.printFirst(founded); err != nil {
 		return err

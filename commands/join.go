@@ -15,6 +15,7 @@ import (
 
 	"hb/commands/doctor"
 	"hb/commands/probe"
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/client"
 	"hb/core/config"
@@ -107,11 +108,25 @@ func runJoin(c *call) error {
 	}
 	s.tellJoined(got)
 	s.tellSeeds(got.By)
+	if id := got.Credentials.Identity; c.isJSON() {
+		if err := render.JSON(c.stdout, joined{"hb.joined/1", id.Name, id.Node.String(), id.Cluster.String(), !got.Before}); err != nil {
+			return err
+		}
+	}
 	if err := s.start(); err != nil {
 		return err
 	}
 	s.tellVoters()
 	return nil
+}
+
+// joined is the shape hb.joined/1.
+type joined struct {
+	Schema  string `json:"schema"`
+	Name    string `json:"name"`
+	ID      string `json:"id"`
+	Cluster string `json:"cluster"`
+	Changed bool   `json:"changed"` // false if the machine was a member before
 }
 
 // tellWaiting returns a function that says why hb join waits, once for each new reason.

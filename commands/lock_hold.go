@@ -62,6 +62,7 @@ func (c *call) addService(cfg *holdd.Config) (err error) {
 		if cfg.Programs[i], err = findProgram(argv); err != nil {
 			return err
 		}
+		c.warnOfQuotes([hold.Roles]string{hold.Standby: "standby", hold.Check: "check", hold.Ready: "ready"}[i], argv)
 		if argv[0] == "pgrep" && slices.Contains(argv, "-f") {
 			c.holdNote(hold.Note{Warn: true, Text: "pgrep -f also finds its pattern in the command line of hb lock, and then always passes; use pgrep -x"})
 		}

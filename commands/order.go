@@ -29,9 +29,9 @@ func orderFlags() []cli.Flag {
 	}
 }
 
-// beginsAt is when a task is to begin, as --at or --in say it; nil: at once. What a person
-// may have meant otherwise is printed back.
-func (o *taskOptions) beginsAt(c *console.Console, now time.Time) (*time.Time, error) {
+// beginsAt is when a task is to begin, as --at or --in say it; nil: at once. It keeps the
+// time in words for tellStart.
+func (o *taskOptions) beginsAt(now time.Time) (*time.Time, error) {
 	at, note := now.Add(o.In), ""
 	switch {
 	case o.At != "" && o.given["in"]:
@@ -47,8 +47,15 @@ func (o *taskOptions) beginsAt(c *console.Console, now time.Time) (*time.Time, e
 	if at.Year() >= 2200 {
 		return nil, usage("%s is too far in the future", at.Format(render.TimeLayout))
 	}
-	c.Notef("hb: the task starts at %s%s", at.Format(render.TimeLayout), note)
+	o.start = at.Format(render.TimeLayout) + note
 	return &at, nil
+}
+
+// tellStart prints how hb has understood --at or --in.
+func (o *taskOptions) tellStart(c *console.Console) {
+	if o.start != "" {
+		c.Notef("hb: the task starts at %s", o.start)
+	}
 }
 
 // tellFirst says when the task begins that a --key has named before.
@@ -103,12 +110,26 @@ func inZone(now time.Time, word, offset, name string) (time.Time, error) {
 		return now.In(t.Location()), nil
 	case name != "":
 		zone, err := time.LoadLocation(name)
+		if err != nil {
+			zone, err = abbreviatedZone(now, name)
+		}
 		if err != nil || name == "Local" {
 			return now, usage("--at %q: there is no time zone %s", word, name).WithHint("a time zone has a name like Europe/Berlin or UTC; an offset like +01:00 works, too")
 		}
 		return now.In(zone), nil
 	}
 	return now, checkLocalZone(word)
+}
+
+// abbreviatedZone returns the fixed zone that the clock of now calls name in summer or winter,
+// like CEST. Abbreviations of other places are ambiguous.
+func abbreviatedZone(now time.Time, name string) (*time.Location, error) {
+	for months := 0; months < 12; months++ {
+		if abbreviation, offset := now.AddDate(0, months, 0).Zone(); abbreviation == name {
+			return time.FixedZone(name, offset), nil
+		}
+	}
+	return nil, fmt.Errorf("unknown time zone %s", name)
 }
 
 // checkLocalZone returns an error if TZ is set to a zone that hb does not know, like CET-1CEST:

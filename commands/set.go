@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"strings"
@@ -37,6 +38,8 @@ the file $CREDENTIALS_DIRECTORY/KEY. Pass it on stdin or in a file, because
 other users can see the arguments of a command:
 
     hb set --secret db-password @password
+
+An empty pipe, as from a command that has failed, replaces no secret: hb exits 65.
 
 On disk secrets are encrypted with a key that every member has (hb-keys(1)). A
 snapshot alone does not reveal them, but the data directory of a member does. If
@@ -83,7 +86,26 @@ func runSet(c *call) error {
 	if quoted, err := json.Marshal(want.Value); err != nil || !utf8.Valid(value) || len(quoted) > 2*len(value)+2 {
 		want.Value, want.Base64 = "", base64.StdEncoding.EncodeToString(value)
 	}
+	if len(value) == 0 && c.words[1] == "-" && isPipe(c.App.Reader) {
+		return c.setFromEmptyPipe(want)
+	}
 	return c.change(want, false)
+}
+
+// setFromEmptyPipe sets an empty value, which is most likely the output of a command that has
+// failed. It replaces no secret, because nobody could read the old one back.
+func (c *call) setFromEmptyPipe(want api.NewValue) error {
+	hint := "if the value is meant to be empty, use </dev/null"
+	guarded := want.Secret && !want.IfAbsent && want.IfIndex == ""
+	want.IfAbsent = want.IfAbsent || guarded
+	err := c.change(want, false)
+	if fault, ok := errors.AsType[*core.Fault](err); ok && guarded && fault.Code == core.CodeNo {
+		return core.Faultf(core.CodeBadInput, "nothing came through the pipe, so %s stays as it is", want.Key).WithHint("%s", hint)
+	}
+	if err == nil {
+		c.warn("nothing came through the pipe: "+want.Key+" is now empty", hint)
+	}
+	return err
 }
 
 // valueOf reads a value from where a word says it is.

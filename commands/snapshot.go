@@ -1,10 +1,12 @@
 package commands
 
 import (
+	"bufio"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	mrand "math/rand/v2"
 	"os"
@@ -22,6 +24,7 @@ import (
 	"hb/core/recovery"
 	"hb/core/store"
 	"hb/core/textfile"
+	"hb/core/wire"
 )
 
 func snapshotCommand() *cli.Command {
@@ -178,11 +181,30 @@ func readSnapshot(c *call) (*recovery.Snapshot, error) {
 	if len(c.words) == 0 {
 		return nil, usage("%s needs a file", c.name())
 	}
-	file, err := textfile.Read(c.words[0], maxSnapshot)
+	file, err := readSnapshotFile(c.words[0])
 	if err != nil {
 		return nil, fileFault(c.words[0], err)
 	}
 	return recovery.Inspect(c.words[0], file)
+}
+
+// readSnapshotFile reads a snapshot. Of any other file, which may be a device without end, it
+// returns only the first bytes.
+func readSnapshotFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	r := bufio.NewReader(f)
+	head, err := r.Peek(r.Size())
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	case !wire.BeginsAsSnapshot(head):
+		return head, nil
+	}
+	return textfile.ReadFrom(r, maxSnapshot)
 }
 
 func runSnapshotInspect(c *call) error {

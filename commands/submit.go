@@ -57,7 +57,7 @@ func taskFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "where", Usage: "run only on members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
 		&cli.BoolFlag{Name: "once", Usage: "never run it again: if its member fails, its result is unknown"},
 		&cli.UintFlag{Name: "retries", Usage: "if it fails, run it again, up to `N` times, on another member if possible"},
-		&cli.DurationFlag{Name: "time-limit", Usage: "end each attempt after `DURATION`"},
+		&cli.DurationFlag{Name: "time-limit", Usage: "end each attempt after `DURATION` (--timeout only limits how long hb waits)"},
 		&cli.StringFlag{Name: "key", Usage: "submit it only once: if you repeat the command with the same `KEY`, it means the same task"},
 		&cli.StringSliceFlag{Name: "env", KeepSpace: true, Usage: "set the environment variable `K=V`; may be repeated"},
 		&cli.StringFlag{Name: "cwd", Usage: "run it in `DIR` instead of /"},
@@ -108,12 +108,16 @@ func runSubmit(c *call, wait bool) (err error) {
 	}
 	if o.Drain {
 		o.Follow.Turns = &api.Turns{Spec: job.Spec, Reboot: o.Reboot, Check: strings.Fields(o.Check)}
+		c.warnOfQuotes("check", o.Follow.Turns.Check)
 	}
 	cl, err := c.client()
 	if err != nil {
 		return err
 	}
 	c.warnOfUnrunnableHook(cl, o.OnFailure)
+	if o.Wait || o.DryRun {
+		o.tellStart(c.console())
+	}
 	if o.DryRun {
 		c.printFilled(job)
 		return dryRun(c, cl, job.Spec, o.Follow.Turns)
@@ -142,7 +146,7 @@ func runSubmit(c *call, wait bool) (err error) {
 		c.warnOfUnstoredPlan(cl, job)
 		fallthrough
 	case !o.Wait:
-		return submitOnly(c, cl, job.Spec, o.Follow.Block)
+		return submitOnly(c, cl, job.Spec, o)
 	case len(o.Fetch) == 0:
 		return c.runJob(cl, job, o.Follow)
 	}
@@ -152,7 +156,8 @@ func runSubmit(c *call, wait bool) (err error) {
 }
 
 // submitOnly submits a task, and prints its ID.
-func submitOnly(c *call, cl *client.Client, spec api.Spec, block bool) error {
+func submitOnly(c *call, cl *client.Client, spec api.Spec, o *taskOptions) error {
+	block := o.Follow.Block
 	limit, err := c.answerLimit(answerTime)
 	if block {
 		limit = 0
@@ -167,6 +172,8 @@ func submitOnly(c *call, cl *client.Client, spec api.Spec, block bool) error {
 	}
 	if spec.At != nil && made.Task != *spec.Task {
 		c.tellFirst(ctx, cl, made.Task)
+	} else {
+		o.tellStart(c.console())
 	}
 	return c.printMade(made)
 }

@@ -41,6 +41,7 @@ type taskOptions struct {
 	Command []string // the words after "--"
 
 	commandName string // like "hb run", for hints
+	start       string // the time of --at or --in, for people
 	schedule    bool
 	stdin       io.Reader
 	given       map[string]bool
@@ -119,7 +120,7 @@ func (o *taskOptions) job(c *console.Console) (_ *client.Job, err error) {
 	if err := cmp.Or(o.readElements(spec), o.readNeeds(spec), o.readOrder(spec)); err != nil {
 		return nil, err
 	}
-	if spec.At, err = o.beginsAt(c, time.Now()); err != nil {
+	if spec.At, err = o.beginsAt(time.Now()); err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(o.readFiles(job), o.readCommand(job)); err != nil {
@@ -225,7 +226,7 @@ func (o *taskOptions) readElements(spec *api.Spec) (err error) {
 	if err := o.checkEach(); err != nil {
 		return err
 	}
-	listed := hostlist.IsList(spec.On)
+	listed := hostlist.IsList(spec.On) || o.Drain && spec.On != "" && !spec.All
 	if _, err := hostlist.Expand(spec.On); listed && err != nil {
 		return usage("--on %s: %v", spec.On, err)
 	}

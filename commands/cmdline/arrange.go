@@ -93,7 +93,7 @@ func (a *arranger) word(word string) error {
 			}
 		}
 		a.commandsClosed = true
-		if n := len(a.out.Path); n == 0 || len(known) > 0 && a.out.Path[n-1].ArgsUsage == "" {
+		if n := len(a.out.Path); n == 0 || len(known) > 0 && a.out.Path[n-1].ArgsUsage == "" || commandHints[a.name()+" "+word] != "" {
 			return a.unknownCommand(word, known)
 		}
 	}

@@ -34,9 +34,11 @@ var commandHints = map[string]string{
 	"cp":         "hb copy sends files to members",
 	"kv":         "hb set, hb get and hb unset work with shared values",
 	"ls":         "hb tasks lists the tasks, hb members the machines",
+	"node ls":    "hb members lists the machines",
+	"node list":  "hb members lists the machines",
 	"tasks stop": "hb task cancel ID ends a task",
 	"tasks kill": "hb task cancel ID ends a task",
-	"tasks rm":   "hb task cancel ID ends a task; its record expires by itself",
+	"tasks rm":   "hb task cancel ID ends a task; hb task delete ID deletes one that has ended",
 }
 
 // taskCommands maps commands that users try with a task's ID to those that take one.
@@ -87,6 +89,9 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 		}
 	}
 	fault := core.Faultf(core.CodeUsage, "unknown flag %s", shown)
+	if a.name() == "schedule add" && shown == "--cron" {
+		return fault.WithHint("the cron line is an argument: hb schedule add SCHEDULE '30 2 * * *' -- CMD...")
+	}
 	if a.name() == "schedule add" && shown == "--fetch" {
 		return fault.WithHint("nobody waits for its tasks: with --send FILE they run in a directory of their own, and hb fetch SCHEDULE PATH copies from that of the last")
 	}

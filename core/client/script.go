@@ -33,7 +33,8 @@ func (j *Job) readScript() error {
 	}
 	s, name := &j.Spec, filepath.Base(j.Script)
 	s.Name = cmp.Or(s.Name, name)
-	if whole && len(text) <= maxInlineScript && (j.Lines == nil || !items.Marked(string(text))) {
+	bare := lacksTools(s.Env)
+	if whole && !bare && len(text) <= maxInlineScript && (j.Lines == nil || !items.Marked(string(text))) {
 		s.Argv = []string{"/bin/sh", "-c", inlineLauncher, name, string(text)}
 	} else {
 		dir := "."
@@ -41,6 +42,9 @@ func (j *Job) readScript() error {
 			dir = cmp.Or(s.Cwd, "/") // where a short script would run
 		}
 		s.Cwd, s.Argv = "", []string{"/bin/sh", "-c", fileLauncher, name, scriptName, dir}
+		if bare {
+			s.Argv[2] = strings.Replace(fileLauncher, "rm ", "command -p rm ", 1)
+		}
 		if whole {
 			j.script = text
 		} else {
@@ -49,6 +53,19 @@ func (j *Job) readScript() error {
 	}
 	s.Argv = slices.Concat(s.Argv, interpreter(string(text)), []string{api.ScriptPath}, j.Argv)
 	return nil
+}
+
+// lacksTools reports whether env sets a PATH in which the launchers would not find mktemp and rm.
+// Other tasks keep their launcher, because Spec.Key compares it across versions.
+func lacksTools(env []string) (lacks bool) {
+	for _, variable := range env {
+		if path, ok := strings.CutPrefix(variable, "PATH="); ok {
+			lacks = !slices.ContainsFunc(filepath.SplitList(path), func(dir string) bool {
+				return filepath.Clean(dir) == "/bin" || filepath.Clean(dir) == "/usr/bin"
+			})
+		}
+	}
+	return lacks
 }
 
 // writeScript writes text to a temporary file. The file has a fixed time, so that the same

@@ -118,8 +118,9 @@ func Advice(line string) string {
 }
 
 func loadZone(name string) (*time.Location, error) {
-	if name == "Local" || name == "localtime" { // would be another on each member
-		name = "local"
+	if name == "Local" || name == "localtime" {
+		return nil, core.Faultf(core.CodeUsage, "there is no time zone %q: members may have different local times", name).
+			WithHint("expected a name like Europe/Berlin or UTC")
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil {

@@ -174,7 +174,8 @@ func (s *State) nowhere(thing string) bool { return !slices.Contains(s.things(),
 func (s *State) nobodyHas(thing string) *wire.Verdict {
 	v := refuse(core.CodeDenied, "no member has any %s", thing)
 	v.Hint = fmt.Sprintf("a member says so in its hb.toml, under [node]: has = {%s = 1}", thing) + thenReload
-	if near := core.Nearest(thing, s.things()); near != "" {
+	// GPUs are no misspelling of processors.
+	if near := core.Nearest(thing, s.things()); near != "" && (near != wire.Processors || !strings.HasPrefix(thing, "gpu")) {
 		v.Hint = fmt.Sprintf("did you mean %s?", near)
 	}
 	return v

@@ -181,7 +181,7 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 	if v := s.judgeFailureHook(spec); v != nil {
 		return v
 	}
-	objection, nearest := "", -1
+	objection, nearest, refused := "", -1, spec
 	var tight []*wire.Agreed
 	for _, id := range s.ids {
 		m := s.members[id]
@@ -196,7 +196,10 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 			tight = append(tight, m)
 		}
 		if near > nearest {
-			objection, nearest = m.Row.Name+" "+plain(why), near
+			objection, nearest, refused = m.Row.Name+" "+plain(why), near, spec
+			if why, near := unfitForTurn(spec, m.Offer); why != "" && near != unrebooted {
+				refused = stepSpec(spec, check)
+			}
 		}
 	}
 	if objection == "" {
@@ -206,7 +209,7 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 		return s.tooMuch(spec, tight)
 	}
 	v := refuse(core.CodeDenied, "no member may run it: %s", objection)
-	v.Hint = remedy(spec, nearest)
+	v.Hint = remedy(refused, nearest)
 	return v
 }
 
@@ -224,12 +227,16 @@ func remedy(spec *wire.Spec, near int) string {
 	if near == incapable {
 		return "correct that; the member notices it within seconds, without a reload"
 	}
+	const anyCommand = "to allow any command on a member, set allow_exec = true under [node] in its hb.toml; to allow only this one, "
+	if slices.ContainsFunc(spec.Argv, func(w string) bool { return strings.Contains(w, "\n") }) { // as of --script
+		return anyCommand + `install it there as a file, and add [tasks.NAME] with command = ["FILE"]` + thenReload
+	}
 	if len(spec.Argv) > 0 {
 		words := make([]string, len(spec.Argv))
 		for i, w := range spec.Argv {
 			words[i] = strconv.Quote(w)
 		}
-		return fmt.Sprintf("to allow any command on a member, set allow_exec = true under [node] in its hb.toml; to allow only this one, add [tasks.NAME] with command = [%s]", strings.Join(words, ", ")) + thenReload
+		return anyCommand + fmt.Sprintf("add [tasks.NAME] with command = [%s]", strings.Join(words, ", ")) + thenReload
 	}
 	if near == excluded {
 		return fmt.Sprintf("in a member's hb.toml, who under [tasks.%s] lists the users and groups that may", spec.Name)

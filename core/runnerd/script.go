@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"hb/core"
 	"hb/netutil"
 )
@@ -38,10 +40,18 @@ func execRefusal(command, at string, err error) *refusal {
 	switch {
 	case errors.Is(err, syscall.ENOENT):
 		return &refusal{core.CodeNotFound, command + ": " + lacking(at)}
+	case errors.Is(err, syscall.EACCES) && mountedNoexec(at):
+		why += ": its file system is mounted with noexec"
 	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.ENOMEM), errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
 		return &refusal{core.CodeTaskLost, why}
 	}
 	return &refusal{core.CodeNotExec, why}
+}
+
+// mountedNoexec reports whether the file system of a file forbids executing it.
+func mountedNoexec(file string) bool {
+	var stat unix.Statfs_t
+	return unix.Statfs(file, &stat) == nil && stat.Flags&unix.ST_NOEXEC != 0
 }
 
 // lacking says what a file lacks that is there, and of which the kernel says that it

@@ -90,6 +90,9 @@ func CutSnapshot(b []byte) (snapshot, rest []byte) {
 	return b[:end], b[end:]
 }
 
+// BeginsAsSnapshot reports whether b has the magic number of a snapshot's file.
+func BeginsAsSnapshot(b []byte) bool { return len(b) >= 12 && string(b[4:12]) == snapshotMagic }
+
 // DecodeSnapshot reads a snapshot's file; the data is not copied. The error is
 // an ErrVersion for one of a later format, else an ErrMalformed that says what
 // is wrong. What the data means is the ledger's to judge.
@@ -99,7 +102,7 @@ func DecodeSnapshot(b []byte) (*raftpb.Snapshot, error) {
 	}
 	le := binary.LittleEndian
 	switch {
-	case len(b) < 12 || string(b[4:12]) != snapshotMagic:
+	case !BeginsAsSnapshot(b):
 		return bad("it does not begin as a snapshot does")
 	case len(b) < snapshotHead:
 		return bad("it ends after %d bytes, within its header", len(b))
