@@ -131,6 +131,10 @@ func runTransfer(c *call) error {
 	if err != nil {
 		return err
 	}
+	// The transfer has succeeded even if no majority confirms it in time.
+	if confirmed, err := cl.Leader(ctx, false); err == nil && orEmpty(confirmed.ID) == orEmpty(l.ID) {
+		l = confirmed
+	}
 	return printLeader(c, l)
 }
 

@@ -23,7 +23,8 @@ hb-watchdog, sees to that even if hb is killed or stopped; the kernel then kills
 a stopped hb. If both are killed at once, only CMD and its process group die,
 and other processes keep the lock for as long as they keep its inherited file
 descriptor open and the node runs. What CMD has another daemon start, such as
-systemd or Docker, hb cannot end.
+systemd or Docker, hb cannot end. Nor does it end a task that CMD has submitted,
+as with hb run: give such a task --exclusive instead.
 
 A machine that was suspended may run CMD for a moment after the lease has ended.
 No lock prevents this, but a fencing token does: HB_FENCE is a number that is

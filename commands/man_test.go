@@ -107,6 +107,7 @@ func hbPage(app *cli.App) string {
 	fmt.Fprintf(&b, "# NAME\nhb - %s\n\n# SYNOPSIS\n**hb** [*FLAGS*] *COMMAND* [*ARGUMENTS*]\n\n# DESCRIPTION\n", app.Usage)
 	b.WriteString("hb makes Linux machines one cluster. Its members find each other, detect failures and elect a leader. They run each task on the best member, " +
 		"and run it again elsewhere if that member fails. All members hold the same replicated log of members, tasks, schedules, locks, values and notes. " +
+		"The best member is the one that should finish the task first; a note is a text of your own (**hb log append**). " +
 		"**hb demo** shows this on one machine.\n\n" +
 		"A command asks one node, which these pages call this node: that of the machine where you type it, unless --socket or --via names another.\n\n" +
 		"Commands print results on stdout and messages on stderr. Flags may stand before or after a command and its arguments, but not after --.\n\n# COMMANDS\n")

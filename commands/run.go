@@ -26,7 +26,8 @@ environment of your shell, but PATH, HOME, USER, LOGNAME, SHELL, LANG, the
 variables of --env, and HB_TASK_ID, HB_ATTEMPT, HB_FENCE (a fencing token),
 HB_NODE and HB_NODE_ID. A member accepts any command only if its hb.toml has
 allow_exec = true or its node runs with --dev. If no member does, hb refuses
-CMD.
+CMD. Other users can see CMD, and by default also --env, --key and --script:
+keep passwords in secrets (hb help set).
 
 Tasks by name: hb run NAME runs the command that members define under
 [tasks.NAME] in hb.toml, on one of these members, as the user and within the
@@ -41,8 +42,8 @@ for the end of tasks, whatever their result, --at for a time on the clock of the
 machine where you type it, and --in for as long as you say:
 
     a=$(hb submit -- extract)
-    b=$(hb submit --after $a -- load)
-    hb submit --after-ended $a,$b --at 22:00 -- report
+    b=$(hb submit --after $a -- load)    # no ID if extract has failed already
+    hb submit --after-ended ${b:-$a} --at 22:00 -- report
     hb submit --in 2h -- remind
 
 Resources: --need reserves memory, processors and whatever else members declare
@@ -50,8 +51,9 @@ in hb.toml, like has = {gpu = 2} under [node]. The task waits until one member
 has all of it free. It cannot use more memory and processors than it has
 reserved. HB_GPU (like 0,1), HB_MEM (in bytes) and HB_CPUS tell the task what it
 has reserved; for GPUs, CUDA_VISIBLE_DEVICES does too, and in a task without a
-GPU it leaves out those that are reserved when the task starts. --at-most db=5
-runs at most five tasks with the key db at once in the cluster:
+GPU it leaves out those that are reserved when the task starts. These are CUDA's
+numbers, which on a machine with unlike cards can differ from nvidia-smi's.
+--at-most db=5 runs at most five tasks with the key db at once in the cluster:
 
     hb run --need gpu=1,mem=16G -- train
     hb run --at-most db=5 -- import
@@ -69,8 +71,9 @@ extension, {/} for its file name, {//} for its directory, {/.} for its file name
 without extension, and {#} for its number. If CMD has none of these, hb adds the
 line as its last argument. The line is also in HB_ARRAY_ITEM. No shell
 interprets it: in sh -c 'COMMAND' sh {} it is "$1", whatever it contains. Empty
-lines are skipped. A file can have up to 100,000 lines; if it has none, hb runs
-nothing and exits 0.
+lines are skipped, and get no number. A file can have up to 100,000 lines; if it
+has none, hb runs nothing, prints no ID and exits 0. hb replaces every {}, also
+that of find -exec: put a command that needs its own into a --script.
 
 hb prints the output of a line in one piece when its command has ended, or with
 --keep-order in the order of the file. --json prints a document for each line.

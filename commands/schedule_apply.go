@@ -29,8 +29,9 @@ each change:
     hb schedule apply schedules.toml
 
 If FILE has an error, hb changes nothing and exits 65. The keys of a schedule
-are the flags of hb schedule add. command is a list of words, or a line for
-/bin/sh, in which with each the shell gets {} as data, never as code:
+are the flags of hb schedule add; without tz, the times of a schedule are UTC.
+command is a list of words, or a line for /bin/sh, in which with each the shell
+gets {} as data, never as code:
 
     group = "nightly"
 

@@ -53,11 +53,11 @@ func (v *View) head() [][]render.Item {
 			{Label: "held", Value: strconv.Itoa(s.Tasks.Held)},
 			{Label: "running", Value: strconv.Itoa(s.Tasks.Assigned)},
 			{Label: "ended", Value: endedText(s)},
-			{Label: "a second", Value: v.rate(v.rates.tasks)},
+			{Label: "per second", Value: v.rate(v.rates.tasks)},
 		}, {
 			{Label: "log: index", Value: render.Index(s.Commit)},
 			{Label: "to apply", Value: fmt.Sprint(max(0, position(s.Commit)-position(s.Applied)))},
-			{Label: "a second", Value: v.rate(v.rates.entries)},
+			{Label: "per second", Value: v.rate(v.rates.entries)},
 			{Label: "at", Value: v.at.Format(time.TimeOnly)},
 		},
 	}

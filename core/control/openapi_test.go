@@ -57,7 +57,7 @@ var operations = map[string]operation{
 
 	"GET /v1/tasks/{id}/ended": {id: "endedElements", summary: "list the elements of a task that have ended, in the order in which they ended; waits until there is one, or until none is left", query: []string{"after integer: skip this many elements: the value of next in the previous answer"}, answer: Ended{}},
 
-	"GET /v1/tasks/{id}/files": {id: "taskFiles", summary: "fetch the files that the last attempt of a task has left in its directory, as a tar archive", query: []string{"path string: only this file or directory, relative to the task's directory", "match string: only what matches this pattern", "exclude string: leave out what matches this pattern; may be repeated", "skip boolean: note files that cannot be sent in the comment of a global header, instead of failing"}, answer: octets{}},
+	"GET /v1/tasks/{id}/files": {id: "taskFiles", summary: "fetch the files that the last attempt of a task has left in its directory, as a tar archive; GNU tar and bsdtar can unpack its sparse files, Python's tarfile and Go's archive/tar cannot", query: []string{"path string: only this file or directory, relative to the task's directory", "match string: only what matches this pattern", "exclude string: leave out what matches this pattern; may be repeated", "skip boolean: note files that cannot be sent in the comment of a global header, instead of failing"}, answer: octets{}},
 	"POST /v1/files":           {id: "keepFiles", summary: "upload files that a task needs, before the task is submitted; the body may have any length", body: octets{}, answer: Blob{}},
 
 	"POST /v1/tasks/{id}/delete": {id: "deleteTask", summary: "delete a task that has ended, with its output and files", answer: Task{}},
@@ -235,8 +235,10 @@ func (d *sketch) schema(t reflect.Type) object {
 	switch t.Kind() {
 	case reflect.Pointer:
 		inner := d.schema(t.Elem())
-		if inner["$ref"] != nil {
-			return object{"allOf": []any{inner}, "nullable": true}
+		if ref, ok := inner["$ref"].(string); ok {
+			// In OpenAPI 3.0.3, nullable needs a type, and null must satisfy allOf as well.
+			d.schemas[strings.TrimPrefix(ref, "#/components/schemas/")].(object)["nullable"] = true
+			return object{"type": "object", "allOf": []any{inner}, "nullable": true}
 		}
 		inner["nullable"] = true
 		return inner
