@@ -185,9 +185,10 @@ func (s *settingList) task(t *api.Spec) {
 	s.text("on-failure", t.OnFailure)
 }
 
-// quoted is a text in TOML: over several lines if it has them, else in one.
+// quoted is a text in TOML: over several lines if it has them, else in one. Characters
+// that a terminal would obey are escaped.
 func quoted(text string) string {
-	plain := func(r rune) bool { return r >= ' ' && r != 0x7f || r == '\n' || r == '\t' }
+	plain := func(r rune) bool { return r == '\n' || r == '\t' || render.Safe(string(r)) == string(r) }
 	if strings.Contains(text, "\n") && !strings.Contains(text, "''") && !strings.HasSuffix(text, "'") &&
 		!strings.ContainsFunc(text, func(r rune) bool { return !plain(r) }) {
 		return "'''\n" + text + "'''"
@@ -201,6 +202,8 @@ func quoted(text string) string {
 			b.WriteRune(r)
 		case r == '\n':
 			b.WriteString(`\n`)
+		case !plain(r) && r > 0xffff:
+			fmt.Fprintf(&b, `\U%08X`, r)
 		case !plain(r):
 			fmt.Fprintf(&b, `\u%04X`, r)
 		default:

@@ -155,3 +155,9 @@ send = ["data/{}"]
 		}
 	}
 }
+
+func TestExportedTextEscapesWhatATerminalObeys(t *testing.T) {
+	if got, want := quoted("ä\u009b\u202e\U000e0001\n"), `"ä\u009B\u202E\U000E0001\n"`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -226,7 +226,7 @@ func (o *taskOptions) readElements(spec *api.Spec) (err error) {
 	if err := o.checkEach(); err != nil {
 		return err
 	}
-	listed := hostlist.IsList(spec.On) || o.Drain && spec.On != "" && !spec.All
+	listed := hostlist.IsList(spec.On) || o.Drain && spec.On != "" && spec.On != "@leader" && !spec.All
 	if _, err := hostlist.Expand(spec.On); listed && err != nil {
 		return usage("--on %s: %v", spec.On, err)
 	}
