@@ -27,7 +27,7 @@ var commonFlags = map[string][]string{
 // otherwise the usage, the first paragraph, examples and the common flags.
 func printShortHelp(w io.Writer, app *cli.App, path []*cli.Command) error {
 	if len(path) == 0 {
-		return printHelp(w, app, path)
+		return printWrapped(w, app, appSummary(app))
 	}
 	var b strings.Builder
 	helpCommandPage(&b, path)
@@ -36,6 +36,24 @@ func printShortHelp(w io.Writer, app *cli.App, path []*cli.Command) error {
 		helpSummary(&b, path)
 	}
 	return printWrapped(w, app, b.String())
+}
+
+// appSummary returns what hb -h shows: the names of the commands, and the flags that all have.
+func appSummary(app *cli.App) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "hb %s - %s\n\nUsage: hb [FLAGS] COMMAND [ARGUMENTS]\n\n", app.Version, app.Usage)
+	eachCategory(app.Commands, func(title string, commands []*cli.Command) {
+		names := make([]string, len(commands))
+		for i, c := range commands {
+			names[i] = c.Name
+		}
+		fmt.Fprintf(&b, "%-22s %s\n", title+":", strings.Join(names, " "))
+	})
+	b.WriteString("\nExamples:\n\n    hb demo\n    hb members\n    hb run --all --fold -- uname -r\n")
+	b.WriteString("\nFlags, before or after the command:\n")
+	helpFlags(&b, app.Flags)
+	b.WriteString("\nhb help says what each command does, and hb COMMAND -h how to use it.\n")
+	return b.String()
 }
 
 func helpSummary(b *strings.Builder, path []*cli.Command) {
@@ -47,17 +65,13 @@ func helpSummary(b *strings.Builder, path []*cli.Command) {
 	if example < 0 { // it may need another command first
 		example = slices.IndexFunc(paragraphs, func(p string) bool { return strings.Contains(p, "\n    "+name) })
 	}
-	if example == 1 {
-		fmt.Fprintf(b, "\n%s\n\n%s\n", intro, paragraphs[1])
-	} else {
-		// A colon introduces a block that the summary leaves out.
-		if s, ok := strings.CutSuffix(intro, ":"); ok {
-			intro = s + "."
-		}
-		fmt.Fprintf(b, "\n%s\n", intro)
-		if example > 0 {
-			fmt.Fprintf(b, "\nExamples:\n\n%s\n", paragraphs[example])
-		}
+	// A colon introduces the next paragraph, without which the sentence is not whole.
+	if example == 1 || len(paragraphs) > 1 && strings.HasSuffix(intro, ":") {
+		intro += "\n\n" + paragraphs[1]
+	}
+	fmt.Fprintf(b, "\n%s\n", intro)
+	if example > 1 {
+		fmt.Fprintf(b, "\nExamples:\n\n%s\n", paragraphs[example])
 	}
 	if len(c.Subcommands) > 0 {
 		b.WriteString("\nSubcommands:\n")

@@ -40,3 +40,19 @@ func TestShortHelpFitsTwoScreens(t *testing.T) {
 		t.Errorf("commonFlags has %d commands, of which %d exist", len(commonFlags), used)
 	}
 }
+
+func TestShortHelpOfHbNamesEveryCommandOnTwoScreens(t *testing.T) {
+	app := App("test")
+	var b strings.Builder
+	if err := printShortHelp(&b, app, nil); err != nil {
+		t.Fatal(err)
+	}
+	if n := strings.Count(b.String(), "\n"); n > shortHelpLines {
+		t.Errorf("hb -h has %d lines, want at most %d", n, shortHelpLines)
+	}
+	for _, c := range app.VisibleCommands() {
+		if !slices.Contains(strings.Fields(b.String()), c.Name) {
+			t.Errorf("hb -h does not name %s:\n%s", c.Name, &b)
+		}
+	}
+}
