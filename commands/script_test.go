@@ -177,7 +177,10 @@ func TestEveryExitCodeIsReachedByAScript(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, told, _ := strings.Cut(strings.Join(strings.Fields(string(readme)), " "), "its exit code tells the answer: 0 yes")
+	_, told, found := strings.Cut(strings.Join(strings.Fields(string(readme)), " "), "gives the answer: 0 yes")
+	if !found {
+		t.Fatal("the README lists no exit codes")
+	}
 	told, _, _ = strings.Cut(told, ".")
 	for _, code := range codes {
 		if !regexp.MustCompile(`(?m)^exits ` + code[0] + ` `).Match(all) {
