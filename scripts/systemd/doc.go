@@ -14,4 +14,5 @@
 //
 // The tests ask systemd-analyze what it thinks of the units, and boot a systemd of
 // their own, in namespaces, over a copy of this machine's files.
+// testdata has the steps that run the manual's examples on such machines.
 package systemd

@@ -10,7 +10,8 @@ mkdir -p "$root"
 mount --make-rprivate /
 mount --rbind / "$root"
 for at in run tmp; do mount -t tmpfs tmpfs "$root/$at"; done
-for at in etc var usr; do
+for at in etc var usr srv home; do
+	[ -d "/$at" ] || continue
 	mkdir -p "$dir/up/$at" "$dir/up/$at.work"
 	mount -t overlay overlay -o "lowerdir=/$at,upperdir=$dir/up/$at,workdir=$dir/up/$at.work" "$root/$at"
 done
