@@ -36,8 +36,10 @@ func main() {
 	var failed atomic.Bool
 	out := &whole{to: os.Stdout}
 	for kind, names := range all {
-		args := slices.Clone(flags)
-		if kind != pure {
+		args := append([]string{"go", "test", "-json"}, flags...)
+		if kind == pure {
+			args = append([]string{"nice", "-n", "10"}, args...) // tests with real clocks go first
+		} else {
 			args = append(args, "-count=1")
 		}
 		if kind == concurrent && race {
@@ -56,9 +58,9 @@ func main() {
 	}
 }
 
-// run has go test run with these arguments, and tells what is worth it.
+// run runs a command line of go test -json, and tells what is worth it.
 func run(out io.Writer, args []string) error {
-	test := exec.Command("go", append([]string{"test", "-json"}, args...)...)
+	test := exec.Command(args[0], args[1:]...)
 	test.Stderr = os.Stderr
 	events, err := test.StdoutPipe()
 	if err != nil {

@@ -20,14 +20,34 @@ type listed struct {
 	Module                   *struct{ Main bool }
 }
 
-// kind is what a package does when it is tested, with all of the module that it imports.
+// kind says how a package is tested.
 type kind int
 
 const (
-	pure       kind = iota // it computes
+	pure       kind = iota // it only computes: results are cached
 	outward                // it starts other programs
 	concurrent             // it does several things at once, and is neither a tool nor a simulation
 )
+
+// traits are what code does.
+type traits uint8
+
+const (
+	startsPrograms traits = 1 << iota
+	startsGoroutines
+)
+
+// kindOf classifies a package by the traits of its tests and of all that they import from the
+// module. The goroutines of tools and simulations are independent workers.
+func kindOf(name string, t traits) kind {
+	switch {
+	case t&startsGoroutines != 0 && !strings.Contains(name, "/scripts/") && !strings.Contains(name+"/", "/sim/"):
+		return concurrent
+	case t&startsPrograms != 0:
+		return outward
+	}
+	return pure
+}
 
 // packages lists those that have tests.
 func packages() (map[kind][]string, error) {
@@ -37,7 +57,7 @@ func packages() (map[kind][]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	tested, kinds := map[kind][]string{}, map[string]kind{}
+	tested, does := map[kind][]string{}, map[string]traits{}
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
 		var p listed
 		if err := d.Decode(&p); err != nil {
@@ -47,22 +67,19 @@ func packages() (map[kind][]string, error) {
 			continue
 		}
 		if name, isTest := strings.CutSuffix(p.ImportPath, ".test"); isTest {
-			most := pure
+			var all traits
 			for _, dep := range p.Deps { // they were listed before it
-				most = max(most, kinds[dep])
+				all |= does[dep]
 			}
-			if strings.Contains(name, "/scripts/") || strings.Contains(name, "/sim/") {
-				most = min(most, outward)
-			}
-			tested[most] = append(tested[most], name)
+			tested[kindOf(name, all)] = append(tested[kindOf(name, all)], name)
 			continue
 		}
 		for _, file := range p.GoFiles {
-			is, err := kindOf(filepath.Join(p.Dir, file))
+			found, err := traitsOf(filepath.Join(p.Dir, file))
 			if err != nil {
 				return nil, err
 			}
-			kinds[p.ImportPath] = max(kinds[p.ImportPath], is)
+			does[p.ImportPath] |= found
 		}
 	}
 	for _, names := range tested {
@@ -71,29 +88,29 @@ func packages() (map[kind][]string, error) {
 	return tested, nil
 }
 
-// kindOf looks for go statements in a file, and for what starts goroutines for it: Go of
+// traitsOf looks for os/exec and go statements in a file, and for what starts goroutines for it: Go of
 // a group, AfterFunc, Parallel of a test, a server.
-func kindOf(name string) (kind, error) {
+func traitsOf(name string) (traits, error) {
 	file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
 	if err != nil {
-		return pure, err
+		return 0, err
 	}
-	found, test := pure, strings.HasSuffix(name, "_test.go")
+	found, test := traits(0), strings.HasSuffix(name, "_test.go")
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.GoStmt:
-			found = concurrent
+			found |= startsGoroutines
 		case *ast.ImportSpec:
 			switch n.Path.Value {
 			case `"net/http"`:
-				found = concurrent
+				found |= startsGoroutines
 			case `"os/exec"`:
-				found = max(found, outward)
+				found |= startsPrograms
 			}
 		case *ast.CallExpr:
 			f, is := n.Fun.(*ast.SelectorExpr)
 			if is && (f.Sel.Name == "Go" || f.Sel.Name == "AfterFunc" || f.Sel.Name == "Parallel" && test) {
-				found = concurrent
+				found |= startsGoroutines
 			}
 		}
 		return true

@@ -31,6 +31,14 @@ func TestParts(t *testing.T) {
 }
 `
 
+func TestMain(m *testing.M) {
+	if os.Args[0] == "gotest" {
+		main()
+		return
+	}
+	m.Run()
+}
+
 func TestOfARunOnlyFailuresAndSkipsAreTold(t *testing.T) {
 	out, code := gotest(t, write(t, files{"go.mod": module, "a_test.go": tests}))
 	for _, want := range []string{
@@ -96,7 +104,7 @@ func TestOnlyWhatComputesIsCachedAndOnlyWhatIsConcurrentIsWatched(t *testing.T) 
 	for words := range pids {
 		count[words[:strings.LastIndex(words, " ")]]++
 	}
-	if want := map[string]int{"pure false": 1, "asks false": 2, fmt.Sprint("tasks ", watched): 2, "tool false": 2}; !maps.Equal(count, want) {
+	if want := map[string]int{"pure false": 1, "asks false": 2, fmt.Sprint("tasks ", watched): 2, "tool false": 1}; !maps.Equal(count, want) {
 		t.Errorf("processes: %v, want %v", count, want)
 	}
 }
@@ -132,12 +140,12 @@ func write(t *testing.T, all files) (dir string) {
 // gotest runs the program in a module.
 func gotest(t *testing.T, dir string, flags ...string) (out string, code int) {
 	t.Helper()
-	bin := filepath.Join(t.TempDir(), "gotest")
-	if out, err := exec.Command("go", "build", "-o", bin, ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
 	}
-	run := exec.Command(bin, flags...)
-	run.Dir = dir
+	run := exec.Command(self, flags...)
+	run.Dir, run.Args[0] = dir, "gotest"
 	text, err := run.CombinedOutput()
 	if run.ProcessState == nil {
 		t.Fatal(err)
