@@ -26,8 +26,9 @@ const (
 // knocks is what is remembered of the addresses from which machines without a
 // certificate were refused. Its zero value remembers none.
 type knocks struct {
-	mu sync.Mutex
-	of map[netip.Addr]*knocker
+	mu  sync.Mutex
+	of  map[netip.Addr]*knocker
+	due time.Time // no address's minute is over before it
 }
 
 // knocker is one address.
@@ -96,10 +97,16 @@ func (k *knocks) refused(from netip.Addr, now time.Time, text string) (lines []s
 // count says how many were refused that were not said, and forgets addresses whose
 // minute is over.
 func (k *knocks) count(now time.Time) (lines []string) {
+	if now.Before(k.due) {
+		return nil
+	}
+	k.due = now.Add(refusalSaid)
 	var over []netip.Addr
 	for at, who := range k.of {
-		if now.Sub(who.said) >= refusalSaid {
+		if due := who.said.Add(refusalSaid); !now.Before(due) {
 			over = append(over, at)
+		} else if due.Before(k.due) {
+			k.due = due
 		}
 	}
 	slices.SortFunc(over, func(a, b netip.Addr) int { return a.Compare(b) })
