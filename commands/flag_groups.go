@@ -29,12 +29,16 @@ func grouped(flags []cli.Flag) []cli.Flag { return inGroups(taskFlagGroups(), fl
 // inGroups puts flags into groups, each a title and the names of its flags, in the order of
 // these. Groups may name flags that the command does not have.
 func inGroups(groups [][2]string, flags []cli.Flag) []cli.Flag {
+	byName := make(map[string]cli.Flag, len(flags))
+	for _, f := range flags {
+		byName[f.Names()[0]] = f // Names runs a regexp
+	}
 	var sorted []cli.Flag
 	for _, group := range groups {
 		for name := range strings.FieldsSeq(group[1]) {
-			if at := slices.IndexFunc(flags, func(f cli.Flag) bool { return f.Names()[0] == name }); at >= 0 {
-				reflect.ValueOf(flags[at]).Elem().FieldByName("Category").SetString(group[0])
-				sorted = append(sorted, flags[at])
+			if f := byName[name]; f != nil {
+				reflect.ValueOf(f).Elem().FieldByName("Category").SetString(group[0])
+				sorted = append(sorted, f)
 			}
 		}
 	}
