@@ -26,11 +26,7 @@ func shell(t *testing.T, name string, args ...string) []string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	binary, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(binary, filepath.Join(dir, "hb")); err != nil {
+	if err := os.Symlink(program(), filepath.Join(dir, "hb")); err != nil {
 		t.Fatal(err)
 	}
 	socket := filepath.Join(dir, "three")

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/urfave/cli/v2"
@@ -81,13 +82,19 @@ func TestEveryCommandHasAnExampleThatAScriptRuns(t *testing.T) {
 	if err != nil || len(scripts) == 0 {
 		t.Fatalf("no scripts: %v", err)
 	}
-	var text strings.Builder
+	run := map[string]bool{} // the words behind an exec
 	for _, script := range scripts {
 		content, err := os.ReadFile(script)
 		if err != nil {
 			t.Fatal(err)
 		}
-		text.Write(content)
+		for line := range strings.Lines(string(content)) {
+			if before, after, _ := strings.Cut(line, "exec "); !strings.Contains(before, "#") {
+				for word := range strings.FieldsFuncSeq(after, func(r rune) bool { return r != '-' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
+					run[word] = true
+				}
+			}
+		}
 	}
 	for _, path := range allPaths() {
 		name, found := exampleFile(path), examplesOf(path[len(path)-1])
@@ -95,7 +102,7 @@ func TestEveryCommandHasAnExampleThatAScriptRuns(t *testing.T) {
 			t.Errorf("%s has no example", fullName(path))
 		}
 		for i, example := range found {
-			if run := regexp.MustCompile(fmt.Sprintf(`(?m)^[^#\n]*exec [^\n]*\b%s%d\b`, name, i+1)); !run.MatchString(text.String()) {
+			if !run[fmt.Sprint(name, i+1)] {
 				t.Errorf("no script runs this example of %s (write: examples %s %d, exec sh %s%d):\n%s", fullName(path), name, len(found), name, i+1, example)
 			}
 		}

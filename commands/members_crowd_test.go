@@ -39,7 +39,8 @@ func TestATerminalShowsOfACrowdWhoVotesOrIsNotWell(t *testing.T) {
 		{"status", "held back by web[0001-0100] (hb 0.0.9), 100 in all", []string{"197 alive of 200", "dead: web0191, web0192"}, []string{"web0007"}},
 		{"probe --mesh", "hb: 2 dead, so not tested: web[0191-0192]", []string{"128 of 200 members take part", "128 of 128 members hear each other"}, []string{"web0001 does"}},
 	} {
-		p := startOnTerminal(t, socket, "xterm", 100, 60, strings.Fields(c.args)...)
+		// Not under the race detector, with which the mesh's 16,000 pairs take many seconds.
+		p := startProgram(t, program(), socket, "xterm", 100, 60, strings.Fields(c.args)...)
 		seen := p.until(append(slices.Clone(c.shown), c.last)...)
 		for _, word := range c.left {
 			if strings.Contains(seen, word) {

@@ -39,6 +39,12 @@ func startOnTerminal(t *testing.T, socket, kind string, width, height uint16, ar
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startProgram(t, binary, socket, kind, width, height, args...)
+}
+
+// startProgram is startOnTerminal with a given build of hb.
+func startProgram(t *testing.T, binary, socket, kind string, width, height uint16, args ...string) *pty {
+	t.Helper()
 	cmd := exec.Command(binary, args...)
 	cmd.Args[0], cmd.Env = "hb", append(os.Environ(), "HB_SOCKET="+socket, "TERM="+kind, "LC_ALL=C.UTF-8", "NO_COLOR=1")
 	return onTerminal(t, width, height, cmd)

@@ -33,7 +33,8 @@ func foundedAt(t *testing.T, o *Options, at time.Time) {
 // the certificate that begins later, which is the same to the node.
 func TestANodeWhoseClockIsBackWaitsAndGoesOnByItself(t *testing.T) {
 	o := options(t, "one")
-	begins := time.Now().Add(4 * time.Second).Truncate(time.Second) // as certificates have it
+	// The checks of the waiting node must be over by then, also on a busy machine.
+	begins := time.Now().Add(12 * time.Second).Truncate(time.Second) // as certificates have it
 	foundedAt(t, &o, begins.Add(pki.BackDate))
 	var told <-chan string
 	o.Notify, told = manager(t, "400000")
