@@ -71,7 +71,7 @@ func (n neighbours) arpSocket() (int, error) {
 		return -1, fmt.Errorf("no socket for ARP: %w", err)
 	}
 	if err := unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: protocol, Ifindex: n.link.Index}); err != nil {
-		unix.Close(fd)
+		closeSocket(fd)
 		return -1, fmt.Errorf("no socket for ARP on %s: %w", n.link.Name, err)
 	}
 	return fd, nil
@@ -104,7 +104,7 @@ func (n neighbours) answers() (who net.HardwareAddr, taken bool) {
 	if err != nil {
 		return nil, false
 	}
-	defer unix.Close(fd)
+	defer closeSocket(fd)
 	wait := unix.NsecToTimeval((20 * time.Millisecond).Nanoseconds())
 	if unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &wait) != nil {
 		return nil, false
@@ -130,7 +130,7 @@ func (n neighbours) advertise() error {
 	if err != nil {
 		return fmt.Errorf("no socket for ICMPv6: %w", err)
 	}
-	defer unix.Close(fd)
+	defer closeSocket(fd)
 	index := n.link.Index
 	for option, value := range map[int]int{unix.IPV6_MULTICAST_HOPS: 255, unix.IPV6_MULTICAST_IF: index} {
 		if err := unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, option, value); err != nil {
@@ -144,3 +144,6 @@ func (n neighbours) advertise() error {
 	packet = append(packet, n.link.HardwareAddr...)
 	return unix.Sendto(fd, packet, 0, &unix.SockaddrInet6{ZoneId: uint32(index), Addr: netip.MustParseAddr("ff02::1").As16()})
 }
+
+// closeSocket closes a datagram socket, which has nothing to flush.
+func closeSocket(fd int) { _ = unix.Close(fd) }

@@ -45,8 +45,7 @@ func newRelaying(t *testing.T, g *Guard, peers ...netip.AddrPort) *relaying {
 		if err := server.Close(); err != nil {
 			t.Error(err)
 		}
-		<-served
-		<-served
+		_, _ = <-served, <-served // both were stopped
 	})
 	return r
 }

@@ -61,7 +61,7 @@ func (b *Bar) say(text string) {
 		text = string(runes[:b.width-1])
 	}
 	if text != b.shown {
-		fmt.Fprintf(b.out, "\r\x1b[K%s", text)
+		_, _ = fmt.Fprintf(b.out, "\r\x1b[K%s", text)
 		b.shown = text
 	}
 }
@@ -69,7 +69,7 @@ func (b *Bar) say(text string) {
 // Clear erases the bar.
 func (b *Bar) Clear() {
 	if b.shown != "" {
-		fmt.Fprint(b.out, "\r\x1b[K")
+		_, _ = fmt.Fprint(b.out, "\r\x1b[K")
 		b.shown = ""
 	}
 }

@@ -60,14 +60,15 @@ func (s *screen) enter() {
 			s.before = before
 		}
 	}
-	s.out.WriteString(enterScreen)
+	_, _ = s.out.WriteString(enterScreen) // the next draw fails too
 	s.shown = nil
 }
 
+// leave restores the terminal. It fails only if the terminal is gone.
 func (s *screen) leave() {
-	s.out.WriteString(leaveScreen)
+	_, _ = s.out.WriteString(leaveScreen)
 	if s.before != nil {
-		term.Restore(s.in, s.before)
+		_ = term.Restore(s.in, s.before)
 	}
 }
 
@@ -95,7 +96,7 @@ const stopTime = 200 * time.Millisecond
 // suspend stops the process as ^Z does, and returns when it continues.
 func (s *screen) suspend() {
 	s.leave()
-	unix.Kill(0, syscall.SIGTSTP) // the whole job, as the terminal would
+	_ = unix.Kill(0, syscall.SIGTSTP) // the whole job, as the terminal would
 	select {
 	case <-s.changed: // SIGCONT
 	case <-time.After(stopTime):

@@ -165,7 +165,7 @@ func namesOf(cluster api.Cluster) (tag, id string) {
 		return "", ""
 	}
 	var number, random uint64
-	fmt.Sscanf(render.Text(cluster.Epoch), "%d-%x", &number, &random) // the first is 0
+	_, _ = fmt.Sscanf(render.Text(cluster.Epoch), "%d-%x", &number, &random) // the first epoch has no text, and is 0
 	return wire.TagOf(whole, core.Epoch(number<<48|random)).String(), wire.TagOf(whole, 0).String()
 }
 

@@ -20,23 +20,24 @@ type stdio struct {
 	io.Writer
 }
 
-// pipe copies in both directions until both have ended, or ctx has.
+// pipe copies in both directions until both have ended, or ctx has. The peers see an error as
+// the end of their connection.
 func pipe(ctx context.Context, a, b net.Conn) {
-	defer context.AfterFunc(ctx, func() { a.Close(); b.Close() })()
+	closeBoth := func() { _, _ = a.Close(), b.Close() }
+	defer closeBoth()
+	defer context.AfterFunc(ctx, closeBoth)()
 	var ways sync.WaitGroup
 	for _, way := range [][2]net.Conn{{a, b}, {b, a}} {
 		ways.Go(func() {
-			io.Copy(way[0], way[1])
-			if half, can := way[0].(interface{ CloseWrite() error }); can {
-				half.CloseWrite()
+			_, _ = io.Copy(way[0], way[1])
+			if half, ok := way[0].(interface{ CloseWrite() error }); ok {
+				_ = half.CloseWrite()
 			} else {
-				way[0].Close()
+				_ = way[0].Close()
 			}
 		})
 	}
 	ways.Wait()
-	a.Close()
-	b.Close()
 }
 
 // Serve is the remote end of a Tunnel. It connects each stream on the standard input and
@@ -46,7 +47,9 @@ func Serve(ctx context.Context, cl *client.Client) error {
 	if err != nil {
 		return err
 	}
-	first.Close()
+	if err := first.Close(); err != nil {
+		return err
+	}
 	if _, err := fmt.Fprintln(os.Stdout, relayGreeting); err != nil {
 		return err
 	}
@@ -63,7 +66,7 @@ func Serve(ctx context.Context, cl *client.Client) error {
 		go func() {
 			conn, err := cl.Connect()
 			if err != nil {
-				stream.Close() // as a node that goes away does
+				_ = stream.Close() // as a node that goes away does
 				return
 			}
 			pipe(ctx, stream, conn)

@@ -6,6 +6,7 @@ package sshrelay
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ func Open(host, socket string, timeout time.Duration) *Tunnel {
 	if conn, err := t.Dial(); err != nil {
 		t.refusal = err
 	} else {
-		conn.Close()
+		t.refusal = conn.Close()
 	}
 	return t
 }
@@ -91,8 +92,8 @@ func (t *Tunnel) open() (*yamux.Session, error) {
 		if !errors.Is(err, errSilent) {
 			return session, err
 		}
-		// Who uses the old connection can go on, but nobody else begins to.
-		exec.Command(program, append(slices.Clone(shared), "-O", "stop", "--", t.host)...).Run()
+		// Current users of the old connection keep it. If it does not stop, relay fails below.
+		_ = exec.Command(program, append(slices.Clone(shared), "-O", "stop", "--", t.host)...).Run()
 		if shared, _, err = t.share(program, options); err != nil {
 			return nil, err
 		}
@@ -134,24 +135,25 @@ func (t *Tunnel) relay(program string, options []string, limit time.Duration) (*
 	ssh.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // ^C is for hb, which has more to say to the node
 	ssh.WaitDelay = time.Second                          // for what else may keep its standard error open
 	err = ssh.Start()
-	theirs.Close()
+	_ = theirs.Close() // ssh has its own copy
 	if err != nil {
-		ours.Close()
+		_ = ours.Close()
 		return nil, core.Faultf(core.CodeNoNode, "ssh: %v", err)
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- ssh.Wait() }()
-	ours.SetReadDeadline(time.Now().Add(limit))
-	stream, err := readGreeting(ours)
-	if err != nil {
-		ours.Close()
+	var stream io.ReadWriteCloser
+	if err = ours.SetReadDeadline(time.Now().Add(limit)); err == nil {
+		stream, err = readGreeting(ours)
+	}
+	if err = cmp.Or(err, ours.SetReadDeadline(time.Time{})); err != nil {
+		_ = ours.Close() // ssh ends with its input
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			ssh.Process.Kill()
+			_ = ssh.Process.Kill() // it may have ended
 			return nil, errSilent
 		}
 		return nil, t.explain(<-ended, stderr.String())
 	}
-	ours.SetReadDeadline(time.Time{})
 	session, err := yamux.Client(stream, relayOptions())
 	if err != nil {
 		return nil, core.Faultf(core.CodeInternal, "%v", err)
@@ -181,8 +183,7 @@ func (t *Tunnel) share(program string, options []string) (shared []string, old b
 	}
 	shared = []string{"-o", "ControlPath=" + path}
 	if there, err := net.Dial("unix", path); err == nil {
-		there.Close()
-		return shared, true, nil
+		return shared, true, there.Close()
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) { // left by an ssh that was killed
 		return nil, false, nil
@@ -191,7 +192,7 @@ func (t *Tunnel) share(program string, options []string) (shared []string, old b
 	if err != nil {
 		return nil, false, nil
 	}
-	defer os.Remove(words.Name())
+	defer func() { _ = os.Remove(words.Name()) }()
 	defer words.Close()
 	options = append(slices.Clone(options), shared...)
 	master := exec.Command(program, append(options, "-o", "ControlMaster=yes", "-o", "ControlPersist=10m", "-fN", "--", t.host)...)
@@ -288,7 +289,7 @@ func socketPair() (ours net.Conn, theirs *os.File, err error) {
 	end := os.NewFile(uintptr(fds[0]), "ssh")
 	defer end.Close() // FileConn has its own
 	if ours, err = net.FileConn(end); err != nil {
-		unix.Close(fds[1])
+		_ = unix.Close(fds[1])
 		return nil, nil, core.Faultf(core.CodeInternal, "%v", err)
 	}
 	return ours, os.NewFile(uintptr(fds[1]), "ssh"), nil

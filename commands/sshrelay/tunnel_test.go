@@ -2,6 +2,7 @@ package sshrelay
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -43,6 +44,7 @@ esac
 	if err != nil {
 		t.Fatalf("it does not connect anew: %v", err)
 	}
-	conn.Close()
-	way.session.Close()
+	if err := errors.Join(conn.Close(), way.session.Close()); err != nil {
+		t.Fatal(err)
+	}
 }

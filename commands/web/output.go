@@ -55,8 +55,9 @@ func (p *source) output(w http.ResponseWriter, r *http.Request) {
 			line.Fault = err.Error()
 		}
 		if len(line.Pieces) > 0 || ended {
-			out.Encode(line) // whoever went away ends the context
-			flush.Flush()
+			if out.Encode(line) != nil || flush.Flush() != nil {
+				return // the browser has gone
+			}
 		}
 		if line.Skipped > 0 {
 			tick.Reset(slowOutputInterval)

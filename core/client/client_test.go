@@ -37,7 +37,7 @@ func TestWhoWaitsForANodeThatIsNotReadyIsToldOnce(t *testing.T) {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, fmt.Sprintf(`{"error":{"code":%d,"message":"the node waits for its clock"}}`, core.CodeNoNode), http.StatusServiceUnavailable)
 	}))
-	server.Listener.Close()
+	_ = server.Listener.Close()
 	server.Listener = l
 	server.Start()
 	defer server.Close()

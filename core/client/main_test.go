@@ -24,7 +24,7 @@ func runWithNode(m *testing.M) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }()
 	binary := filepath.Join(dir, "hb")
 	if built := os.Getenv("HB_UNDER_TEST"); built != "" {
 		binary = built

@@ -126,8 +126,8 @@ func (l *lasting) judgeAndRepair() {
 		return
 	}
 	w := l.w
-	if w.For(time.Millisecond); l.outcast >= 0 {
-		w.For(runLimit)
+	if l.pass(time.Millisecond); l.outcast >= 0 {
+		l.pass(runLimit)
 	} else {
 		l.awaitTasks()
 	}
@@ -141,10 +141,13 @@ func (l *lasting) judgeAndRepair() {
 			w.network.links[a][b] = Link{}
 		}
 	}
-	if w.For(repairedAfter); stalled {
-		w.For(runLimit)
+	if l.pass(repairedAfter); stalled {
+		l.pass(runLimit)
 	}
 }
+
+// pass lets time pass. The world keeps a broken invariant for the end of the run.
+func (l *lasting) pass(d time.Duration) { _ = l.w.For(d) }
 
 // awaitTasks checks that all tasks end while the faults last, except for rolling
 // runs that must not take the hub away. Those have to end after the repair.
@@ -210,7 +213,7 @@ func (w *World) CheckLiveness() {
 		runs[i] = w.startRun(i)
 	}
 	term := w.referee.leaders.latest
-	w.Until(func() bool {
+	_ = w.Until(func() bool { // late runs are reported one by one below
 		return !slices.ContainsFunc(runs, func(r *runCall) bool { return r.task == nil && (r.told == nil || w.near(r.host)) })
 	}, limit)
 	leader := w.Leader()
