@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 )
@@ -29,7 +28,6 @@ func TestRealScripts(t *testing.T) {
 		Dir:                 "../testdata/commands/real",
 		Setup:               quietEnvironment,
 		RequireExplicitExec: true,
-		Deadline:            time.Now().Add(8 * time.Minute),
 		Condition: func(name string) (bool, error) {
 			if name == "users" {
 				return canBeSeveralUsers(), nil
