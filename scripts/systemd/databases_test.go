@@ -189,10 +189,16 @@ func newPairs(t *testing.T) *pairs {
 	}
 	p.lan = newLAN(t)
 	p.lan.ip("-n", p.lan.name, "addr", "add", "10.0.0.254/24", "dev", "br0")
+	packages := t.TempDir()
+	makePackages(t, packages)
 	for i := range p.machines {
-		p.machines[i] = switchOn(t, func(root string) { install(t, root) })
+		p.machines[i] = switchOn(t, func(root string) {
+			if err := os.CopyFS(root+packagesAt, os.DirFS(packages)); err != nil {
+				t.Fatal(err)
+			}
+		})
 		p.connect(i)
-		p.machines[i].sh(`systemd-sysusers && systemctl add-wants hb-test.target hb && mkdir -p /etc/hb
+		p.machines[i].sh(`dpkg -i ` + packagesAt + `/2.deb && systemctl add-wants hb-test.target hb && mkdir -p /etc/hb
 			printf '[node]\nreboot = ["systemctl", "reboot"]\n' >/etc/hb/hb.toml`)
 	}
 	token := p.machines[0].sh("hb init 2>/dev/null")

@@ -15,7 +15,7 @@ cd
 # run EXAMPLE runs an example in a shell of its own. Its words in capitals are variables.
 run() {
 	local word text=$1
-	for word in NODE ID NAME TOKEN PACKAGE; do
+	for word in NODE ID NAME USER TOKEN PACKAGE; do
 		text=${text// $word/ ${!word-$word}}
 	done
 	bash -e -o pipefail -c "$text"
