@@ -42,7 +42,7 @@ const (
 	// calmLooks is after how many looks, one a second, without a collection a node is idle.
 	calmLooks = 10
 	// headroom is how many bytes of garbage may gather, but no less than leastPercent of the heap.
-	headroom     = 16 << 20
+	headroom     = 10 << 20
 	leastPercent = 50
 )
 

@@ -46,7 +46,7 @@ func TestALargeHeapGathersLessGarbage(t *testing.T) {
 	var live uint64
 	percent := 0
 	c := &collector{set: func(p int) { percent = p }, live: func() uint64 { return live }}
-	for _, want := range [][2]int{{1, busyPercent}, {8, 200}, {16, 100}, {1000, leastPercent}, {1, busyPercent}} {
+	for _, want := range [][2]int{{1, busyPercent}, {5, 200}, {10, 100}, {1000, leastPercent}, {1, busyPercent}} {
 		live = uint64(want[0]) << 20
 		if c.look(c.cycles + 2); percent != want[1] {
 			t.Errorf("a busy heap of %d MiB may grow by %d %%, want %d", want[0], percent, want[1])

@@ -33,8 +33,9 @@ const (
 	// partRecords and partEnds are how many elements a part of each kind has.
 	partRecords = 64
 	partEnds    = 4096
-	// flushAt is how many bytes a bulk change leaves in memory before it waits for the disk.
-	flushAt = 2 << 20
+	// flushAt is how many bytes a bulk change leaves in memory before it waits for the disk. The
+	// flush needs four times as much.
+	flushAt = 512 << 10
 )
 
 // Tasks has the records of the tasks that have left the ledger. It is safe for concurrent use.
