@@ -51,6 +51,7 @@ type lines struct {
 	control *http.ResponseController
 	line    func(body any) any
 	begun   bool
+	held    rawOutput // not written yet: the next piece may continue it
 }
 
 // write says whether to go on. flush is false while more replies are at hand:
@@ -59,7 +60,7 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 	if fault, is := reply.Body.(*core.Fault); is {
 		if !l.begun {
 			refuse(l.w, fault)
-		} else {
+		} else if l.writeHeld() == nil {
 			l.w.Write(encodeFault(fault))
 		}
 		return false
@@ -69,7 +70,10 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 		l.w.Header().Set(api.IndexHeader, number(at.Index))
 	}
 	l.begin()
-	if reply.Body != nil && l.writeLine(l.line(reply.Body)) != nil {
+	if reply.Body != nil && l.add(l.line(reply.Body)) != nil {
+		return false
+	}
+	if (flush || reply.Last) && l.writeHeld() != nil {
 		return false
 	}
 	if reply.Last {
@@ -80,6 +84,37 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 
 // rawOutput is a piece whose bytes follow its line as they are.
 type rawOutput Output
+
+// Raw pieces of at least joinFrom bytes that are at hand together are joined, until they have
+// joinUpTo: each piece costs the client a JSON line and several system calls.
+const joinFrom, joinUpTo = 16 << 10, 256 << 10
+
+// add writes a document, or holds back a large piece of raw output.
+func (l *lines) add(v any) error {
+	piece, raw := v.(rawOutput)
+	h := &l.held
+	if n := len(h.Data); raw && n > 0 && n < joinUpTo && piece.Attempt == h.Attempt && piece.Stream == h.Stream && piece.Offset == h.Offset+uint64(n) {
+		h.Data = append(h.Data, piece.Data...)
+		return nil
+	}
+	if err := l.writeHeld(); err != nil {
+		return err
+	}
+	if !raw || len(piece.Data) < joinFrom {
+		return l.writeLine(v)
+	}
+	piece.Data = append(h.Data, piece.Data...)
+	*h = piece
+	return nil
+}
+
+func (l *lines) writeHeld() error {
+	piece := l.held
+	if l.held.Data = piece.Data[:0]; len(piece.Data) == 0 {
+		return nil
+	}
+	return l.writeLine(piece)
+}
 
 // writeLine writes a document, unless it is nil.
 func (l *lines) writeLine(v any) error {
