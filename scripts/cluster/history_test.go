@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -140,9 +141,41 @@ func TestPowerCutsDuringTheMoveToTheHistoryLoseNothing(t *testing.T) {
 	c.kill(n)
 	n.Program = ""
 	luck := rand.New(rand.NewPCG(3, uint64(*powerCuts)))
+	old := filepath.Join(t.TempDir(), "data")
+	copyDir := func(from, to string) {
+		if out, err := exec.Command("sh", "-ec", `mkdir -p "$2"; find "$2" -mindepth 1 -delete; cp -a "$1/." "$2"; sync -f "$2"`, "sh", from, to).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	// Each of these rounds begins with the old data. The first one times the move.
+	copyDir(n.Data(), old)
+	var move time.Duration
+	for range *powerCuts {
+		began := time.Now()
+		if c.start(n); move == 0 {
+			c.eventually("the history is written", 2*time.Minute, func() bool {
+				_, err := os.Stat(filepath.Join(n.Data(), "history.mark"))
+				return err == nil
+			})
+			move = time.Since(began) + time.Second // until the last flush
+		} else {
+			<-time.After(time.Duration(luck.Int64N(int64(move))))
+		}
+		disk.cut()
+		c.kill(n)
+		disk.remount()
+		c.start(n)
+		c.recovered()
+		if got := c.records(n, ids); got != want || strings.Contains(n.Log.String(), "history.db") {
+			t.Fatalf("the records are\n%.500s\nwant\n%.500s\nand the node said\n%s", got, want, n.Log)
+		}
+		c.kill(n)
+		disk.evict()
+		copyDir(old, n.Data())
+	}
 	for cut := range *powerCuts {
 		c.start(n)
-		// The first cuts fall into the start and the move, the later ones around snapshots.
+		// These cuts follow each other, the later ones around snapshots.
 		for range cut + cut*luck.IntN(20) {
 			c.hb(n, "log", "append", strings.Repeat("x", 64<<10))
 		}
