@@ -24,6 +24,7 @@
 //	          wire        every message, log command and disk record, to bytes and back
 //	          textfile    files as people save them
 //	          bundle      files and directories as one stream, and back
+//	          delta       such a stream as its difference from earlier ones
 //	          replace     replaces a file: whole, synced, with its ACL and attributes
 //	          fetch       where the results of a task go on the user's machine, and how
 //	          space       the blocks and inodes of a disk, and the log's reserve
@@ -78,6 +79,7 @@
 //
 //	cron         → core    its complaints are Faults
 //	bundle       → core      its complaints are Faults
+//	delta        → core      its errors are Faults
 //	replace      → core      its complaints are Faults
 //	fetch        → core, bundle, items, replace    it writes what bundles bring, for each line
 //	quorum       → core      voters are NodeIDs

@@ -7,6 +7,7 @@
 //	fetch.go    where its pieces come from
 //	index.go    the files in a blob, by their contents
 //	reuse.go    pieces that are put together from blobs that are here
+//	upload.go   a blob that a client sends as a delta
 //	follow.go   reading a blob while it arrives
 //	clear.go    which blobs are dropped
 //	crowd.go    who is sent to whom for a piece
@@ -26,7 +27,8 @@
 // A blob is usually a tar archive, and often much like an earlier one. Its index cuts it into
 // chunks at the borders of the files in it, and names each by its contents. A member that fetches
 // a blob asks for the index, copies the chunks that it finds in its own blobs, and fetches the
-// rest. Each blob is still stored whole.
+// rest. A client does the same the other way round, with the blobs that its user has sent before.
+// Each blob is still stored whole.
 //
 // # Who has it
 //

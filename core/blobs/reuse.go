@@ -3,6 +3,7 @@ package blobs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,11 +15,13 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"hb/core/delta"
 )
 
 const (
 	// minReuse is the size from which a blob is compared with those that are here.
-	minReuse = 2 * PieceSize
+	minReuse = delta.MinSize
 	// maxRelatives is how many blobs it is compared with, those nearest in size first. Together
 	// they are at most relativeFactor times as big.
 	maxRelatives   = 8
@@ -34,19 +37,21 @@ type span struct {
 
 // largeBlob describes a blob of at least minReuse bytes that is here.
 type largeBlob struct {
-	size  int64
-	since time.Time
+	size    int64
+	since   time.Time
+	senders []string // the users who have sent it to this process
 }
 
 // noteLarge records a blob that is here, if it is worth reusing. The caller holds the lock.
 func (s *Store) noteLarge(id ID, size int64, since time.Time) {
 	if _, known := s.large[id]; !known && size >= minReuse {
-		s.large[id] = largeBlob{size, since}
+		s.large[id] = largeBlob{size: size, since: since}
 	}
 }
 
-// relatives returns the blobs that most likely share files with one of that size.
-func (s *Store) relatives(size int64) (ids []ID) {
+// relatives returns the blobs that most likely share files with one of that size. Unless sender
+// is empty, they are among those that this user has sent.
+func (s *Store) relatives(size int64, sender string) (ids []ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	distance := func(id ID) int64 { return max(s.large[id].size-size, size-s.large[id].size) }
@@ -54,7 +59,7 @@ func (s *Store) relatives(size int64) (ids []ID) {
 	for _, id := range slices.SortedFunc(maps.Keys(s.large), func(a, b ID) int {
 		return cmp.Or(cmp.Compare(distance(a), distance(b)), s.large[b].since.Compare(s.large[a].since))
 	}) {
-		if s.large[id].size <= budget && len(ids) < maxRelatives {
+		if s.large[id].size <= budget && len(ids) < maxRelatives && (sender == "" || slices.Contains(s.large[id].senders, sender)) {
 			ids, budget = append(ids, id), budget-s.large[id].size
 		}
 	}
@@ -68,7 +73,7 @@ func (f *Fetcher) reuse(ctx context.Context, id ID, a *arrival, source netip.Add
 	if a.sums.size < minReuse {
 		return
 	}
-	relatives := f.store.relatives(a.sums.size)
+	relatives := f.store.relatives(a.sums.size, "")
 	if len(relatives) == 0 {
 		return
 	}
@@ -76,7 +81,7 @@ func (f *Fetcher) reuse(ctx context.Context, id ID, a *arrival, source netip.Add
 	if err != nil {
 		return
 	}
-	here := make(map[chunk]span, len(wanted))
+	here := make(map[delta.Chunk]span, len(wanted))
 	for _, c := range wanted {
 		here[c] = span{}
 	}
@@ -92,19 +97,19 @@ func (f *Fetcher) reuse(ctx context.Context, id ID, a *arrival, source netip.Add
 			if s, needed := here[c]; needed && s.file == nil {
 				here[c] = span{file: file, offset: offset}
 			}
-			offset += int64(c.length)
+			offset += int64(c.Length)
 		}
 	}
 	f.assembleAll(ctx, id, a, source, spansOf(wanted, here, pieces(a.sums.size)))
 }
 
 // spansOf returns the spans that each piece consists of.
-func spansOf(chunks []chunk, here map[chunk]span, pieces int) [][]span {
+func spansOf(chunks []delta.Chunk, here map[delta.Chunk]span, pieces int) [][]span {
 	all := make([][]span, pieces)
 	piece, at := 0, 0
 	for _, c := range chunks {
 		s := here[c]
-		for rest := int(c.length); rest > 0; {
+		for rest := int(c.Length); rest > 0; {
 			s.at, s.length = at, min(rest, PieceSize-at)
 			if n := len(all[piece]) - 1; n >= 0 && all[piece][n].file == s.file && (s.file == nil || all[piece][n].offset+int64(all[piece][n].length) == s.offset) {
 				all[piece][n].length += s.length
@@ -132,7 +137,7 @@ func (f *Fetcher) assembleAll(ctx context.Context, id ID, a *arrival, source net
 				found += s.length
 			}
 		}
-		if found < ownChunk || ctx.Err() != nil { // whole pieces can come from many members
+		if found < delta.LargeFile || ctx.Err() != nil { // whole pieces can come from many members
 			continue
 		}
 		slots <- struct{}{}
@@ -183,7 +188,7 @@ func (f *Fetcher) assemble(ctx context.Context, id ID, a *arrival, source netip.
 }
 
 // chunksFrom asks a member for the index of a blob.
-func (f *Fetcher) chunksFrom(ctx context.Context, id ID, size int64, from netip.AddrPort) ([]chunk, error) {
+func (f *Fetcher) chunksFrom(ctx context.Context, id ID, size int64, from netip.AddrPort) ([]delta.Chunk, error) {
 	ctx, cancel := context.WithTimeout(ctx, pieceLimit)
 	defer cancel()
 	r, err := f.get(ctx, from, "/blobs/"+id.String()+"/index", nil)
@@ -191,12 +196,24 @@ func (f *Fetcher) chunksFrom(ctx context.Context, id ID, size int64, from netip.
 		return nil, err
 	}
 	defer func() { _ = r.Body.Close() }()
-	b, err := io.ReadAll(io.LimitReader(r.Body, maxChunks*chunkRecord))
+	b, err := io.ReadAll(io.LimitReader(r.Body, delta.MaxChunks*delta.ChunkRecord))
 	if err != nil {
 		return nil, err
 	}
 	f.came.Add(int64(len(b)))
-	return decodeChunks(b, size)
+	return decodeIndex(b, size)
+}
+
+// decodeIndex reads the index of a blob of that size.
+func decodeIndex(b []byte, size int64) ([]delta.Chunk, error) {
+	chunks, err := delta.DecodeChunks(b)
+	for _, c := range chunks {
+		size -= int64(c.Length)
+	}
+	if err == nil && size != 0 {
+		return nil, errors.New("the index does not fit the file")
+	}
+	return chunks, err
 }
 
 // index answers with the chunks of a blob that is here.
@@ -217,7 +234,7 @@ func (s *server) index(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	n, _ := w.Write(encodeChunks(chunks)) // the asker notices a failure
+	n, _ := w.Write(delta.EncodeChunks(chunks)) // the asker notices a failure
 	s.given.Add(int64(n))
 }
 

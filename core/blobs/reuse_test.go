@@ -10,6 +10,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"hb/core/delta"
 )
 
 // archive returns a tar archive of 4 MiB of small and large files, with first in its first file.
@@ -89,13 +91,13 @@ func TestABlobIsReadWhileItArrives(t *testing.T) {
 
 func FuzzChunks(f *testing.F) {
 	f.Add(archive(f, "x", time.Unix(0, 0))[:4096])
-	f.Add(encodeChunks([]chunk{{1, PieceSize}, {2, 5}}))
+	f.Add(delta.EncodeChunks([]delta.Chunk{{Hash: 1, Length: PieceSize}, {Hash: 2, Length: 5}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		chunks, err := chunksOf(bytes.NewReader(b))
-		if _, bad := decodeChunks(encodeChunks(chunks), int64(len(b))); err != nil || bad != nil {
+		chunks, err := delta.Index(bytes.NewReader(b))
+		if _, bad := decodeIndex(delta.EncodeChunks(chunks), int64(len(b))); err != nil || bad != nil {
 			t.Errorf("the chunks do not add up to the blob: %v, %v", err, bad)
 		}
-		if chunks, err := decodeChunks(b, PieceSize+5); err == nil && len(spansOf(chunks, nil, 2)[1]) != 1 {
+		if chunks, err := decodeIndex(b, PieceSize+5); err == nil && len(spansOf(chunks, nil, 2)[1]) != 1 {
 			t.Errorf("%v do not cover the blob", chunks)
 		}
 	})

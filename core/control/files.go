@@ -44,6 +44,11 @@ var errKeepsNone = core.Faultf(core.CodeNo, "this node does not keep files")
 
 // keepFile takes in what a task is to bring along.
 func (s server) keepFile(w http.ResponseWriter, r *http.Request) {
+	s.keep(w, r, &patient{from: r.Body, control: http.NewResponseController(w)}, r.ContentLength)
+}
+
+// keep stores what body gives, and answers with its ID.
+func (s server) keep(w http.ResponseWriter, r *http.Request, body io.Reader, size int64) {
 	f, is := s.backend.(Files)
 	if !is {
 		refuse(w, errKeepsNone)
@@ -55,10 +60,13 @@ func (s server) keepFile(w http.ResponseWriter, r *http.Request) {
 			return shared.KeepFor(callerOf(r.Context()), body, size)
 		}
 	}
-	b, err := keep(&patient{from: r.Body, control: http.NewResponseController(w)}, r.ContentLength)
+	b, err := keep(body, size)
 	if err != nil {
 		refuse(w, err)
 		return
+	}
+	if d, is := f.(Deltas); is {
+		d.Sent(senderOf(r), b)
 	}
 	handler(func(*http.Request) (any, error) { return blobOf(b), nil }).ServeHTTP(w, r)
 }

@@ -149,12 +149,12 @@ func (c *limitedConn) Close() error {
 }
 
 // whole has a handler's requests read to their end, of maxBody at most, before it gets
-// them, and not wait for a body that does not come. What goes to filesPath is read there.
+// them, and not wait for a body that does not come. Uploads are read by their handlers.
 func whole(inner http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		control := http.NewResponseController(w)
 		_ = control.SetWriteDeadline(time.Time{}) // that of the answer before, on the same connection
-		if r.ContentLength != 0 && r.URL.Path != filesPath {
+		if r.ContentLength != 0 && r.URL.Path != filesPath && r.URL.Path != deltaPath {
 			_ = control.SetReadDeadline(time.Now().Add(bodyLimit)) // without one it is only not hurried
 			var b bytes.Buffer
 			if n := r.ContentLength; n > 0 && n <= maxBody {

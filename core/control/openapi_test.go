@@ -60,6 +60,9 @@ var operations = map[string]operation{
 	"GET /v1/tasks/{id}/files": {id: "taskFiles", summary: "fetch the files that the last attempt of a task has left in its directory, as a tar archive; GNU tar and bsdtar can unpack its sparse files, Python's tarfile and Go's archive/tar cannot", query: []string{"path string: only this file or directory, relative to the task's directory", "match string: only what matches this pattern", "exclude string: leave out what matches this pattern; may be repeated", "skip boolean: note files that cannot be sent in the comment of a global header, instead of failing"}, answer: octets{}},
 	"POST /v1/files":           {id: "keepFiles", summary: "upload files that a task needs, before the task is submitted; the body may have any length", body: octets{}, answer: Blob{}},
 
+	"GET /v1/files/delta":  {id: "offerDelta", summary: "list the parts of the caller's earlier uploads that a delta may refer to", query: []string{"size integer: the length of the new upload"}, answer: api.Offer{}},
+	"POST /v1/files/delta": {id: "keepDelta", summary: "upload files as their difference from the caller's earlier uploads, in the format of the Go package hb/core/delta; after the code 66, upload them whole", query: []string{"size integer: the length of the whole upload", "base string*: an ID from the bases of GET /v1/files/delta"}, body: octets{}, answer: Blob{}},
+
 	"POST /v1/tasks/{id}/delete": {id: "deleteTask", summary: "delete a task that has ended, with its output and files", answer: Task{}},
 	"POST /v1/tasks/{id}/cancel": {id: "cancelTask", summary: "cancel a task", answer: Task{}},
 	"POST /v1/tasks/{id}/retry":  {id: "retryTask", summary: "submit a task that has ended again", body: api.RetryBody{}, answer: Submitted{}},

@@ -24,6 +24,8 @@ func (s server) routes() map[string]route {
 		"GET /v1/tasks/{id}":         {Read, handler(s.task)},
 		"GET /v1/tasks/{id}/files":   {Read, http.HandlerFunc(s.left)},
 		"POST /v1/files":             {Submit, http.HandlerFunc(s.keepFile)},
+		"GET /v1/files/delta":        {Submit, handler(s.offer)},
+		"POST /v1/files/delta":       {Submit, http.HandlerFunc(s.keepDelta)},
 		"GET /v1/tasks/{id}/wait":    {Read, handler(s.waitTask)},
 		"GET /v1/tasks/{id}/output":  {Read, s.stream(s.output)},
 		"GET /v1/tasks/{id}/ended":   {Read, handler(s.ended)},
