@@ -4,9 +4,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hb/commands/render"
+	"hb/core/api"
 )
 
 // ShellHint suggests a shell if a command is a single word that only a shell would split, and
@@ -40,7 +42,7 @@ func AsCommand(words []string) string {
 // localFileHint says how to send a command that is a local file, as users of sbatch and at
 // expect. Otherwise it returns "".
 func localFileHint(argv []string) string {
-	if len(argv) == 0 {
+	if len(argv) == 0 || slices.Contains(argv, api.ScriptPath) { // the shell of --script is not the user's
 		return ""
 	}
 	if info, err := os.Stat(argv[0]); err != nil || !info.Mode().IsRegular() {
