@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hb/core/client"
 )
 
 var migrateFrom = flag.String("migrate-from", "", "the program of a release whose records TestPowerCutsDuringTheMoveToTheHistoryLoseNothing begins with")
@@ -60,8 +62,11 @@ func (c *cluster) snapshotLog(n *node) {
 		names, _ := filepath.Glob(filepath.Join(n.Data(), "snap", "*.snap")) // the pattern is good
 		return names
 	}
+	api := client.New(n.Socket)
 	for before := snapshots(); slices.Equal(before, snapshots()); {
-		c.must(n, "log", "append", strings.Repeat("x", 64<<10))
+		if _, err := api.Append(c.t.Context(), make([]byte, 64<<10)); err != nil && !client.IsTemporary(err) {
+			c.t.Fatal(err)
+		}
 	}
 }
 
