@@ -17,16 +17,19 @@ import (
 const refusalTime = time.Second
 
 // Keep has members keep what write writes, for the spec of a task. Size is how much that
-// is, so that a node may refuse it before anything is sent; -1: nobody knows. Write may be
-// called once more when the node went away, unless the size is -1.
+// is, so that a node may refuse it before anything is sent; -1: nobody knows. Unless the size
+// is -1, only what differs from the user's earlier uploads is sent, and write may be called again.
 func (c *Client) Keep(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
 	if size < 0 {
-		return c.keep(ctx, size, write)
+		return c.keep(ctx, size, write, c.postWhole)
 	}
-	return persist(ctx, c, func() (*api.Blob, error) { return c.keep(ctx, size, write) })
+	return persist(ctx, c, func() (*api.Blob, error) { return c.uploadChanged(ctx, size, write) })
 }
 
-func (c *Client) keep(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
+// poster sends an upload of that size in one request.
+type poster func(ctx context.Context, size int64, body io.Reader) (*api.Blob, error)
+
+func (c *Client) keep(ctx context.Context, size int64, write func(io.Writer) error, post poster) (*api.Blob, error) {
 	r, w := io.Pipe()
 	tried, written := tally{to: w}, make(chan error, 1)
 	go func() {
@@ -36,7 +39,7 @@ func (c *Client) keep(ctx context.Context, size int64, write func(io.Writer) err
 	}()
 	// Net/http waits for the end of a body, also when the context has ended.
 	defer context.AfterFunc(ctx, func() { r.Close() })()
-	got, err := c.upload(ctx, size, r)
+	got, err := post(ctx, size, r)
 	r.Close()
 	select {
 	case failed := <-written:
@@ -65,8 +68,8 @@ func (t *tally) Write(b []byte) (int, error) {
 	return t.to.Write(b)
 }
 
-func (c *Client) upload(ctx context.Context, size int64, body io.Reader) (*api.Blob, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://hb/v1/files", body)
+func (c *Client) upload(ctx context.Context, path string, size int64, body io.Reader) (*api.Blob, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://hb"+path, body)
 	if err != nil {
 		return nil, err
 	}

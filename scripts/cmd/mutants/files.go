@@ -22,6 +22,11 @@ var fileBugs = []bug{
 		"		err = copyAttribute(f.File, old, accessACL)\n",
 		"		err = nil\n",
 	}}}, "core/replace.TestTheNewFileHasTheAttributesOfTheOld"},
+	{mutant{"a delta copies from another user", []change{{
+		"core/blobs/upload.go",
+		"	return slices.Contains(s.large[id].senders, sender)\n",
+		"	return true\n",
+	}}}, "core/blobs.TestADeltaUsesOnlyWhatItsUserHasSent"},
 	{mutant{"two writers count on the same disk space", []change{{
 		"core/space/space.go",
 		"usage.Check(all)",
