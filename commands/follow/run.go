@@ -13,6 +13,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -140,6 +142,9 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 			who, lineOpen = "\n"+who, false
 		}
 		c.Notef("%s: %s", who, fmt.Sprintf(format, args...))
+	}
+	if !task.HasElements() && os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400) // the heap is tiny, and each piece of output is garbage at once
 	}
 	for e, err := range task.FollowWith(ctx, client.FollowOptions{
 		NoOutput: r.noOutput, NoReasons: c.Quiet, NoRepair: c.IsJSON(), NoWait: r.noWait, LastAttempt: r.LastAttempt, KeepOrder: r.KeepOrder,
