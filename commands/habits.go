@@ -114,25 +114,13 @@ func (c *call) warnOfUnrunnableHook(cl *client.Client, command string) {
 	}
 }
 
-// retryAndWarn retries a task, and warns if the task was still waiting for others when it was
-// cancelled: the new one does not wait.
-func retryAndWarn(c *call) error {
-	if err := runTaskRetry(c); err != nil || c.quiet {
-		return err
-	}
-	id, err := taskWord(c)
-	if err != nil {
-		return nil // the retry is submitted
-	}
-	cl, err := c.client()
-	if err != nil {
-		return nil
-	}
-	old, err := asked(c, func(ctx context.Context) (*api.Task, error) { return cl.Task(ctx, id) })
+// warnOfDroppedOrder warns if a retried task was still waiting for others when it was cancelled:
+// the new one does not wait.
+func (c *call) warnOfDroppedOrder(ctx context.Context, cl *client.Client, id string) {
+	old, err := cl.Task(ctx, id)
 	if err == nil && old.Status == api.Cancelled && len(old.After) > 0 && len(old.Attempts)+len(old.Elements) == 0 {
 		c.warn("the new task starts at once: it does not wait for "+strings.Join(old.After, ", "), "to keep the order, use hb submit --after instead")
 	}
-	return nil
 }
 
 // printFilled prints on stderr the command that each line would run.

@@ -105,6 +105,7 @@ func runTaskRetry(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.warnOfDroppedOrder(ctx, cl, id)
 	return c.printMade(got)
 }
 

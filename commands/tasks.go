@@ -70,7 +70,7 @@ Examples:
     hb tasks cancel --by alice`},
 			definedCommand(),
 			deleteCommand(),
-			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: plainWords(1, retryAndWarn),
+			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: plainWords(1, runTaskRetry),
 				Flags: []cli.Flag{
 					&cli.BoolFlag{Name: "failed", Usage: "only the elements that did not succeed, and the members where it failed or that it did not reach"},
 					&cli.StringFlag{Name: "only", Usage: "only the elements ID.N whose N is in `LIST`, like 3,7-9, whatever their result; with --failed, those too"},

@@ -85,6 +85,8 @@ func exitError(t *api.Task) error {
 		return core.Faultf(core.Code(*t.Exit), "task %s reached its time limit and was ended", t.ID)
 	case t.Status == "cancelled":
 		return core.Faultf(core.Code(*t.Exit), "task %s was cancelled%s", t.ID, whyCancelled(t))
+	case t.Result != nil && t.Result.Error != nil && core.Code(*t.Exit) == core.CodeTaskLost: // not the command's fault
+		return core.Faultf(core.CodeTaskLost, "task %s cannot run: %s", t.ID, *t.Result.Error)
 	case t.Result != nil && t.Result.Error != nil:
 		return core.Faultf(core.Code(*t.Exit), "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", cmp.Or(ShellHint(t.Argv), localFileHint(t.Argv)))
 	case *t.Exit == 0:
