@@ -101,6 +101,9 @@ func (c *call) chooseForm() error {
 		c.form = o
 	}
 	if c.Bool("json") {
+		if c.IsSet("output") && c.form != "json" && !c.quiet {
+			fmt.Fprintf(c.stderr, "hb: --json and -o %s are both given: --json counts\n", c.form)
+		}
 		c.form = "json"
 	}
 	return nil

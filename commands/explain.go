@@ -22,12 +22,34 @@ func dryRun(c *call, cl *client.Client, spec api.Spec, turns *api.Turns) error {
 	case err != nil:
 		return err
 	case spec.All:
-		if names, err := hostlist.Expand(spec.On); err == nil {
-			e.Candidates = slices.DeleteFunc(e.Candidates, func(m api.Candidate) bool { return !slices.Contains(names, m.Node) })
+		if spec.On != "" {
+			if e.Candidates, err = listed(c, cl, spec.On, e.Candidates); err != nil {
+				return err
+			}
 		}
 		return printExplanation(c, e, everywhere(c, e))
 	}
 	return printExplanation(c, e, "")
+}
+
+// listed returns the candidates that a list of members names, by name, by ID or as @leader.
+func listed(c *call, cl *client.Client, list string, all []api.Candidate) ([]api.Candidate, error) {
+	words, err := hostlist.Expand(list)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := c.waitContext()
+	defer cancel()
+	members, err := cl.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range members.Members {
+		if slices.Contains(words, m.ID) || m.Role == "leader" && slices.Contains(words, "@leader") {
+			words = append(words, m.Name)
+		}
+	}
+	return slices.DeleteFunc(all, func(m api.Candidate) bool { return !slices.Contains(words, m.Node) }), nil
 }
 
 // everywhere says on which members a task for all would run.

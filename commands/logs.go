@@ -47,7 +47,7 @@ Examples:
     hb logs -f $id`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing until the task has ended"},
-			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr; not with --follow"},
+			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr, for each element; not with --follow"},
 			&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
 		},
 		Action: plainWords(1, runLogs),
@@ -55,20 +55,9 @@ Examples:
 }
 
 func runLogs(c *call) error {
-	if !c.IsSet("tail") {
-		return printAllLogs(c)
-	}
-	if c.Bool("follow") {
+	if c.IsSet("tail") && c.Bool("follow") {
 		return usage("--tail and --follow exclude each other")
 	}
-	stdout := &lastLinesWriter{out: c.console().Verbatim(), most: int(min(c.Uint("tail"), math.MaxInt32))}
-	stderr := &lastLinesWriter{out: c.stderr, most: stdout.most}
-	c.stdout, c.stderr = stdout, stderr
-	err := printAllLogs(c)
-	return cmp.Or(stdout.flush(), stderr.flush(), err)
-}
-
-func printAllLogs(c *call) error {
 	id, err := taskWord(c)
 	if err != nil {
 		return err
@@ -86,6 +75,9 @@ func printAllLogs(c *call) error {
 		return run, err
 	}
 	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: resolve}
+	if c.IsSet("tail") {
+		o.Tail = new(int(min(c.Uint("tail"), math.MaxInt32)))
+	}
 	if !o.Follow {
 		if o.Timeout, err = c.answerLimit(answerTime); err != nil {
 			return err

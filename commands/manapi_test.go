@@ -105,6 +105,12 @@ line in the same case (hb(1)). The HTTP status follows from it: 400 for 64, 403 
 for 66 and 1, 409 for 65 (413 if the body is too long), 429 for 75, 503 for 69 and 106, 504
 for 124, and 500 for all others. A wrong method on an existing path gets 405.
 
+Do not match the words of a message: they may change. Where the code says too little, a fixed
+word accompanies the message. An error about a file that a task has not written has the
+"cause" no-such-file. A task has "waiting_cause" beside "waiting" (held, no-member, not-its-turn,
+backoff) and "reason_cause" beside "reason" (cancelled, not-started). Everything else is other,
+and later versions may add words. Nodes before 0.3 send none.
+
 # STREAMS
 Where an answer is *a stream of lines*, each line is a JSON document, sent as soon as it
 exists. If the stream is complete, the response ends normally. If the connection breaks,

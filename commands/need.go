@@ -7,7 +7,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core/api"
-	"hb/core/control"
 	"hb/core/wire"
 )
 
@@ -32,7 +31,7 @@ func (o *taskOptions) readNeeds(spec *api.Spec) error {
 	if _, err := wire.ParseAmounts(spec.Need); err != nil {
 		return usage("--need %v", err)
 	}
-	if _, err := control.ParseAtMost(spec.AtMost); err != nil {
+	if _, err := api.ParseAtMost(spec.AtMost); err != nil {
 		return usage("--at-most %v", err)
 	}
 	return nil
@@ -43,7 +42,7 @@ func keyLimits(list string) []string {
 	limits := strings.Split(list, ",")
 	for i, word := range limits {
 		limits[i] = strings.TrimSpace(word)
-		if _, err := control.ParseAtMost(limits[i : i+1]); err != nil {
+		if _, err := api.ParseAtMost(limits[i : i+1]); err != nil {
 			return []string{list}
 		}
 	}

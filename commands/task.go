@@ -127,8 +127,8 @@ func aboutTask(c *call, id string, ask func(context.Context, *client.Client, str
 		return (&render.Table{Rows: [][]string{{task.ID, task.Name, task.Status, orEmpty(task.Reason),
 			strconv.Itoa(len(task.Attempts)), number(task.Exit), render.Command(task.Name, task.Argv, task.Args)}}}).Plain(c.stdout)
 	}
-	if why := cl.WhyElementsWait(ctx, task); task.Waiting == nil && why != "" {
-		task.Waiting = &why
+	if e := cl.WaitingElement(ctx, task); task.Waiting == nil && e != nil {
+		task.Waiting, task.WaitingCause = e.Waiting, e.WaitingCause
 	}
 	return printTask(c, task)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
-	"hb/core/control"
 )
 
 func waitCommand() *cli.Command {
@@ -73,7 +73,7 @@ func runWait(c *call) error {
 		return usage("nothing to wait for").WithHint("hb help wait lists the conditions")
 	}
 	for _, word := range c.words {
-		if _, err := control.ParseCondition(word); err != nil {
+		if _, err := api.ParseCondition(word); err != nil {
 			return err
 		}
 	}

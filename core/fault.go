@@ -36,6 +36,7 @@ type Fault struct {
 	Code    Code
 	Message string
 	Hint    string
+	Cause   Cause // set only where Code does not tell a program enough
 }
 
 // Error gives the message without the hint.
@@ -49,6 +50,12 @@ func Faultf(code Code, format string, args ...any) *Fault {
 // WithHint adds what to do about it.
 func (f *Fault) WithHint(format string, args ...any) *Fault {
 	f.Hint = fmt.Sprintf(format, args...)
+	return f
+}
+
+// WithCause sets the cause.
+func (f *Fault) WithCause(cause Cause) *Fault {
+	f.Cause = cause
 	return f
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"hb/commands/render"
 	"hb/core"
 	"hb/core/client"
 )
@@ -53,7 +52,7 @@ func unplaced(ctx context.Context, cl *client.Client, v *Facts) (names []string)
 		if t.Submitted == nil || v.now.Sub(*t.Submitted) < unplacedAfter {
 			continue
 		}
-		if full, err := cl.Task(ctx, t.ID); err == nil && client.Classify(render.Text(full.Waiting)) == client.ReasonNoMember {
+		if full, err := cl.Task(ctx, t.ID); err == nil && client.WaitingCause(full) == core.CauseNoMember {
 			names = append(names, t.Name)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"hb/commands/doctor/judge"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 	"hb/core/config"
 	"hb/core/pki"
 	"hb/core/proc"
@@ -187,7 +188,10 @@ func (g *gathering) lookAtCredentials() {
 // none runs, it will.
 func (g *gathering) lookAtTasks() {
 	if n := g.facts.Node; n != nil && n.Status != nil {
-		g.facts.Unable = n.Status.Unable
+		for _, u := range n.Status.Unable {
+			u.Remedy = client.Remedy(u)
+			g.facts.Unable = append(g.facts.Unable, u)
+		}
 		return
 	}
 	if !g.System {
@@ -196,7 +200,7 @@ func (g *gathering) lookAtTasks() {
 	lacking := map[string]*api.Unable{} // by user
 	lacks := func(user string) *api.Unable {
 		if lacking[user] == nil {
-			lacking[user] = &api.Unable{Why: fmt.Sprintf("has no user %s: useradd --system %s", user, user)}
+			lacking[user] = &api.Unable{Why: "has no user " + user, Remedy: "useradd --system " + user}
 		}
 		return lacking[user]
 	}

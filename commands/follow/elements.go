@@ -12,6 +12,7 @@ import (
 
 	"hb/commands/console"
 	"hb/commands/render"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 )
@@ -207,7 +208,7 @@ func (p *elementPrinter) failure(t *api.Task) string {
 		return statusText(t.Status, t.Exit)
 	case len(t.Attempts) > 0:
 		return t.Name + " " + statusText(t.Status, t.Exit) // the name says which step it was
-	case client.Classify(render.Text(t.Reason)) != client.ReasonNotStarted:
+	case client.ReasonCause(t) != core.CauseNotStarted:
 		return render.Text(t.Reason)
 	}
 	return ""

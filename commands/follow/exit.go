@@ -120,7 +120,7 @@ func idleError(ctx context.Context, err error) error {
 // whyCancelled returns the reason of a task that was cancelled because of another, after a
 // colon.
 func whyCancelled(t *api.Task) string {
-	if why := render.Text(t.Reason); client.Classify(why) != client.ReasonCancelled && why != "" {
+	if why := render.Text(t.Reason); client.ReasonCause(t) != core.CauseCancelled && why != "" {
 		return ": " + why
 	}
 	return ""

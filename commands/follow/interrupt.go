@@ -57,12 +57,12 @@ func cancelOn(ctx context.Context, interrupt <-chan struct{}, cancel func()) {
 
 // cancelOnInterrupt cancels the task at ^C, until end is called. end waits for a cancellation
 // in progress, unless ctx has ended.
-func cancelOnInterrupt(ctx context.Context, c *console.Console, cl *client.Client, id string, interrupt <-chan struct{}) (end func()) {
+func cancelOnInterrupt(ctx context.Context, c *console.Console, task *client.TaskHandle, interrupt <-chan struct{}) (end func()) {
 	runs, ended := context.WithCancel(ctx)
 	said := make(chan struct{})
 	go func() {
 		defer close(said)
-		cancelOn(runs, interrupt, func() { cancelTask(c, cl, id) })
+		cancelOn(runs, interrupt, func() { cancelTask(c, task) })
 	}()
 	return func() {
 		ended()
@@ -75,15 +75,12 @@ func cancelOnInterrupt(ctx context.Context, c *console.Console, cl *client.Clien
 
 // cancelTask cancels a task. It sends the request before it prints, because the reader of the
 // message may be stopped.
-func cancelTask(c *console.Console, cl *client.Client, id string) {
+func cancelTask(c *console.Console, task *client.TaskHandle) {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
-	answer := make(chan error, 1)
-	go func() {
-		_, err := cl.Cancel(ctx, id)
-		answer <- err
-	}()
-	if !c.Quiet {
+	id, answer := task.Current(), make(chan error, 1)
+	go func() { answer <- task.Cancel(ctx) }()
+	if !c.Quiet && id != "" {
 		fmt.Fprintf(c.Stderr, "hb: cancelling task %s; ^C again leaves it alone\n", id)
 	}
 	if err := <-answer; err != nil {

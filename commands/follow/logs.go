@@ -15,6 +15,8 @@ import (
 type LogOptions struct {
 	Follow      bool
 	LastAttempt bool
+	// Tail, unless nil, is how many last lines of each stream of each element are printed.
+	Tail *int
 	// Timeout is how long the node may stay silent; 0 means no limit. Time that the reader of
 	// the output takes does not count.
 	Timeout time.Duration
@@ -53,6 +55,9 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 		p = &linePrinter{c: c, id: task.ID, elements: record.Elements, bar: new(console.Bar)}
 	} else if task.HasElements() {
 		p = &elementPrinter{c: c, logs: true}
+	}
+	if o.Tail != nil {
+		p = &tailPrinter{printer: p, ctx: ctx, most: *o.Tail, kept: map[uint32]*[2]tail{}}
 	}
 	end, err := r.print(ctx, task, p)
 	if err == nil && end.Incomplete {

@@ -115,8 +115,10 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 
 // follow prints a task that was just submitted, and returns its exit code as an error.
 func (r *run) follow(ctx context.Context, task *client.TaskHandle) (err error) {
-	defer cancelOnInterrupt(ctx, r.console, r.client, task.ID, r.interrupt)()
+	defer cancelOnInterrupt(ctx, r.console, task, r.interrupt)()
 	switch {
+	case task.IsLocal():
+		return r.followSteps(ctx, task)
 	case task.HasLines():
 		err = r.followLines(ctx, task)
 	case task.HasElements():

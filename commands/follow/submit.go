@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"hb/commands/console"
@@ -27,9 +26,9 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 		if !errors.As(err, &f) {
 			return got, err
 		}
-		if hint, is := strings.CutSuffix(f.Hint, " -- "+spec.Name); is { // to be pasted, it needs quotes
+		if f.Code == core.CodeUnheard && isUndefined(ctx, cl, spec) {
 			words := append([]string{spec.Name}, spec.Args...)
-			f.Hint = cmp.Or(localFileHint(words), hint+" -- "+AsCommand(words))
+			f.Hint = cmp.Or(localFileHint(words), "hb tasks defined lists them; a command stands behind --: hb run -- "+AsCommand(words))
 		}
 		if !block || f.Code != core.CodeBusy {
 			return got, err
@@ -42,6 +41,15 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 			return nil, err
 		}
 	}
+}
+
+// isUndefined reports whether spec names a task that no member defines.
+func isUndefined(ctx context.Context, cl *client.Client, spec api.Spec) bool {
+	if len(spec.Argv) > 0 || spec.Place != nil {
+		return false
+	}
+	list, err := cl.Defined(ctx)
+	return err == nil && !list.Has(spec.Name)
 }
 
 // noteNoLeader prints a note if a request takes long because there is no leader, until end is

@@ -16,7 +16,7 @@ func DecodeError(b []byte) *core.Fault {
 	if err := json.Unmarshal(b, &body); err != nil || body.Error == nil || body.Error.Code == 0 {
 		return nil
 	}
-	f := &core.Fault{Code: core.Code(body.Error.Code), Message: body.Error.Message}
+	f := &core.Fault{Code: core.Code(body.Error.Code), Message: body.Error.Message, Cause: body.Error.Cause}
 	if body.Error.Hint != nil {
 		f.Hint = *body.Error.Hint
 	}
@@ -33,6 +33,8 @@ type ErrorDetail struct {
 	Code    int     `json:"code"`
 	Message string  `json:"message"`
 	Hint    *string `json:"hint"`
+	// Cause tells errors with the same Code apart; most have none.
+	Cause core.Cause `json:"cause,omitempty"`
 }
 
 // OlderNodeError is the error of a request that the node is too old to understand.

@@ -39,6 +39,8 @@ type Unable struct {
 	Free   bool     `json:"free"`  // any command
 	Tasks  []string `json:"tasks"` // by name
 	Why    string   `json:"why"`   // to be read after the member's name, like: has no user hb
+	// Remedy is the command with which Why ends, if it names one that helps.
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // Definition is a task that members define in their hb.toml. Members that define it

@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"hb/core"
+)
 
 // Members is the shape hb.members/1: the members as one node sees them.
 type Members struct {
@@ -329,6 +333,11 @@ type Task struct {
 	ItemsAreNumbers bool `json:"items_are_numbers,omitempty"`
 	// Fetch is as in Spec. Only the user who submitted the task sees it.
 	Fetch *FetchPlan `json:"fetch,omitempty"`
+	// ReasonCause classifies Reason: cancelled, not-started or other.
+	ReasonCause core.Cause `json:"reason_cause,omitempty"`
+	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff or other. It is
+	// missing if the leader is older than hb 0.3.
+	WaitingCause core.Cause `json:"waiting_cause,omitempty"`
 }
 
 // Attempt is one attempt to run a task on a member.

@@ -15,7 +15,7 @@ import (
 // if the node has none of them, has dropped one meanwhile, or runs an older hb.
 func (c *Client) uploadChanged(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
 	if size < delta.MinSize {
-		return c.keep(ctx, size, write, c.postWhole)
+		return c.uploadOnce(ctx, size, write, c.postWhole)
 	}
 	path := fmt.Sprint("/v1/files/delta?size=", size)
 	offer, err := get[api.Offer](ctx, c, path)
@@ -23,24 +23,24 @@ func (c *Client) uploadChanged(ctx context.Context, size int64, write func(io.Wr
 		return nil, err
 	}
 	if err != nil || len(offer.Chunks) == 0 {
-		return c.keep(ctx, size, write, c.postWhole)
+		return c.uploadOnce(ctx, size, write, c.postWhole)
 	}
 	has, _ := delta.DecodeChunks(offer.Chunks) // without them the delta has everything
 	path += "&" + url.Values{"base": offer.Bases}.Encode()
-	blob, err := c.keep(ctx, size, write, func(ctx context.Context, _ int64, body io.Reader) (*api.Blob, error) {
+	blob, err := c.uploadOnce(ctx, size, write, func(ctx context.Context, _ int64, body io.Reader) (*api.Blob, error) {
 		r, w := io.Pipe()
 		defer func() { _ = r.Close() }() // it cannot fail
 		defer context.AfterFunc(ctx, func() { _ = r.Close() })()
 		go func() { w.CloseWithError(delta.Encode(w, body, has)) }()
-		return c.upload(ctx, path, -1, r)
+		return c.postFiles(ctx, path, -1, r)
 	})
 	// A node that refuses a delta half-way may close the connection before its answer is read.
 	if isCode(err, core.CodeUnheard) || IsOlder(err) || isLost(err) {
-		return c.keep(ctx, size, write, c.postWhole)
+		return c.uploadOnce(ctx, size, write, c.postWhole)
 	}
 	return blob, err
 }
 
 func (c *Client) postWhole(ctx context.Context, size int64, body io.Reader) (*api.Blob, error) {
-	return c.upload(ctx, "/v1/files", size, body)
+	return c.postFiles(ctx, "/v1/files", size, body)
 }

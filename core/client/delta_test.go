@@ -29,7 +29,7 @@ func TestOnlyWhatHasChangedIsUploaded(t *testing.T) {
 	data := make([]byte, 2<<20)
 	_, _ = rand.NewChaCha8([32]byte{7}).Read(data) // it cannot fail
 	upload := func(c *client.Client, size int) api.Blob {
-		blob, err := c.Keep(ctx, int64(size), func(w io.Writer) error {
+		blob, err := c.UploadBlob(ctx, int64(size), func(w io.Writer) error {
 			_, err := w.Write(data)
 			return err
 		})

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -84,9 +83,7 @@ type MissingResult struct {
 func (m MissingResult) Away() bool { return isCode(m.Err, core.CodeBusy) && api.IsFinal(m.Part.Status) }
 
 // Absent reports whether the task has not written the result.
-func (m MissingResult) Absent() bool {
-	return isCode(m.Err, core.CodeUnheard) && strings.Contains(m.Err.Error(), "has left no ") // as all versions say it
-}
+func (m MissingResult) Absent() bool { return errorCause(m.Err) == core.CauseNoSuchFile }
 
 // Lost reports whether the task has succeeded, but its files cannot be had now, or any more.
 func (m MissingResult) Lost() bool {
@@ -105,7 +102,7 @@ func (c *Client) NewDownload(o DownloadOptions) *Download {
 		if path == "." {
 			path = ""
 		}
-		body, err := c.left(ctx, task, path, words)
+		body, err := c.openBundle(ctx, task, path, words)
 		if err != nil || o.Progress == nil {
 			return body, err
 		}

@@ -16,12 +16,12 @@ import (
 // refusalTime is how long a client waits for a node to refuse a body before it sends it.
 const refusalTime = time.Second
 
-// Keep has members keep what write writes, for the spec of a task. Size is how much that
-// is, so that a node may refuse it before anything is sent; -1: nobody knows. Unless the size
-// is -1, only what differs from the user's earlier uploads is sent, and write may be called again.
-func (c *Client) Keep(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
+// UploadBlob stores on members what write writes, for use in a Spec. Size is its length, so that
+// the node can refuse it before anything is sent, or -1 if that is unknown. Unless size is -1,
+// only what differs from the user's earlier uploads is sent, and write may be called again.
+func (c *Client) UploadBlob(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
 	if size < 0 {
-		return c.keep(ctx, size, write, c.postWhole)
+		return c.uploadOnce(ctx, size, write, c.postWhole)
 	}
 	return persist(ctx, c, func() (*api.Blob, error) { return c.uploadChanged(ctx, size, write) })
 }
@@ -29,7 +29,7 @@ func (c *Client) Keep(ctx context.Context, size int64, write func(io.Writer) err
 // poster sends an upload of that size in one request.
 type poster func(ctx context.Context, size int64, body io.Reader) (*api.Blob, error)
 
-func (c *Client) keep(ctx context.Context, size int64, write func(io.Writer) error, post poster) (*api.Blob, error) {
+func (c *Client) uploadOnce(ctx context.Context, size int64, write func(io.Writer) error, post poster) (*api.Blob, error) {
 	r, w := io.Pipe()
 	tried, written := tally{to: w}, make(chan error, 1)
 	go func() {
@@ -38,9 +38,9 @@ func (c *Client) keep(ctx context.Context, size int64, write func(io.Writer) err
 		written <- err
 	}()
 	// Net/http waits for the end of a body, also when the context has ended.
-	defer context.AfterFunc(ctx, func() { r.Close() })()
+	defer context.AfterFunc(ctx, func() { _ = r.Close() })()
 	got, err := post(ctx, size, r)
-	r.Close()
+	_ = r.Close() // closing a pipe cannot fail
 	select {
 	case failed := <-written:
 		var fault *core.Fault
@@ -68,7 +68,7 @@ func (t *tally) Write(b []byte) (int, error) {
 	return t.to.Write(b)
 }
 
-func (c *Client) upload(ctx context.Context, path string, size int64, body io.Reader) (*api.Blob, error) {
+func (c *Client) postFiles(ctx context.Context, path string, size int64, body io.Reader) (*api.Blob, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://hb"+path, body)
 	if err != nil {
 		return nil, err
@@ -100,14 +100,13 @@ func (c *Client) upload(ctx context.Context, path string, size int64, body io.Re
 	return out, nil
 }
 
-// Left gives what the last attempt of a task has left in its directory, as a bundle: all of
-// it, or the file or directory at a path. While there is no leader it waits, as whoever waits
-// for the task does.
-func (c *Client) Left(ctx context.Context, task, path string) (io.ReadCloser, error) {
-	return c.left(ctx, task, path, url.Values{})
+// DownloadBundle returns, as a tar archive, the file or directory at path in the directory of a
+// task's last attempt. An empty path means the whole directory. It waits while there is no leader.
+func (c *Client) DownloadBundle(ctx context.Context, task, path string) (io.ReadCloser, error) {
+	return c.openBundle(ctx, task, path, url.Values{})
 }
 
-func (c *Client) left(ctx context.Context, task, path string, words url.Values) (io.ReadCloser, error) {
+func (c *Client) openBundle(ctx context.Context, task, path string, words url.Values) (io.ReadCloser, error) {
 	if path != "" {
 		words.Set("path", path)
 	}

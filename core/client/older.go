@@ -8,6 +8,9 @@ import (
 	"hb/core/api"
 )
 
+// This file is the only place where the client reads the wording of a message. It does so only
+// for nodes before hb 0.3, which send no core.Cause.
+
 // olderHostList is how nodes before 0.3 refuse a Spec that has both All and On.
 const olderHostList = "a task runs on all members, or on one of them, or is an array: choose one"
 
@@ -31,50 +34,68 @@ func asOlder(f *core.Fault) error {
 // IsOlder reports whether a request has failed because the node runs an older hb.
 func IsOlder(err error) bool { return errors.As(err, new(api.OlderNodeError)) }
 
-// Reason classifies the text with which a node explains a task or a candidate.
-type Reason int
-
-// The reasons that a program may act on.
+// The causes of a Candidate's Why, which only a rolling run among members of hb 0.1 needs.
 const (
-	ReasonOther       Reason = iota
-	ReasonNoMember           // Task.Waiting: no member may run it, even with a free slot
-	ReasonNotItsTurn         // Task.Waiting: an earlier member or step of a rolling run is not done
-	ReasonNotStarted         // Task.Reason: too many other elements had failed
-	ReasonCancelled          // Task.Reason: a user has cancelled it
-	ReasonNotSelected        // Candidate.Why: the task is not meant for this member
-	ReasonUnreachable        // Candidate.Why: the member is down, drained or silent
+	causeNotSelected core.Cause = "not-selected" // the task is not meant for this member
+	causeUnreachable core.Cause = "unreachable"  // the member is down, drained or silent
 )
 
-// reasonTexts is the only place where the client depends on the wording of reasons. Released
-// nodes send them, and the log stores them, as text alone. A text that ends in * is a prefix.
-var reasonTexts = []struct {
-	text   string
-	reason Reason
+// olderTexts gives the cause of what released nodes say. A * stands for any text.
+var olderTexts = []struct {
+	pattern string
+	cause   core.Cause
 }{
-	{"no member may run it*", ReasonNoMember},
-	{"it is not the turn of *", ReasonNotItsTurn},
-	{"the step before it has not ended", ReasonNotItsTurn},
-	{"not started*", ReasonNotStarted},
-	{"cancelled*", ReasonCancelled},
-	{"not *", ReasonNotSelected},
-	{"left", ReasonNotSelected},
-	{"down", ReasonUnreachable},
-	{"drained", ReasonUnreachable},
-	{"does not answer", ReasonUnreachable},
+	{"no member may run it*", core.CauseNoMember},
+	{"it is not the turn of *", core.CauseNotItsTurn},
+	{"the step before it has not ended", core.CauseNotItsTurn},
+	{"*it is tried again in *", core.CauseBackoff},
+	{"not started*", core.CauseNotStarted},
+	{"cancelled*", core.CauseCancelled},
+	{"*has left no *", core.CauseNoSuchFile},
+	{"not *", causeNotSelected},
+	{"left", causeNotSelected},
+	{"down", causeUnreachable},
+	{"drained", causeUnreachable},
+	{"does not answer", causeUnreachable},
 }
 
-// Classify returns the Reason of a text.
-func Classify(text string) Reason {
-	for _, row := range reasonTexts {
-		if prefix, ok := strings.CutSuffix(row.text, "*"); text == row.text || ok && strings.HasPrefix(text, prefix) {
-			return row.reason
+// causeOf returns the cause that a node has sent with text, or else the one in olderTexts. It
+// returns "" if there is no text.
+func causeOf(sent core.Cause, text *string) core.Cause {
+	if text == nil {
+		return ""
+	}
+	if sent != "" {
+		return sent
+	}
+	for _, row := range olderTexts {
+		rest, anyStart := strings.CutPrefix(row.pattern, "*")
+		rest, anyEnd := strings.CutSuffix(rest, "*")
+		if *text == rest || anyEnd && strings.HasPrefix(*text, rest) || anyStart && strings.Contains(*text, rest) {
+			return row.cause
 		}
 	}
-	return ReasonOther
+	return core.CauseOther
 }
 
-// withoutDelay removes the time until the next attempt, which changes, from a reason.
-func withoutDelay(reason string) string {
-	reason, _, _ = strings.Cut(reason, " again in ")
-	return reason
+// WaitingCause returns the cause of t.Waiting, also if the node is too old to send it.
+func WaitingCause(t *api.Task) core.Cause { return causeOf(t.WaitingCause, t.Waiting) }
+
+// ReasonCause returns the cause of t.Reason, also if the node is too old to send it.
+func ReasonCause(t *api.Task) core.Cause { return causeOf(t.ReasonCause, t.Reason) }
+
+// errorCause returns the cause of an ErrNotFound, and "" for any other error.
+func errorCause(err error) core.Cause {
+	if f, ok := errors.AsType[*core.Fault](err); ok && f.Code == core.CodeUnheard {
+		return causeOf(f.Cause, &f.Message)
+	}
+	return ""
+}
+
+// Remedy returns u.Remedy, also if the node is too old to send it.
+func Remedy(u api.Unable) string {
+	if missing, ok := strings.CutPrefix(u.Why, "has no user "); ok && u.Remedy == "" {
+		_, u.Remedy, _ = strings.Cut(missing, ": ")
+	}
+	return u.Remedy
 }

@@ -1,13 +1,10 @@
 package client
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"hb/core"
+	"hb/core/api"
 )
 
 func TestAHostListThatANodeCannotReadIsBlamedOnItsVersion(t *testing.T) {
@@ -17,28 +14,29 @@ func TestAHostListThatANodeCannotReadIsBlamedOnItsVersion(t *testing.T) {
 	}
 }
 
-// The packages that write these texts cannot be imported here, so their sources are searched.
-func TestNodesStillWriteTheTextsThatAreClassified(t *testing.T) {
-	var source []byte
-	for _, pattern := range []string{"../ledger/*.go", "../dispatch/*.go"} {
-		files, err := filepath.Glob(pattern)
-		if err != nil {
-			t.Fatal(err)
+func TestTheTextDecidesOnlyIfTheNodeSendsNoCause(t *testing.T) {
+	for text, want := range map[string]core.Cause{
+		"no member may run it now: drained":      core.CauseNoMember,
+		"it is not the turn of b":                core.CauseNotItsTurn,
+		"the step before it has not ended":       core.CauseNotItsTurn,
+		"exit 1; it is tried again in 4s":        core.CauseBackoff,
+		"not started: 1 failed before":           core.CauseNotStarted,
+		"cancelled by root@a":                    core.CauseCancelled,
+		"out: the task has left no such file":    core.CauseNoSuchFile,
+		"task x, which it waited for, cancelled": core.CauseOther,
+		"b has no free slot":                     core.CauseOther,
+	} {
+		if got := WaitingCause(&api.Task{Waiting: &text}); got != want {
+			t.Errorf("%q from an older node: got %q, want %q", text, got, want)
 		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if !strings.HasSuffix(file, "_test.go") {
-				source = append(source, text...)
-			}
+		if got := WaitingCause(&api.Task{Waiting: &text, WaitingCause: core.CauseHeld}); got != core.CauseHeld {
+			t.Errorf("%q with a cause: got %q", text, got)
 		}
 	}
-	for _, row := range reasonTexts {
-		text := strings.TrimSuffix(row.text, "*")
-		if !bytes.Contains(source, []byte(`"`+text)) || Classify(text) != row.reason {
-			t.Errorf("no node writes %q any more, or an earlier row takes it", row.text)
-		}
+}
+
+func TestTheRemedyOfAnOlderNodeIsFound(t *testing.T) {
+	if got := Remedy(api.Unable{Why: "has no user hb: useradd --system hb"}); got != "useradd --system hb" {
+		t.Errorf("got %q", got)
 	}
 }

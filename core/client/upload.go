@@ -28,7 +28,7 @@ func (c *Client) Upload(ctx context.Context, job *Job) (err error) {
 		if err != nil {
 			return core.Faultf(core.CodeIO, "cannot copy the script %s: %v", job.Script, err)
 		}
-		defer os.Remove(path)
+		defer func() { _ = os.Remove(path) }() // a temporary file
 		common = append(slices.Clone(common), File{Path: path, Name: scriptName})
 	}
 	list, err := c.uploadFiles(ctx, job, common)
@@ -49,7 +49,7 @@ func (c *Client) Upload(ctx context.Context, job *Job) (err error) {
 		return core.Faultf(core.CodeBadInput, "the lines have %d MiB: at most %d are allowed", len(packed)>>20, items.MaxBytes>>20)
 	}
 	job.Spec.Array = uint32(len(job.Lines))
-	job.Spec.Items, err = c.Keep(ctx, int64(len(packed)), func(w io.Writer) error {
+	job.Spec.Items, err = c.UploadBlob(ctx, int64(len(packed)), func(w io.Writer) error {
 		_, err := w.Write(packed)
 		return err
 	})
@@ -127,9 +127,9 @@ func (c *Client) uploadFiles(ctx context.Context, job *Job, common []File) (*ite
 // transfer is Keep with the job's Progress.
 func (c *Client) transfer(ctx context.Context, job *Job, size int64, write func(io.Writer) error) (*api.Blob, error) {
 	if job.Progress == nil {
-		return c.Keep(ctx, size, write)
+		return c.UploadBlob(ctx, size, write)
 	}
 	progress := job.Progress(size)
 	defer progress.End()
-	return c.Keep(ctx, size, func(w io.Writer) error { return write(progress.Writer(w)) })
+	return c.UploadBlob(ctx, size, func(w io.Writer) error { return write(progress.Writer(w)) })
 }

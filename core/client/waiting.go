@@ -7,34 +7,38 @@ import (
 	"fmt"
 	"time"
 
+	"hb/core"
 	"hb/core/api"
 )
 
 // whyWaiting returns why a task does not run yet, or why the node cannot say. It returns "" if
-// the task runs.
-func whyWaiting(ctx context.Context, c *Client, id string) string {
+// the task runs. Reasons with the same key differ at most in a time.
+func whyWaiting(ctx context.Context, c *Client, id string) (reason, key string) {
 	asked, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	switch task, err := c.Task(asked, id); {
-	case ctx.Err() != nil: // the wait is over
-		return ""
-	case errors.Is(err, ErrTimeout):
-		return fmt.Sprintf("the node has not answered for %.0f s", queryTimeout.Seconds())
-	case errors.Is(err, ErrNoQuorum):
-		return err.Error()
-	case err != nil:
-		return ""
-	case task.Waiting == nil:
-		return c.WhyElementsWait(asked, task)
-	default:
-		return *task.Waiting
+	task, err := c.Task(asked, id)
+	if err == nil && task.Waiting == nil {
+		task = c.WaitingElement(asked, task)
 	}
+	switch {
+	case ctx.Err() != nil: // the wait is over
+	case errors.Is(err, ErrTimeout):
+		reason = fmt.Sprintf("the node has not answered for %.0f s", queryTimeout.Seconds())
+	case errors.Is(err, ErrNoQuorum):
+		reason = err.Error()
+	case err != nil || task == nil:
+	case WaitingCause(task) == core.CauseBackoff:
+		return *task.Waiting, string(core.CauseBackoff) + *cmp.Or(task.Reason, new(""))
+	default:
+		reason = *task.Waiting
+	}
+	return reason, reason
 }
 
-// WhyElementsWait returns why none of a task's elements runs, or "" if one does or none waits.
-// A running step of a rolling run does not count: it may be a reboot from which the member has
-// not come back.
-func (c *Client) WhyElementsWait(ctx context.Context, task *api.Task) string {
+// WaitingElement returns the element whose Waiting says why none of a task's elements runs, or
+// nil if one runs or none waits. A running step of a rolling run does not count: it may be a
+// reboot from which the member has not come back.
+func (c *Client) WaitingElement(ctx context.Context, task *api.Task) *api.Task {
 	next := ""
 	for _, e := range task.Elements {
 		switch e.Status {
@@ -42,18 +46,18 @@ func (c *Client) WhyElementsWait(ctx context.Context, task *api.Task) string {
 			next = cmp.Or(next, fmt.Sprintf("%s.%d", task.ID, e.N))
 		case "assigned", "running", "cancelling":
 			if e.Step == nil {
-				return ""
+				return nil
 			}
 		}
 	}
 	if next == "" {
-		return ""
+		return nil
 	}
 	first, err := c.Task(ctx, next)
-	if err != nil || first.Waiting == nil || Classify(*first.Waiting) == ReasonNotItsTurn {
-		return ""
+	if err != nil || first.Waiting == nil || WaitingCause(first) == core.CauseNotItsTurn {
+		return nil
 	}
-	return *first.Waiting
+	return first
 }
 
 const (
@@ -73,8 +77,7 @@ func (s *taskStream) explainWaiting(ctx context.Context) {
 	}
 	seen := map[string]bool{}
 	for pause := firstPoll; sleep(ctx, pause); pause = min(2*pause, maxPoll) {
-		reason := whyWaiting(ctx, s.client, id)
-		key := withoutDelay(reason)
+		reason, key := whyWaiting(ctx, s.client, id)
 		if key != "" && !seen[key] && s.emit(ctx, TaskEvent{Kind: Waiting, Reason: reason}) != nil {
 			return
 		}

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"io"
 
 	"hb/core"
 	"hb/core/api"
@@ -102,7 +103,7 @@ const (
 	ScriptPrefix = api.ScriptPrefix
 )
 
-// Client is a [client.Client] whose Submit takes a Spec.
+// Client is a [client.Client] with the methods of hb 0.2: its Submit takes a Spec.
 type Client struct{ *client.Client }
 
 // NewClient returns a client for the sockets, which it tries in this order.
@@ -110,6 +111,16 @@ func NewClient(sockets ...string) *Client { return &Client{client.New(sockets...
 
 // Submit calls SubmitSpec.
 func (c *Client) Submit(ctx context.Context, s Spec) (*Submitted, error) { return c.SubmitSpec(ctx, s) }
+
+// Keep calls UploadBlob.
+func (c *Client) Keep(ctx context.Context, size int64, write func(io.Writer) error) (*Blob, error) {
+	return c.UploadBlob(ctx, size, write)
+}
+
+// Left calls DownloadBundle.
+func (c *Client) Left(ctx context.Context, task, path string) (io.ReadCloser, error) {
+	return c.DownloadBundle(ctx, task, path)
+}
 
 // MintSession calls [api.MintSession].
 func MintSession() string { return api.MintSession() }

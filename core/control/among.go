@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/hostlist"
+	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -30,7 +31,7 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 		return nil, core.Faultf(core.CodeBusy, "cannot list the members: %v", err)
 	}
 	for _, name := range names {
-		id, fault := view.Find(name)
+		id, fault := findListed(&view, name)
 		if fault != nil {
 			return nil, fault
 		}
@@ -39,4 +40,18 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 	slices.Sort(spec.Among)
 	spec.Among = slices.Compact(spec.Among)
 	return spec, nil
+}
+
+// findListed returns the member that a word of a list names. The word @leader names the member
+// that leads now.
+func findListed(view *node.MembersView, word string) (core.NodeID, *core.Fault) {
+	if word != ledger.OnLeader {
+		return view.Find(word)
+	}
+	for i := range view.Members {
+		if m := &view.Members[i]; m.Role == "leader" {
+			return m.ID, nil
+		}
+	}
+	return 0, core.Faultf(core.CodeNoQuorum, "the list names %s, but there is no leader", word).WithHint("hb status says why")
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -51,7 +52,7 @@ func (s server) defined(r *http.Request) (any, error) {
 func unableOf(member string, list []*wire.Unable) []Unable {
 	out := []Unable{}
 	for _, u := range list {
-		out = append(out, Unable{Member: member, Free: u.Free, Tasks: append([]string{}, u.Tasks...), Why: u.Why})
+		out = append(out, Unable{Member: member, Free: u.Free, Tasks: append([]string{}, u.Tasks...), Why: u.Why, Remedy: ledger.UnableRemedy(u)})
 	}
 	return out
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func encodeFault(f *core.Fault) []byte {
-	b, err := json.Marshal(api.ErrorBody{Error: &api.ErrorDetail{Code: int(f.Code), Message: f.Message, Hint: text(f.Hint)}})
+	b, err := json.Marshal(api.ErrorBody{Error: &api.ErrorDetail{Code: int(f.Code), Message: f.Message, Hint: text(f.Hint), Cause: f.Cause}})
 	if err != nil {
 		panic(err) // strings and a number
 	}

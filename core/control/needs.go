@@ -2,11 +2,9 @@ package control
 
 import (
 	"fmt"
-	"slices"
-	"strconv"
-	"strings"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -25,25 +23,13 @@ func needsFrom(s *Spec, out *wire.Spec) *core.Fault {
 	return nil
 }
 
-// ParseAtMost reads KEY=N, each key once, and sorts them. The error says what is wrong, and
-// what would be right.
-func ParseAtMost(words []string) ([]*wire.Amount, error) {
-	var keys []*wire.Amount
-	for _, word := range words {
-		at := strings.LastIndexByte(word, '=')
-		n, err := strconv.ParseUint(word[at+1:], 10, 31)
-		if at < 1 || err != nil || n == 0 || word[at+1] == '+' {
-			return nil, fmt.Errorf("%q: expected KEY=NUMBER, like db=5", word)
-		}
-		keys = append(keys, &wire.Amount{Name: word[:at], Amount: n})
+// ParseAtMost returns the result of [api.ParseAtMost] as the log stores it.
+func ParseAtMost(words []string) (keys []*wire.Amount, err error) {
+	limits, err := api.ParseAtMost(words)
+	for _, limit := range limits {
+		keys = append(keys, &wire.Amount{Name: limit.Key, Amount: limit.N})
 	}
-	slices.SortFunc(keys, func(a, b *wire.Amount) int { return strings.Compare(a.Name, b.Name) })
-	for i, key := range keys {
-		if i > 0 && keys[i-1].Name == key.Name {
-			return nil, fmt.Errorf("%s: the key has two limits", key.Name)
-		}
-	}
-	return keys, nil
+	return keys, err
 }
 
 // needWords and atMostWords write them as a client would.

@@ -243,9 +243,11 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 	out := taskOf(forCaller(r.Context(), s.withTails(r.Context(), t)), s.namesIn(r.Context(), t), s.running(r.Context(), t))
 	if t.Held {
 		out.Waiting = text(s.waitsFor(r.Context(), t))
+		out.WaitingCause = core.CauseHeld
 	} else if t.Status == ledger.Queued { // without a leader nobody knows why
 		if v, err := one[*wire.Explained](r.Context(), s, node.ExplainTask{Spec: t.Spec, Task: core.TaskID(t.Id)}); err == nil {
 			out.Waiting, out.Candidates = text(v.Waits), explanationOf(v).Candidates
+			out.WaitingCause = core.Cause(v.WaitsCause)
 		}
 	}
 	if t.Elements > 0 && !t.Held {
@@ -279,6 +281,12 @@ func (s server) appendNote(r *http.Request) (any, error) {
 	return Appended{Index: number(v.Index)}, err
 }
 
+// ParseCondition returns the result of [api.ParseCondition] as the node takes it.
+func ParseCondition(s string) (node.Condition, error) {
+	c, err := api.ParseCondition(s)
+	return node.Condition(c), err
+}
+
 func (s server) wait(r *http.Request) (any, error) {
 	var await node.Await
 	for _, word := range r.URL.Query()["for"] {
@@ -289,7 +297,7 @@ func (s server) wait(r *http.Request) (any, error) {
 		await.Conditions = append(await.Conditions, c)
 	}
 	if len(await.Conditions) == 0 {
-		return nil, core.Faultf(core.CodeUsage, "there is no condition to wait for").WithHint("conditions are %s", conditionForms)
+		return nil, core.Faultf(core.CodeUsage, "there is no condition to wait for").WithHint("conditions are %s", api.ConditionForms)
 	}
 	return one[api.Empty](r.Context(), s, await)
 }

@@ -56,6 +56,8 @@ func taskOf(t *wire.Task, who names, runs node.RunsView) *Task {
 		Elements:  []Element{},
 		Missing:   []Missing{},
 
+		ReasonCause: ledger.ReasonCause(t),
+
 		Candidates: []Candidate{},
 		Cwd:        text(spec.GetCwd()),
 		Env:        list(spec.GetEnv()),

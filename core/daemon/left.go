@@ -29,9 +29,9 @@ func (d *daemon) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (i
 	attempts := t.GetAttempts()
 	switch {
 	case t.GetSpec().GetFiles() == nil:
-		return nil, core.Faultf(core.CodeUnheard, "task %s has no directory of its own, so it leaves no files", core.TaskID(t.Id)).WithHint("--send and --fetch give a task such a directory")
+		return nil, core.Faultf(core.CodeUnheard, "task %s has no directory of its own, so it leaves no files", core.TaskID(t.Id)).WithHint("--send and --fetch give a task such a directory").WithCause(core.CauseOther)
 	case len(attempts) == 0:
-		return nil, core.Faultf(core.CodeUnheard, "task %s has left no files: it has not started", core.TaskID(t.Id))
+		return nil, core.Faultf(core.CodeUnheard, "task %s has left no files: it has not started", core.TaskID(t.Id)).WithCause(core.CauseNoSuchFile)
 	}
 	if q.Path != "" && !filepath.IsLocal(q.Path) {
 		return nil, notBelow(q.Path)
@@ -47,8 +47,8 @@ func notBelow(path string) error {
 var (
 	// errGone is of a directory that is not kept any more, and errAbsent of one without that
 	// file.
-	errGone   = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early")
-	errAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left")
+	errGone   = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early").WithCause(core.CauseOther)
+	errAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left").WithCause(core.CauseNoSuchFile)
 )
 
 // left opens what an attempt of a member has left.
@@ -102,7 +102,7 @@ func (f *files) missing(ctx context.Context, at core.NodeID) *core.Fault {
 			return core.Faultf(core.CodeBusy, "the files are on %s, which is down", m.Name).WithHint("try again when that member is up")
 		}
 	}
-	return core.Faultf(core.CodeUnheard, "the files were on a member that has left the cluster")
+	return core.Faultf(core.CodeUnheard, "the files were on a member that has left the cluster").WithCause(core.CauseOther)
 }
 
 // leftBody is what another member gives.

@@ -24,6 +24,8 @@ type Explanation struct {
 	Demand time.Duration
 	// Waits says why the task that was asked about waits; empty when it does not.
 	Waits string
+	// Cause classifies Waits.
+	Cause core.Cause
 }
 
 // Candidate is a member as the choice sees it.
@@ -82,7 +84,7 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	}
 	m.forgetEstimates()
 	if waits {
-		e.Waits = m.waits(now, p, t, e.Candidates)
+		e.Waits, e.Cause = m.waits(now, p, t, e.Candidates)
 	}
 	if h, wait := m.pick(now, p, m.estimate(now, spec)); h != nil && !wait {
 		e.Choice = h.id
@@ -92,12 +94,12 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 }
 
 // waits says why a task waits.
-func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates []Candidate) string {
+func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates []Candidate) (string, core.Cause) {
 	if holder, held := m.opt.Ledger().Holder(t.Spec.Exclusive); held {
-		return fmt.Sprintf("task %s holds %q", ledger.Name(holder), t.Spec.Exclusive)
+		return fmt.Sprintf("task %s holds %q", ledger.Name(holder), t.Spec.Exclusive), core.CauseOther
 	}
 	if key, n := m.opt.Ledger().Crowded(t.Spec, nil); key != "" {
-		return fmt.Sprintf("--at-most %s: %d run already", key, n)
+		return fmt.Sprintf("--at-most %s: %d run already", key, n), core.CauseOther
 	}
 	for _, w := range m.queue.aside.items {
 		if w.id == core.TaskID(t.Id) {
@@ -105,17 +107,17 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 			if t.Reason != "" {
 				again = t.Reason + "; " + again
 			}
-			return again
+			return again, core.CauseBackoff
 		}
 	}
 	if t.N > 0 && m.blocked(t.Spec, core.TaskID(t.Parent)) {
-		return fmt.Sprintf("%d elements of its task run already", t.Spec.Parallel)
+		return fmt.Sprintf("%d elements of its task run already", t.Spec.Parallel), core.CauseOther
 	}
 	if short := m.shortOf(p, candidates); short != "" {
 		if m.kept.task == core.TaskID(t.Id) {
 			short += "; " + m.kept.host.name + " is kept for it, and begins nothing that would be in its way"
 		}
-		return short + m.aheadOf(t)
+		return short + m.aheadOf(t), core.CauseOther
 	}
 	may, free, slots, last := 0, 0, 0, ""
 	objections := map[string]bool{}
@@ -132,13 +134,13 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	}
 	switch {
 	case may == 0:
-		return "no member may run it now: " + strings.Join(slices.Sorted(maps.Keys(objections)), ", ")
+		return "no member may run it now: " + strings.Join(slices.Sorted(maps.Keys(objections)), ", "), core.CauseNoMember
 	case free == 0 && may == 1:
-		return last + " has no free slot" + m.aheadOf(t)
+		return last + " has no free slot" + m.aheadOf(t), core.CauseOther
 	case free == 0:
-		return fmt.Sprintf("all %d slots of the %d members that may run it are taken", slots, may) + m.aheadOf(t)
+		return fmt.Sprintf("all %d slots of the %d members that may run it are taken", slots, may) + m.aheadOf(t), core.CauseOther
 	}
-	return "others go first, or it is done sooner by waiting for a faster member" + m.aheadOf(t)
+	return "others go first, or it is done sooner by waiting for a faster member" + m.aheadOf(t), core.CauseOther
 }
 
 // shortOf says what a task needs, if that is taken on all members that could run it.

@@ -78,7 +78,7 @@ func (s *Session) Fetch(ctx context.Context, r Result, t Target) error {
 		}
 	}
 	if fault, _ := errors.AsType[*core.Fault](first); t.Path != "." {
-		return &core.Fault{Code: fault.Code, Message: t.Path + ": " + fault.Message, Hint: fault.Hint}
+		return &core.Fault{Code: fault.Code, Message: t.Path + ": " + fault.Message, Hint: fault.Hint, Cause: fault.Cause}
 	}
 	return first
 }
@@ -106,7 +106,7 @@ func (s *Session) fetch(ctx context.Context, r Result, t Target) (err error) {
 		return err
 	}
 	if t.Pattern != "" && !x.matched {
-		return core.Faultf(core.CodeUnheard, "the task has left no file that matches %s", filepath.Clean(t.Pattern))
+		return core.Faultf(core.CodeUnheard, "the task has left no file that matches %s", filepath.Clean(t.Pattern)).WithCause(core.CauseNoSuchFile)
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func (s *State) elementEnded(o *Outcome, t *wire.Task) {
 		p.KeepNanos = max(p.KeepNanos, s.membersKeep(t))
 	}
 	if gaveUp(p) {
-		s.endQueued(o, e, p, fmt.Sprintf("not started: %d failed before", p.Failed))
+		s.endQueued(o, e, p, fmt.Sprintf("%s: %d failed before", notStarted, p.Failed))
 	}
 	s.openNext(o, p)
 	s.endParent(o, e, p)

@@ -3,7 +3,6 @@ package ledger
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"hb/core"
 	"hb/core/wire"
@@ -152,7 +151,7 @@ func endWords(t *wire.Task) string {
 	switch {
 	case t.Reason == "":
 		return "has ended: " + t.Status
-	case strings.HasPrefix(t.Reason, Cancelled):
+	case ReasonCause(t) == core.CauseCancelled:
 		return "was " + t.Reason
 	}
 	return fmt.Sprintf("has ended: %s, %s", t.Status, t.Reason)

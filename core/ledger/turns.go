@@ -142,23 +142,29 @@ func inSteps(spec *wire.Spec, members []core.NodeID) []core.NodeID {
 // AwaitsTurn says what keeps an element of a task in turns from being granted now; empty:
 // nothing.
 func (s *State) AwaitsTurn(t *wire.Task) string {
+	why, _ := s.WhyNotItsTurn(t)
+	return why
+}
+
+// WhyNotItsTurn returns the text of AwaitsTurn with its cause.
+func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
 	if !inTurns(t) {
-		return ""
+		return "", ""
 	}
 	m := s.members[core.NodeID(t.Target)]
 	if m == nil || !m.Drained || !bytes.Equal(m.Turn, t.Parent) {
-		return "it is not the turn of " + s.nameOf(core.NodeID(t.Target))
+		return "it is not the turn of " + s.nameOf(core.NodeID(t.Target)), core.CauseNotItsTurn
 	}
 	_, at := stepOf(t)
 	switch {
 	case m.TurnState.GetCheckPaused():
-		return "the check of " + m.Row.Name + " has failed, and is repeated"
+		return "the check of " + m.Row.Name + " has failed, and is repeated", core.CauseOther
 	case at > 0 && s.stepBefore(t).status() != Succeeded:
-		return "the step before it has not ended"
+		return "the step before it has not ended", core.CauseNotItsTurn
 	case at == 0 && len(s.tasks.on[core.NodeID(t.Target)]) > 0:
-		return m.Row.Name + " has other tasks"
+		return m.Row.Name + " has other tasks", core.CauseOther
 	}
-	return ""
+	return "", ""
 }
 
 func (s *State) stepBefore(t *wire.Task) *entry {

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"time"
 
 	"hb/core"
@@ -39,15 +38,21 @@ func (n *Node) explained(q *wire.Explain) *wire.Explained {
 	}
 	if n.ledger.Paused() {
 		out.Waits = "the cluster was restored with --paused, until hb resume --cluster"
+		out.WaitsCause = string(core.CauseOther)
 		return out
 	}
 	var task core.TaskID
 	copy(task[:], q.Task)
 	e := n.dispatcher.Explain(n.now, q.Spec, task)
-	out.Choice, out.DemandNanos, out.Waits = uint64(e.Choice), int64(e.Demand), e.Waits
+	out.Choice, out.DemandNanos = uint64(e.Choice), int64(e.Demand)
 	if t, known := n.ledger.Task(task); known && t.N > 0 && q.Spec.Turns != nil {
-		out.Waits = cmp.Or(n.rolling.Waits(core.TaskID(t.Parent)), n.ledger.AwaitsTurn(t), out.Waits)
+		if why := n.rolling.Waits(core.TaskID(t.Parent)); why != "" {
+			e.Waits, e.Cause = why, core.CauseOther
+		} else if why, cause := n.ledger.WhyNotItsTurn(t); why != "" {
+			e.Waits, e.Cause = why, cause
+		}
 	}
+	out.Waits, out.WaitsCause = e.Waits, string(e.Cause)
 	out.Once = n.ledger.OnceBy(q.Spec)
 	for i := range e.Candidates {
 		out.Candidates = append(out.Candidates, candidateOf(&e.Candidates[i]))

@@ -3291,6 +3291,7 @@ type Explained struct {
 	DemandNanos   int64                  `protobuf:"varint,5,opt,name=demand_nanos,json=demandNanos,proto3" json:"demand_nanos,omitempty"` // how long it is expected to take; 0: nobody knows
 	Waits         string                 `protobuf:"bytes,150,opt,name=waits,proto3" json:"waits,omitempty"`                               // why the task waits
 	Once          string                 `protobuf:"bytes,152,opt,name=once,proto3" json:"once,omitempty"`                                 // why it is run at most once; empty: it may run again
+	WaitsCause    string                 `protobuf:"bytes,153,opt,name=waits_cause,json=waitsCause,proto3" json:"waits_cause,omitempty"`   // a core.Cause for waits; empty from a leader before 0.3
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3370,6 +3371,13 @@ func (x *Explained) GetWaits() string {
 func (x *Explained) GetOnce() string {
 	if x != nil {
 		return x.Once
+	}
+	return ""
+}
+
+func (x *Explained) GetWaitsCause() string {
+	if x != nil {
+		return x.WaitsCause
 	}
 	return ""
 }
@@ -12553,7 +12561,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aExplain\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x13\n" +
-	"\x04task\x18\x96\x01 \x01(\fR\x04task\"\xcb\x01\n" +
+	"\x04task\x18\x96\x01 \x01(\fR\x04task\"\xed\x01\n" +
 	"\tExplained\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12-\n" +
@@ -12563,7 +12571,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x06choice\x18\x04 \x01(\x06R\x06choice\x12!\n" +
 	"\fdemand_nanos\x18\x05 \x01(\x03R\vdemandNanos\x12\x15\n" +
 	"\x05waits\x18\x96\x01 \x01(\tR\x05waits\x12\x13\n" +
-	"\x04once\x18\x98\x01 \x01(\tR\x04once\"\xa2\x02\n" +
+	"\x04once\x18\x98\x01 \x01(\tR\x04once\x12 \n" +
+	"\vwaits_cause\x18\x99\x01 \x01(\tR\n" +
+	"waitsCause\"\xa2\x02\n" +
 	"\tCandidate\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +

@@ -120,7 +120,7 @@ func isConstant(e ast.Expr) bool {
 			return true
 		}
 		fun := e.Fun
-		if method, ok := fun.(*ast.SelectorExpr); ok && method.Sel.Name == "WithHint" {
+		if method, ok := fun.(*ast.SelectorExpr); ok && (method.Sel.Name == "WithHint" || method.Sel.Name == "WithCause") {
 			return isConstant(method.X)
 		}
 		if generic, ok := fun.(*ast.IndexExpr); ok {

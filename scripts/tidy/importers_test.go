@@ -14,7 +14,8 @@ type reserved struct {
 
 func reservedPackages() []reserved {
 	return []reserved{
-		{"hb/core/daemon", []string{"commands/node.go", "commands/demo.go", "scripts/cmd/bench/nothing.go", "core/daemon/"}, "client commands talk to control; only these run a node"},
+		{"hb/core/daemon", []string{"commands/node.go", "commands/demo.go", "scripts/cmd/bench/nothing.go", "core/daemon/"}, "only these commands run a node"},
+		{"hb/core/control", []string{"core/", "scripts/"}, "commands use core/client and core/api, like any other program"},
 		{"hb/core/sim", []string{"commands/simulate.go", "commands/simulate_balance.go", "commands/simulate/", "core/sim/", "scripts/"}, "the simulator is no part of a node"},
 		{"github.com/olekukonko/tablewriter", []string{"commands/render/"}, "how rows look is decided in one place"},
 		{"golang.org/x/image", []string{"commands/chart/"}, "how figures look is decided in one place"},
@@ -45,6 +46,7 @@ var importersRule = rule{
 	},
 	bad: []fixture{
 		{"commands/members.go": "package commands\n\nimport _ \"hb/core/daemon\"\n"},
+		{"commands/wait.go": "package commands\n\nimport _ \"hb/core/control\"\n"},
 		{"commands/node.go": "package commands\n\nimport _ \"hb/core/sim\"\n"},
 		{"commands/members.go": "package commands\n\nimport _ \"github.com/olekukonko/tablewriter/tw\"\n"},
 		{"core/node/a.go": "package node\n\nimport _ \"github.com/BurntSushi/toml\"\n"},

@@ -293,7 +293,7 @@ var wrong = []row{
 	{"cut", Bad, "but answers other members", "--mesh", func(f *Facts) { f.probed(false, false); f.via(true) }, false},
 	{"silent", Warn, "no other member reaches it", "ping 10.0.0.2", func(f *Facts) { f.probed(false, false) }, false},
 	{"tasks-user", Warn, "this machine has no user hb, and so cannot run any command, backup", "useradd --system hb", func(f *Facts) {
-		f.Unable = []control.Unable{{Free: true, Tasks: []string{"backup"}, Why: "has no user hb: useradd --system hb"}}
+		f.Unable = []control.Unable{{Free: true, Tasks: []string{"backup"}, Why: "has no user hb: useradd --system hb", Remedy: "useradd --system hb"}}
 	}, true},
 	{"node-old", Warn, "the node runs hb 0.0.9", "restart", func(f *Facts) { f.Node.Status.Version = "0.0.9" }, false},
 	{"versions", Warn, "b (hb 0.0.9)", "one after the other", func(f *Facts) { f.Node.Members.Members[1].Version = new("0.0.9") }, false},

@@ -207,10 +207,8 @@ func (f *Facts) unable() (found []Finding) {
 		if u.Free {
 			words = append([]string{"any command"}, words...)
 		}
-		why, remedy, named := strings.Cut(u.Why, ": ")
-		if !named {
-			remedy = "correct the task's user in hb.toml, then systemctl reload hb"
-		}
+		why := strings.TrimSuffix(u.Why, ": "+u.Remedy)
+		remedy := cmp.Or(u.Remedy, "correct the task in hb.toml, then systemctl reload hb")
 		found = append(found, warn("tasks-user", "this machine %s, and so cannot run %s", why, hostlist.Some(words)).
 			because("the cluster gives such tasks to other members only").mend(remedy))
 	}

@@ -1,0 +1,26 @@
+package core
+
+// Cause is a stable word that accompanies a sentence for people, so that programs need not
+// read the sentence. It is empty if the sender is older than hb 0.3. Treat an unknown Cause like
+// CauseOther.
+type Cause string
+
+// CauseOther accompanies every sentence that has no Cause of its own.
+const CauseOther Cause = "other"
+
+// The causes for which a task waits.
+const (
+	CauseHeld       Cause = "held"         // it waits for other tasks, or for its time
+	CauseNoMember   Cause = "no-member"    // no member may run it, even with a free slot
+	CauseNotItsTurn Cause = "not-its-turn" // an earlier member or step of a rolling run is not done
+	CauseBackoff    Cause = "backoff"      // it pauses before its next attempt
+)
+
+// The causes for which a task has ended.
+const (
+	CauseCancelled  Cause = "cancelled"   // it was cancelled itself, not because of another task
+	CauseNotStarted Cause = "not-started" // too many other elements had failed
+)
+
+// CauseNoSuchFile is the cause of an error about a file that a task has not written.
+const CauseNoSuchFile Cause = "no-such-file"

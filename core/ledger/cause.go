@@ -1,0 +1,33 @@
+package ledger
+
+import (
+	"strings"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// The log stores reasons as text alone, and replaying it must give the same text in every
+// version. This file reads the parts of those texts that are therefore fixed.
+
+// notStarted begins the reason of an element that was given up because others had failed.
+const notStarted = "not started"
+
+// ReasonCause classifies the reason of a task. It returns "" if there is none.
+func ReasonCause(t *wire.Task) core.Cause {
+	switch {
+	case t.Reason == "":
+		return ""
+	case strings.HasPrefix(t.Reason, Cancelled):
+		return core.CauseCancelled
+	case strings.HasPrefix(t.Reason, notStarted):
+		return core.CauseNotStarted
+	}
+	return core.CauseOther
+}
+
+// UnableRemedy returns the command in a reason of the form "PROBLEM: COMMAND", or "".
+func UnableRemedy(u *wire.Unable) string {
+	_, remedy, _ := strings.Cut(u.Why, ": ")
+	return remedy
+}
