@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"cmp"
 	"time"
 
 	"hb/core"
@@ -32,6 +33,7 @@ type lease struct {
 	renewedAt core.Instant // when Renew or Acquire was issued last
 	stale     bool         // the node has news that a Renew would fetch
 	fence     core.Fence   // 0: the lock was not granted yet
+	grantedAt core.Instant // when that became known
 	until     core.Instant
 	armed     core.Instant // the end of the lease that the watchdog knows; 0: none
 	lost      bool         // the node has ended the session
@@ -65,8 +67,18 @@ func (m *Machine) extend(fence core.Fence, until core.Instant) {
 	case m.phase != waiting && fence != l.fence: // the session had ended, and the node began it anew
 		m.lost(core.Faultf(core.CodeTaskLost, "the lock was lost while the node was away"))
 	default:
-		l.fence, l.until = fence, max(l.until, until)
+		l.fence, l.until, l.grantedAt = fence, max(l.until, until), cmp.Or(l.grantedAt, m.now)
 	}
+}
+
+// mayStart reports whether enough of the lease is left to begin. On a link so slow that
+// startBefore is not reached within a lease, it is better to try than to wait for ever.
+func (m *Machine) mayStart() bool {
+	need := startBefore
+	if m.now.Sub(m.lease.grantedAt) >= m.scaled(core.Lease) {
+		need = termBefore
+	}
+	return m.lease.fence != 0 && m.left() > m.scaled(need)
 }
 
 func (m *Machine) lost(f *core.Fault) {

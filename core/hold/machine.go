@@ -155,7 +155,7 @@ func (m *Machine) advance() {
 		m.ask()
 		m.watchWait()
 	case waiting:
-		if m.lease.fence != 0 && m.left() > m.scaled(startBefore) {
+		if m.mayStart() {
 			m.phase = holding
 			m.prefer.lookAt = m.now
 		}

@@ -117,6 +117,15 @@ func TestAWaiterIsNotEndedAsItStarts(t *testing.T) {
 	}
 }
 
+func TestAHolderOnASlowLinkStarts(t *testing.T) {
+	b := newBench(t, Options{Command: "job", Wait: true})
+	for range 20 {
+		b.step(Renewed{Sent: b.now, Fence: 7, Left: 4 * time.Second})
+		b.pass(time.Second)
+	}
+	b.want("Acquire@0s StartCommand@10s")
+}
+
 func TestAnotherFenceEndsTheCommand(t *testing.T) {
 	b := newBench(t, Options{Command: "job", Wait: true})
 	b.renew()
