@@ -35,7 +35,7 @@ OUT, BACK and LARGE need a member that runs hb 0.3 or later. With --count the
 table ends with a summary, also after Ctrl-C. The exit code is 0 if all targets
 answered over both UDP and TCP, else 1. On a terminal, a list of more than 50
 targets shows only those with a problem. With -o plain the columns are TARGET,
-UDP, TCP, VIA, LOSS, OUT, BACK and LARGE.
+UDP, TCP and VIA; the JSON has all figures.
 
 --mesh makes all members, or the named ones, probe each other at the same time.
 Each cell shows how packets from the row's member reach the column's: the

@@ -28,7 +28,9 @@ func runScheduleShow(c *call, ctx context.Context, cl *client.Client, name strin
 	}
 	facts := c.scheduleFacts(sc)
 	if c.form == "plain" { // scripts of 0.1 count the columns: what it did not print comes behind them
-		newer := []string{"within", "group", "by", "last end", "days", "need", "at most", "files", "input", "last success", "overdue after", "overdue"}
+		newer := []string{"within", "group", "by", "last end", "days", "need", "at most", "files", "input", "overdue after", "overdue"}
+		// Scripts of 0.2 take the last column for the last end.
+		facts = slices.DeleteFunc(facts, func(f [2]string) bool { return f[0] == "last success" })
 		slices.SortStableFunc(facts, func(a, b [2]string) int { return cmp.Compare(slices.Index(newer, a[0]), slices.Index(newer, b[0])) })
 		var row []string
 		for _, f := range facts {

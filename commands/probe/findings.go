@@ -42,7 +42,7 @@ func (m *matrix) problems() (lines []string) {
 	})...)
 	lines = append(lines, m.directed("large packets from %s to %s are lost; "+needsMTU, func(i, j int) bool { return m.pairs[i][j].Packets.DropsLarge() })...)
 	if more := len(lines) - mostFindings; more > 0 {
-		lines = append(lines[:mostFindings], strconv.Itoa(more)+" more lines like these are left out; hb probe --mesh -o plain lists every pair")
+		lines = append(lines[:mostFindings], strconv.Itoa(more)+" more lines like these are left out; hb probe --mesh -o jsonl lists every pair")
 	}
 	return lines
 }

@@ -72,7 +72,7 @@ func TestWhatIsWrongWithAMeshOfManyIsSaidOnce(t *testing.T) {
 
 func TestOfMoreFaultsThanAScreenHoldsTheFirstAreSaid(t *testing.T) {
 	m := meshWhere(func(int) bool { return true }, func(from, to int) bool { return to != 2*from%128 })
-	if got := m.problems(); len(got) != mostFindings+1 || got[mostFindings] != "52 more lines like these are left out; hb probe --mesh -o plain lists every pair" {
+	if got := m.problems(); len(got) != mostFindings+1 || got[mostFindings] != "52 more lines like these are left out; hb probe --mesh -o jsonl lists every pair" {
 		t.Errorf("got %d lines, the last %q", len(got), got[len(got)-1])
 	}
 }

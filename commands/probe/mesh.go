@@ -122,10 +122,11 @@ func pairRecords(mesh *api.Mesh) (records []any) {
 	return records
 }
 
+// pairsTable returns the rows of -o plain. Scripts count its columns.
 func pairsTable(mesh *api.Mesh) *render.Table {
-	t := &render.Table{Header: []string{"FROM", "TO", "PACKETS", "RTT", "STATUS", "LOSS", "ONE WAY", "LARGE"}}
+	t := &render.Table{Header: []string{"FROM", "TO", "PACKETS", "RTT", "STATUS"}}
 	for _, p := range mesh.Pairs {
-		t.Rows = append(t.Rows, []string{p.From, p.To, fate(p), render.RTT(p.RTT), render.Text(p.Status), pingLoss(p.Pings), directionLoss(p.Packets), largeText(p.Packets)})
+		t.Rows = append(t.Rows, []string{p.From, p.To, fate(p), render.RTT(p.RTT), render.Text(p.Status)})
 	}
 	return t
 }

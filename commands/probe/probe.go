@@ -112,11 +112,11 @@ func probeOnce(ctx context.Context, c *console.Console, cl *client.Client, o Opt
 		if crowd && p.UDP.OK && p.TCP.OK && len(linkProblems(p)) == 0 {
 			continue
 		}
-		row, at := []string{p.Target, reach(p.UDP), reach(p.TCP), via(p.Via)}, 3
-		if c.Form == "plain" {
-			at = len(row)
+		row := []string{p.Target, reach(p.UDP), reach(p.TCP), via(p.Via)}
+		if c.Form != "plain" { // scripts count its columns
+			row = slices.Insert(row, 3, pingLoss(p.Pings), directionLoss(p.Out), directionLoss(p.Back), largeBothWays(p))
 		}
-		t.Rows = append(t.Rows, slices.Insert(row, at, pingLoss(p.Pings), directionLoss(p.Out), directionLoss(p.Back), largeBothWays(p)))
+		t.Rows = append(t.Rows, row)
 		records = append(records, render.Record("hb.probed/1", p))
 	}
 	all = well == len(got.Results)
