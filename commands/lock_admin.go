@@ -50,6 +50,11 @@ func listLocks(c *call) error {
 			c.holdNote(hold.Note{Warn: true, Text: render.ReservedLock(l)})
 		}
 	}
+	if c.form == "plain" { // scripts count its columns, which end with WAITING
+		for i, row := range t.Rows {
+			t.Rows[i] = row[:5]
+		}
+	}
 	return c.print(list, records, t)
 }
 
