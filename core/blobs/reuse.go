@@ -54,7 +54,18 @@ func (s *Store) noteLarge(id ID, size int64, since time.Time) {
 func (s *Store) relatives(size int64, sender string) (ids []ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	distance := func(id ID) int64 { return max(s.large[id].size-size, size-s.large[id].size) }
+	var newest ID // of the sender's: the likeliest base, whatever its size
+	for id, blob := range s.large {
+		if slices.Contains(blob.senders, sender) && blob.since.After(s.large[newest].since) {
+			newest = id
+		}
+	}
+	distance := func(id ID) int64 {
+		if id == newest {
+			return -1
+		}
+		return max(s.large[id].size-size, size-s.large[id].size)
+	}
 	budget := relativeFactor * size
 	for _, id := range slices.SortedFunc(maps.Keys(s.large), func(a, b ID) int {
 		return cmp.Or(cmp.Compare(distance(a), distance(b)), s.large[b].since.Compare(s.large[a].since))

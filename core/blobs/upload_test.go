@@ -41,3 +41,16 @@ func TestADeltaUsesOnlyWhatItsUserHasSent(t *testing.T) {
 		}
 	}
 }
+
+func TestAUsersNewestUploadIsAlwaysABase(t *testing.T) {
+	s := Open(t.TempDir())
+	const size = 1 << 20
+	for i := range maxRelatives {
+		s.Sent("ann", mustPut(t, s, someBytes(1, size+i)))
+	}
+	newest := mustPut(t, s, someBytes(2, size+100_000))
+	s.Sent("ann", newest)
+	if bases, _ := s.Offer("ann", size); len(bases) == 0 || bases[0] != newest {
+		t.Errorf("the bases are %v, want %v first", bases, newest)
+	}
+}
