@@ -54,7 +54,7 @@ func TestATerminalShowsOfACrowdWhoVotesOrIsNotWell(t *testing.T) {
 // which is the first to know rates.
 func TestTopOfACrowdFitsASmallScreen(t *testing.T) {
 	p := startOnTerminal(t, crowdSocket(t), "xterm", 80, 24, "top", "--every", "100ms")
-	seen := p.until("ended 0  a second -", "\x1b[7;1H\x1b[2Kweb0191", "\x1b[8;1H\x1b[2Kweb0192", "ended 0  a second 0",
+	seen := p.until("ended 0  per second -", "\x1b[7;1H\x1b[2Kweb0191", "\x1b[8;1H\x1b[2Kweb0192", "ended 0  per second 0",
 		"leader              web0002     term 4", "member-dead         20 members  web[0181-0200]: no answer", "1-11 of 200")
 	if strings.Contains(seen, "▁") {
 		t.Errorf("plots make the head longer: %q", seen)

@@ -57,8 +57,8 @@ func launch(t *testing.T, o Options) *running {
 	said := &transcript{}
 	o.Ready = func(i Info) { ready <- i }
 	o.Log = said
-	gone := make(chan struct{})
-	go func() { r.ended <- Run(ctx, o); close(gone) }()
+	gone := make(chan struct{}, 1)
+	go func() { r.ended <- Run(ctx, o); gone <- struct{}{} }()
 	t.Cleanup(func() {
 		stop()
 		await(t, gone, "the end of "+o.Config.Node.Name) // it writes to its directory until then
