@@ -98,7 +98,7 @@ func nodeKeys() []key {
 			func(c *Config) any { return &c.Node.Has }},
 		{"node", "slots", number, `0`,
 			"a whole number from 0 to 10000, like 4", inRange(0, 10000),
-			"How many tasks may run here at once. 0: one for each processor.",
+			"How many tasks may run here at once. 0: one for each processor. The leader uses at most 1,024 of them.",
 			func(c *Config) any { return &c.Node.Slots }},
 		{"node", "allow_exec", flag, `false`,
 			"true or false", nil,

@@ -36,7 +36,7 @@ func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 	sc := &wire.Schedule{Name: want.Name, Cron: want.Cron, Zone: want.Zone, Event: want.Event, Overlap: want.Overlap, CatchUp: want.CatchUp, Group: want.Group}
 	switch {
 	case !isScheduleName(want.Name):
-		return nil, core.Faultf(core.CodeUsage, "schedule %q: a name may have letters, digits, dots, dashes and underscores", want.Name)
+		return nil, core.Faultf(core.CodeUsage, "schedule %q: a name may have up to 100 letters, digits, dots, dashes and underscores", want.Name)
 	case (want.Cron == "") == (want.Event == ""):
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: it needs either a cron line or an event", want.Name)
 	case want.Event != "" && want.Zone != "":
@@ -44,7 +44,7 @@ func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 	case want.Event != "" && want.CatchUp != "":
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: events are never missed, so there is nothing to catch up on", want.Name)
 	case want.Group != "" && !isScheduleName(want.Group):
-		return nil, core.Faultf(core.CodeUsage, "group %q: a name may have letters, digits, dots, dashes and underscores", want.Group)
+		return nil, core.Faultf(core.CodeUsage, "group %q: a name may have up to 100 letters, digits, dots, dashes and underscores", want.Group)
 	case want.Spec.Key != "" || want.Spec.Task != nil:
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: a schedule makes many tasks, so they can have no key or ID of their own", want.Name)
 	}
