@@ -188,7 +188,7 @@ func readSnapshot(c *call) (*recovery.Snapshot, error) {
 	return recovery.Inspect(c.words[0], file)
 }
 
-// readSnapshotFile reads a snapshot. Of any other file, which may be a device without end, it
+// readSnapshotFile reads a snapshot. Of a pipe or device that holds none, and may have no end, it
 // returns only the first bytes.
 func readSnapshotFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
@@ -196,6 +196,9 @@ func readSnapshotFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+		return textfile.Read(path, maxSnapshot)
+	}
 	r := bufio.NewReader(f)
 	head, err := r.Peek(r.Size())
 	switch {
