@@ -175,7 +175,9 @@ func offFirst(do func()) {
 
 func TestARunnerProcessIsAsPunctualAsTheFirstThread(t *testing.T) {
 	want, err := os.ReadFile("/proc/self/timerslack_ns")
-	if err != nil {
+	if os.IsPermission(err) {
+		t.Skip("SKIPPED: only CAP_SYS_NICE shows the slack of another thread: that tasks get it is NOT tested in this run")
+	} else if err != nil {
 		t.Fatal(err)
 	}
 	slack := func() (ns int) {

@@ -19,6 +19,9 @@ var lans atomic.Int32 // that there were
 
 func newLAN(t *testing.T) lan {
 	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("SKIPPED: a network of machines needs root, so this is NOT tested in this run")
+	}
 	l := lan{t, fmt.Sprintf("hb-lan-%d-%d", os.Getpid(), lans.Add(1))}
 	l.ip("netns", "add", l.name)
 	t.Cleanup(func() { exec.Command("ip", "netns", "del", l.name).Run() })
