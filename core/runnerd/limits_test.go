@@ -186,6 +186,7 @@ func TestARunnerProcessIsAsPunctualAsTheFirstThread(t *testing.T) {
 		}
 		return ns
 	}
+	hidden := false
 	offFirst(func() {
 		usual := slack()
 		defer unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(usual), 0, 0, 0)
@@ -193,7 +194,7 @@ func TestARunnerProcessIsAsPunctualAsTheFirstThread(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := os.ReadFile("/proc/self/timerslack_ns"); err != nil {
-			t.Log("SKIPPED: only CAP_SYS_NICE shows the slack of another thread: that tasks get it is NOT tested in this run")
+			hidden = true
 			return
 		}
 		_ = punctual(func() error {
@@ -203,6 +204,9 @@ func TestARunnerProcessIsAsPunctualAsTheFirstThread(t *testing.T) {
 			return nil
 		})
 	})
+	if hidden {
+		t.Skip("SKIPPED: only CAP_SYS_NICE shows the slack of another thread: that tasks get it is NOT tested in this run")
+	}
 }
 
 func TestTasksAreAsPunctualAsTheyAreToldWhateverThreadMakesThem(t *testing.T) {
