@@ -114,8 +114,8 @@ func (c *call) warnOfUnrunnableHook(cl *client.Client, command string) {
 	}
 }
 
-// warnOfDroppedOrder warns if a retried task was still waiting for others when it was cancelled:
-// the new one does not wait.
+// warnOfDroppedOrder warns that a retry will not wait for the dependencies that the original
+// task was waiting for when it was cancelled.
 func (c *call) warnOfDroppedOrder(ctx context.Context, cl *client.Client, id string) {
 	old, err := cl.Task(ctx, id)
 	if err == nil && old.Status == api.Cancelled && len(old.After) > 0 && len(old.Attempts)+len(old.Elements) == 0 {

@@ -120,7 +120,7 @@ func runJoin(c *call) error {
 	return nil
 }
 
-// joined is the shape hb.joined/1.
+// joined is the JSON output of hb join (schema hb.joined/1).
 type joined struct {
 	Schema  string `json:"schema"`
 	Name    string `json:"name"`

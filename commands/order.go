@@ -29,8 +29,8 @@ func orderFlags() []cli.Flag {
 	}
 }
 
-// beginsAt is when a task is to begin, as --at or --in say it; nil: at once. It keeps the
-// time in words for tellStart.
+// beginsAt returns the start time given by --at or --in, or nil to start at once. It saves a
+// description of the time for tellStart.
 func (o *taskOptions) beginsAt(now time.Time) (*time.Time, error) {
 	at, note := now.Add(o.In), ""
 	switch {
@@ -121,8 +121,8 @@ func inZone(now time.Time, word, offset, name string) (time.Time, error) {
 	return now, checkLocalZone(word)
 }
 
-// abbreviatedZone returns the fixed zone that the clock of now calls name in summer or winter,
-// like CEST. Abbreviations of other places are ambiguous.
+// abbreviatedZone returns the fixed zone for an abbreviation, such as CEST, of now's location.
+// It accepts no others, because they are ambiguous.
 func abbreviatedZone(now time.Time, name string) (*time.Location, error) {
 	for months := 0; months < 12; months++ {
 		if abbreviation, offset := now.AddDate(0, months, 0).Zone(); abbreviation == name {

@@ -185,8 +185,8 @@ func (s *settingList) task(t *api.Spec) {
 	s.text("on-failure", t.OnFailure)
 }
 
-// quoted is a text in TOML: over several lines if it has them, else in one. Characters
-// that a terminal would obey are escaped.
+// quoted returns a TOML string, multi-line if the text has newlines. Control characters are
+// escaped.
 func quoted(text string) string {
 	plain := func(r rune) bool { return r == '\n' || r == '\t' || render.Safe(string(r)) == string(r) }
 	if strings.Contains(text, "\n") && !strings.Contains(text, "''") && !strings.HasSuffix(text, "'") &&

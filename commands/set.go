@@ -92,8 +92,8 @@ func runSet(c *call) error {
 	return c.change(want, false)
 }
 
-// setFromEmptyPipe sets an empty value, which is most likely the output of a command that has
-// failed. It replaces no secret, because nobody could read the old one back.
+// setFromEmptyPipe sets an empty value, which usually comes from a failed command. It refuses to
+// replace a secret, because the old one cannot be read back.
 func (c *call) setFromEmptyPipe(want api.NewValue) error {
 	hint := "if the value is meant to be empty, use </dev/null"
 	guarded := want.Secret && !want.IfAbsent && want.IfIndex == ""

@@ -188,8 +188,8 @@ func readSnapshot(c *call) (*recovery.Snapshot, error) {
 	return recovery.Inspect(c.words[0], file)
 }
 
-// readSnapshotFile reads a snapshot. Of a pipe or device that holds none, and may have no end, it
-// returns only the first bytes.
+// readSnapshotFile reads a snapshot. A pipe or device may never end, so if it does not start
+// like a snapshot, only its first bytes are returned.
 func readSnapshotFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

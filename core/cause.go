@@ -1,11 +1,10 @@
 package core
 
-// Cause is a stable word that accompanies a sentence for people, so that programs need not
-// read the sentence. It is empty if the sender is older than hb 0.3. Treat an unknown Cause like
-// CauseOther.
+// A Cause is a stable, machine-readable code that accompanies a message. Nodes before hb 0.3
+// send none. Callers should treat an unknown Cause as CauseOther.
 type Cause string
 
-// CauseOther accompanies every sentence that has no Cause of its own.
+// CauseOther is the Cause of a message that has no more specific one.
 const CauseOther Cause = "other"
 
 // The causes for which a task waits.

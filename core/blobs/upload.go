@@ -9,8 +9,8 @@ import (
 	"hb/core/delta"
 )
 
-// offerRatio bounds the chunks that a client is offered to one for so many bytes of its upload, so
-// that the offer is far smaller than what it may save.
+// offerRatio is the number of upload bytes per offered chunk. It keeps an offer much smaller
+// than the data it may save.
 const offerRatio = 512
 
 // Sent records that a user has sent a blob, and so knows its contents. Only such blobs are used for

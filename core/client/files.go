@@ -16,9 +16,10 @@ import (
 // refusalTime is how long a client waits for a node to refuse a body before it sends it.
 const refusalTime = time.Second
 
-// UploadBlob stores on members what write writes, for use in a Spec. Size is its length, so that
-// the node can refuse it before anything is sent, or -1 if that is unknown. Unless size is -1,
-// only what differs from the user's earlier uploads is sent, and write may be called again.
+// UploadBlob stores the output of write on the cluster, for use in a Spec. The size is the
+// length of that output, or -1 if unknown. If it is known, the node can refuse the upload early,
+// only data missing from the user's earlier uploads is sent, and write may be called more than
+// once.
 func (c *Client) UploadBlob(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
 	if size < 0 {
 		return c.uploadOnce(ctx, size, write, c.postWhole)

@@ -40,7 +40,7 @@ const (
 	causeUnreachable core.Cause = "unreachable"  // the member is down, drained or silent
 )
 
-// olderTexts gives the cause of what released nodes say. A * stands for any text.
+// olderTexts maps the messages of nodes before hb 0.3 to causes. A * matches any text.
 var olderTexts = []struct {
 	pattern string
 	cause   core.Cause
@@ -59,8 +59,8 @@ var olderTexts = []struct {
 	{"does not answer", causeUnreachable},
 }
 
-// causeOf returns the cause that a node has sent with text, or else the one in olderTexts. It
-// returns "" if there is no text.
+// causeOf returns the cause sent by the node, or looks text up in olderTexts if the node sent
+// none. It returns "" if there is no text.
 func causeOf(sent core.Cause, text *string) core.Cause {
 	if text == nil {
 		return ""
@@ -78,10 +78,10 @@ func causeOf(sent core.Cause, text *string) core.Cause {
 	return core.CauseOther
 }
 
-// WaitingCause returns the cause of t.Waiting, also if the node is too old to send it.
+// WaitingCause returns the cause of t.Waiting. For older nodes it is derived from the text.
 func WaitingCause(t *api.Task) core.Cause { return causeOf(t.WaitingCause, t.Waiting) }
 
-// ReasonCause returns the cause of t.Reason, also if the node is too old to send it.
+// ReasonCause returns the cause of t.Reason. For older nodes it is derived from the text.
 func ReasonCause(t *api.Task) core.Cause { return causeOf(t.ReasonCause, t.Reason) }
 
 // errorCause returns the cause of an ErrNotFound, and "" for any other error.
@@ -92,7 +92,7 @@ func errorCause(err error) core.Cause {
 	return ""
 }
 
-// Remedy returns u.Remedy, also if the node is too old to send it.
+// Remedy returns u.Remedy. For older nodes it is derived from u.Why.
 func Remedy(u api.Unable) string {
 	if missing, ok := strings.CutPrefix(u.Why, "has no user "); ok && u.Remedy == "" {
 		_, u.Remedy, _ = strings.Cut(missing, ": ")

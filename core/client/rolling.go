@@ -37,15 +37,16 @@ func (c *Client) Roll(ctx context.Context, turns api.Turns) (*TaskHandle, error)
 	return c.Handle(made, turns.Spec), nil
 }
 
-// IsLocal reports whether t is a rolling run that this process carries out. Such a handle has no
-// ID, and can be followed only once. Each step is a task of its own, whose events begin with
-// Started and end with ElementEnded. Ended gives the step that has failed, or else a summary.
+// IsLocal reports whether t is a rolling run driven by this process. Such a run has no ID and
+// can be followed only once. Each step is a separate task whose events begin with Started and
+// end with ElementEnded. The final Ended event carries the failed step, or a summary if none
+// failed.
 func (t *TaskHandle) IsLocal() bool { return t.local != nil }
 
-// ErrStopped says that a local rolling run was cancelled while none of its steps ran.
+// ErrStopped is returned when a local rolling run is cancelled between steps.
 var ErrStopped = errors.New("the rolling run was cancelled")
 
-// TurnError says how far a rolling run had got when an error ended it.
+// A TurnError records an error and the progress of the rolling run that it ended.
 type TurnError struct {
 	Member   string // whose turn it was in a local run, or ""
 	Drained  bool   // the member may be left drained
@@ -78,7 +79,7 @@ func (l *localRoll) setStep(id string) (cancelled bool) {
 	return l.stopped.Err() != nil
 }
 
-// cancel lets no further step begin, and returns the one that runs.
+// cancel prevents further steps from starting and returns the running one.
 func (l *localRoll) cancel() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,7 +87,8 @@ func (l *localRoll) cancel() string {
 	return l.step
 }
 
-// Current returns the ID of the task, or of the running step of a local rolling run, or "".
+// Current returns the task's ID. For a local rolling run it returns the ID of the running step,
+// or "" if no step is running.
 func (t *TaskHandle) Current() string {
 	if t.local == nil {
 		return t.ID

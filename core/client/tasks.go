@@ -160,8 +160,8 @@ func (c *Client) ExplainTurns(ctx context.Context, t api.Turns) (*api.Explanatio
 	return post[api.Explanation](ctx, c, "/v1/turns/explain", t)
 }
 
-// SubmitTurns makes a task in turns durable. It chooses an ID unless the spec has one, so
-// that asking again after a lost answer cannot make a second task.
+// SubmitTurns submits a rolling run. If the spec has no ID it chooses one, so that a retry after
+// a lost response cannot create a second task.
 func (c *Client) SubmitTurns(ctx context.Context, t api.Turns) (*api.Submitted, error) {
 	if t.Spec.Task == nil {
 		t.Spec.Task = new(api.MintTask().String())

@@ -12,7 +12,7 @@ import (
 )
 
 // whyWaiting returns why a task does not run yet, or why the node cannot say. It returns "" if
-// the task runs. Reasons with the same key differ at most in a time.
+// the task runs. The key identifies the reason, ignoring any time that it mentions.
 func whyWaiting(ctx context.Context, c *Client, id string) (reason, key string) {
 	asked, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -35,9 +35,9 @@ func whyWaiting(ctx context.Context, c *Client, id string) (reason, key string) 
 	return reason, reason
 }
 
-// WaitingElement returns the element whose Waiting says why none of a task's elements runs, or
-// nil if one runs or none waits. A running step of a rolling run does not count: it may be a
-// reboot from which the member has not come back.
+// WaitingElement returns the element whose Waiting field explains why a task makes no progress.
+// It returns nil if an element is running or none is waiting. A running step of a rolling run is
+// ignored, because it may be a reboot from which the member has not returned.
 func (c *Client) WaitingElement(ctx context.Context, task *api.Task) *api.Task {
 	next := ""
 	for _, e := range task.Elements {

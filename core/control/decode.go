@@ -49,8 +49,8 @@ func decode(r *http.Request, into any) error {
 	return nil
 }
 
-// noFields wraps the handler of a request that has no fields, and refuses a JSON object that has
-// one: it might ask for less than the handler does. Any other body is ignored.
+// noFields wraps the handler of a request that takes no fields. It rejects a non-empty JSON
+// object, whose fields might be meant to restrict the request. Other bodies are ignored.
 func noFields(h handler) handler {
 	return func(r *http.Request) (any, error) {
 		var fields map[string]json.RawMessage

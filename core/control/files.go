@@ -47,7 +47,7 @@ func (s server) keepFile(w http.ResponseWriter, r *http.Request) {
 	s.keep(w, r, &patient{from: r.Body, control: http.NewResponseController(w)}, r.ContentLength)
 }
 
-// keep stores what body gives, and answers with its ID.
+// keep stores the body and responds with its ID.
 func (s server) keep(w http.ResponseWriter, r *http.Request, body io.Reader, size int64) {
 	f, is := s.backend.(Files)
 	if !is {

@@ -85,8 +85,8 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 // rawOutput is a piece whose bytes follow its line as they are.
 type rawOutput Output
 
-// Raw pieces of at least joinFrom bytes that are at hand together are joined, until they have
-// joinUpTo: each piece costs the client a JSON line and several system calls.
+// Consecutive raw pieces of at least joinFrom bytes are merged up to joinUpTo bytes, because
+// each piece costs the client a JSON line and several system calls.
 const joinFrom, joinUpTo = 16 << 10, 256 << 10
 
 // add writes a document, or holds back a large piece of raw output.

@@ -30,8 +30,8 @@ const (
 	groupFiles = 16
 )
 
-// Chunk names a part of a stream by its contents. Two that are equal may still differ in their
-// bytes, so what is put together from chunks must be checked.
+// A Chunk identifies part of a stream by a hash of its contents. Hashes may collide, so data
+// assembled from chunks must be verified.
 type Chunk struct {
 	Hash   uint64
 	Length uint32 // from 1 to MaxChunk

@@ -104,7 +104,7 @@ func NewReader(delta io.Reader, size int64, find func(Chunk, []byte) bool) *Read
 	return &Reader{in: bufio.NewReader(delta), find: find, left: size, buf: make([]byte, MaxChunk)}
 }
 
-// Read returns io.EOF only after a whole and sound delta, and never io.ErrUnexpectedEOF.
+// Read returns io.EOF only after a complete, valid delta. It never returns io.ErrUnexpectedEOF.
 func (r *Reader) Read(b []byte) (int, error) {
 	if len(r.rest) == 0 && r.err == nil {
 		r.rest, r.err = r.next()

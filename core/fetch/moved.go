@@ -61,7 +61,7 @@ func (s *Session) namedAt(parent, child fs.FileInfo, certain bool) time.Time {
 	return at
 }
 
-// resolvedAt returns the latest time at which a path may have come to lead where it does.
+// resolvedAt returns an upper bound on the time at which the path last changed its target.
 func (s *Session) resolvedAt(path string) time.Time {
 	// The entries of the working directory, and of those above it, change all the time. These
 	// come first, so that a path through them gets the same answers.
@@ -73,7 +73,8 @@ func (s *Session) resolvedAt(path string) time.Time {
 	return later(above, s.walk(path, false))
 }
 
-// walk returns the latest namedAt of the directories and links on a path, as far as it exists.
+// walk returns the latest namedAt time of the directories and links along a path. It stops at
+// the first component that does not exist.
 func (s *Session) walk(path string, certain bool) (latest time.Time) {
 	dir := "." // has no links in it
 	for links := 0; path != "" && links <= maxLinks; {

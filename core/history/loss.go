@@ -34,8 +34,8 @@ func (f *file) mark(transaction int) {
 	}
 }
 
-// checkMark reports a loss if the file is not the one that the cluster last wrote here. Foreign
-// says that it is another cluster's.
+// checkMark reports a loss if the file differs from the one last written here. The foreign flag
+// indicates that the file belongs to another cluster.
 func (f *file) checkMark(cluster []byte, foreign bool) error {
 	mark, _ := os.ReadFile(f.markPath()) // without one nothing is known
 	if len(mark) < 8 || !bytes.Equal(mark[8:], cluster) || f.lostAt.Load() != 0 {
@@ -54,7 +54,7 @@ func (f *file) checkMark(cluster []byte, foreign bool) error {
 	return err
 }
 
-// lose reports that the file has lost entries, and has the time stored.
+// lose reports that the file has lost entries and arranges for the time to be stored.
 func (f *file) lose(warning string) {
 	now := time.Now().UnixNano()
 	f.lostAt.Store(now)

@@ -71,8 +71,9 @@ func (m *Machine) extend(fence core.Fence, until core.Instant) {
 	}
 }
 
-// mayStart reports whether enough of the lease is left to begin. On a link so slow that
-// startBefore is not reached within a lease, it is better to try than to wait for ever.
+// mayStart reports whether enough of the lease is left to start work. If a slow link keeps it
+// below startBefore for a whole lease, termBefore suffices, so that the holder does not wait
+// forever.
 func (m *Machine) mayStart() bool {
 	need := startBefore
 	if m.now.Sub(m.lease.grantedAt) >= m.scaled(core.Lease) {

@@ -29,7 +29,7 @@ const (
 	concurrent             // it does several things at once, and is neither a tool nor a simulation
 )
 
-// traits are what code does.
+// traits is a set of behaviours found in source code.
 type traits uint8
 
 const (
