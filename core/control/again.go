@@ -99,8 +99,7 @@ func mayRun(t *wire.Task) bool {
 // hasSucceeded reports whether a task has, also if its member could tell only after the task was
 // given up as unknown.
 func hasSucceeded(t *wire.Task) bool {
-	r := lastResult(t)
-	return t.Status == ledger.Succeeded || t.Status == ledger.Unknown && r != nil && r.Good()
+	return t.Status == ledger.Succeeded || t.Status == ledger.Unknown && lastResult(t).Good()
 }
 
 // lastResult is that of the last attempt; nil: its member has not told any.

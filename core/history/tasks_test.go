@@ -247,3 +247,22 @@ func FuzzImport(f *testing.F) {
 		}
 	})
 }
+
+// An attempt that was taken back has no result, and what it left on disk is not known.
+func TestATaskThatEndsWithoutAResultKeepsItsOutput(t *testing.T) {
+	m := newMember(t)
+	id := m.submit(job("taken back"))
+	fence := m.apply(&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: id[:], Attempt: 1, Node: self, Instance: 1}}})[0].Fence
+	m.outputs = append(m.outputs, Output{Fence: fence, Bytes: 1, Written: m.now})
+	m.apply(
+		&wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: id[:], Fence: uint64(fence), Abandoned: true}}},
+		&wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: id[:]}}},
+	)
+	m.flood()
+	m.restart()
+	kept := m.sweep(math.MaxInt64, false).Kept
+	at := slices.IndexFunc(kept, func(o Output) bool { return o.Fence == fence })
+	if task := m.task(id); task.Status != ledger.Cancelled || at < 0 || kept[at].Job() != ledger.Job(task) {
+		t.Errorf("the record is %v, and its output is at %d of those kept", task, at)
+	}
+}

@@ -7,7 +7,7 @@ func (x *Spec) Leased() bool { return x.GetExclusive() != "" || len(x.GetAtMost(
 // Repeatable reports whether a task may run again at any time, even if an attempt has begun.
 func (x *Spec) Repeatable() bool { return !x.Leased() && !x.GetOnce() }
 
-// Good reports whether a result is a success.
+// Good reports whether a result is a success. A missing result is not.
 func (x *Result) Good() bool {
-	return x.GetExit() == 0 && x.GetSignal() == 0 && x.GetError() == "" && !x.GetTimedOut() && !x.GetCancelled() && !x.GetLost()
+	return x != nil && x.Exit == 0 && x.Signal == 0 && x.Error == "" && !x.TimedOut && !x.Cancelled && !x.Lost
 }
