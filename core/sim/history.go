@@ -2,8 +2,12 @@ package sim
 
 import (
 	"bytes"
+	"fmt"
+	"maps"
 	"slices"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/history"
@@ -63,4 +67,39 @@ func (r *referee) elements(parent core.TaskID) []*wire.Task {
 	older, err := r.records.Elements(parent, 0, ledger.MaxOpen)
 	r.check("a history can be read and written", err)
 	return slices.Concat(r.ledger.Elements(parent), older)
+}
+
+// checkArchiving moves all ended tasks from a copy of the agreed ledger to a history of each
+// member. A run is too short to fill the ledger, so few of them get there by themselves.
+func (r *referee) checkArchiving() error {
+	if r.ledger == nil || r.ledger.Features() < core.FeaturesHistory {
+		return nil
+	}
+	state, err := ledger.Decode(r.ledger.Encode())
+	if err != nil {
+		return err
+	}
+	expire := &wire.Expire{}
+	for t := range state.View().All() {
+		if t.N == 0 && ledger.IsFinal(t.Status) {
+			expire.Tasks = append(expire.Tasks, t.Id)
+		}
+	}
+	state.Apply(state.Applied()+1, &wire.Entry{WallNanos: state.Wall(), Commands: []*wire.Command{{Body: &wire.Command_Expire{Expire: expire}}}})
+	moved, _ := state.TakeMoved()
+	for _, self := range slices.Sorted(maps.Values(r.who)) {
+		records := newRecords()
+		records.SetSelf(self)
+		records.Add(moved)
+		for _, id := range expire.Tasks {
+			got, err := records.Task(core.TaskID(id))
+			if err != nil {
+				return err
+			}
+			if want, _ := r.ledger.Task(core.TaskID(id)); !proto.Equal(got, want) {
+				return fmt.Errorf("the ledger has %v, the history of %v has %v", want, self, got)
+			}
+		}
+	}
+	return nil
 }

@@ -64,6 +64,7 @@ func (w *World) run() (Report, error) {
 	lasting.judgeAndRepair()
 	w.finish()
 	w.checkWatchers(watchers)
+	w.referee.check("a task is the same in the history", w.referee.checkArchiving())
 	report := w.report()
 	disaster.strike()
 	report.Hash = w.Hash()
