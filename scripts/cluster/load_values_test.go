@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"hb/core"
@@ -73,27 +74,32 @@ func (l *load) get(ctx context.Context, way *control.Client, luck *rand.Rand) {
 
 // lock has a lock for a moment, and goes away.
 func (l *load) lock(ctx context.Context, way *control.Client) {
-	ctx, leave := context.WithCancel(ctx)
-	defer leave()
+	// The lock may pass on as soon as the request is cancelled, so the time is taken before that.
+	request, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	leave := sync.OnceValue(func() time.Duration {
+		defer cancel()
+		return l.since()
+	})
+	defer context.AfterFunc(ctx, func() { leave() })()
 	session, began := control.MintSession(), l.since()
 	o := linear.Operation{Object: "lock", Do: linear.Lock, Holder: session}
 	var told, until time.Duration
-	_ = way.Lock(ctx, control.NewLock{Name: "load", Session: session, Wait: true}, func(v *control.Lock) error {
+	_ = way.Lock(request, control.NewLock{Name: "load", Session: session, Wait: true}, func(v *control.Lock) error {
 		if !v.Held {
 			return nil
 		}
 		if until = l.since() + v.Instant().Sub(core.Instant(netutil.BootClock())); told == 0 && until > l.since() {
 			told = l.since()
 			o.Number, _ = strconv.ParseUint(*v.Fence, 10, 64)
-			time.AfterFunc(think, leave)
+			time.AfterFunc(think, func() { leave() })
 		}
 		return nil
 	})
-	ended := min(l.since(), until)
+	ended := min(leave(), until)
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.asked++
-	if told == 0 {
+	if told == 0 || told > ended {
 		return
 	}
 	l.answered++
