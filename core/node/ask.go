@@ -14,6 +14,7 @@ type clients struct {
 	open    map[uint64]bool   // all requests without a last reply; true: it is in waiting
 	users   map[uint64]string // who asks, of those of whom it is known
 	waiting []waiter          // in order of asking
+	resumed []Asked           // of waiting, those that are to be handled now
 	ended   bool              // some of waiting have had their last reply, or no client any more
 	due     core.Instant      // when one of waiting must be served at the latest
 	events  *events.Journal
@@ -28,6 +29,15 @@ func (n *Node) asked(ev Asked) {
 	if ev.User != "" {
 		n.clients.users[ev.ID] = ev.User
 	}
+	if n.dependsOnLevel(ev.Body) && n.levelPending() {
+		n.wait(&awaitingLevel{pending{ev.ID}, ev, n.now.Add(n.timeout(proposeLimit))})
+		return
+	}
+	n.handle(ev)
+}
+
+// handle carries out a request that is open.
+func (n *Node) handle(ev Asked) {
 	switch q := ev.Body.(type) {
 	case GetMembers:
 		n.askMembers(ev.ID, q)

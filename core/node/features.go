@@ -24,6 +24,48 @@ func (n *Node) raiseFeatures(coming []*wire.Row) {
 	n.proposeAgreed(&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(level)}}})
 }
 
+// dependsOnLevel reports whether a request is refused, or stored with less, below some feature
+// level, and does not read from a quorum first.
+func (n *Node) dependsOnLevel(q Request) bool {
+	switch q := q.(type) {
+	case SubmitTask, ExplainTask, ChangeSchedule, SetValue, ChangeToken:
+		return true
+	case HoldLock:
+		return n.self.joined && (q.Service != nil || q.Lease != 0)
+	}
+	return false
+}
+
+// levelPending reports whether the level in this node's ledger may be too low: it is about to
+// found or join a cluster or has just done so, or the last older member has just been upgraded.
+func (n *Node) levelPending() bool {
+	if n.ledger.Features() >= n.opts.Features {
+		return false
+	}
+	attainable, _ := n.ledger.Attainable()
+	return !n.hasLog() || min(attainable, n.opts.Features) > n.ledger.Features()
+}
+
+// awaitingLevel is a request that waits for the level as long as a proposal waits for a leader.
+type awaitingLevel struct {
+	pending
+	request Asked
+	limit   core.Instant
+}
+
+func (w *awaitingLevel) serve(n *Node) core.Instant {
+	_, lock := w.request.Body.(HoldLock) // it may wait for a cluster without limit
+	switch pending := n.levelPending(); {
+	case pending && n.now < w.limit:
+		return w.limit
+	case pending && !n.hasLog() && !lock:
+		n.reply(w.id, n.nothingWritten(), true)
+	default:
+		n.clients.resumed = append(n.clients.resumed, w.request)
+	}
+	return core.Never
+}
+
 // tooOld stops a node that cannot carry out what the log may hold from here on.
 func (n *Node) tooOld() bool {
 	level := n.ledger.Features()

@@ -344,10 +344,15 @@ func (n *Node) retryProposals() {
 // lateFault says what is known of a command that nobody answered.
 func (n *Node) lateFault(pr *proposal) *core.Fault {
 	if pr.given == 0 {
-		f := n.noQuorum()
-		f.Message = "nothing was written: " + f.Message
-		return f
+		return n.nothingWritten()
 	}
 	return core.Faultf(core.CodeTimeout, "the leader did not answer, so this change may or may not be in the log").
 		WithHint("hb log shows the latest entries")
+}
+
+// nothingWritten is the answer to a change that no leader was given.
+func (n *Node) nothingWritten() *core.Fault {
+	f := n.noQuorum()
+	f.Message = "nothing was written: " + f.Message
+	return f
 }

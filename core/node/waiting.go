@@ -60,6 +60,14 @@ func (n *Node) serveWaiting() {
 		c.waiting = slices.DeleteFunc(c.waiting, func(w waiter) bool { return !n.waits(w) })
 		c.ended = false
 	}
+	for _, ev := range c.resumed {
+		if n.asks(ev.ID) {
+			c.waiting = slices.DeleteFunc(c.waiting, func(w waiter) bool { return w.client() == ev.ID })
+			c.open[ev.ID], c.due = false, n.now
+			n.handle(ev)
+		}
+	}
+	c.resumed = nil
 }
 
 // waitersOf gives the waiting requests of one kind, in the order of asking.
