@@ -79,7 +79,8 @@ These include submitting tasks, unless **submit** under [socket] in hb.toml says
 Go programs use the package **hb/core/client**, as the command line does. It finds the socket,
 continues over restarts of the node, and keeps leases: the context of a function under
 **WithLock** or **WhileLeader** is cancelled two seconds before its lease ends, even if the node
-hangs. hb cannot kill a function, so it must return by then, or rely on its fencing token.
+hangs. With a lease shorter than ten seconds, that margin is a fifth of the lease.
+hb cannot kill a function, so it must return by then, or rely on its fencing token.
 
     c, err := client.Open()
     err = c.WithLock(ctx, "backup", func(ctx context.Context, fence uint64) error { ... })
