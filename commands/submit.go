@@ -79,7 +79,7 @@ func taskFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "fold", Usage: "with --all or --array: print equal output once, as web[1-9] (9): ..."},
 		&cli.BoolFlag{Name: "drain", Usage: "with --all: run on one member after another, or --parallel N at once; drain each first, and take the leader last"},
 		&cli.BoolFlag{Name: "reboot", Usage: "with --drain: reboot each member, after the command if there is one; [node] reboot in hb.toml sets how"},
-		&cli.StringFlag{Name: "check", Usage: "with --drain: go on to the next member only if `COMMAND`, split at spaces, succeeds on this one within a minute"},
+		&cli.StringFlag{Name: "check", Usage: "with --drain: go on to the next member only if `COMMAND`, split at spaces, succeeds on this one; it is repeated for a minute, and only --time-limit ends one that hangs"},
 		sendFlag(),
 		&cli.BoolFlag{Name: "stdin", Usage: "give it hb's standard input"},
 		&cli.StringFlag{Name: "on-failure", Usage: "if it fails, run `COMMAND`: a program or task name, which gets the name, status and ID of the failed task as arguments, or a command line, which finds them in $1, $2 and $3"},

@@ -129,7 +129,8 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	if _, planned := m.plans[id]; planned {
 		return // it came back to the queue with a plan under way; that decides
 	}
-	if wait := backOff(t); wait > 0 && !m.queue.in[id] {
+	paused := ledger.StepName(t) == "check" && m.opt.Ledger().Features() >= core.FeaturesTurnState // by core/rolling
+	if wait := backOff(t); wait > 0 && !paused && !m.queue.in[id] {
 		m.later(t, now.Add(wait))
 	} else {
 		m.ready(now, t)

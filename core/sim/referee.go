@@ -162,6 +162,9 @@ func (r *referee) task(id core.TaskID) *wire.Task {
 
 // executed is a process that began.
 func (r *referee) executed(k *child) {
+	if earlier := r.runs.once[k.Task]; earlier != nil && !earlier.alive && earlier.program.exit != 0 && r.isCheck(k.Task) {
+		delete(r.runs.once, k.Task) // a check that has failed is repeated
+	}
 	r.check("a grant is executed at most once", r.runs.execute(k))
 	r.check("fences rise from epoch to epoch", r.fences.execute(k))
 	r.order.execute(k)
@@ -169,6 +172,12 @@ func (r *referee) executed(k *child) {
 		r.check("nothing is taken beyond what there is", r.shares.execute(k))
 	}
 	r.settle()
+}
+
+// isCheck reports whether a task is the check of a rolling run.
+func (r *referee) isCheck(id core.TaskID) bool {
+	t := r.task(id)
+	return t != nil && ledger.StepName(t) == "check"
 }
 
 // frame looks at a frame on its way out: whose it is, and whether it is a

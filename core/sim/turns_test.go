@@ -129,3 +129,13 @@ func TestAHostThatDoesNotComeBackStopsARollingReboot(t *testing.T) {
 	}
 	w.Restart(dead)
 }
+
+func TestAFailingCheckIsRepeatedEveryTwoSecondsForAMinute(t *testing.T) {
+	w := cluster(t, 310, 1)
+	began := w.now
+	id := submitSpec(t, w, 0, &wire.Spec{Name: Work, Argv: []string{Work}, All: true, Parallel: 1, Turns: &wire.Turns{Check: []string{Work, "1ms", "exit=1"}}})
+	until(t, w, 5*time.Minute, func() bool { return ledger.IsFinal(w.Task(id).GetStatus()) })
+	if tries, took := w.referee.elements(id)[1].Failures, w.now-began; tries < 28 || tries > 31 || took > 62*time.Second {
+		t.Errorf("%d tries in %v", tries, took)
+	}
+}
