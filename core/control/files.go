@@ -81,11 +81,10 @@ type patient struct {
 func (p *patient) Read(b []byte) (int, error) {
 	_ = p.control.SetReadDeadline(time.Now().Add(bodyLimit)) // without one it is only not hurried
 	n, err := p.from.Read(b)
-	if err != nil {
+	if err == io.EOF {
 		_ = p.control.SetReadDeadline(time.Time{})
-		if err != io.EOF {
-			err = core.Faultf(core.CodeUsage, "the request was cut short: %v", err)
-		}
+	} else if err != nil { // the deadline stays, since net/http reads the rest of the body
+		err = core.Faultf(core.CodeUsage, "the request was cut short: %v", err)
 	}
 	return n, err
 }

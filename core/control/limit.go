@@ -161,14 +161,14 @@ func whole(inner http.Handler) http.Handler {
 				b.Grow(int(n) + bytes.MinRead) // or it would be copied as it grows
 			}
 			_, err := b.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody))
-			_ = control.SetReadDeadline(time.Time{}) // what follows may be a stream that is followed for days
-			if err != nil {
+			if err != nil { // the deadline stays, since net/http reads the rest of the body
 				if !errors.As(err, new(*http.MaxBytesError)) {
 					err = core.Faultf(core.CodeUsage, "the connection broke before the request was complete: %v", err)
 				}
 				refuse(w, err)
 				return
 			}
+			_ = control.SetReadDeadline(time.Time{}) // what follows may be a stream that is followed for days
 			r.Body = io.NopCloser(&b)
 		}
 		inner.ServeHTTP(w, r)
