@@ -12,7 +12,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"hb/core"
 	"hb/scripts/nodes"
 )
 
@@ -180,11 +182,17 @@ type leaderDoc struct {
 	Term string `json:"term"`
 }
 
-// leader asks a node for the leader and gives its node.
+// leader waits until a node knows a confirmed leader, and returns that.
 func (c *cluster) leader(n *node) *node {
 	c.t.Helper()
+	r := c.hb(n, "leader", "--json")
+	for deadline := time.Now().Add(time.Minute); r.code == int(core.CodeNoQuorum) && time.Now().Before(deadline); {
+		r = c.hb(n, "leader", "--json")
+	}
 	var doc leaderDoc
-	c.json(n, &doc, "leader")
+	if err := json.Unmarshal([]byte(r.out), &doc); r.code != 0 || err != nil {
+		c.t.Fatalf("hb leader on %s: exit %d, %v\n%s%s", n.Name, r.code, err, r.out, r.err)
+	}
 	for _, other := range c.nodes {
 		if other.Name == doc.Name {
 			return other
