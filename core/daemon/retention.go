@@ -18,6 +18,7 @@ import (
 	"hb/core/history"
 	"hb/core/node"
 	"hb/core/runnerd"
+	"hb/core/space"
 )
 
 const (
@@ -43,15 +44,17 @@ type sweeper struct {
 	view    func() (node.RetentionView, error)
 	statfs  func(path string, st *unix.Statfs_t) error
 	log     func(warn bool, text string)
-	urge    chan struct{} // asks for a sweep of the output now
+	urge    chan struct{}   // asks for a sweep of the output now
+	printed <-chan struct{} // tells that an attempt with output has ended
 	kept    atomic.Pointer[keptOutput]
 
-	mu      sync.Mutex // held during a sweep
-	output  *runnerd.Output
-	applied uint64    // of the ledger at the last sweep
-	next    int64     // when an output expires next, in Unix nanoseconds
-	rested  time.Time // when the next sweep may begin
-	futile  time.Time // until when makeRoom does not try again
+	mu        sync.Mutex // held during a sweep
+	output    *runnerd.Output
+	applied   uint64    // of the ledger at the last sweep
+	next      int64     // when an output expires next, in Unix nanoseconds
+	rested    time.Time // when the next sweep may begin
+	futile    time.Time // until when makeRoom does not try again
+	unhelpful time.Time // until when keepReserve does not
 }
 
 // keptOutput is what the last sweep has left.
@@ -64,6 +67,7 @@ func (d *daemon) newSweeper(dataDir string, keep time.Duration) *sweeper {
 	s := &sweeper{
 		dataDir: dataDir, keep: keep, records: d.records, live: &d.tasks.live, statfs: unix.Statfs, log: d.logger.line,
 		view: func() (node.RetentionView, error) { return d.retention(d.ctx) }, output: runnerd.OutputOf(dataDir), urge: make(chan struct{}, 1),
+		printed: d.tasks.printed,
 	}
 	s.kept.Store(&keptOutput{})
 	return s
@@ -92,17 +96,22 @@ func (d *daemon) keptBlobs() (map[string]bool, error) {
 // run sweeps until quit is closed.
 func (s *sweeper) run(quit <-chan struct{}) {
 	said := ""
-	for pause := 2 * time.Second; ; pause = sweepEvery { // the first waits until the log is applied
+	due := time.After(2 * time.Second) // the first waits until the log is applied
+	for {
+		var err error
 		select {
-		case <-time.After(pause):
+		case <-due:
+			err, due = s.sweep(), time.After(sweepEvery)
 		case <-s.urge:
 			s.mu.Lock()
 			s.rested = time.Time{}
 			s.mu.Unlock()
+			err = s.sweep()
+		case <-s.printed:
 		case <-quit:
 			return
 		}
-		if err := s.sweep(); err != nil && !errors.Is(err, errStopping) && err.Error() != said {
+		if err = cmp.Or(err, s.keepReserve()); err != nil && !errors.Is(err, errStopping) && err.Error() != said {
 			said = err.Error()
 			s.log(true, "this node cannot delete old results of tasks: "+said)
 		}
@@ -134,6 +143,35 @@ func (s *sweeper) makeRoom(bytes, inodes int64) error {
 		s.futile = time.Now().Add(min(sweepRest*time.Since(began), time.Second))
 	}
 	return err
+}
+
+// keepReserve evicts output, also in its first hour, when the log's reserve is not free: until
+// twice the reserve is, or else the reserve. If neither can be had, it evicts nothing.
+func (s *sweeper) keepReserve() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	began := time.Now()
+	if began.Before(s.unhelpful) {
+		return nil
+	}
+	for times := int64(2); ; times-- {
+		var st unix.Statfs_t
+		if err := s.statfs(s.dataDir, &st); err != nil {
+			return err
+		}
+		u := space.UsageOf(&st)
+		if u.Check(space.Amount{}) == nil {
+			return nil
+		}
+		if times == 0 {
+			s.unhelpful = time.Now().Add(min(sweepRest*time.Since(began), sweepEvery))
+			return nil
+		}
+		reserve := u.Reserve()
+		if err := s.sweepOutput(0, max(0, times*reserve.Bytes-u.Free.Bytes), max(0, times*reserve.Inodes-u.Free.Inodes)); err != nil {
+			return err
+		}
+	}
 }
 
 // room returns how many bytes and inodes results may use, given their current use.

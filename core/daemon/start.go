@@ -314,7 +314,7 @@ func (d *daemon) openTasks(id core.NodeID, doubtful bool) *core.Fault {
 		runner: runnerd.Options{DataDir: dir, Linger: lingering(&d.options), Build: d.options.Version, Untuned: !tuned()},
 		may:    openDefinitions(&d.options, d.logger.line), name: d.options.Config.Node.Name, id: id, doubtful: doubtful, live: attempts{pids: map[core.Fence]int{}},
 		spawn: d.group.Go, tell: d.queue.tell, log: d.logger.line, quit: d.ctx.Done(),
-		sessions: newMailbox[*session](), goodbye: make(chan bool, 1), over: make(chan struct{}),
+		sessions: newMailbox[*session](), goodbye: make(chan bool, 1), over: make(chan struct{}), printed: make(chan struct{}, 1),
 	}
 	d.luggage = newFiles(dir, d)
 	d.tasks.lines = newLines(d.luggage)

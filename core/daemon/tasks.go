@@ -32,6 +32,7 @@ type tasks struct {
 	secrets secrets
 	fit     fitness
 	live    attempts
+	printed chan struct{} // signaled when an attempt with output has ended
 	spawn   func(func())
 	tell    func(node.Event) bool
 	log     func(warn bool, text string)
@@ -355,6 +356,12 @@ func (t *tasks) seen(ev node.Event) {
 		t.drop(core.Fence(a.Gone), 0)
 	case *wire.FromRunner_Ended:
 		t.drop(core.Fence(a.Ended.Fence), time.Duration(a.Ended.Result.GetCpuNanos()))
+		if r := a.Ended.Result; len(r.GetStdoutTail())+len(r.GetStderrTail()) > 0 {
+			select {
+			case t.printed <- struct{}{}:
+			default:
+			}
+		}
 	}
 }
 

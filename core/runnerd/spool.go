@@ -5,9 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"time"
 
 	"hb/core"
+	"hb/core/space"
 )
 
 // A spool is the output of one attempt: records of one byte stream (1 stdout, 2
@@ -27,6 +29,8 @@ const (
 	lastSegments = 7
 	manySegments = 64
 	lastPart     = 32 << 20
+	// checkEvery is after how many bytes a spool looks whether the disk has room.
+	checkEvery = 64 << 10
 	// spoolWait is how long a reader waits for output that is not there yet.
 	spoolWait = 500 * time.Millisecond
 )
@@ -44,6 +48,7 @@ type spool struct {
 	start    int64 // the place at which the file begins
 	size     int64 // the place at which the next record begins
 	bytes    int64 // of output in the records before it
+	checkAt  int64 // the size at which the disk is looked at again
 	segments []segment
 	dropped  bool  // something is missing in the middle
 	failed   error // why nothing is kept any more
@@ -100,6 +105,12 @@ func (s *spool) put(record []byte) error {
 	}
 	if err := s.makeRoom(int64(len(record))); err != nil {
 		return err
+	}
+	if s.size+int64(len(record)) > max(s.checkAt, tailLength) {
+		if space.Exhausted(s.path) {
+			return &os.PathError{Op: "write", Path: s.file.Name(), Err: syscall.ENOSPC} // the rest is the log's
+		}
+		s.checkAt = s.size + checkEvery
 	}
 	_, err := s.file.WriteAt(record, s.size-s.start)
 	if err != nil {

@@ -6,6 +6,7 @@ package space
 
 import (
 	"fmt"
+	"os"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -17,6 +18,10 @@ const (
 	maxReserveBytes  = 4 << 30
 	maxReserveInodes = 20000
 )
+
+// minFreeBytes is what the output of tasks leaves of a large disk. It is less than the reserve, so
+// that a machine whose disk is nearly full can still be examined with tasks.
+const minFreeBytes = 64 << 20
 
 // Amount is a quantity of disk space.
 type Amount struct{ Bytes, Inodes int64 }
@@ -30,8 +35,27 @@ func Of(dir string) (Usage, error) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return Usage{}, fmt.Errorf("statfs %s: %w", dir, err)
 	}
+	return UsageOf(&st), nil
+}
+
+// UsageOf returns the usage that statfs has reported.
+func UsageOf(st *unix.Statfs_t) Usage {
 	block := int64(st.Bsize)
-	return Usage{Amount{int64(st.Blocks) * block, int64(st.Files)}, Amount{int64(st.Bavail) * block, int64(st.Ffree)}}, nil
+	return Usage{Amount{int64(st.Blocks) * block, int64(st.Files)}, Amount{int64(st.Bavail) * block, int64(st.Ffree)}}
+}
+
+// Exhausted reports whether the file system that holds dir has no room for what tasks print:
+// less than Floor is free for this process, and less than minFreeBytes.
+func Exhausted(dir string) bool {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil {
+		return false
+	}
+	if os.Geteuid() == 0 {
+		st.Bavail = st.Bfree
+	}
+	u := UsageOf(&st)
+	return u.Free.Bytes < min(u.Floor().Bytes, minFreeBytes)
 }
 
 // Reserve returns how much has to stay free for the log.

@@ -192,3 +192,22 @@ func TestANodeWhoseThinDiskRunsOutLosesNothing(t *testing.T) {
 		ill.Cmd = nil
 	}
 }
+
+func TestWhatTasksPrintLeavesRoomForTheLog(t *testing.T) {
+	t.Parallel()
+	c := loopback(t, 1)
+	n := c.nodes[0]
+	newVolume(t, c, n, n.Dir, "64M")
+	c.startAll()
+	c.must(n, "wait", "ready", "leader", "--timeout", "90s")
+	// The outputs of an array do not give way while it runs.
+	array := strings.TrimSpace(c.must(n, "submit", "--array", "1-20", "--", "head", "-c", "4000000", "/dev/zero"))
+	c.must(n, "task", "wait", array, "--timeout", "90s")
+	c.eventually("output has room again", time.Minute, func() bool {
+		return len(c.hb(n, "run", "--", "head", "-c", "1000000", "/dev/zero").out) == 1000000
+	})
+	c.eventually("the node says what it has deleted", time.Minute, n.says("outputs before their time"))
+	if n.says("is full")() {
+		t.Error("the log had no room")
+	}
+}
