@@ -62,8 +62,9 @@ Examples:
 const scheduleWords = `A schedule submits a task each time it is due. The leader does this, and the
 replicated log records it, so a change of leader neither repeats nor loses a
 task. Without a majority no schedule runs; afterwards --catch-up and --within
-decide about the missed times. Tasks that are more than a minute late start a few
-seconds apart; those that are due every minute start together, as always.
+decide about the missed times, and the leader logs one that is too late.
+Tasks that are more than a minute late start a few seconds apart; those that
+are due every minute start together, as always.
 
 The columns of the list:
 

@@ -3,6 +3,7 @@ package timetable
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,6 +47,19 @@ func TestWhatIsTooLateIsNotMadeGood(t *testing.T) {
 		c.want(x.made)
 		if sc, _ := c.state.Schedule("x"); sc.Skipped != x.skipped {
 			t.Errorf("%s within %v: %d are said to be skipped, not %d", x.catchUp, x.within, sc.Skipped, x.skipped)
+		}
+	}
+}
+
+func TestATimeThatIsTooLateIsReportedOnce(t *testing.T) {
+	for catchUp, within := range map[string]time.Duration{ledger.CatchUpOnce: time.Minute, ledger.CatchUpAll: time.Minute, ledger.CatchUpSkip: 0} {
+		c := newClerk(t)
+		c.hourly("x", catchUp, within)
+		c.away(3*time.Hour + 15*time.Minute)
+		c.do(Changed{})
+		c.pass(3 * time.Hour)
+		if len(c.notes) != 1 || !strings.Contains(c.notes[0], "x has missed its run of 2026-03-02T03:00:00Z") {
+			t.Errorf("%s: the leader says %q", catchUp, c.notes)
 		}
 	}
 }

@@ -100,6 +100,7 @@ type line struct {
 	order uint64
 	cron  cron.Line
 	bad   bool
+	told  int64 // the last time that was reported as missed
 }
 
 // New makes a machine that does not lead.
@@ -159,6 +160,11 @@ func (m *Machine) look(now core.Instant) {
 			continue
 		}
 		d := m.due(sc, l.cron, int64(now)+int64(m.clock))
+		if d.missed > l.told {
+			l.told = d.missed
+			m.lines[sc.Name] = l
+			m.effects = append(m.effects, Effect{Note: fmt.Sprintf("schedule %s has missed its run of %s, and it is too late to catch up", sc.Name, time.Unix(0, d.missed).UTC().Format(time.RFC3339))})
+		}
 		switch {
 		case d.late && !waits:
 			late = append(late, d)
@@ -226,7 +232,8 @@ type dueTime struct {
 	at       int64 // Unix time, in nanoseconds
 	passed   int   // how many before it are not made good
 	any      bool
-	late     bool // it is made good: nobody could fire it when it was due
+	missed   int64 // the last time that is too late to be made good; 0: none
+	late     bool  // it is made good: nobody could fire it when it was due
 }
 
 // consider fires a schedule if it is due, and says when to look again.
@@ -273,8 +280,8 @@ func (m *Machine) due(sc *wire.Schedule, l cron.Line, wall int64) dueTime {
 	d.since = since
 	if sc.CatchUp == ledger.CatchUpAll {
 		if tooLate := wall - sc.WithinNanos - 1; sc.WithinNanos > 0 && tooLate > since {
-			if _, before, any := l.Last(since, tooLate, passedMost); any {
-				d.passed = before + 1
+			if last, before, any := l.Last(since, tooLate, passedMost); any {
+				d.passed, d.missed = before+1, last
 			}
 			since = tooLate
 		}
@@ -289,7 +296,7 @@ func (m *Machine) due(sc *wire.Schedule, l cron.Line, wall int64) dueTime {
 		within = OnTime
 	}
 	if d.any && within > 0 && behind > within {
-		d.any = false
+		d.any, d.missed = false, d.at
 	}
 	d.late = d.any && behind > OnTime
 	return d

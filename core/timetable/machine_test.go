@@ -20,8 +20,9 @@ type clerk struct {
 	state *ledger.State
 	now   core.Instant
 	// deaf has the log take nothing.
-	deaf bool
-	made []string // what was fired, for which minute
+	deaf  bool
+	notes []string
+	made  []string // what was fired, for which minute
 }
 
 // start is midnight; the machine booted an hour before.
@@ -48,6 +49,9 @@ func (c *clerk) do(ev Event) {
 	for _, f := range append([]Effect(nil), c.Step(c.now, ev)...) {
 		if !c.deaf && f.Propose != nil {
 			c.apply(f.Propose)
+		}
+		if f.Note != "" {
+			c.notes = append(c.notes, f.Note)
 		}
 	}
 }
