@@ -163,7 +163,7 @@ func (m *Machine) look(now core.Instant) {
 		if d.missed > l.told {
 			l.told = d.missed
 			m.lines[sc.Name] = l
-			m.effects = append(m.effects, Effect{Note: fmt.Sprintf("schedule %s has missed its run of %s, and it is too late to catch up", sc.Name, time.Unix(0, d.missed).UTC().Format(time.RFC3339))})
+			m.effects = append(m.effects, Effect{Note: fmt.Sprintf("schedule %s has missed its run of %s, and it is too late to catch up", sc.Name, core.Stamp(d.missed))})
 		}
 		switch {
 		case d.late && !waits:
