@@ -95,6 +95,10 @@ const (
 	askAgain = 2
 )
 
+// AnswerTime is how long the answers to an Ask may take, whatever the period: a helper waits for
+// the member, and the links may be long. The next Ask does not come sooner, since it voids them.
+const AnswerTime = 2 * time.Second
+
 // Machine is the filter. Make a new one for every leadership.
 type Machine struct {
 	period time.Duration
@@ -246,7 +250,7 @@ func (m *Machine) holds(now core.Instant, c *file) bool {
 // ask asks for second opinions, which from then on are only those.
 func (m *Machine) ask(now core.Instant, id core.NodeID, c *file) {
 	if now >= c.ask {
-		c.ask = now.Add(askAgain * m.period)
+		c.ask = now.Add(max(askAgain*m.period, AnswerTime))
 		c.denied, c.silent = false, nil
 		m.out = append(m.out, Ask{ID: id})
 	}

@@ -61,13 +61,15 @@ type (
 	// Reach probes an address for an operator: directly, and through up to
 	// Helpers other living members when Target is one. Reached follows for each
 	// way. A zero Target asks whoever is there. Wait is how long answers may
-	// take, if that is more than a second.
+	// take, if that is more than a second. A helper may use nearly all of that,
+	// so Slack is added for the way to it and back.
 	Reach struct {
 		Ticket  uint64
 		Target  core.NodeID
 		Addr    netip.AddrPort
 		Helpers int
 		Wait    time.Duration
+		Slack   time.Duration
 	}
 
 	// Roll asks for a roll call: all living members are pinged at once, and the

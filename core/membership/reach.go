@@ -47,6 +47,9 @@ func (m *Machine) reach(now core.Instant, e Reach) {
 
 func (m *Machine) open(now core.Instant, e Reach, via core.NodeID, addr netip.AddrPort) uint64 {
 	r := reach{ticket: e.Ticket, via: via, addr: addr, nonce: m.nonce(), sent: now, end: now.Add(e.Wait)}
+	if via != 0 {
+		r.end = r.end.Add(e.Slack)
+	}
 	m.reaches = append(m.reaches, r)
 	if len(m.reaches) > maxReaches {
 		first := m.reaches[0].nonce

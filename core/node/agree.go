@@ -143,7 +143,7 @@ func (n *Node) carryFilter(f agree.Effect) {
 		maps.DeleteFunc(n.agreement.asks, func(_ uint64, id core.NodeID) bool { return id == f.ID })
 		n.clients.tickets++
 		n.agreement.asks[n.clients.tickets] = f.ID
-		n.memberships.do(n.now, membership.Reach{Ticket: n.clients.tickets, Target: f.ID, Addr: row.Addr, Helpers: probeHelpers})
+		n.memberships.do(n.now, membership.Reach{Ticket: n.clients.tickets, Target: f.ID, Addr: row.Addr, Helpers: probeHelpers, Wait: agree.AnswerTime / 2, Slack: agree.AnswerTime / 2})
 	case agree.Down:
 		down := &wire.MemberDown{Reason: reasonCrash}
 		if f.Unsteady {
