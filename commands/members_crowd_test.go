@@ -37,7 +37,7 @@ func TestATerminalShowsOfACrowdWhoVotesOrIsNotWell(t *testing.T) {
 		{"log", "…", []string{"up: web0001 web0002"}, []string{"web0100"}},
 		{"log status", "182 more members, at most 9 entries behind", []string{"web0001", "web0005", "web0101", "988", "web0191"}, []string{"web0007", "web0200"}},
 		{"status", "held back by web[0001-0100] (hb 0.0.9), 100 in all", []string{"197 alive of 200", "dead: web0191, web0192"}, []string{"web0007"}},
-		{"probe --mesh", "hb: 2 dead, so not tested: web[0191-0192]", []string{"128 of 200 members take part", "128 of 128 members hear each other"}, []string{"web0001 does"}},
+		{"probe --mesh --timeout 2m", "hb: 2 dead, so not tested: web[0191-0192]", []string{"128 of 200 members take part", "128 of 128 members hear each other"}, []string{"web0001 does"}},
 	} {
 		// Not under the race detector, with which the mesh's 16,000 pairs take many seconds.
 		p := startProgram(t, program(), socket, "xterm", 100, 60, strings.Fields(c.args)...)

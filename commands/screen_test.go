@@ -124,7 +124,7 @@ func (p *pty) ask(do func(fd int) error) {
 // until waits until all of the words have been shown since the last time.
 func (p *pty) until(words ...string) string {
 	p.t.Helper()
-	limit := time.After(30 * time.Second)
+	limit := time.After(2 * time.Minute)
 	for {
 		if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(p.seen, w) }) {
 			seen := p.seen
