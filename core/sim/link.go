@@ -59,7 +59,13 @@ type tunnel struct {
 	moving  bool
 	made    bool
 	stalled moment // since when nothing passes; never: it does
+	// room is how many more bytes fit into the last segment, which arrived at passed.
+	room   int
+	passed moment
 }
+
+// segmentSize is the payload of hb's TCP segments.
+const segmentSize = 1200
 
 func (t *tunnel) key() [3]int { return [3]int{t.hosts[0].i, t.hosts[1].i, t.hosts[2].i} }
 
@@ -90,8 +96,10 @@ func (n *network) forward(t *tunnel) {
 		return
 	}
 	from, via, to := t.hosts[0], t.hosts[1], t.hosts[2]
-	first := n.calls(from, via) && !n.loses(from, via)
-	if !first || via.paused || via.up() && (!n.calls(via, to) || n.loses(via, to)) {
+	// Segments are lost, not frames: a backlog of small ones shares them.
+	shares := t.passed == n.w.now && len(t.frames[0].data) <= t.room
+	first := n.calls(from, via) && (shares || !n.loses(from, via))
+	if !first || via.paused || via.up() && (!n.calls(via, to) || !shares && n.loses(via, to)) {
 		n.stall(t, !first)
 		return
 	}
@@ -103,6 +111,10 @@ func (n *network) forward(t *tunnel) {
 	}
 	next := t.frames[0]
 	t.frames, t.made, t.stalled = t.frames[1:], true, never
+	if !shares {
+		t.room, t.passed = segmentSize, n.w.now
+	}
+	t.room -= len(next.data)
 	if t.moving = len(t.frames) > 0; t.moving {
 		n.w.after(t.frames[0].due-n.w.now, func() { n.forward(t) })
 	}
