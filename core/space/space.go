@@ -52,7 +52,8 @@ func Exhausted(dir string) bool {
 		return false
 	}
 	if os.Geteuid() == 0 {
-		st.Bavail = st.Bfree
+		// ext4 counts as free up to 4096 blocks that it keeps from root too.
+		st.Bavail = max(st.Bavail, st.Bfree-min(st.Bfree, 4096))
 	}
 	u := UsageOf(&st)
 	return u.Free.Bytes < min(u.Floor().Bytes, minFreeBytes)
