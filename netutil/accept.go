@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"sync"
 	"time"
 )
@@ -133,6 +134,9 @@ func (in Incoming) serve(ctx context.Context, conn net.Conn, place *seat) error 
 	sealed, who, err := in.Guard.accept(ctx, conn, in.Stranger != nil)
 	switch {
 	case err != nil:
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			abort(conn) // a reset also passes a link that drops the handshake's large packets
+		}
 		return fmt.Errorf("no handshake: %w", err)
 	case who == peer{}:
 		conn.SetDeadline(time.Now().Add(strangerLimit))

@@ -123,7 +123,7 @@ func TestWhatMayHaveArrivedIsNotSentAgainOnThePeersStream(t *testing.T) {
 	asks.pool.Send(asked.at, []byte("hello"))
 	q := await(t, asked.got, "a frame")
 	var s stream
-	if err := asked.pool.open(t.Context(), &s, asks.at, func() {}); err != nil {
+	if err := asked.pool.open(t.Context(), &s, asks.at, new(dialer)); err != nil {
 		t.Fatal(err)
 	}
 	s.conn = breaking{s.conn}
@@ -143,7 +143,7 @@ func TestAnswersAreCountedAlikeOnBothSides(t *testing.T) {
 	a := newAuthority(t)
 	asked, asks := a.talker(t, 1, testAnswers), a.talker(t, 2, testAnswers)
 	var s stream
-	if err := asks.pool.open(t.Context(), &s, asked.at, func() {}); err != nil {
+	if err := asks.pool.open(t.Context(), &s, asked.at, new(dialer)); err != nil {
 		t.Fatal(err)
 	}
 	defer s.close(asks.guard)

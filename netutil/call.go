@@ -21,20 +21,20 @@ const mostCalls = 256
 // answer on it gets an error soon after the other machine is gone, even if that could not say so.
 func (g *Guard) Call(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	if g == nil {
-		tcp, err := dialCall(ctx, to)
+		tcp, err := dialCall(ctx, to, new(dialer))
 		if err != nil {
 			return nil, err
 		}
 		return tcp, nil
 	}
 	if g.Recall == nil {
-		return g.call(ctx, to, g.Calls, func() {})
+		return g.call(ctx, to, g.Calls, new(dialer))
 	}
 	return g.callEither(ctx, to)
 }
 
-func dialCall(ctx context.Context, to netip.AddrPort) (*net.TCPConn, error) {
-	tcp, err := dial(ctx, to)
+func dialCall(ctx context.Context, to netip.AddrPort, d *dialer) (*net.TCPConn, error) {
+	tcp, err := d.dial(ctx, to)
 	if err != nil {
 		return nil, err
 	}
@@ -50,13 +50,12 @@ func keepAlive(tcp *net.TCPConn) error {
 	return tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: stallLimit, Interval: stallLimit / 2, Count: 2})
 }
 
-// call dials with a protocol for both sides, and calls through when the host has answered.
-func (g *Guard) call(ctx context.Context, to netip.AddrPort, protocol string, through func()) (*departed, error) {
-	tcp, err := dialCall(ctx, to)
+// call connects with d, for a protocol in which both sides speak.
+func (g *Guard) call(ctx context.Context, to netip.AddrPort, protocol string, d *dialer) (*departed, error) {
+	tcp, err := dialCall(ctx, to, d)
 	if err != nil {
 		return nil, err
 	}
-	through()
 	return g.secureCall(ctx, tcp, protocol)
 }
 

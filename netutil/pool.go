@@ -44,6 +44,7 @@ type Pool struct {
 	hear    func(tcp, conn net.Conn, who peer) (ended error)
 	call    func(at netip.AddrPort) // nil: nobody is called
 	stalled func(to netip.AddrPort) // nil: streams are not watched
+	dialled func(to netip.AddrPort) // nil: nobody is told
 	via     netip.AddrPort          // the relay of all its streams; invalid: none
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -107,6 +108,10 @@ func NewRelayed(guard *Guard, via netip.AddrPort, lost func(to netip.AddrPort, r
 // OnStall sets a function that is called, from a goroutine of its own, while a host does
 // not acknowledge what was sent to it. It is called before the first Send.
 func (p *Pool) OnStall(stalled func(to netip.AddrPort)) { p.stalled = stalled }
+
+// OnDial sets a function that is called, from a goroutine of its own, when a host has
+// accepted a connection. It is called before the first Send.
+func (p *Pool) OnDial(dialled func(to netip.AddrPort)) { p.dialled = dialled }
 
 // Hear has the frames that others answer on streams of this pool (Guard.Answers) handed over
 // like those of streams that they have dialled. It is called before the first Send.

@@ -3,7 +3,6 @@ package netutil
 import (
 	"context"
 	"net/netip"
-	"sync/atomic"
 	"time"
 )
 
@@ -27,8 +26,8 @@ type dialling struct {
 
 // dialUnderWay is a dial that may not have ended.
 type dialUnderWay struct {
-	through atomic.Bool // the host has answered, so there is no firewall
-	ended   chan dialled
+	dialer
+	ended chan dialled
 }
 
 // dialled is how a dial has ended.
@@ -46,7 +45,7 @@ func (p *Pool) dial(ctx context.Context, to netip.AddrPort) *dialUnderWay {
 	u := &dialUnderWay{ended: make(chan dialled, 1)}
 	p.wg.Go(func() {
 		var d dialled
-		d.err = p.open(ctx, &d.stream, to, func() { u.through.Store(true) })
+		d.err = p.open(ctx, &d.stream, to, &u.dialer)
 		u.ended <- d
 	})
 	return u
@@ -83,7 +82,7 @@ func (p *Pool) reach(o *outgoing, s *stream, key PeerKey) (own *back, err error)
 				*s = d.stream
 				break
 			}
-			through := s.under.through.Load()
+			through, _ := s.under.progress()
 			s.met = through || isRefusal(d.err)
 			s.under, s.backoff = nil, min(max(2*s.backoff, firstBackoff), lastRedial)
 			s.again = time.Now().Add(s.backoff)
@@ -97,8 +96,12 @@ func (p *Pool) reach(o *outgoing, s *stream, key PeerKey) (own *back, err error)
 				p.lost(o.to, true)
 			}
 		case <-look.C:
-			if !s.under.through.Load() { // else its host is slow, or the peer, and calls would cost them more
+			switch connected, waited := s.under.progress(); {
+			case connected: // the peer is slow, and calls would cost it more
+			case called || waited >= callAfter:
 				call()
+			default:
+				look.Reset(max(callAfter-waited, lookEvery))
 			}
 		}
 	}

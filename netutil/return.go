@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"sync/atomic"
 	"time"
 )
 
@@ -27,10 +26,10 @@ func (g *Guard) callEither(ctx context.Context, to netip.AddrPort) (net.Conn, er
 		conn *departed
 		err  error
 	}
-	var through atomic.Bool
+	var d dialer
 	straight := make(chan called)
 	go func() {
-		conn, err := g.call(ctx, to, g.Calls, func() { through.Store(true) })
+		conn, err := g.call(ctx, to, g.Calls, &d)
 		select {
 		case straight <- called{conn, err}:
 		case <-ctx.Done():
@@ -59,8 +58,12 @@ func (g *Guard) callEither(ctx context.Context, to netip.AddrPort) (net.Conn, er
 			if failed != nil {
 				return nil, failed
 			}
-			if through.Load() {
+			switch connected, waited := d.progress(); {
+			case connected:
 				continue // the member is slow, and not behind a firewall
+			case waited < callAfter:
+				late.Reset(max(callAfter-waited, lookEvery))
+				continue
 			}
 		case <-ctx.Done():
 			return nil, ctx.Err()
@@ -86,7 +89,7 @@ func (g *Guard) Return(ctx context.Context, to netip.AddrPort, call uint64, by *
 	if g == nil || by == nil {
 		return errProtocol
 	}
-	conn, err := g.call(ctx, to, g.Returns, func() {})
+	conn, err := g.call(ctx, to, g.Returns, new(dialer))
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,6 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -41,11 +39,7 @@ func (w *stallWatch) check() {
 	if err != nil {
 		return
 	}
-	var info *unix.TCPInfo
-	err = control(raw, func(fd int) (err error) {
-		info, err = unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-		return err
-	})
+	info, err := tcpInfo(raw)
 	if err != nil || info.Unacked == 0 && info.Notsent_bytes == 0 {
 		return // closed, or all is acknowledged
 	}

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/netip"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,13 +31,15 @@ type stream struct {
 	dialling
 }
 
-// open dials, and calls through when the host has answered.
-func (p *Pool) open(ctx context.Context, s *stream, to netip.AddrPort, through func()) error {
-	tcp, err := p.connect(ctx, to)
+// open connects with d, and shakes hands.
+func (p *Pool) open(ctx context.Context, s *stream, to netip.AddrPort, d *dialer) error {
+	tcp, err := p.connect(ctx, to, d)
 	if err != nil {
 		return err
 	}
-	through()
+	if p.dialled != nil {
+		p.dialled(to)
+	}
 	if p.stalled != nil {
 		s.watch = &stallWatch{tcp: socketOf(tcp), stalled: func() { p.stalled(to) }}
 		s.watch.arm() // for the handshake
@@ -69,11 +70,11 @@ func (p *Pool) open(ctx context.Context, s *stream, to netip.AddrPort, through f
 }
 
 // connect opens a connection to an address, through the pool's relay if it has one.
-func (p *Pool) connect(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+func (p *Pool) connect(ctx context.Context, to netip.AddrPort, d *dialer) (net.Conn, error) {
 	if p.via.IsValid() {
 		return p.guard.tunnel(ctx, p.via, to)
 	}
-	tcp, err := dial(ctx, to)
+	tcp, err := d.dial(ctx, to)
 	if err != nil {
 		return nil, err
 	}
@@ -91,24 +92,6 @@ func (t *tally) Read(into []byte) (int, error) {
 	n, err := t.Conn.Read(into)
 	t.bytes.Add(int64(n))
 	return n, err
-}
-
-// dial opens a connection. Whether its host is there later is for detectors to
-// find out, by far fewer packets than the kernel's.
-func dial(ctx context.Context, to netip.AddrPort) (*net.TCPConn, error) {
-	d := net.Dialer{Timeout: dialTimeout, KeepAlive: -1, Control: func(_, _ string, c syscall.RawConn) error {
-		return control(c, func(fd int) error {
-			if err := shortSegments(fd, to.Addr()); err != nil {
-				return err
-			}
-			return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(stallLimit/time.Millisecond))
-		})
-	}}
-	conn, err := d.DialContext(ctx, "tcp", to.String())
-	if err != nil {
-		return nil, err
-	}
-	return conn.(*net.TCPConn), nil
 }
 
 // handshake puts TLS on a connection, and lets Guard.Bar find it.

@@ -11,9 +11,12 @@ import (
 )
 
 const (
-	// handshakeLimit is how long a handshake may take; a healthy one takes two
-	// round trips.
+	// handshakeLimit is how long the handshake of an accepted connection may take; a
+	// healthy one takes two round trips.
 	handshakeLimit = 5 * time.Second
+	// dialledLimit is the same for the side that dials. It is longer because a busy
+	// peer accepts late, and would then work for connections that were given up.
+	dialledLimit = 3 * handshakeLimit
 	// handshakeBytes is what the other side may send for it: a greeting and a
 	// chain of two certificates are below a quarter of it.
 	handshakeBytes = 16 << 10
@@ -110,7 +113,7 @@ func (g *Guard) accept(ctx context.Context, conn net.Conn, strangers bool) (*tls
 	var who peer
 	leash := &leash{Conn: conn, left: handshakeBytes}
 	t := tls.Server(leash, g.serverConfig(strangers, &who))
-	if err := shake(ctx, conn, t); err != nil {
+	if err := shake(ctx, conn, t, handshakeLimit); err != nil {
 		return nil, peer{}, err
 	}
 	if t.ConnectionState().NegotiatedProtocol == g.strangers {
@@ -140,14 +143,14 @@ func (g *Guard) dial(ctx context.Context, conn net.Conn, protocols ...string) (*
 		return nil, peer{}, err
 	}
 	t := tls.Client(conn, c)
-	if err := shake(ctx, conn, t); err != nil {
+	if err := shake(ctx, conn, t, dialledLimit); err != nil {
 		return nil, peer{}, err
 	}
 	return t, who, nil
 }
 
-func shake(ctx context.Context, conn net.Conn, t *tls.Conn) error {
-	conn.SetDeadline(time.Now().Add(handshakeLimit))
+func shake(ctx context.Context, conn net.Conn, t *tls.Conn, limit time.Duration) error {
+	conn.SetDeadline(time.Now().Add(limit))
 	defer conn.SetDeadline(time.Time{})
 	return t.HandshakeContext(ctx)
 }

@@ -188,6 +188,7 @@ func (n *network) openPools() {
 	lost := func(to netip.AddrPort, refused bool) { n.queue.tell(node.StreamLost{To: to, Refused: refused}) }
 	n.pool, n.answer = netutil.NewPool(n.guard, lost), netutil.NewAnswers(n.guard, mostStrangers, lost)
 	n.pool.Call(func(at netip.AddrPort) { n.queue.tell(node.Undialled{To: at}) })
+	n.pool.OnDial(func(to netip.AddrPort) { n.queue.offer(node.Dialled{To: to}) })
 	n.pool.OnStall(func(to netip.AddrPort) { n.queue.offer(node.Stalled{To: to}) })
 	n.relayed, n.routes = map[netip.AddrPort]*netutil.Pool{}, &routes{guard: n.guard, tell: n.queue.tell}
 	n.tunnels = netutil.NewCalls(&net.TCPAddr{})

@@ -54,6 +54,9 @@ type (
 	// Calling says that the driver opens a call to an address, so the path there matters.
 	Calling struct{ To netip.AddrPort }
 
+	// Dialled says that the host at an address has accepted a connection for frames.
+	Dialled struct{ To netip.AddrPort }
+
 	// Undialled says that no connection to an address can be made, or not soon, while there is
 	// something to say to a member there: frames or, unless it is 0, a call of this number.
 	Undialled struct {
@@ -143,6 +146,7 @@ func (Knocked) event()         {}
 func (StreamLost) event()      {}
 func (Stalled) event()         {}
 func (Calling) event()         {}
+func (Dialled) event()         {}
 func (Undialled) event()       {}
 func (Unreachable) event()     {}
 func (Synced) event()          {}

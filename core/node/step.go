@@ -92,6 +92,10 @@ func (n *Node) outer(ev Event) {
 		n.fromTheGrave(ev.Peer, to)
 	case StreamLost:
 		n.streamLost(ev)
+	case Dialled:
+		if row, ok := n.livingAt(ev.To); ok {
+			n.routings.do(n.now, route.Dialled{Peer: row.ID})
+		}
 	case Undialled:
 		n.undialled(ev)
 	case Calling:

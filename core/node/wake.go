@@ -102,7 +102,7 @@ func (n *Node) wake(now core.Instant, ev Event) bool {
 		moved = moved || answered
 	case StreamLost:
 		moved = moved || ev.To == w.old
-	case Tick, Datagram, Unreachable:
+	case Tick, Datagram, Unreachable, Dialled:
 	default:
 		w.held = append(w.held, ev)
 	}

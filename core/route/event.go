@@ -24,6 +24,9 @@ type (
 		Call uint64
 	}
 
+	// Dialled reports that Peer's host has accepted a connection on the direct link.
+	Dialled struct{ Peer core.NodeID }
+
 	// DialledBack reports that this member dials Peer at Peer's request.
 	DialledBack struct{ Peer core.NodeID }
 
@@ -53,6 +56,7 @@ type (
 func (Tick) event()        {}
 func (Trouble) event()     {}
 func (Undialled) event()   {}
+func (Dialled) event()     {}
 func (DialledBack) event() {}
 func (Asked) event()       {}
 func (Answered) event()    {}

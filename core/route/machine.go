@@ -25,8 +25,13 @@ const (
 	searchFirst = time.Second
 	searchMost  = 4 * time.Second
 	searchDead  = 10 * time.Second
-	// relaysAtOnce is how many relays one round tries.
+	// slowPeerPatience is how long a search waits for a peer on a direct link that
+	// the kernel finds in order, before it tries new relays.
+	slowPeerPatience = 15 * time.Second
+	// relaysAtOnce is how many relays one round tries, and relaysInAll how many
+	// all searches share. Each gets at least one.
 	relaysAtOnce = 3
+	relaysInAll  = 12
 	// returnAfter is how many direct probes in a row must be answered before a
 	// relay is given up.
 	returnAfter = 2
@@ -87,6 +92,10 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.trouble(now, ev)
 	case Undialled:
 		m.undialled(now, ev)
+	case Dialled:
+		if p := m.paths[ev.Peer]; p != nil && p.searching != 0 && !p.dialled {
+			p.dialled, p.spareRelays = true, now.Add(slowPeerPatience)
+		}
 	case DialledBack:
 		m.path(ev.Peer).dialBack = now.Add(dialBackQuiet)
 	case Asked:

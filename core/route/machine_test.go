@@ -183,3 +183,48 @@ func TestASearchAllowsForLongLinksToAPeerThatWasNeverMeasured(t *testing.T) {
 		t.Errorf("after 4s it is unreachable for %v, want 1s: a tunnel takes 3s to open", got)
 	}
 }
+
+func TestNoRelayIsTriedForASlowPeer(t *testing.T) {
+	r := newRig(t, 1)
+	r.breakLink()
+	r.step(Dialled{Peer: peer})
+	if r.pass(slowPeerPatience-time.Millisecond, true); r.m.Via(peer) != 0 {
+		t.Fatal("a relay is used although the peer's host has accepted a connection")
+	}
+	r.step(Dialled{Peer: peer}) // a link may pass dials and nothing else
+	r.pass(3*searchMost, true)
+	r.want(Link{Peer: peer, Via: 1})
+}
+
+func TestTroubleEndsThePatienceWithASlowPeer(t *testing.T) {
+	r := newRig(t, 1)
+	r.breakLink()
+	r.step(Dialled{Peer: peer})
+	r.step(Trouble{Peer: peer})
+	r.pass(time.Second, true)
+	r.want(Link{Peer: peer, Via: 1})
+}
+
+func TestARelayedProbeHasOnlyItsOwnRelayTried(t *testing.T) {
+	for relay, want := range map[core.NodeID]core.NodeID{5: 5, 6: 0} {
+		r := newRig(t, 1, 5)
+		r.m.Use(r.now, peer)
+		r.step(Asked{Peer: peer, Via: relay})
+		if r.pass(time.Second, true); r.m.Via(peer) != want {
+			t.Errorf("asked through %v: uses relay %v, want %v", relay, r.m.Via(peer), want)
+		}
+	}
+}
+
+func TestManySearchesTryOneRelayEach(t *testing.T) {
+	const peers = 50
+	r := newRig(t)
+	for id := range core.NodeID(peers) {
+		r.m.Use(r.now, 100+id)
+		r.step(Trouble{Peer: 100 + id})
+	}
+	r.probes = 0
+	if r.pass(directPatience, false); r.probes != 2*peers {
+		t.Errorf("%d probes in one round, want a direct and a relayed one for each of %d peers", r.probes, peers)
+	}
+}

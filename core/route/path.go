@@ -33,6 +33,12 @@ type search struct {
 	rounds    int
 	cursor    int         // the next relay to try
 	hint      core.NodeID // a relay that has worked for the peer
+	// spareRelays is until when only the hint is tried, because the direct link
+	// seems to work and the peer to be slow.
+	spareRelays core.Instant
+	// dialled means that a dial has succeeded. Only the first one spares relays, since
+	// a link may pass dials and nothing else.
+	dialled bool
 	// relayRTT is the longest round trip to a relay that was tried. It stands in
 	// for the peer's if that was never measured.
 	relayRTT time.Duration
@@ -82,7 +88,7 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 		return
 	}
 	if ev.Via == 0 {
-		p.direct = 0
+		p.direct, p.spareRelays = 0, 0
 	}
 	if ev.Via != p.via || p.searching != 0 || !m.wanted(now, p, inUse) && !m.opt.Needed(p.peer) {
 		return
@@ -97,7 +103,7 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 // beginSearch probes the path in use, and schedules the first round for when
 // that probe is late.
 func (m *Machine) beginSearch(now core.Instant, p *path) {
-	p.searching, p.rounds, p.relayRTT, p.due = now, 0, 0, core.Never
+	p.search, p.due = search{searching: now, hint: p.hint}, core.Never
 	m.probe(now, p, p.via)
 	m.wake(p, now.Add(directPatience+3*m.RTT(p.peer)))
 }
@@ -118,6 +124,7 @@ func (m *Machine) asked(now core.Instant, ev Asked) {
 		m.probe(now, p, ev.Via)
 	case p.searching == 0 && p.via == 0 && m.wanted(now, p, inUse):
 		m.beginSearch(now, p)
+		p.spareRelays = now.Add(slowPeerPatience)
 	}
 	p.hint = ev.Via
 }
@@ -172,7 +179,7 @@ func (m *Machine) round(now core.Instant, p *path) {
 	}
 	m.probe(now, p, 0)
 	if alive || p.rounds > 0 {
-		for _, via := range m.nextRelays(p) {
+		for _, via := range m.nextRelays(now, p) {
 			p.relayRTT = max(p.relayRTT, m.RTT(via))
 			m.probe(now, p, via)
 		}
@@ -182,7 +189,7 @@ func (m *Machine) round(now core.Instant, p *path) {
 }
 
 // nextRelays returns the relays for one round: the hint, and the others in turn.
-func (m *Machine) nextRelays(p *path) []core.NodeID {
+func (m *Machine) nextRelays(now core.Instant, p *path) []core.NodeID {
 	all := m.opt.Relays(p.peer)
 	var some []core.NodeID
 	if slices.Contains(all, p.hint) {
@@ -191,13 +198,28 @@ func (m *Machine) nextRelays(p *path) []core.NodeID {
 	if p.rounds == 0 {
 		p.cursor = 0
 	}
-	for len(some) < min(relaysAtOnce, len(all)) {
+	if now < p.spareRelays {
+		return some
+	}
+	for want := min(relaysAtOnce, len(some)+max(1, relaysInAll/m.searches()), len(all)); len(some) < want; {
 		if via := all[p.cursor%len(all)]; !slices.Contains(some, via) {
 			some = append(some, via)
 		}
 		p.cursor++
 	}
 	return some
+}
+
+// searches returns the number of searches under way for peers that are believed
+// alive, and at least 1.
+func (m *Machine) searches() int {
+	n := 0
+	for _, p := range m.paths { // a count: the order does not matter
+		if p.searching != 0 && m.opt.Alive(p.peer) {
+			n++
+		}
+	}
+	return max(1, n)
 }
 
 func (m *Machine) answered(now core.Instant, ev Answered) {

@@ -35,6 +35,7 @@ type stream struct {
 	life        [2]int         // of the two processes it connects
 	ids         [2]core.NodeID // as their certificates say
 	there, back lane
+	accepted    bool          // the host has answered the dial
 	made        bool          // something has arrived
 	used        moment        // when the last frame was sent there
 	spoken      moment        // when one has arrived there
@@ -226,6 +227,10 @@ func (n *network) arrive(s *stream, l *lane) {
 // happens instead.
 func (n *network) moves(s *stream, l *lane) bool {
 	lost := n.loses(s.from, s.to)
+	if !s.accepted && !lost && n.connects(s.from, s.to) && s.to.up() && s.to.life == s.life[1] {
+		s.accepted = true
+		s.from.later(0, node.Dialled{To: s.to.addr})
+	}
 	switch {
 	case !lost && n.connects(s.from, s.to) && !n.tooLarge(s, l):
 		if s.to.up() && s.to.life == s.life[1] {
