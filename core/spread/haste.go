@@ -16,10 +16,11 @@ import (
 // has been news without a pause for Storm, the others leave Calmer times as seldom, and are
 // fuller.
 //
-// Whoever comes late to its bulletins has too little of a processor, and so may its
-// receivers, who share it or the same storm: it waits Yield times as long as it was late,
-// up to MostGap. More than Ahead gaps late it sends none before their time. Without that,
-// hundreds of members that start at once on few processors keep each other from starting.
+// A member that is late for a bulletin is short of processor time, and its receivers may
+// be, too. It backs off by Yield times its lateness. That adds up to at most MostGap while it
+// stays late, and halves with each bulletin that is on time. When it is more than Ahead gaps
+// late, no bulletin leaves early. Otherwise hundreds of members that start at once on a few
+// processors keep each other from starting.
 const (
 	Fanout  = 3
 	Gap     = 50 * time.Millisecond
@@ -28,6 +29,8 @@ const (
 	Calmer  = 4
 	Yield   = 4
 	MostGap = time.Second
+
+	onTime = 5 * time.Millisecond // less lateness than this is a timer's usual error
 )
 
 // Haste says when bulletins leave, and to whom.
@@ -41,6 +44,8 @@ type Haste struct {
 	busy core.Instant
 	// late says that the latest bulletin left more than Ahead gaps behind its time.
 	late bool
+	// backoff is added to the pause between bulletins.
+	backoff time.Duration
 	// first are told before random members: the accused.
 	first []core.NodeID
 	to    []member.Row // the latest receivers
@@ -109,10 +114,14 @@ func (h *Haste) Due(now core.Instant, q *Queue, t *member.Table) []member.Row {
 	} else {
 		late := now.Sub(h.next)
 		h.ahead = int(max(0, int64(h.ahead)-1-int64(late/h.gap)))
-		h.next, h.late = now.Add(h.pause(now)), false
-		if waited && !h.ticking {
-			h.next, h.late = h.next.Add(min(Yield*late, MostGap)), late > Ahead*h.gap
+		if !waited || h.ticking {
+			late = 0
 		}
+		if late < onTime {
+			h.backoff /= 2
+		}
+		h.backoff = min(h.backoff+Yield*late, MostGap)
+		h.next, h.late = now.Add(h.pause(now)+h.backoff), late > Ahead*h.gap
 	}
 	to := h.to[:0]
 	for _, id := range h.first {

@@ -228,7 +228,7 @@ func TestWhatIsNewDoesNotWaitButForAFewTimes(t *testing.T) {
 		t.Errorf("two gaps late %d, the next after %s", n, h.Next(q, members).Sub(now))
 	}
 	now = h.Next(q, members).Add(9 * spread.Gap / 2)
-	if n := sends(); n != 1 || h.Next(q, members) != now.Add(spread.Gap+spread.Yield*9*spread.Gap/2) || !h.Late() {
+	if n := sends(); n != 1 || h.Next(q, members) != now.Add(spread.Gap+spread.MostGap) || !h.Late() {
 		t.Errorf("four gaps late %d, the next after %s", n, h.Next(q, members).Sub(now))
 	}
 	// Where there has long been news all the time, bulletins leave more seldom.
@@ -239,6 +239,29 @@ func TestWhatIsNewDoesNotWaitButForAFewTimes(t *testing.T) {
 	now = h.Next(q, members)
 	if n := sends(); n != 1+spread.Ahead || h.Late() {
 		t.Errorf("on time again %d", n)
+	}
+}
+
+func TestBackoffGrowsWhileBulletinsAreLate(t *testing.T) {
+	const late = 10 * time.Millisecond
+	q, members := spread.NewQueue(1), table(20)
+	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap)
+	now := core.Instant(time.Hour)
+	q.Push(accusation(5, 1))
+	pauseAfter := func(bulletins int, late time.Duration) time.Duration {
+		for range bulletins {
+			now = max(now, h.Next(q, members)).Add(late)
+			for len(h.Due(now, q, members)) > 0 { // the news stays, since none is sent
+			}
+		}
+		return h.Next(q, members).Sub(now)
+	}
+	const calm = spread.Calmer * spread.Gap
+	if got := pauseAfter(50, late); got != calm+spread.MostGap {
+		t.Errorf("the pause after 50 late bulletins is %v, want %v", got, calm+spread.MostGap)
+	}
+	if got := pauseAfter(10, 0); got > calm+time.Millisecond {
+		t.Errorf("the pause after 10 bulletins on time is %v, want %v", got, calm)
 	}
 }
 
