@@ -29,6 +29,10 @@ const (
 	// greetPatience is for how many periods a new member may not answer the leader's
 	// datagrams before a path to it is sought.
 	greetPatience = 3
+	// soughtAtOnce is to how many of them paths are sought at a time, and soughtFor
+	// when the next ones have their turn.
+	soughtAtOnce = 8
+	soughtFor    = 10 * time.Second
 	// longestRTT bounds the round trip that timeouts follow.
 	longestRTT = time.Second
 )
@@ -151,15 +155,29 @@ func (n *Node) linksToWatch() (ids []core.NodeID) {
 				ids = append(ids, id)
 			}
 		}
-		for _, id := range slices.Sorted(maps.Keys(n.unmet)) {
-			if greeted := n.unmet[id].first; greeted != 0 && n.now.Sub(greeted) >= greetPatience*n.opts.Period {
-				ids = append(ids, id)
-			}
-		}
+		ids = append(ids, n.silentNewcomers()...)
 	} else if leader != 0 && leader != n.self.id && (len(n.ownLinks()) > 0 || n.votes()) {
 		ids = append(ids, leader)
 	}
 	return ids
+}
+
+// silentNewcomers returns the new members that have not answered this leader's
+// datagrams in time. Of more than soughtAtOnce, it returns some in turn: a leader
+// that hears from so few is more likely overloaded than cut off.
+func (n *Node) silentNewcomers() (ids []core.NodeID) {
+	for _, id := range slices.Sorted(maps.Keys(n.unmet)) {
+		if greeted := n.unmet[id].first; greeted != 0 && n.now.Sub(greeted) >= greetPatience*n.opts.Period {
+			ids = append(ids, id)
+		}
+	}
+	if len(ids) <= soughtAtOnce {
+		return ids
+	}
+	// Each turn begins at another point on the ring of IDs, a golden section further.
+	turn := uint64(time.Duration(n.now) / soughtFor)
+	first, _ := slices.BinarySearch(ids, core.NodeID(turn*0x9e3779b97f4a7c15))
+	return slices.Concat(ids[first:], ids[:first])[:soughtAtOnce]
 }
 
 // observations returns what this leader knows of each member that is up.

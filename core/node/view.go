@@ -69,10 +69,13 @@ func (n *Node) carryView(f membership.Effect) {
 		n.cast(f.Data)
 	case membership.SendRows:
 		e := &wire.Envelope{Body: &wire.Envelope_Rows{Rows: f.Wire()}}
-		if row, known := n.rowAt(f.To); known {
-			n.sendTo(row.ID, e)
-		} else {
+		switch row, known := n.rowAt(f.To); {
+		case !known:
 			n.sendFrame(f.To, e)
+		case n.questions.now.IsValid() && n.questions.by[row.ID] == n.questions.now:
+			n.answerTo(row.ID, e)
+		default:
+			n.sendTo(row.ID, e)
 		}
 	case membership.Changed:
 		n.rowChanged(f)

@@ -39,11 +39,23 @@ const wardEvery = 100 * time.Second
 // the streams follow it.
 const wardPeriods = 5
 
+// In a cluster of more than manyMembers, a node that comes to its streams more than
+// overloadedAfter late puts them off. They only speed up detection, and their handshakes
+// would take the processor from members that are still joining.
+const (
+	manyMembers     = 32
+	overloadedAfter = 20 * time.Millisecond
+)
+
 // keepWards keeps the streams open. It waits until the table has not changed for a
 // period: of many who come at once, each would open streams to those it happens to know
 // first, and soon after to others, which costs more than all else that they do.
 func (n *Node) keepWards() {
 	if n.now < n.nextWards() {
+		return
+	}
+	if n.membership.Table().Living() > manyMembers && n.now.Sub(n.wards.look) > overloadedAfter {
+		n.wards.look = n.now.Add(n.opts.Period)
 		return
 	}
 	n.wards.look, n.wards.patience = n.now.Add(wardEvery), 0
