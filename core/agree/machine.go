@@ -95,8 +95,8 @@ const (
 	askAgain = 2
 )
 
-// AnswerTime is how long the answers to an Ask may take, whatever the period: a helper waits for
-// the member, and the links may be long. The next Ask does not come sooner, since it voids them.
+// AnswerTime is the timeout of an Ask, independent of the period. It covers a helper's own probe
+// and a high-latency link. It is also the minimum interval, as a new Ask discards older answers.
 const AnswerTime = 2 * time.Second
 
 // Machine is the filter. Make a new one for every leadership.

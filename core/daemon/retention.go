@@ -48,13 +48,13 @@ type sweeper struct {
 	printed <-chan struct{} // tells that an attempt with output has ended
 	kept    atomic.Pointer[keptOutput]
 
-	mu        sync.Mutex // held during a sweep
-	output    *runnerd.Output
-	applied   uint64    // of the ledger at the last sweep
-	next      int64     // when an output expires next, in Unix nanoseconds
-	rested    time.Time // when the next sweep may begin
-	futile    time.Time // until when makeRoom does not try again
-	unhelpful time.Time // until when keepReserve does not
+	mu           sync.Mutex // held during a sweep
+	output       *runnerd.Output
+	applied      uint64    // of the ledger at the last sweep
+	next         int64     // when an output expires next, in Unix nanoseconds
+	rested       time.Time // when the next sweep may begin
+	futile       time.Time // until when makeRoom does not try again
+	reserveRetry time.Time // keepReserve does nothing before this
 }
 
 // keptOutput is what the last sweep has left.
@@ -145,13 +145,13 @@ func (s *sweeper) makeRoom(bytes, inodes int64) error {
 	return err
 }
 
-// keepReserve evicts output, also in its first hour, when the log's reserve is not free: until
-// twice the reserve is, or else the reserve. If neither can be had, it evicts nothing.
+// keepReserve evicts output of any age if less than the log's reserve is free. It tries to
+// free twice the reserve, then the reserve alone. If neither is possible, it evicts nothing.
 func (s *sweeper) keepReserve() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	began := time.Now()
-	if began.Before(s.unhelpful) {
+	if began.Before(s.reserveRetry) {
 		return nil
 	}
 	for times := int64(2); ; times-- {
@@ -164,7 +164,7 @@ func (s *sweeper) keepReserve() error {
 			return nil
 		}
 		if times == 0 {
-			s.unhelpful = time.Now().Add(min(sweepRest*time.Since(began), sweepEvery))
+			s.reserveRetry = time.Now().Add(min(sweepRest*time.Since(began), sweepEvery))
 			return nil
 		}
 		reserve := u.Reserve()

@@ -14,7 +14,7 @@ type clients struct {
 	open    map[uint64]bool   // all requests without a last reply; true: it is in waiting
 	users   map[uint64]string // who asks, of those of whom it is known
 	waiting []waiter          // in order of asking
-	resumed []Asked           // of waiting, those that are to be handled now
+	resumed []Asked           // requests whose wait is over, to be handled in this step
 	ended   bool              // some of waiting have had their last reply, or no client any more
 	due     core.Instant      // when one of waiting must be served at the latest
 	events  *events.Journal

@@ -24,8 +24,8 @@ func (n *Node) raiseFeatures(coming []*wire.Row) {
 	n.proposeAgreed(&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(level)}}})
 }
 
-// dependsOnLevel reports whether a request is refused, or stored with less, below some feature
-// level, and does not read from a quorum first.
+// dependsOnLevel reports whether the outcome of q depends on the feature level in the local
+// ledger, which may be stale. Requests that begin with a quorum read do not.
 func (n *Node) dependsOnLevel(q Request) bool {
 	switch q := q.(type) {
 	case SubmitTask, ExplainTask, ChangeSchedule, SetValue, ChangeToken:

@@ -350,7 +350,7 @@ func (n *Node) lateFault(pr *proposal) *core.Fault {
 		WithHint("hb log shows the latest entries")
 }
 
-// nothingWritten is the answer to a change that no leader was given.
+// nothingWritten returns the error for a change that was never sent to a leader.
 func (n *Node) nothingWritten() *core.Fault {
 	f := n.noQuorum()
 	f.Message = "nothing was written: " + f.Message

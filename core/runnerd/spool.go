@@ -29,7 +29,7 @@ const (
 	lastSegments = 7
 	manySegments = 64
 	lastPart     = 32 << 20
-	// checkEvery is after how many bytes a spool looks whether the disk has room.
+	// checkEvery is the number of bytes written between checks for free disk space.
 	checkEvery = 64 << 10
 	// spoolWait is how long a reader waits for output that is not there yet.
 	spoolWait = 500 * time.Millisecond

@@ -19,8 +19,8 @@ const (
 	maxReserveInodes = 20000
 )
 
-// minFreeBytes is what the output of tasks leaves of a large disk. It is less than the reserve, so
-// that a machine whose disk is nearly full can still be examined with tasks.
+// minFreeBytes is the free space below which task output is not stored on a large disk. It is less
+// than the reserve, so that tasks can still be used to examine a machine whose disk is nearly full.
 const minFreeBytes = 64 << 20
 
 // Amount is a quantity of disk space.
