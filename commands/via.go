@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 
+	"hb/commands/render"
 	"hb/core/client"
 )
 
@@ -31,7 +32,7 @@ func (c *call) via() (string, error) {
 	switch {
 	case here && (named || looks):
 		return "", usage("hb %s works only for the machine on which you type it, not through --via", command).
-			WithHint("ssh %s hb %s", host, command)
+			WithHint("%s", render.CommandLine([]string{"ssh", host, "hb", command}))
 	case here || !named && c.IsSet("socket"):
 		return "", nil
 	case host == "" || host[0] == '-' || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == 0x7f }):

@@ -28,7 +28,11 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 		}
 		if f.Code == core.CodeUnheard && isUndefined(ctx, cl, spec) {
 			words := append([]string{spec.Name}, spec.Args...)
-			f.Hint = cmp.Or(localFileHint(words), "hb tasks defined lists them; a command stands behind --: hb run -- "+AsCommand(words))
+			run := "hb run -- "
+			if spec.All {
+				run = "hb run --all -- "
+			}
+			f.Hint = cmp.Or(localFileHint(words), "hb tasks defined lists them; a command stands behind --: "+run+AsCommand(words))
 		}
 		if !block || f.Code != core.CodeBusy {
 			return got, err

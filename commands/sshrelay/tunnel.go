@@ -233,7 +233,7 @@ func (t *Tunnel) explain(err error, stderr string) error {
 			WithHint("install hb there, or link it into a directory of that PATH, such as /usr/local/bin")
 	case code == int(core.CodeUsage):
 		return core.Faultf(core.CodeNo, "%s runs an older hb, which --via cannot use: %s", t.host, last).
-			WithHint("ssh %s hb ... works with every version", t.host)
+			WithHint("%s ... works with every version", render.CommandLine([]string{"ssh", t.host, "hb"}))
 	case code == 255 || code <= 0:
 		if stderr == "" {
 			last = fmt.Sprint(err)
