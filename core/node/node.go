@@ -257,7 +257,7 @@ func (n *Node) makeParts(from Restored) {
 	n.locks = lock.New(lock.Options{Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }})
 	n.rolling = rolling.New(rolling.Options{
 		Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Voters: n.voterNodes, Quorum: n.quorumWithout,
-		Heir: func() bool { return n.successor(n.self.id) != 0 },
+		Heir: func() bool { return n.successor(n.self.id) != 0 }, Wall: n.wall,
 	})
 	n.runner = runner.New(runner.Options{
 		Boot: n.opts.Boot, Node: n.self.id, Instance: n.self.instance, Slots: n.opts.Slots, Has: n.opts.Offer.GetHas(), Doubtful: n.journalTrusted(from),

@@ -13,7 +13,8 @@
 // the leader last: once the others are through it hands over, and has its turn under its
 // successor. Of the voters, never more are away than the others can do without: a member that
 // votes waits until enough of them are up, whatever the task says, unless it is the only
-// voter, which no time would suit better.
+// voter, which no time would suit better. A voter that has restarted counts only once it is
+// stable (stable.go).
 //
 // One task gives turns at a time. A member that an earlier task has told to reboot counts as
 // having its turn until it is back. Of the members that run a service under one lock, one has

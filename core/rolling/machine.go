@@ -33,6 +33,8 @@ type Options struct {
 	// Quorum reports whether the voters that can work reach a majority without the
 	// members for which away returns true (core/health).
 	Quorum func(away func(core.NodeID) bool) bool
+	// Wall returns the wall clock in Unix nanoseconds, to compare with times in the ledger.
+	Wall func() int64
 }
 
 // Event is what the node tells the machine.
@@ -244,6 +246,7 @@ func (m *Machine) giveTurns(now core.Instant, t *wire.Task, waiting []core.NodeI
 	if busy += len(away); len(away) > 0 {
 		why, warn = strings.Join(away, ", ")+" was told to reboot, and is not back; hb resume NODE overrides that", true
 	}
+	unstable := m.unstable(t)
 	for _, node := range waiting {
 		row, _ := l.Member(node)
 		if busy+given >= int(t.Spec.Parallel) {
@@ -253,8 +256,10 @@ func (m *Machine) giveTurns(now core.Instant, t *wire.Task, waiting []core.NodeI
 		case row.GetState() != ledger.Up || row.TurnState.GetRebooting():
 			why, warn = cmp.Or(why, nameOf(l, node)+" is down"), true
 		case node == m.opt.Self && busy+given > 0:
-		case !m.spared(now, node): // nor does another lead then: it would hand over in its turn
+		case !m.spared(now, node, nil): // nor does another lead then: it would hand over in its turn
 			why, warn = cmp.Or(why, "without "+nameOf(l, node)+" too few of the voters would be there"), true
+		case len(unstable) > 0 && !m.spared(now, node, unstable):
+			why = cmp.Or(why, nameOf(l, unstable[0])+" has only just come back")
 		case needed != "":
 			why = cmp.Or(why, needed)
 		case node == m.opt.Self && m.opt.Heir():
@@ -294,12 +299,12 @@ func (m *Machine) rank(id core.NodeID) int {
 }
 
 // spared reports whether the voters can do without a member now, beside all that are away or
-// may be at any moment.
-func (m *Machine) spared(now core.Instant, node core.NodeID) bool {
+// may be at any moment, and those in also.
+func (m *Machine) spared(now core.Instant, node core.NodeID, also []core.NodeID) bool {
 	voters := m.opt.Voters()
 	away := func(id core.NodeID) bool {
 		row, known := m.opt.Ledger().Member(id)
-		return !known || row.State != ledger.Up || now < m.flying[id] || m.inTurn(row) || row.TurnState.GetRebooting()
+		return !known || row.State != ledger.Up || now < m.flying[id] || m.inTurn(row) || row.TurnState.GetRebooting() || slices.Contains(also, id)
 	}
 	if len(voters) == 1 || m.opt.Quorum(func(id core.NodeID) bool { return id == node || away(id) }) {
 		return true

@@ -55,6 +55,7 @@ func (c *crew) lead(id core.NodeID) {
 			return health.Quorum(c.voters, func(id core.NodeID) bool { return !away(id) }, c.links)
 		},
 		Heir: func() bool { return len(c.voters) > 1 },
+		Wall: func() int64 { return int64(c.now) },
 	})
 	c.do(Led{})
 }
@@ -95,7 +96,8 @@ func (c *crew) works() bool {
 		if e.Status != ledger.Queued || c.state.AwaitsTurn(e) != "" || c.dead[core.NodeID(e.Target)] {
 			continue
 		}
-		o := c.apply(&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: e.Id, Attempt: 1, Node: e.Target, Instance: 1}}})
+		row, _ := c.state.Member(core.NodeID(e.Target))
+		o := c.apply(&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: e.Id, Attempt: 1, Node: e.Target, Instance: row.Row.Instance}}})
 		if o.Verdict != nil {
 			c.Fatalf("the step %d is not granted: %v", e.N, o.Verdict)
 		}
@@ -163,6 +165,26 @@ func TestNoMoreVotersAreAwayThanTheOthersCanSpare(t *testing.T) {
 	}
 	c.pass(time.Minute)
 	c.ends(ledger.Succeeded)
+}
+
+func TestARestartedVoterCountsOnceItsLinksAreKnown(t *testing.T) {
+	for _, broken := range []bool{false, true} {
+		c := newCrew(t, 3, 1)
+		c.works()
+		c.now = c.now.Add(time.Minute)
+		c.apply(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{2}, Instances: []uint32{1}, Reason: ledger.Restart}}})
+		c.apply(&wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{{Id: 2, Name: "n2", Instance: 2, Features: uint32(core.FeaturesNow)}}}}})
+		c.pass(stableAfter - 2*again)
+		if why := c.machine.Waits(task); why != "n2 has only just come back" || len(c.warned) > 0 {
+			t.Fatalf("after %v it waits because of %q, and warns %q", c.order, why, c.warned)
+		}
+		want := ledger.Succeeded
+		if broken {
+			c.links, want = []*wire.BrokenLink{{A: 1, B: 2, Via: 3}}, ledger.Running
+		}
+		c.pass(time.Minute)
+		c.ends(want)
+	}
 }
 
 func TestAVoterThatIsDownKeepsTheOthersFromTheirTurn(t *testing.T) {

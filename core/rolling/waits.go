@@ -3,6 +3,7 @@ package rolling
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"hb/core"
 	"hb/core/ledger"
@@ -41,7 +42,11 @@ func (m *Machine) stall(now core.Instant, t *wire.Task, why string, warn bool) {
 	}
 	since, stalled := m.stalled[id]
 	limit := ledger.ReturnWithin(t.Spec)
-	if stalled && now.Sub(since) < limit {
+	grace := time.Duration(0)
+	if len(m.restarted(t)) > 0 {
+		grace = stableAfter // the machine's own wait does not count
+	}
+	if stalled && now.Sub(since) < limit+grace {
 		return
 	}
 	m.stalled[id] = now

@@ -305,6 +305,25 @@ func TestARollingRunSparesTheOnlyRelayBetweenVoters(t *testing.T) {
 	}
 }
 
+// The ends of a broken link forget it when they reboot, and need some seconds to find it again.
+func TestARollingRebootSparesTheOnlyRelayBetweenVoters(t *testing.T) {
+	for run := range 9 {
+		t.Run(fmt.Sprint(run), func(t *testing.T) {
+			relay, a, b := run%3, (run+1)%3, (run+2)%3
+			w := whole(t, 11+uint64(run), 3, 3)
+			letReboot(t, w)
+			setBoth(w, a, b, cutLink)
+			passes(t, w, 12*time.Second)
+			id := submitSpec(t, w, relay, rollingReboot(1))
+			if w.Until(func() bool { return !w.hosts[relay].powered }, 3*time.Minute) == nil {
+				t.Fatal("the relay reboots")
+			}
+			setBoth(w, a, b, Link{})
+			until(t, w, 3*time.Minute, func() bool { return w.Task(id).Status == ledger.Succeeded })
+		})
+	}
+}
+
 // The leader hears of such a member only through others, also when it is new or has restarted.
 func TestAMemberThatOnlyARelayReachesIsAgreedUp(t *testing.T) {
 	w := New(Options{Seed: 13, Nodes: 4})
