@@ -56,8 +56,8 @@ warns or is critical:
     drained         members that get no new tasks
     unfit           members that cannot start tasks, as when their disk is full
     links           broken links between living members, bypassed or not
-    impaired        members that are up, but do not start their tasks or do not
-                    keep up with the log
+    impaired        members that live, but are agreed down, do not start their
+                    tasks or do not keep up with the log
     rtt             milliseconds of a round trip to the leader, or to a majority
                     of the voters; the limit is 600
     certificate     days until this node's certificate expires

@@ -204,7 +204,7 @@ func (v *Facts) figures() []figure {
 		r.unit, r.base, r.factor = "MB", "disk_bytes", 1<<20
 		list = append(list, r)
 	}
-	return append(append(list, v.workFigures()...), networkFigures(s)...)
+	return append(append(list, v.workFigures()...), networkFigures(s, v.members.Members)...)
 }
 
 // workFigures returns the figures about tasks and schedules.

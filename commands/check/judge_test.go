@@ -42,6 +42,7 @@ func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
 		{"HB CRITICAL - no leader: 2 are needed; ", func(v *Facts) { v.led, v.status.Plight = false, new("2 are needed") }},
 		{"HB CRITICAL - no leader that a quorum confirms; lab: 3 of 3 members alive |", func(v *Facts) { v.led = false }},
 		{"HB WARNING - dead: b/c; ", func(v *Facts) { v.members.Members[1].Status, v.members.Members[1].Name = "dead", "b|c" }},
+		{"HB WARNING - c lives, but is agreed down and gets no tasks; ", func(v *Facts) { v.members.Members[2].Agreed = new("down") }},
 		{"HB WARNING - unreachable: c; ", func(v *Facts) { v.members.Members[2].Status = "unreachable" }},
 		{"HB OK - ", func(v *Facts) { v.members.Members[2].Status = "suspect" }},
 		{"HB WARNING - this node's certificate expires in 10.0 days; ", func(v *Facts) { v.now = v.now.AddDate(0, 0, 50) }},

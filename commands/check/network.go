@@ -18,7 +18,7 @@ const (
 )
 
 // networkFigures returns the figures about links, and about members that cannot work.
-func networkFigures(s *api.Status) []figure {
+func networkFigures(s *api.Status, members []api.Member) []figure {
 	var links, impaired []string
 	for _, l := range s.Links[:min(len(s.Links), linksNamed)] {
 		links = append(links, l.Text)
@@ -29,6 +29,11 @@ func networkFigures(s *api.Status) []figure {
 	for _, m := range s.Impaired {
 		impaired = append(impaired, m.Name+" "+m.Reason)
 	}
+	for _, m := range members {
+		if m.Agreed != nil && *m.Agreed == "down" && (m.Status == "alive" || m.Status == "suspect") {
+			impaired = append(impaired, m.Name+" lives, but is agreed down and gets no tasks")
+		}
+	}
 	of := func(name string, value float64, what, help string) figure {
 		return figure{Name: name, Value: value, what: what, help: help}
 	}
@@ -36,7 +41,7 @@ func networkFigures(s *api.Status) []figure {
 	rtt.unit, rtt.base, rtt.factor = "ms", "rtt_seconds", 0.001
 	return []figure{
 		of("links", float64(len(s.Links)), strings.Join(links, "; "), "Broken links between living members, bypassed or not."),
-		of("impaired", float64(len(impaired)), strings.Join(impaired, "; "), "Members that are up, but do not start their tasks or do not keep up with the log."),
+		of("impaired", float64(len(impaired)), strings.Join(impaired, "; "), "Members that live, but are agreed down, do not start their tasks or do not keep up with the log."),
 		rtt,
 	}
 }
