@@ -47,11 +47,6 @@ var mutants = []mutant{
 		"	if open := OpenAttempt(o.Task); open == nil || open.Fence != c.Fence {\n		s.finishLate",
 		"	if open := OpenAttempt(o.Task); open == nil {\n		s.finishLate",
 	}}},
-	{"a task that must not run twice starts before its intent is synced", []change{{
-		"core/runner/attempt.go",
-		"			if !a.early || m.diskStuck(now) {\n",
-		"			if m.diskStuck(now) {\n",
-	}}},
 	{"a lock is taken from a client that trusts in its lease", []change{{
 		"core/lock/machine.go",
 		"	strayAfter = core.Lease\n",

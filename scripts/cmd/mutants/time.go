@@ -37,6 +37,12 @@ var timeMutants = []mutant{
 // scriptedBugs are those that show only when a majority's clocks are wrong, or Raft has lost
 // what it had committed.
 var scriptedBugs = []bug{
+	// Seeds do not show this one: after a crash, a grant that the journal lacks counts as begun.
+	{mutant{"a task that must not run twice starts before its intent is synced", []change{{
+		"core/runner/attempt.go",
+		"			if !a.early || m.diskStuck(now) {\n",
+		"			if m.diskStuck(now) {\n",
+	}}}, "core/runner.TestNothingStartsBeforeItsIntentIsOnDisk"},
 	{mutant{"a voter overlooks that its leader contradicts it", []change{{
 		"core/replog/diverged.go",
 		"	if m.GetType() != raftpb.MsgApp || m.GetTerm() < l.Term() {\n",
