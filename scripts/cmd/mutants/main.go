@@ -56,14 +56,14 @@ func run(only string, seeds int) (survived int, err error) {
 	return survived, nil
 }
 
-// copyModule copies what the seeds are made of to dir.
+// copyModule copies the sources of the simulator and of hb, which some tests build, to dir.
 func copyModule(dir string) error {
-	for _, name := range []string{"core", "netutil", "scripts/cmd", "scripts/linear"} {
+	for _, name := range []string{"commands", "core", "netutil", "scripts/cmd", "scripts/linear"} {
 		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(name)); err != nil {
 			return err
 		}
 	}
-	for _, name := range []string{"go.mod", "go.sum"} {
+	for _, name := range []string{"go.mod", "go.sum", "main.go"} {
 		data, err := os.ReadFile(name)
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, name), data, 0o644)
