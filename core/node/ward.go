@@ -23,6 +23,7 @@ type wards struct {
 	// use their streams again; patience is how long a table that goes on changing may put
 	// that off.
 	look, patience core.Instant
+	deferredUntil  core.Instant // the end of the current deferral; 0: none
 }
 
 // ward is one of them.
@@ -40,12 +41,25 @@ const wardEvery = 100 * time.Second
 const wardPeriods = 5
 
 // In a cluster of more than manyMembers, a node that comes to its streams more than
-// overloadedAfter late puts them off. They only speed up detection, and their handshakes
-// would take the processor from members that are still joining.
+// overloadedAfter late defers them, for at most maxDeferral. They only speed up detection,
+// and their handshakes would take the processor from members that are still joining.
 const (
 	manyMembers     = 32
 	overloadedAfter = 20 * time.Millisecond
+	maxDeferral     = time.Minute
 )
+
+// deferred reports whether the streams, which are due, must wait because of overload.
+func (w *wards) deferred(now core.Instant, members int) bool {
+	if w.deferredUntil == 0 {
+		w.deferredUntil = now.Add(maxDeferral)
+	}
+	if members > manyMembers && now.Sub(w.look) > overloadedAfter && now < w.deferredUntil {
+		return true
+	}
+	w.deferredUntil = 0
+	return false
+}
 
 // keepWards keeps the streams open. It waits until the table has not changed for a
 // period: of many who come at once, each would open streams to those it happens to know
@@ -54,7 +68,7 @@ func (n *Node) keepWards() {
 	if n.now < n.nextWards() {
 		return
 	}
-	if n.membership.Table().Living() > manyMembers && n.now.Sub(n.wards.look) > overloadedAfter {
+	if n.wards.deferred(n.now, n.membership.Table().Living()) {
 		n.wards.look = n.now.Add(n.opts.Period)
 		return
 	}
