@@ -35,3 +35,17 @@ func TestAMemberBehindAFirewallIsOfUse(t *testing.T) {
 		w.Close()
 	}
 }
+
+func TestALeaderBehindAFirewallKeepsItsTerm(t *testing.T) {
+	w := whole(t, 447, 7, 3)
+	leader := w.Leader()
+	term := statusOn(t, w, leader).Term
+	w.Firewall(leader, true)
+	for host := range 7 {
+		w.Submit(host, "true")
+		passes(t, w, 5*time.Second)
+	}
+	if now, nowTerm := w.Leader(), statusOn(t, w, leader).Term; now != leader || nowTerm != term {
+		t.Errorf("host %d leads in term %d, want host %d in term %d", now, nowTerm, leader, term)
+	}
+}
