@@ -41,17 +41,21 @@ func (v *volume) fill() (ballast string) {
 	return ballast
 }
 
-// flood appends large notes through a node until something has happened.
+// flood appends large notes through a node until something has happened. Its limit is in
+// bytes, because a busy machine needs longer to fill a disk.
 func (c *cluster) flood(n *node, happened func() bool) {
 	c.t.Helper()
 	way := control.NewClient(n.Socket)
-	end := time.Now().Add(2 * time.Minute)
+	const limit = 512 << 20
+	written, progress := 0, time.Now()
 	for !happened() {
-		if time.Now().After(end) {
-			c.t.Fatal("nothing happened however much was written")
+		if idle := time.Since(progress); written > limit || idle > 2*time.Minute {
+			c.t.Fatalf("nothing happened after %d bytes; the last were acknowledged %v ago", written, idle)
 		}
 		patient, done := context.WithTimeout(c.t.Context(), 5*time.Second)
-		_, _ = way.Append(patient, bulk) // what was acknowledged is another test's matter
+		if _, err := way.Append(patient, bulk); err == nil {
+			written, progress = written+len(bulk), time.Now()
+		}
 		done()
 	}
 }
