@@ -14,8 +14,9 @@ in time. If hb itself fails, it exits 125.
 If this machine fails: the lock is a lease of ten seconds, which the node renews
 while CMD runs. If the node cannot renew it (the machine is cut off, or the node
 is gone), hb sends CMD SIGTERM two seconds before the lease ends and SIGKILL
-half a second before, and exits 125. With --via, hb renews the lease itself, and
-loses the lock one lease after its network.
+half a second before, and exits 125. If overload makes hb a quarter of a second
+late for that, the kernel kills hb, too. With --via, hb renews the lease itself,
+and loses the lock one lease after its network.
 
 When the lock is lost, or hb or CMD is told to stop, every process that CMD has
 started ends before the next holder begins, daemons too. A second process,

@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
+
+	"hb/core"
 )
 
 // A client with --via counts its lease on its own clock, whichever machine was started first:
@@ -44,7 +47,7 @@ func TestALockThroughViaHoldsWhateverTheUptimes(t *testing.T) {
 				}
 			}
 			hold := func(argv []string) *exec.Cmd {
-				cmd := exec.Command(argv[0], append(argv[1:], "lock", "--lease", "3s", "deploy", "--", self)...)
+				cmd := exec.Command(argv[0], append(argv[1:], "lock", "deploy", "--", self)...)
 				cmd.Env = append(os.Environ(), lockFile+"="+k.file, "PATH="+dir+":"+os.Getenv("PATH"))
 				cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 				said, err := os.CreateTemp(dir, "stderr")
@@ -65,7 +68,12 @@ func TestALockThroughViaHoldsWhateverTheUptimes(t *testing.T) {
 				return cmd
 			}
 			remote := hold(with(clientClock, binary(t), "--via", "web1"))
-			untilTrue(t, "the remote command outlives its first lease", func() bool { lines, _ := k.lines(t); return lines > 1700 })
+			untilTrue(t, "the remote command starts", func() bool { lines, _ := k.lines(t); return lines > 0 })
+			firstEnd := time.Now().Add(core.Lease)
+			untilTrue(t, "the remote command outlives its first lease", func() bool {
+				info, err := os.Stat(k.file)
+				return err == nil && info.ModTime().After(firstEnd)
+			})
 
 			stall := exec.Command("sh", "-c", `touch stalled; kill -STOP $(cat relays) 2>/dev/null; true`)
 			if stall.Dir = dir; stall.Run() != nil {
