@@ -50,7 +50,7 @@ func keepAlive(tcp *net.TCPConn) error {
 	return tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: stallLimit, Interval: stallLimit / 2, Count: 2})
 }
 
-// call connects with d, for a protocol in which both sides speak.
+// call dials a member with d and runs the TLS handshake for protocol.
 func (g *Guard) call(ctx context.Context, to netip.AddrPort, protocol string, d *dialer) (*departed, error) {
 	tcp, err := dialCall(ctx, to, d)
 	if err != nil {

@@ -51,8 +51,8 @@ func (d *dialer) dial(ctx context.Context, to netip.AddrPort) (*net.TCPConn, err
 	return conn.(*net.TCPConn), nil
 }
 
-// limit cancels the dial once the kernel has waited for dialTimeout. It first looks
-// after the given time.
+// limit cancels the dial if the peer leaves it unanswered for dialTimeout. Its first
+// check is delayed by after.
 func (d *dialer) limit(ctx context.Context, cancel context.CancelCauseFunc, after time.Duration) {
 	time.AfterFunc(after, func() {
 		switch connected, waited := d.progress(); {

@@ -114,8 +114,10 @@ func TestAMemberToldToRebootIsAwayEvenAfterACancel(t *testing.T) {
 		c.pass(time.Minute)
 		c.wantWait(second, "n2 was told to reboot, and is not back; hb resume NODE overrides that")
 		c.apply(back)
-		c.now = c.now.Add(stableAfter)
-		c.do(Tick{})
+		if name == "back" {
+			c.now = c.now.Add(stableAfter)
+			c.do(Tick{})
+		}
 		if m, _ := c.state.Member(3); !m.Drained {
 			t.Errorf("%s: the next member does not get its turn", name)
 		}

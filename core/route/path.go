@@ -210,8 +210,8 @@ func (m *Machine) nextRelays(now core.Instant, p *path) []core.NodeID {
 	return some
 }
 
-// searches returns the number of searches under way for peers that are believed
-// alive, and at least 1.
+// searches returns the number of live peers for which a path is being sought.
+// It returns 1 if there are none, because callers divide by it.
 func (m *Machine) searches() int {
 	n := 0
 	for _, p := range m.paths { // a count: the order does not matter
