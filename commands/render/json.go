@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // JSON writes one value on one line. Unlike encoding/json alone it leaves <, >
-// and & as they are, and escapes the control characters beyond ASCII, which
-// some terminals obey.
+// and & as they are, and escapes the control and format characters beyond
+// ASCII, which some terminals obey.
 func JSON(w io.Writer, v any) error {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -17,7 +19,7 @@ func JSON(w io.Writer, v any) error {
 	if err := enc.Encode(v); err != nil {
 		return err
 	}
-	_, err := w.Write(escapeC1(b.Bytes()))
+	_, err := w.Write(escapeUnsafe(b.Bytes()))
 	return err
 }
 
@@ -39,20 +41,23 @@ func (r record) MarshalJSON() ([]byte, error) {
 	return append(fmt.Appendf(nil, `{"schema":%q,`, r.schema), b.Bytes()[1:]...), nil
 }
 
-// escapeC1 writes U+0080 to U+009F, in UTF-8 0xC2 and the byte itself, as \u
-// escapes.
-func escapeC1(b []byte) []byte {
-	if !bytes.Contains(b, []byte{0xc2}) {
-		return b
-	}
-	out := make([]byte, 0, len(b)+16)
-	for i := 0; i < len(b); i++ {
-		if b[i] == 0xc2 && i+1 < len(b) && b[i+1] < 0xa0 {
-			i++
-			out = append(append(out, `\u00`...), hex(b[i])...)
-			continue
+// escapeUnsafe replaces the characters beyond ASCII that Safe escapes with \u escapes. In
+// JSON they occur only inside strings, so the value stays the same.
+func escapeUnsafe(b []byte) []byte {
+	unsafe := func(r rune) bool { return r >= utf8.RuneSelf && !harmless(r) }
+	var out []byte
+	for {
+		i := bytes.IndexFunc(b, unsafe)
+		if i < 0 && out == nil {
+			return b
 		}
-		out = append(out, b[i])
+		if i < 0 {
+			return append(out, b...)
+		}
+		r, n := utf8.DecodeRune(b[i:])
+		out, b = append(out, b[:i]...), b[i+n:]
+		for _, unit := range utf16.AppendRune(nil, r) {
+			out = fmt.Appendf(out, `\u%04x`, unit)
+		}
 	}
-	return out
 }

@@ -126,10 +126,10 @@ func TestPlainIsTabSeparatedWithoutHeader(t *testing.T) {
 
 func TestJSONEscapesWhatTerminalsObey(t *testing.T) {
 	var b strings.Builder
-	if err := JSON(&b, map[string]string{"name": "a\x1b\u009b<é>"}); err != nil {
+	if err := JSON(&b, map[string]string{"name": "a\x1b\u009b<é>\u202e\\\U000e0001😀"}); err != nil {
 		t.Fatal(err)
 	}
-	if want := `{"name":"a\u001b\u009b<é>"}` + "\n"; b.String() != want {
+	if want := `{"name":"a\u001b\u009b<é>\u202e\\\udb40\udc01😀"}` + "\n"; b.String() != want {
 		t.Errorf("got %q, want %q", b.String(), want)
 	}
 }

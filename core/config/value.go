@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"hb/core"
 	"hb/core/wire"
@@ -196,7 +197,8 @@ func (k key) toml(c *Config) string {
 	}
 }
 
-// quote writes a TOML basic string. Go's quoting differs in its escapes.
+// quote writes a TOML basic string. Go's quoting differs in its escapes. Control and
+// format characters, which some terminals obey, are escaped.
 func quote(s string) string {
 	var b strings.Builder
 	b.WriteByte('"')
@@ -205,10 +207,12 @@ func quote(s string) string {
 		case r == '"' || r == '\\':
 			b.WriteByte('\\')
 			b.WriteRune(r)
-		case r < ' ' || r == 0x7f:
-			fmt.Fprintf(&b, `\u%04X`, r)
-		default:
+		case !unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp):
 			b.WriteRune(r)
+		case r > 0xffff:
+			fmt.Fprintf(&b, `\U%08X`, r)
+		default:
+			fmt.Fprintf(&b, `\u%04X`, r)
 		}
 	}
 	b.WriteByte('"')
