@@ -112,6 +112,9 @@ With 125 it was hb that failed: it could not start CMD, it does not know the
 result, or the task succeeded but some of its output is missing. A message says
 which. (hb submit has a code for each reason why hb refuses a task.)
 
+--timeout limits only how long hb waits: after it hb exits 125, and the task
+continues. To end the task after some time, use --time-limit.
+
 Output is missing if CMD prints much more than you read: the member keeps the
 rest on its disk, within the limits in hb help logs. With --no-truncate nothing
 is lost: hb pauses CMD until you have read its output, or until half a minute
