@@ -65,9 +65,13 @@ func (k *keptOutput) fields() outputFields {
 }
 
 // Label returns the name of an element's member if the task runs on all, or else its number.
+// An element that repeats one of an array has the number of that one.
 func Label(task *api.Task, e *api.Element) string {
 	if task.All && e.Node != nil {
 		return *e.Node
+	}
+	if task.ItemsAreNumbers && e.ItemN > 0 {
+		return strconv.Itoa(int(e.ItemN))
 	}
 	return strconv.Itoa(int(e.N))
 }

@@ -49,6 +49,9 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 			return err
 		}
 	}
+	if record.ItemsAreNumbers && len(record.Elements) > 0 && !c.IsJSON() {
+		record.Items = nil // a retried array is printed like an array, not like lines
+	}
 	task := cl.Attach(record)
 	var p printer = plainPrinter{c}
 	if task.HasLines() {
