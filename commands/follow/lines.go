@@ -24,6 +24,7 @@ type linePrinter struct {
 	kept     keptOutput // of the current line, for JSON
 
 	done, failed, started int
+	orphans               int  // processes that the lines had left running
 	cannotRun             bool // the command of some line could not be executed
 
 	begun, running time.Time  // when hb began to wait, and the first line that has ended to run
@@ -46,6 +47,7 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	if err != nil {
 		return waitError(ctx, task.ID, err)
 	}
+	noteOrphans(c, p.orphans)
 	p.summarize(end.Task)
 	result := exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
 	if result == nil {
@@ -119,6 +121,7 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 	if e.Attempt > 0 {
 		p.started++
 	}
+	p.orphans += int(e.EndedChildren)
 	p.cannotRun = p.cannotRun || e.Error != nil
 	if p.running.IsZero() && e.Started != nil && e.Ended != nil {
 		p.running = time.Now().Add(-e.Ended.Sub(*e.Started))

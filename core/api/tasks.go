@@ -96,6 +96,8 @@ type EndedElement struct {
 	Stderr  []byte     `json:"stderr"`
 	// Truncated says that some output is left out: GET /v1/tasks/ID.N/output has all of it.
 	Truncated bool `json:"truncated"`
+	// EndedChildren is how many processes the element had left running; hb ended them.
+	EndedChildren uint32 `json:"ended_children,omitempty"`
 }
 
 // Thing is something that tasks can reserve on a member: bytes of mem, cpus, or pieces of
