@@ -135,3 +135,15 @@ func OwnFailure(err error) error {
 	}
 	return &core.Fault{Code: core.CodeTaskLost, Message: fault.Message, Hint: fault.Hint}
 }
+
+// noteKilled reports a task that SIGKILL has ended, unless exitError gives a reason. Such a
+// task had no chance to print anything about its end.
+func noteKilled(c *console.Console, t *api.Task) {
+	if c.IsJSON() || t.Status != api.Failed || len(t.Attempts) == 0 {
+		return
+	}
+	last := t.Attempts[len(t.Attempts)-1]
+	if last.Error == nil && last.Signal != nil && *last.Signal == int(syscall.SIGKILL) {
+		c.Notef("hb: task %s was killed by SIGKILL on %s", t.ID, render.Safe(last.Node))
+	}
+}

@@ -230,6 +230,7 @@ func (r *run) followSingle(ctx context.Context, task *client.TaskHandle) error {
 	if r.job != nil {
 		noteOrphans(r.console, orphans(end.Task))
 	}
+	noteKilled(r.console, end.Task)
 	return exitErrorWithOutput(end.Task, !end.Incomplete)
 }
 
