@@ -39,7 +39,7 @@ func (r *outputReader) run(ctx context.Context) (task *api.Task, whole bool, err
 		err = r.announce(ctx, task.Attempts[n-1].N, task)
 	}
 	if err == nil && r.ends.missing(task) {
-		err = r.emit(ctx, TaskEvent{Kind: OutputLost, Element: r.element, Task: task, Reason: r.client.whyLost(ctx, task)})
+		err = r.emit(ctx, TaskEvent{Kind: OutputLost, Element: r.element, Task: task, Reason: r.client.whyLost(ctx, task, len(r.ends.ends) == 0)})
 	}
 	if whole = r.ends.whole(task); !whole {
 		r.incomplete.Store(true)

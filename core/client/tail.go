@@ -115,24 +115,27 @@ func brokenLinkTo(ctx context.Context, c *Client, task *api.Task) string {
 	return ""
 }
 
-// whyMissing explains why a member that is up does not have the output.
-func whyMissing(task *api.Task, now time.Time) string {
+// whyMissing explains why a member that is up does not have the output. none says that it
+// has sent nothing at all: a member that limits output keeps at least its beginning.
+func whyMissing(task *api.Task, none bool, now time.Time) string {
 	switch {
 	case task.Result.OutputLost != nil:
 		return "the member could not store it: " + *task.Result.OutputLost
 	case task.Ended != nil && now.Sub(*task.Ended) >= time.Hour:
 		return "the member has deleted it: output.keep in hb.toml says how long it is stored, if the disk has room"
+	case none:
+		return "the member no longer has it: members delete output early if they are short of room (hb help logs)"
 	}
 	return "the member has stored no more"
 }
 
 // whyLost explains why the end of a task's output cannot be read.
-func (c *Client) whyLost(ctx context.Context, task *api.Task) string {
+func (c *Client) whyLost(ctx context.Context, task *api.Task, none bool) string {
 	if name := downMember(ctx, c, task); name != "" {
 		return fmt.Sprintf("it is on %s, which is down: try again when that member is back", name)
 	}
 	if link := brokenLinkTo(ctx, c, task); link != "" {
 		return link + ": try again on another member"
 	}
-	return whyMissing(task, time.Now())
+	return whyMissing(task, none, time.Now())
 }

@@ -89,8 +89,16 @@ func TestOutputThatHasExpiredIsCalledSo(t *testing.T) {
 		"the member could not store it: no sp": {Ended: &long, Result: &api.Result{OutputLost: &reason}},
 		"the member has stored no more":        {Ended: &now, Result: &api.Result{}},
 	} {
-		if got := whyMissing(task, now); !strings.HasPrefix(got, want) {
+		if got := whyMissing(task, false, now); !strings.HasPrefix(got, want) {
 			t.Errorf("it says %q, not %q", got, want)
 		}
+	}
+}
+
+func TestOutputThatWasDeletedEarlyIsCalledSo(t *testing.T) {
+	now := time.Now()
+	got := whyMissing(&api.Task{Ended: &now, Result: &api.Result{}}, true, now)
+	if want := "the member no longer has it"; !strings.HasPrefix(got, want) {
+		t.Errorf("it says %q, not %q", got, want)
 	}
 }
