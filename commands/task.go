@@ -255,14 +255,16 @@ func printElements(c *call, t *api.Task) error {
 	table := &render.Table{Header: []string{"ELEMENT", "NODE", "STATUS", "EXIT"}, Shrink: []int{1}, Paint: 3}
 	lines := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Item != nil })
 	steps := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Step != nil })
+	elements := t.Elements
 	switch {
 	case lines:
 		table.Header, table.Shrink = append(table.Header, "ITEM"), []int{4, 1}
 	case steps:
-		table.Header = append(table.Header, "STEP")
+		table.Header, table.Drop = append(table.Header, "STEP", "STARTED", "ENDED"), []int{6, 5}
+		elements = slices.SortedStableFunc(slices.Values(elements), compareStarts)
 	}
 	well, crowd := 0, c.console().Crowded(len(t.Elements))
-	for _, e := range t.Elements {
+	for _, e := range elements {
 		if crowd && e.Status == "succeeded" {
 			well++
 			continue
@@ -272,7 +274,7 @@ func printElements(c *call, t *api.Task) error {
 		case lines:
 			row = append(row, orEmpty(e.Item))
 		case steps:
-			row = append(row, orEmpty(e.Step))
+			row = append(row, orEmpty(e.Step), c.when(e.Started), c.when(e.Ended))
 		}
 		table.Rows = append(table.Rows, row)
 	}
@@ -291,6 +293,19 @@ func printElements(c *call, t *api.Task) error {
 		return err
 	}
 	return table.Write(c.stdout, c.width(), c.color())
+}
+
+// compareStarts orders steps by when they started, and puts those last that have not.
+func compareStarts(a, b api.Element) int {
+	switch {
+	case a.Started != nil && b.Started != nil:
+		return a.Started.Compare(*b.Started)
+	case a.Started != nil:
+		return -1
+	case b.Started != nil:
+		return 1
+	}
+	return 0
 }
 
 // What hb tasks show prints of each stream at most; a task's record may keep

@@ -224,6 +224,10 @@ type Element struct {
 	// Step is what it does on its member if the task runs on one after another: command,
 	// reboot or check.
 	Step *string `json:"step"`
+	// Started is when the leader gave a step to its member. Only steps have it.
+	Started *time.Time `json:"started,omitempty"`
+	// Ended is when the log recorded the end of a step that has started.
+	Ended *time.Time `json:"ended,omitempty"`
 }
 
 // Missing is a member that a task for all members could not reach.

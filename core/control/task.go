@@ -315,6 +315,9 @@ func elementsOf(v node.TasksView, who names, runs node.RunsView) []Element {
 	out := []Element{}
 	for _, t := range v.Tasks {
 		e := Element{N: t.N, Status: wordOf(t, runs), Exit: exitOf(t), Step: text(ledger.StepName(t))}
+		if e.Step != nil && len(t.Attempts) > 0 {
+			e.Started, e.Ended = wallTime(t.Attempts[0].GrantedNanos), wallTime(t.EndedNanos)
+		}
 		if n := len(t.Attempts); n > 0 {
 			e.Node = known(who.of(core.NodeID(t.Attempts[n-1].Node)), true)
 		} else if t.Target != 0 {
