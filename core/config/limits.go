@@ -14,3 +14,11 @@ func (r *reader) tooMany(tree map[string]any, earlier int) {
 		r.report(tasksSection, fmt.Sprintf("defines %d tasks", n), fmt.Sprintf("expected at most %d; one task that takes arguments (args = true) can replace many", wire.MaxDefinitions))
 	}
 }
+
+// Definition returns what a node publishes of the task.
+func (t *Task) Definition(name string, digest uint64) *wire.Definition {
+	return &wire.Definition{
+		Name: name, Digest: digest, Args: t.Args, Once: !t.Idempotent, Idempotent: t.CalledIdempotent, Need: t.Need.List(), Secrets: t.Secrets,
+		AcceptFiles: t.AcceptFiles, AdminFiles: t.Args && !t.OpenToFiles(), Who: t.Who,
+	}
+}

@@ -289,10 +289,7 @@ func (d *definitions) offer() *wire.Offer {
 			u.Tasks = append(u.Tasks, name)
 			continue
 		}
-		o.Tasks = append(o.Tasks, &wire.Definition{
-			Name: name, Digest: def.digest(), Args: def.Args, Once: !def.Idempotent, Idempotent: def.CalledIdempotent, Need: need, Secrets: def.Secrets,
-			AcceptFiles: def.AcceptFiles, AdminFiles: def.Args && !def.OpenToFiles(), Who: def.Who,
-		})
+		o.Tasks = append(o.Tasks, def.Definition(name, def.digest()))
 	}
 	return o
 }
