@@ -254,9 +254,4 @@ const startLimit = time.Minute
 const unit = "hb.service"
 
 // hasUnit says whether systemd runs here, for this user's node, and knows hb.
-func hasUnit() bool {
-	if _, err := os.Stat("/run/systemd/system"); err != nil || os.Getuid() != 0 {
-		return false
-	}
-	return exec.Command("systemctl", "cat", unit).Run() == nil
-}
+func hasUnit() bool { return os.Getuid() == 0 && doctor.HasUnit() }

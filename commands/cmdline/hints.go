@@ -17,7 +17,7 @@ var synonyms = map[string][]string{"ls": {"list"}, "rm": {"remove", "revoke"}}
 var commandHints = map[string]string{
 	"start":   "systemctl start hb, or hb node, starts this machine's node; hb run and hb submit start tasks",
 	"stop":    "systemctl stop hb, or ^C where hb node runs, stops this machine's node; hb task cancel ends a task",
-	"restart": "systemctl restart hb restarts this machine's node; tasks go on meanwhile",
+	"restart": "systemctl restart hb restarts this machine's node (without the service: stop hb node and start it again); tasks go on meanwhile",
 	"reload":  "systemctl reload hb, or SIGHUP to hb node, has it read hb.toml again",
 	"remove":  "hb leave, on a running member, takes it out; hb forget NODE takes out one that is dead",
 	"exec":    "hb run -- CMD runs a command on a member, hb run --all -- CMD on each",

@@ -59,6 +59,7 @@ type gathering struct {
 func Gather(ctx context.Context, p Plan) *judge.Facts {
 	g := &gathering{Plan: p, facts: &judge.Facts{
 		Version: p.Version, Root: os.Geteuid() == 0, User: UserName(os.Geteuid()), Now: time.Now(), Owner: p.Owner,
+		NoUnit: !p.System || !HasUnit(),
 		Config: &judge.Config{Path: p.Path, Faults: p.Faults, Closed: p.Closed},
 	}}
 	before := readCounters()

@@ -258,6 +258,14 @@ func tasksOf(data string) (n int) {
 	return n
 }
 
+// HasUnit reports whether systemd runs on this machine and knows hb.service.
+func HasUnit() bool {
+	if _, err := os.Stat("/run/systemd/system"); err != nil {
+		return false
+	}
+	return exec.Command("systemctl", "cat", "hb.service").Run() == nil
+}
+
 // UnitFault returns why the node of hb.service ended by itself, which that told systemd,
 // and what to do about it; both are empty if it did not. again reports whether systemd
 // goes on trying.

@@ -103,7 +103,7 @@ func (f *Facts) seeds() (found []Finding) {
 	if successor != nil {
 		found = append(found, bad("new-authority", "this machine's cluster has a new certificate authority, as %s says", f.called(successor.Addr)).
 			because("the certificate of this machine is from the old authority, and members refuse it").
-			mend("hb token create, on "+callName(*successor), "here: systemctl stop hb.service, then hb join TOKEN; the machine stays the same member"))
+			mend("hb token create, on "+callName(*successor), "here: "+f.stop()+", then hb join TOKEN; the machine stays the same member"))
 	}
 	for _, d := range f.Doors {
 		if d.Named || d.Seed && !(d.Seen == nil && (f.knownDead(d.Addr) || f.knownFaulty(d.Addr))) {
@@ -138,7 +138,7 @@ func (f *Facts) door(d Door) Finding {
 	if d.Seed && finding.Severity != OK && d.Seen == nil && !f.cut() && f.called(d.Addr) == d.Addr {
 		// The others answer, and none of them has this address.
 		finding.Severity = Warn
-		return finding.mend("if no member has this address any more, remove it from cluster.seeds in hb.toml, then systemctl reload hb.service")
+		return finding.mend("if no member has this address any more, remove it from cluster.seeds in hb.toml, then " + f.reload())
 	}
 	return finding
 }

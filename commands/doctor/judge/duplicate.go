@@ -84,7 +84,7 @@ func (f *Facts) duplicates() (found []Finding) {
 		}
 		found = append(found, bad("address-shared", "%s advertise the same address, %s%s", hostlist.Some(names), addr, whose).
 			because(wrongMachine).
-			mend("on each of them, set advertise under [node] in hb.toml to the machine's own address, or remove it; then: systemctl restart hb.service",
+			mend("on each of them, set advertise under [node] in hb.toml to the machine's own address, or remove it; then restart the node (with the package: systemctl restart hb.service)",
 				"if the machines really have the same IP address (ip addr), give each its own"))
 	}
 	for _, m := range f.Node.Members.Members {

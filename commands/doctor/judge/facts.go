@@ -18,6 +18,8 @@ type Facts struct {
 	Now     time.Time
 	// Owner is whose node runs here, if it is another user's whose files are not known.
 	Owner string
+	// NoUnit reports that the node cannot be run as hb.service, so remedies must not name it.
+	NoUnit bool
 
 	Config      *Config
 	Data        *Data

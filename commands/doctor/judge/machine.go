@@ -35,9 +35,9 @@ func (f *Facts) config() []Finding {
 	case c.Closed:
 		return []Finding{ok("config", "%s was not checked, since %s may not read it: sudo hb doctor checks more", c.Path, f.User)}
 	case len(c.Faults) > 0:
-		first, then := bad("config", "%s", c.Faults[0]), "systemctl start hb.service"
+		first, then := bad("config", "%s", c.Faults[0]), f.start()
 		if f.answers() {
-			first, then = first.because("the node still uses the configuration that it read before, but it would not start again"), "systemctl reload hb.service"
+			first, then = first.because("the node still uses the configuration that it read before, but it would not start again"), f.reload()
 		}
 		if more := len(c.Faults) - 1; more > 0 {
 			first = first.mend(fmt.Sprintf("hb config check shows %d more faults", more))
@@ -122,8 +122,9 @@ func (f *Facts) credentials() []Finding {
 		return nil // of a --dev node
 	case c.None && f.Ended != "":
 		return []Finding{bad("credentials-lost", "the node does not start: %s", f.Ended).
-			because("if this machine was a member, its data was deleted, or the disk that has it is not mounted").
-			mend("mount that disk, then: systemctl start hb.service", "if the data is lost, or the machine is new: hb join --replace TOKEN, with a token that hb token create prints on a member")}
+			because("this machine has not joined yet; or it was a member, and its data was deleted or is on a disk that is not mounted").
+			mend("if it never was a member: hb join TOKEN joins a cluster, hb init founds one", "if the disk is not mounted: mount it, then: "+f.start(),
+				"if the data is lost: hb join --replace TOKEN, with a token that hb token create prints on a member")}
 	case c.None:
 		return []Finding{ok("credentials", "this machine is not a member of a cluster yet: hb init founds one, hb join TOKEN joins one")}
 	case c.Fault != "":
@@ -136,7 +137,7 @@ func (f *Facts) credentials() []Finding {
 		}
 		return []Finding{grade("credentials-end", "this node's certificate expires in %s", days(left)).
 			because("a node renews its certificate %s before; that takes a node that runs, and a cluster with a leader", days(pki.RenewBefore)).
-			mend("start the node, if it does not run; hb status says whether there is a leader; journalctl -u hb.service says why the renewal fails")}
+			mend("start the node, if it does not run; hb status says whether there is a leader; " + f.nodeLog() + " says why the renewal fails")}
 	}
 	return []Finding{ok("credentials", "%s of the cluster %s, until %s", c.Name, c.Cluster, c.End.UTC().Format(time.DateOnly))}
 }
@@ -154,9 +155,13 @@ func (f *Facts) orphans() []Finding {
 	if f.Orphans == 0 {
 		return nil
 	}
+	remedy := "start the node, as below"
+	if !f.NoUnit {
+		remedy += "; or end these tasks: systemctl stop 'hb-tasks-*.scope'"
+	}
 	return []Finding{warn("tasks-orphaned", "tasks that run on although their node does not: %d", f.Orphans).
 		because("half a minute after its node has ended, the cluster runs them again on other members, except those with --once").
-		mend("start the node, as below; or end these tasks: systemctl stop 'hb-tasks-*.scope'")}
+		mend(remedy)}
 }
 
 func (f *Facts) socket() []Finding {
@@ -166,7 +171,7 @@ func (f *Facts) socket() []Finding {
 			return []Finding{ok("node", "a node answers on %s", s.Path)}
 		case "hangs":
 			return []Finding{bad("node-hangs", "the node at %s does not answer: %s", s.Path, s.Detail).
-				mend("journalctl -u hb.service -n 50 may say why", "systemctl restart hb.service")}
+				mend(f.nodeLog()+" may say why", f.restart())}
 		case "denied":
 			if f.anothers() {
 				return []Finding{ok("socket-denied", "the node on %s belongs to another user and does not let %s in, so what it knows was not checked: %s",
@@ -179,13 +184,13 @@ func (f *Facts) socket() []Finding {
 	member := f.Credentials != nil && !f.Credentials.None && f.Credentials.Fault == ""
 	if member && f.Ended != "" {
 		return []Finding{bad("node-ended", "the node ended: %s", f.Ended).
-			mend(cmp.Or(f.EndedHint, "correct that"), "then, if it does not run: systemctl start hb.service, or hb node", "the node's log says more: journalctl -u hb.service -n 50, where systemd runs it")}
+			mend(cmp.Or(f.EndedHint, "correct that"), "then, if it does not run: "+f.start(), "the node's log says more: "+f.nodeLog())}
 	}
 	for _, s := range f.Sockets {
 		if s.State == "stale" {
 			return []Finding{warn("node-down", "no node runs, but its socket is still there: %s", s.Path).
 				because("the last node was killed or crashed; the next start replaces the socket").
-				mend("systemctl start hb.service, or hb node", "journalctl -u hb.service -n 50 may say why it ended")}
+				mend(f.start(), f.nodeLog()+" may say why it ended")}
 		}
 		if s.State == "other" {
 			return []Finding{bad("socket-blocked", "%s: %s", s.Path, s.Detail).mend("remove it, or choose another path: node.socket in hb.toml")}
@@ -193,9 +198,9 @@ func (f *Facts) socket() []Finding {
 	}
 	switch {
 	case member:
-		return []Finding{warn("node-down", "this machine is a member of a cluster, but its node does not run").mend("systemctl start hb.service, or hb node")}
+		return []Finding{warn("node-down", "this machine is a member of a cluster, but its node does not run").mend(f.start())}
 	case f.Data != nil && f.Data.Closed && len(f.Sockets) > 0:
-		return []Finding{warn("node-down", "no node runs here; the one of %s has its data in %s", f.Data.Owner, f.Data.Dir).mend("as " + f.Data.Owner + ": systemctl start hb.service, or hb node; then hb doctor checks more")}
+		return []Finding{warn("node-down", "no node runs here; the one of %s has its data in %s", f.Data.Owner, f.Data.Dir).mend("as " + f.Data.Owner + ": " + f.start() + "; then hb doctor checks more")}
 	}
 	return nil
 }
@@ -208,7 +213,7 @@ func (f *Facts) unable() (found []Finding) {
 			words = append([]string{"any command"}, words...)
 		}
 		why := strings.TrimSuffix(u.Why, ": "+u.Remedy)
-		remedy := cmp.Or(u.Remedy, "correct the task in hb.toml, then systemctl reload hb")
+		remedy := cmp.Or(u.Remedy, "correct the task in hb.toml, then "+f.reload())
 		found = append(found, warn("tasks-user", "this machine %s, and so cannot run %s", why, hostlist.Some(words)).
 			because("the cluster gives such tasks to other members only").mend(remedy))
 	}
@@ -223,10 +228,10 @@ func (f *Facts) limits() []Finding {
 	case p.MostFiles < leastFiles:
 		return []Finding{warn("file-limit", "the node may open %d files", p.MostFiles).
 			because("each task, each client and each other member needs some").
-			mend("LimitNOFILE=65536 in the unit (systemctl edit hb.service), or ulimit -n 65536 before hb node; then restart it")}
+			mend(f.raiseFileLimit())}
 	case p.Files > p.MostFiles*FilesWarn/100:
 		return []Finding{warn("file-limit", "the node has %d of %d files open", p.Files, p.MostFiles).
-			mend("LimitNOFILE=65536 in the unit (systemctl edit hb.service), then restart it", fmt.Sprintf("ls -l /proc/%d/fd shows what they are", p.PID))}
+			mend(f.raiseFileLimit(), fmt.Sprintf("ls -l /proc/%d/fd shows what they are", p.PID))}
 	}
 	return nil
 }
@@ -258,9 +263,13 @@ func (f *Facts) memory() []Finding {
 	if f.Process == nil || f.Process.Swapped < swappedWarn {
 		return nil
 	}
-	return []Finding{warn("swapped", "%s of the node's memory are swapped out", size(f.Process.Swapped)).
+	finding := warn("swapped", "%s of the node's memory are swapped out", size(f.Process.Swapped)).
 		because("a node that waits for swapped memory answers late, and others take it for dead").
-		mend("give the machine more memory, or fewer tasks (node.slots in hb.toml)", "MemorySwapMax=0 in the unit (systemctl edit hb.service), then restart it")}
+		mend("give the machine more memory, or fewer tasks (node.slots in hb.toml)")
+	if !f.NoUnit {
+		finding = finding.mend("MemorySwapMax=0 in the unit (systemctl edit hb.service), then restart it")
+	}
+	return []Finding{finding}
 }
 
 // size is a number of bytes for people.

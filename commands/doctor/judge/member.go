@@ -21,7 +21,7 @@ func (f *Facts) health() (found []Finding) {
 	case n == nil:
 		return nil
 	case n.Fault != "":
-		return []Finding{bad("node-fault", "the node does not report its status: %s", n.Fault).mend(cmp.Or(n.Hint, "journalctl -u hb.service -n 50"))}
+		return []Finding{bad("node-fault", "the node does not report its status: %s", n.Fault).mend(cmp.Or(n.Hint, f.nodeLog()))}
 	case n.Status == nil:
 		return nil
 	}
@@ -29,7 +29,7 @@ func (f *Facts) health() (found []Finding) {
 	switch {
 	case s.Cluster.ID == nil:
 		found = append(found, bad("not-in", "the node runs, but is not in a cluster yet").
-			mend("journalctl -u hb.service -n 50 shows which members it asks; name one that answers: cluster.seeds in hb.toml"))
+			mend(f.nodeLog()+" shows which members it asks; name one that answers: cluster.seeds in hb.toml"))
 	case s.Health == "isolated" && f.unlinked():
 		found = append(found, bad("isolated", "this node gets no answer from any of the other %d members%s", s.Members-1, f.listed()).
 			because("this machine's network interface does not work").mend(linkFirst))
@@ -88,7 +88,7 @@ func (f *Facts) members() (found []Finding) {
 	for _, m := range namesakes(f.Node.Members.Members) {
 		found = append(found, warn("member-name", "the member at %s has the name of another: %s", cmp.Or(value(m.Address), m.ID), m.Name).
 			because("the cluster does not count it, and gives it no tasks").
-			mend("on that machine, set name under [node] in hb.toml to one that no member has; then: systemctl restart hb.service"))
+			mend("on that machine, set name under [node] in hb.toml to one that no member has; then restart its node (with the package: systemctl restart hb.service)"))
 	}
 	if len(dead) > 0 {
 		found = append(found, f.dead(dead))
@@ -100,7 +100,7 @@ func (f *Facts) members() (found []Finding) {
 	if len(unfit) > 0 {
 		found = append(found, warn("member-unfit", "gets no tasks, because it could not start them: %s", hostlist.Some(unfit)).
 			because("its disk is full, read-only or hangs, its runner process is frozen, or it cannot create processes; %s", f.survives()).
-			mend("hb doctor on that machine; journalctl -u hb.service there says which of these it is, after \"takes no tasks\""))
+			mend("hb doctor on that machine; the node's log there (with the package: journalctl -u hb.service) says which of these it is, after \"takes no tasks\""))
 	}
 	if len(tired) > 0 {
 		found = append(found, warn("member-stress", "overloaded: %s", hostlist.Some(tired)).mend("hb members shows their stress; hb drain NODE keeps new tasks away from one"))
@@ -112,7 +112,7 @@ func (f *Facts) members() (found []Finding) {
 // nobody can be forgotten: that is not advised.
 func (f *Facts) dead(names []string) Finding {
 	finding := warn("member-dead", "dead: %s", hostlist.Some(names)).because("%s", f.survives()).
-		mend("start the node there (systemctl start hb.service); hb doctor on that machine says why it does not run")
+		mend("start the node there (systemctl start hb.service, or hb node); hb doctor on that machine says why it does not run")
 	if fit := f.Node.Status.VotersFit(f.Node.Members.Members); f.Node.Status.Health == "no-quorum" || 2*fit <= len(f.Node.Status.Voters) {
 		return finding
 	}
@@ -219,7 +219,7 @@ func parenthesis(text string) string {
 func (f *Facts) versions() (found []Finding) {
 	if f.answers() {
 		if v := f.Node.Status.Version; v != f.Version {
-			found = append(found, warn("node-old", "the node runs hb %s, but hb %s is installed", v, f.Version).mend("restart the node: systemctl restart hb.service"))
+			found = append(found, warn("node-old", "the node runs hb %s, but hb %s is installed", v, f.Version).mend("restart the node: "+f.restart()))
 		}
 	}
 	var other []string
