@@ -19,7 +19,8 @@ func topCommand() *cli.Command {
 the log, the number of waiting and running tasks, and each member with its
 stress (0 idle, 1000 saturated), round-trip time, tasks (running/slots) and the
 number of log entries that it has yet to apply. Below are recent events (without
-those of tasks, which hb events shows) and, if there is room, the newest tasks.
+those of tasks, and only the newest schedule-fired and schedule-skipped; hb
+events shows all) and, if there is room, the newest tasks.
 
 Keys: q quits, / shows only members whose row has certain words (dead, zone=a,
 web1), and ? lists the others. If there are more than 50 members, those with a

@@ -20,3 +20,17 @@ func TestWhoIsDeadOrHasLeftHasNeitherStressNorLag(t *testing.T) {
 		}
 	}
 }
+
+func TestSchedulesDoNotCrowdOutOtherEvents(t *testing.T) {
+	v := &View{}
+	v.addEvent(&api.Event{Kind: "agreed-down", Subject: "web1"})
+	for range 3 * eventsShown {
+		v.addEvent(&api.Event{Kind: "schedule-fired", Subject: "often"})
+		v.addEvent(&api.Event{Kind: "schedule-skipped", Subject: "slow"})
+	}
+	v.addEvent(&api.Event{Kind: "schedule-fired", Subject: "newest"})
+	got := v.tail()[1:]
+	if len(got) != 3 || !strings.Contains(got[0], "web1") || !strings.Contains(got[2], "newest") {
+		t.Errorf("%d lines, the first is %q", len(got), got[0])
+	}
+}

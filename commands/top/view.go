@@ -3,6 +3,7 @@ package top
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -87,13 +88,22 @@ func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 func (v *View) follow(ctx context.Context, cl *client.Client) {
 	q := client.EventQuery{Since: "0", Follow: true, Kinds: render.ClusterEventKinds()}
 	_ = cl.Events(ctx, q, func(e *api.Event, _ client.Place) error {
-		v.mutex.Lock()
-		defer v.mutex.Unlock()
-		if v.events = append(v.events, *e); len(v.events) > 2*eventsShown {
-			v.events = append(v.events[:0], v.events[len(v.events)-eventsShown:]...)
-		}
+		v.addEvent(e)
 		return nil
 	})
+}
+
+// addEvent stores an event. Of each kind that a schedule causes whenever it is due, only the
+// newest is kept, so that frequent schedules do not push other events off the screen.
+func (v *View) addEvent(e *api.Event) {
+	v.mutex.Lock()
+	defer v.mutex.Unlock()
+	if e.Kind == "schedule-fired" || e.Kind == "schedule-skipped" {
+		v.events = slices.DeleteFunc(v.events, func(old api.Event) bool { return old.Kind == e.Kind })
+	}
+	if v.events = append(v.events, *e); len(v.events) > 2*eventsShown {
+		v.events = append(v.events[:0], v.events[len(v.events)-eventsShown:]...)
+	}
 }
 
 // SetError marks the data as old while err is not nil.
