@@ -144,7 +144,7 @@ func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
 	var names []string
 	for _, t := range slices.Backward(page.Tasks) {
 		if t.Schedule == nil && t.Ended != nil && now.Sub(*t.Ended) < failedWithin {
-			names = append(names, fmt.Sprintf("%s (%s)", t.Name, t.ID))
+			names = append(names, taskLabel(t.Name, t.ID))
 		}
 	}
 	if len(names) == 0 {
@@ -155,4 +155,13 @@ func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
 		what += fmt.Sprintf(" and %d more", more)
 	}
 	return []judge.Finding{{ID: "task-failed", Severity: judge.Warn, What: what, Remedy: []string{"hb logs ID has what it printed; hb task retry ID submits it once more"}}}
+}
+
+// taskLabel returns "NAME (ID)", which the page turns into a link. A name that is not one plain
+// word is quoted, so that the page can tell where it begins.
+func taskLabel(name, id string) string {
+	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r == '"' || r == ' ' || !strconv.IsPrint(r) }) {
+		name = strconv.Quote(name)
+	}
+	return name + " (" + id + ")"
 }

@@ -52,10 +52,11 @@ export function rows(list, items, key, make) {
 }
 
 const taskID = '[0-9a-v]{26}(?:\\.\\d+)?'
-const named = new RegExp(`(\\S+) \\((${taskID})\\)|\\b(task) (${taskID})(?=:)|\\b(${taskID})\\b`, 'g')
+const quoted = /"(?:[^"\\]|\\.)*"/.source
+const named = new RegExp(`(${quoted}|\\S+) \\((${taskID})\\)|\\b(task) (${taskID})(?=:)|\\b(${taskID})\\b`, 'g')
 
 // linked gives text in which tasks are links: "NAME (ID)" and "task ID:" by their first
-// word, other IDs as they are, since they belong to commands.
+// word or quoted name, other IDs as they are, since they belong to commands.
 export function linked(text) {
   const parts = []
   let end = 0
