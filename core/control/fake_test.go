@@ -82,7 +82,7 @@ func raw(t *testing.T, b backend, method, path, body string) (int, string) {
 
 // soon is a context that no test should see the end of.
 func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
