@@ -19,7 +19,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 )
@@ -41,6 +43,10 @@ func main() {
 			args = append([]string{"nice", "-n", "10"}, args...) // tests with real clocks go first
 		} else {
 			args = append(args, "-count=1")
+		}
+		if kind == concurrent {
+			// The tests of commands hold one place for most of the run, and mostly wait.
+			args = append(args, "-p", strconv.Itoa(runtime.GOMAXPROCS(0)+1))
 		}
 		if kind == concurrent && race {
 			args = append(args, "-race")
