@@ -5,7 +5,6 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -29,11 +28,12 @@ type settings struct {
 
 func main() {
 	var s settings
+	defaults := linear.SeedOptions(0)
 	flag.Uint64Var(&s.seeds, "seeds", 1000, "how many seeds")
 	flag.Uint64Var(&s.from, "from", 1, "the first of them")
 	flag.Uint64Var(&s.seed, "seed", 0, "run this seed only, in this process")
-	flag.IntVar(&s.nodes, "nodes", 5, "nodes of the cluster")
-	flag.DurationVar(&s.time, "time", time.Minute, "virtual time of each run")
+	flag.IntVar(&s.nodes, "nodes", defaults.Nodes, "nodes of the cluster")
+	flag.DurationVar(&s.time, "time", defaults.Time, "virtual time of each run")
 	flag.BoolVar(&s.calm, "calm", false, "no faults")
 	flag.StringVar(&s.detector, "detector", "", "the nodes' failure detector, as [detector] kind names it")
 	flag.StringVar(&s.spread, "spread", "", "how their news of members spreads, as [detector] spread names it")
@@ -59,7 +59,8 @@ func (s settings) run() int {
 
 // options says what to simulate for one seed.
 func (s settings) options(seed uint64) sim.Options {
-	o := sim.Options{Seed: seed, Nodes: s.nodes, Time: s.time, Faults: sim.AllFaults(), Lasting: 50, Detector: s.detector, Spread: s.spread}
+	o := linear.SeedOptions(seed)
+	o.Nodes, o.Time, o.Detector, o.Spread = s.nodes, s.time, s.detector, s.spread
 	if s.calm {
 		o.Faults, o.Lasting = sim.Faults{}, 0
 	}
@@ -80,10 +81,10 @@ func single(s settings) int {
 		s.once = true
 	}
 	begin := cpuTime()
-	report, err := run(o)
+	report, err := linear.Simulate(o)
 	spent := cpuTime() - begin
 	if err == nil && !s.once {
-		err = again(s.options(s.seed), report)
+		err = linear.Replay(s.options(s.seed), report)
 	}
 	fmt.Printf("%+v\n%.0f × real time on one core\n", report, s.time.Seconds()/spent.Seconds())
 	if err != nil {
@@ -91,29 +92,4 @@ func single(s settings) int {
 		return 1
 	}
 	return 0
-}
-
-// run simulates one seed and judges what its clients saw.
-func run(o sim.Options) (sim.Report, error) {
-	var seen linear.Recorder
-	o.Watch = seen.Watch
-	report, err := sim.Run(o)
-	if err == nil {
-		err = linear.Check(seen.History())
-	}
-	var v *sim.Violation
-	if err != nil && !errors.As(err, &v) {
-		err = fmt.Errorf("seed %d: what clients saw is linearizable: %w", o.Seed, err)
-	}
-	return report, err
-}
-
-// again runs a seed once more and compares the hashes.
-func again(o sim.Options, first sim.Report) error {
-	second, err := sim.Run(o)
-	if err == nil && second != first {
-		err = fmt.Errorf("seed %d: two runs differ: something reads a clock, a map's order or foreign chance\n%+v\n%+v",
-			o.Seed, first, second)
-	}
-	return err
 }

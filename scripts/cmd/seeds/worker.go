@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hb/core/sim"
+	"hb/scripts/linear"
 )
 
 // verdict is what a worker says of one seed.
@@ -45,10 +46,10 @@ func work(s settings, in io.Reader, out io.Writer) int {
 func judge(s settings, seed uint64) verdict {
 	v := verdict{Seed: seed}
 	begin := cpuTime()
-	report, err := run(s.options(seed))
+	report, err := linear.Simulate(s.options(seed))
 	v.Spent, v.Report = cpuTime()-begin, report
 	if err == nil && !s.once {
-		err = again(s.options(seed), report)
+		err = linear.Replay(s.options(seed), report)
 	}
 	if err != nil {
 		v.Failure = err.Error()
