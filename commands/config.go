@@ -7,8 +7,6 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/ledger"
-	"hb/core/wire"
 )
 
 func configCommand() *cli.Command {
@@ -69,12 +67,6 @@ func runConfigCheck(c *call) error {
 		return nil
 	}
 	conf, findings := config.Load(path)
-	if len(findings) == 0 {
-		// Load accepts this, since a node still starts with such a file.
-		if err := checkDefinitions(conf); err != nil {
-			findings = append(findings, config.Finding{File: path, Key: "tasks", Problem: err.Error(), Want: "define fewer tasks, or shorten their names and lists"})
-		}
-	}
 	for _, f := range findings {
 		if _, err := fmt.Fprintln(c.stdout, f); err != nil {
 			return err
@@ -87,17 +79,6 @@ func runConfigCheck(c *call) error {
 		fmt.Fprintf(c.stderr, "hb: warning: %s: %s\nhint: %s\n", path, risk.What, risk.Remedy)
 	}
 	return nil
-}
-
-// checkDefinitions returns an error if the tasks that conf defines are too large for a node to
-// publish. It does not count the few bytes in which a node describes its machine.
-func checkDefinitions(conf *config.Config) error {
-	const placeholder = 1 // node IDs and digests have a fixed size
-	offer := &wire.Offer{Node: placeholder, Has: conf.Node.Has.List()}
-	for name, task := range conf.Tasks {
-		offer.Tasks = append(offer.Tasks, task.Definition(name, placeholder))
-	}
-	return ledger.CheckOfferSize(offer)
 }
 
 // loadConfig reads the configuration that holds; every finding is told.

@@ -145,6 +145,9 @@ func (s server) onlyItems(ctx context.Context, spec *wire.Spec, some []*wire.Tas
 	if err != nil {
 		return err
 	}
+	if spec.MaxFailures == 0 {
+		spec.MaxFailures = int32(ledger.FailureLimit(spec)) // its default changes with Items
+	}
 	spec.Items, spec.Array = kept, uint32(only.Len())
 	return nil
 }

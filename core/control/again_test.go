@@ -65,6 +65,9 @@ func TestOnlyWhatHasFailedIsRunAgainAndNothingThatMayRunStill(t *testing.T) {
 		"an array": {&wire.Spec{Array: 3}, ledger.Failed, []*wire.Task{
 			{N: 1, Status: ledger.Failed}, {N: 2, Status: ledger.Succeeded}, {N: 3, Status: ledger.Failed},
 		}, nil, nil, "1 , 3 "},
+		"an array that stops at a failure": {&wire.Spec{Array: 2, Parallel: 1}, ledger.Failed, []*wire.Task{
+			{N: 1, Status: ledger.Failed},
+		}, nil, nil, "1 , 2 "},
 		"all members": {&wire.Spec{All: true, Once: true}, ledger.Failed, []*wire.Task{
 			{N: 1, Target: 11, Status: ledger.Succeeded}, {N: 2, Target: 12, Status: ledger.Failed},
 			{N: 3, Target: 13, Status: ledger.Cancelled, Attempts: lost}, {N: 4, Target: 14, Status: ledger.Cancelled},
@@ -106,6 +109,8 @@ func TestOnlyWhatHasFailedIsRunAgainAndNothingThatMayRunStill(t *testing.T) {
 		case made == nil:
 		case made.Key != "":
 			t.Errorf("%s: it has the key of the first", name)
+		case ledger.FailureLimit(made) != ledger.FailureLimit(c.spec):
+			t.Errorf("%s: it stops after %d failures, want %d", name, ledger.FailureLimit(made), ledger.FailureLimit(c.spec))
 		case made.All:
 			got = fmt.Sprint("among ", made.Among)
 		case made.Items == nil:

@@ -102,9 +102,9 @@ func (s *State) addElements(o *Outcome, p *wire.Task, targets []core.NodeID) *wi
 	return p
 }
 
-// enough is how many elements may fail before nothing new starts; 0: any number. Lines do not
-// wait for each other, also where few run at once.
-func enough(spec *wire.Spec) uint32 {
+// FailureLimit returns after how many failed elements no more are started, or 0 for no limit.
+// By default, tasks with Items have none, even if Parallel is set.
+func FailureLimit(spec *wire.Spec) uint32 {
 	switch {
 	case spec.MaxFailures > 0:
 		return uint32(spec.MaxFailures)

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -13,20 +12,11 @@ import (
 // MaxOfferBytes bounds what a member may say that it runs.
 const MaxOfferBytes = 64 << 10
 
-// CheckOfferSize returns an error if an offer has more definitions or bytes than the log accepts.
-func CheckOfferSize(o *wire.Offer) error {
-	if n, size := len(o.GetTasks()), proto.Size(o); n > wire.MaxDefinitions || size > MaxOfferBytes {
-		return fmt.Errorf("%d definitions of %d bytes: at most %d of %d are taken", n, size, wire.MaxDefinitions, MaxOfferBytes)
-	}
-	return nil
-}
-
 // offer takes in what a member runs. Only the member itself can say it. It lasts
 // until it says otherwise, or leaves.
 func (s *State) offer(o *Outcome, c *wire.Offer) {
 	old, known := s.members[core.NodeID(c.GetNode())]
 	nameless := func(d *wire.Definition) bool { return d.GetName() == "" || wire.CheckAmounts(d.Need) != nil }
-	tooLarge := CheckOfferSize(c)
 	switch {
 	case !known || old.State == Left:
 		o.Verdict = refuse(core.CodeUnheard, "no member %v is in the directory", core.NodeID(c.GetNode()))
@@ -34,8 +24,8 @@ func (s *State) offer(o *Outcome, c *wire.Offer) {
 	case o.Command.Proposer != c.Node:
 		o.Verdict = refuse(core.CodeDenied, "what %s runs, only %s can say", old.Row.Name, old.Row.Name)
 		return
-	case tooLarge != nil:
-		o.Verdict = refuse(core.CodeBadInput, "%v", tooLarge)
+	case len(c.Tasks) > wire.MaxDefinitions || proto.Size(c) > MaxOfferBytes:
+		o.Verdict = refuse(core.CodeBadInput, "%d definitions of %d bytes: at most %d of %d are taken", len(c.Tasks), proto.Size(c), wire.MaxDefinitions, MaxOfferBytes)
 		return
 	case slices.ContainsFunc(c.Tasks, nameless):
 		o.Verdict = refuse(core.CodeBadInput, "a definition without a name, or with needs that make no sense")

@@ -64,7 +64,7 @@ func (s *State) openNext(o *Outcome, p *wire.Task) {
 
 // gaveUp says whether so many elements have failed that no other begins.
 func gaveUp(p *wire.Task) bool {
-	most := enough(p.Spec)
+	most := FailureLimit(p.Spec)
 	return most > 0 && p.Failed >= most
 }
 
