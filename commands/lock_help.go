@@ -9,14 +9,15 @@ Locks need no setup: one exists while somebody holds it.
     hb lock -n nightly -- ./backup.sh || echo "another machine does it"
 
 With -n or -w, hb prints nothing and exits 1, or CODE, if the lock is not free
-in time. If hb itself fails, it exits 125.
+in time. If hb itself fails, it exits 125; so it does if the node or the cluster
+does not answer within 30 seconds (-n) or five seconds after the wait (-w).
 
 If this machine fails: the lock is a lease of ten seconds, which the node renews
 while CMD runs. If the node cannot renew it (the machine is cut off, or the node
 is gone), hb sends CMD SIGTERM two seconds before the lease ends and SIGKILL
 half a second before, and exits 125. If overload makes hb a quarter of a second
 late for that, the kernel kills hb, too. With --via, hb renews the lease itself,
-and loses the lock one lease after its network.
+and loses the lock one lease after its network. The margins scale with --lease.
 
 When the lock is lost, or hb or CMD is told to stop, every process that CMD has
 started ends before the next holder begins, daemons too. A second process,

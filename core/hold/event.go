@@ -45,8 +45,9 @@ type (
 	// Lost reports that the node has refused or ended the session.
 	Lost struct{ Fault *core.Fault }
 
-	// Released reports that Release has succeeded or was given up.
-	Released struct{}
+	// Released reports that Release has succeeded or was given up. Unanswered is set
+	// if the node or the cluster did not answer it.
+	Released struct{ Unanswered bool }
 
 	// Exited reports that a process is gone, with all that had to end with it.
 	// Failure is empty after exit status 0. Output is the end of what a check printed.

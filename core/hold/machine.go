@@ -11,6 +11,9 @@ const (
 	stopWithin = 30 * time.Second
 	// retryAfter is the pause before the lock is asked for again.
 	retryAfter = time.Second
+	// answerLimit is how long a holder that does not wait for a taken lock waits for the
+	// node's answer, unless its lease or Options.Timeout asks for more.
+	answerLimit = 30 * time.Second
 )
 
 // Options describe the work under a lock. The strings serve for messages; an
@@ -123,6 +126,9 @@ func (m *Machine) record(ev Event) {
 	case Lost:
 		m.lost(ev.Fault)
 	case Released:
+		if ev.Unanswered && m.phase == releasing && m.outcome.exit.Cause == Conflict {
+			m.outcome.exit = Exit{Cause: Failed, Fault: noAnswer()} // the lock may have been free
+		}
 		m.released()
 	case Exited:
 		m.processExited(ev)
@@ -199,10 +205,17 @@ func (m *Machine) watchWait() {
 		m.fail("gave up after %v: %s was not taken", core.FormatDuration(m.opt.Timeout), m.opt.Address)
 	case over(m.opt.Timeout):
 		m.fail("gave up after %v: %s was not run", core.FormatDuration(m.opt.Timeout), m.opt.Command)
+	case m.phase == waiting && !m.opt.Wait && m.due(m.lease.asked.Add(max(answerLimit, m.scaled(answerLimit), m.opt.Timeout))):
+		m.end(outcome{exit: Exit{Cause: Failed, Fault: noAnswer()}})
 	case m.phase == waiting && !m.round.impatient && over(m.opt.Patience):
 		m.round.impatient = true
 		m.put(Impatient{})
 	}
+}
+
+func noAnswer() *core.Fault {
+	return core.Faultf(core.CodeTaskLost, "no answer whether the lock is free: the node hangs, or the cluster has no leader").
+		WithHint("hb doctor says which")
 }
 
 // work ends the standby, takes the addresses and starts the command, in this order.

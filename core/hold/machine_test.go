@@ -143,6 +143,20 @@ func TestAWaiterThatLosesItsPlaceAsksAgainWithinItsLimit(t *testing.T) {
 	b.want("Acquire@0s Release@20s Acquire@21s Release@30s ExitConflict@30s")
 }
 
+func TestASilentNodeIsNoConflict(t *testing.T) {
+	for want, o := range map[string]Options{
+		"Acquire@0s Release@30s ExitFailed@2m0s":  {Command: "job"},
+		"Acquire@0s Release@1m0s ExitFailed@2m0s": {Command: "job", Timeout: time.Minute},
+		"Acquire@0s Release@2s ExitFailed@2m0s":   {Command: "job", Wait: true, WaitLimit: 2 * time.Second},
+		"Acquire@0s":                              {Command: "job", Wait: true},
+	} {
+		b := newBench(t, o)
+		b.pass(2 * time.Minute)
+		b.step(Released{Unanswered: true})
+		b.want(want)
+	}
+}
+
 func TestAServiceStartsAndStopsInOrder(t *testing.T) {
 	b := newBench(t, Options{Command: "db", Standby: "replica", Address: "10.0.0.9", Wait: true, Service: true})
 	b.renew()

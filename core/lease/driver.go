@@ -192,8 +192,15 @@ func (d *Driver) Release(reason string) {
 		ctx, cancel := context.WithTimeout(d.Context, AnswerWithin)
 		defer cancel()
 		// After an error the lock ends with the stream, or with its lease.
-		_ = d.Brief.ReleaseLockFor(ctx, session, reason)
+		err := d.Brief.ReleaseLockFor(ctx, session, reason)
 		hangUp()
-		d.Post(func() { d.Step(hold.Released{}) })
+		d.Post(func() { d.Step(hold.Released{Unanswered: isUnanswered(err)}) })
 	}()
+}
+
+func isUnanswered(err error) bool {
+	if f := (*core.Fault)(nil); errors.As(err, &f) {
+		return f.Code == core.CodeTimeout || f.Code == core.CodeNoNode || f.Code == core.CodeNoQuorum
+	}
+	return errors.Is(err, context.DeadlineExceeded)
 }
