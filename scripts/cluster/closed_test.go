@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -83,7 +82,7 @@ func TestALeaderThatLetsNoConnectionsInStillLeads(t *testing.T) {
 			if inARow++; !prompt {
 				inARow = 0
 			}
-			if strings.TrimSpace(c.hb(from, "leader").out) != leader.Name {
+			if c.leader(from) != leader {
 				c.hb(from, "leader", "transfer", leader.Name)
 				inARow = 0
 			}
