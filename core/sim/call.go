@@ -107,6 +107,7 @@ func (h *host) reply(e node.Reply) {
 	}
 	if later, is := e.Body.(node.Later); is {
 		e.Body = later()
+		h.w.trace.effect(h, e)
 	}
 	if o, is := e.Body.(node.Output); is {
 		h.later(0, node.Taken{ID: e.ID, Weight: o.Weight()})

@@ -2,19 +2,21 @@ package sim
 
 import (
 	"encoding/binary"
-	"fmt"
-	"net/netip"
+	"math"
+	"reflect"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/proto"
 
-	"hb/core"
-	"hb/core/node"
+	"hb/core/history"
+	"hb/core/ledger"
 	"hb/core/wire"
 )
 
-// digest feeds events and effects into a hash. Everything that another run of
-// the same seed must repeat goes in; pointers and slices by what they hold.
+// A digest hashes events and effects. The hash depends on their values, and not
+// on addresses, on the text format of protobuf, or on the Go names of fields,
+// requests and answers, so two builds that behave alike have equal hashes.
 type digest struct {
 	hash *xxhash.Digest
 	buf  []byte
@@ -23,6 +25,11 @@ type digest struct {
 func (d *digest) flush() {
 	d.hash.Write(d.buf)
 	d.buf = d.buf[:0]
+}
+
+func (d *digest) sum() uint64 {
+	d.flush()
+	return d.hash.Sum64()
 }
 
 func (d *digest) num(v uint64) {
@@ -47,172 +54,108 @@ func (d *digest) text(s string) {
 	d.buf = append(d.buf, s...)
 }
 
-func (d *digest) addr(a netip.AddrPort) {
-	b := a.Addr().As16()
-	d.num(binary.LittleEndian.Uint64(b[8:]))
-	d.num(uint64(a.Port()))
-}
-
-func (d *digest) proto(m proto.Message) {
-	if m == nil || !m.ProtoReflect().IsValid() {
-		d.num(0)
-		return
-	}
-	d.bytes(wire.Marshal(m))
-}
-
-func (d *digest) err(err error) {
-	if err != nil {
-		d.text(err.Error())
-	}
-}
-
-// mark begins a line.
+// mark begins a line of the trace.
 func (d *digest) mark(h *host, direction byte) {
 	d.num(uint64(h.w.now))
 	d.num(uint64(h.i)<<8 | uint64(direction))
 }
 
-func (d *digest) event(ev node.Event) {
-	switch e := ev.(type) {
-	case node.Tick:
-		d.num(1)
-	case node.Datagram:
-		d.num(2)
-		d.addr(e.From)
-		d.bytes(e.Data)
-	case node.Frame:
-		d.num(3)
-		d.addr(e.From)
-		d.num(uint64(e.Peer))
-		d.bytes(e.Data)
-	case node.Synced:
-		d.num(4)
-		d.num(e.Seq)
-	case node.Journaled:
-		d.num(5)
-		d.num(e.Seq)
-	case node.Asked:
-		d.num(6)
-		d.num(e.ID)
-		d.text(fmt.Sprintf("%T", e.Body))
-	case node.RunnerAnswer:
-		d.num(7)
-		d.proto(&wire.FromRunner{Body: e.Body})
-	case node.DiskFailed:
-		d.num(9)
-		d.err(e.Err)
-	case node.SnapshotDecoded:
-		d.num(11)
-		d.num(e.Index)
-		d.num(e.Term)
-		d.err(e.Err)
-	default:
-		d.num(10)
-		d.text(fmt.Sprintf("%T %v", ev, ev))
-	}
+// message hashes an event or effect. Its kind is part of the hash, because
+// several kinds have the same fields.
+func (d *digest) message(m any) {
+	v := reflect.ValueOf(m)
+	d.text(v.Type().Name())
+	d.value(v)
 }
 
-func (d *digest) effect(eff node.Effect) {
-	switch e := eff.(type) {
-	case node.SendDatagram:
-		d.num(101)
-		d.addr(e.To)
-		d.bytes(e.Data)
-	case node.SendBeacon:
-		d.num(102)
-		d.bytes(e.Data)
-	case node.SendFrame:
-		d.num(103)
-		d.addr(e.To)
-		d.bytes(e.Data)
-	case node.Append:
-		d.num(104)
-		d.num(e.Seq)
-		d.records(e.Records)
-	case node.Journal:
-		d.num(105)
-		d.num(e.Seq)
-		d.records(e.Records)
-	case node.SaveSnapshot:
-		d.num(106)
-		d.num(e.Index)
-		d.num(e.Term)
-		d.num(e.Keep)
-		d.bytes(e.Meta)
-		d.bytes(bodyOf(e))
-	case node.DecodeSnapshot:
-		d.num(113)
-		d.num(e.Index)
-		d.num(e.Term)
-		d.bytes(e.Body)
-	case node.SaveIdentity:
-		d.num(107)
-		d.proto(e.Identity)
-	case node.RunnerOrder:
-		d.num(108)
-		d.proto(&wire.ToRunner{Body: e.Body})
-		d.proto(e.Grant)
-	case node.Reply:
-		d.num(110)
-		d.num(e.ID)
-		d.answer(e.Body)
-	case node.LogLine:
-		d.num(111)
-		d.text(e.Text)
-	default:
-		d.num(112)
-		d.text(fmt.Sprintf("%T %v", eff, eff))
-	}
-}
-
-func (d *digest) records(records []*wire.Record) {
-	d.num(uint64(len(records)))
-	for _, r := range records {
-		switch body := r.Body.(type) {
-		case *wire.Record_Entry:
-			d.bytes(body.Entry)
-		case *wire.Record_HardState:
-			d.bytes(body.HardState)
-		default:
-			d.proto(r)
+// value hashes v and everything that it refers to. Functions are left out.
+func (d *digest) value(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.Bool:
+		d.flag(v.Bool())
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		d.num(uint64(v.Int()))
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		d.num(v.Uint())
+	case reflect.Float32, reflect.Float64:
+		d.num(math.Float64bits(v.Float()))
+	case reflect.String:
+		d.text(v.String())
+	case reflect.Struct:
+		for i := range v.NumField() {
+			d.value(v.Field(i))
+		}
+	case reflect.Slice, reflect.Array:
+		d.list(v)
+	case reflect.Map:
+		d.entries(v)
+	case reflect.Interface:
+		if d.flag(!v.IsNil()) {
+			d.value(v.Elem())
+		}
+	case reflect.Pointer:
+		if d.flag(!v.IsNil()) {
+			d.pointer(v)
 		}
 	}
 }
 
-// answer hashes what a client was told.
-func (d *digest) answer(body any) {
-	switch a := body.(type) {
-	case nil:
-		d.num(200)
-	case *core.Fault:
-		d.num(201)
-		d.num(uint64(a.Code))
-		d.text(a.Message)
-	case *wire.Task:
-		d.num(202)
-		d.proto(a)
-	case node.LogRecord:
-		d.num(203)
-		d.num(a.Index)
-		d.num(a.Term)
-		d.num(uint64(a.Wall))
-		d.text(a.Kind)
-		for _, c := range a.Commands {
-			d.proto(c)
+// flag hashes b and returns it.
+func (d *digest) flag(b bool) bool {
+	if b {
+		d.buf = append(d.buf, 1)
+	} else {
+		d.buf = append(d.buf, 0)
+	}
+	return b
+}
+
+func (d *digest) list(v reflect.Value) {
+	bytes := v.Type().Elem().Kind() == reflect.Uint8
+	switch {
+	case bytes && v.Kind() == reflect.Slice:
+		d.bytes(v.Bytes())
+	case bytes:
+		for i := range v.Len() {
+			d.buf = append(d.buf, byte(v.Index(i).Uint()))
 		}
-	case node.TasksView:
-		d.num(204)
-		for _, t := range a.Tasks {
-			d.proto(t)
-		}
-	case node.Output:
-		d.num(205)
-		d.num(uint64(a.Attempt))
-		d.bytes(a.Data)
 	default:
-		// Values of plain fields; maps in them are printed in the order of keys.
-		d.num(206)
-		d.text(fmt.Sprintf("%T %+v", body, body))
+		d.num(uint64(v.Len()))
+		for i := range v.Len() {
+			d.value(v.Index(i))
+		}
+	}
+}
+
+// entries hashes a map, whatever the order of its iteration.
+func (d *digest) entries(m reflect.Value) {
+	var sums []uint64
+	for key, value := range m.Seq2() {
+		entry := digest{hash: xxhash.New()}
+		entry.value(key)
+		entry.value(value)
+		sums = append(sums, entry.sum())
+	}
+	slices.Sort(sums)
+	d.value(reflect.ValueOf(sums))
+}
+
+func (d *digest) pointer(v reflect.Value) {
+	if !v.CanInterface() { // an unexported field
+		v = reflect.NewAt(v.Type().Elem(), v.UnsafePointer())
+	}
+	switch p := v.Interface().(type) {
+	case proto.Message:
+		d.text(string(p.ProtoReflect().Descriptor().Name()))
+		d.bytes(wire.Marshal(p))
+	case *ledger.Version:
+		d.bytes(p.Bytes())
+	case *ledger.State, *history.Tasks:
+		// What these hold was hashed on its way in.
+	case wire.RunnerAnswer, wire.RunnerOrder: // oneofs, whose names hb.proto fixes
+		d.text(v.Type().Elem().Name())
+		d.value(v.Elem())
+	default:
+		d.value(v.Elem())
 	}
 }

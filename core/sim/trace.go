@@ -3,11 +3,21 @@ package sim
 import (
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
 	"hb/core/node"
+)
+
+// RecordVariable names the environment variable with which scripts/soak same
+// compares two builds. If it is "hashes", each World prints its hash and seed on
+// standard error when it is closed; if it is "lines", each line of its trace with
+// the hash up to there. These lines begin with RecordPrefix.
+const (
+	RecordVariable = "HB_SIM_RECORD"
+	RecordPrefix   = "sim-hash "
 )
 
 // remembered is how many lines of the trace are kept for a violation.
@@ -27,28 +37,26 @@ type line struct {
 type trace struct {
 	digest digest
 	out    io.Writer
+	record string // the value of RecordVariable
 	ring   [remembered]line
 	n      int
 }
 
 func newTrace(out io.Writer) *trace {
-	return &trace{out: out, digest: digest{hash: xxhash.New()}}
+	return &trace{out: out, record: os.Getenv(RecordVariable), digest: digest{hash: xxhash.New()}}
 }
 
-func (t *trace) sum() uint64 {
-	t.digest.flush()
-	return t.digest.hash.Sum64()
-}
+func (t *trace) sum() uint64 { return t.digest.sum() }
 
 func (t *trace) event(h *host, ev node.Event) {
 	t.digest.mark(h, '>')
-	t.digest.event(ev)
+	t.digest.message(ev)
 	t.keep(line{at: h.w.now, host: h.i, what: ev})
 }
 
 func (t *trace) effect(h *host, eff node.Effect) {
 	t.digest.mark(h, '<')
-	t.digest.effect(eff)
+	t.digest.message(eff)
 	t.keep(line{at: h.w.now, host: h.i, what: eff})
 }
 
@@ -65,6 +73,16 @@ func (t *trace) keep(l line) {
 	t.n++
 	if t.out != nil {
 		fmt.Fprintln(t.out, l)
+	}
+	if t.record == "lines" {
+		fmt.Fprintf(os.Stderr, "%s%016x %q\n", RecordPrefix, t.sum(), l)
+	}
+}
+
+// close records the final hash, if that was asked for.
+func (t *trace) close(seed uint64) {
+	if t.record == "hashes" {
+		fmt.Fprintf(os.Stderr, "%s%016x seed %d\n", RecordPrefix, t.sum(), seed)
 	}
 }
 

@@ -63,6 +63,7 @@ func allEvents() []node.Event {
 		answered(&wire.FromRunner_Started{Started: &wire.Started{Fence: 1, Pid: 2}}), answered(&wire.FromRunner_Ended{Ended: &wire.Done{Fence: 1}}),
 		answered(&wire.FromRunner_Gone{Gone: 1}), answered(&wire.FromRunner_Unbegun{Unbegun: 1}), answered(&wire.FromRunner_Unbegun{Unbegun: 2}), answered(&wire.FromRunner_Output{Output: &wire.RunnerOutput{Ticket: 1}}),
 		node.Shutdown{}, node.Shutdown{Restart: true}, node.Orphaned{},
+		node.Asked{ID: 1, Body: node.GetLeader{Stale: true}}, node.Asked{ID: 1, User: "alice", Body: node.GetLeader{}}, node.Frame{From: a, Key: [32]byte{1}},
 	}
 }
 
@@ -86,6 +87,30 @@ func allEffects() []node.Effect {
 		node.Reply{ID: 1, Body: node.LogRecord{Index: 1}}, node.Reply{ID: 1, Body: node.TasksView{Tasks: []*wire.Task{{}}}},
 		node.Reply{ID: 1, Body: node.Output{Data: []byte("o")}},
 		node.LogLine{Text: "a"}, node.LogLine{Text: "b"}, node.Stop{}, node.Stop{Fault: core.Faultf(core.CodeIO, "no")},
+		node.LogLine{Text: "a", Warn: true}, node.Reply{ID: 1, Last: true}, node.Reply{ID: 1, Body: core.Faultf(core.CodeNo, "later").WithHint("wait")},
+		node.SendFrame{To: a}, node.SendFrame{To: a, Key: [32]byte{1}}, node.SendFrame{To: a, Via: a}, node.SendFrame{To: a, On: a}, node.SendFrame{To: a, Stranger: true},
+		node.Reply{ID: 1, Body: map[string]int{"a": 1, "b": 2}}, node.Reply{ID: 1, Body: map[string]int{"a": 2, "b": 1}},
+	}
+}
+
+func TestTheHashIgnoresNamesAndAddresses(t *testing.T) {
+	type before struct {
+		Tasks []*wire.Task
+		Tags  map[string]string
+	}
+	type after struct {
+		list   []*wire.Task
+		labels map[string]string
+	}
+	tags := func() map[string]string { return map[string]string{"a": "1", "b": "2", "c": "3", "d": "4"} }
+	hash := func(body any) uint64 {
+		tr := newTrace(nil)
+		tr.digest.message(node.Reply{Body: body})
+		return tr.sum()
+	}
+	a, b := hash(before{[]*wire.Task{{Status: "queued"}}, tags()}), hash(after{[]*wire.Task{{Status: "queued"}}, tags()})
+	if a != b {
+		t.Errorf("equal values have the hashes %x and %x", a, b)
 	}
 }
 

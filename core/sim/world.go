@@ -57,7 +57,10 @@ func New(o Options) *World {
 }
 
 // Close gives the process its own crypto/rand.Reader back.
-func (w *World) Close() { w.restore() }
+func (w *World) Close() {
+	w.trace.close(w.options.Seed)
+	w.restore()
+}
 
 // Now is the virtual time since New.
 func (w *World) Now() time.Duration { return w.now }

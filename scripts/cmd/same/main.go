@@ -1,0 +1,89 @@
+// Command same checks that the work tree behaves like an earlier commit. It runs
+// random seeds and the scenario tests of core/sim on both, and names those whose
+// traces differ.
+//
+// Usage:
+//
+//	scripts/soak same REV [--seeds 300] [--run PATTERN]
+//	scripts/soak same REV --trace NAME
+//
+// With --trace it shows the first line that differs in one run; NAME is a seed
+// or a test. Results are kept in the user's cache directory by the checksum of
+// the program that gave them, so a second comparison runs only what has changed.
+//
+// The exit code is 1 if a trace differs or a run fails, and 2 if the comparison
+// cannot be made.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+func main() {
+	flags := flag.NewFlagSet("scripts/soak same REV", flag.ExitOnError)
+	seeds := flags.Int("seeds", 300, "how many seeds to run")
+	pattern := flags.String("run", ".", "run only the scenarios that match this `pattern`")
+	trace := flags.String("trace", "", "show the first difference in this `seed or test`")
+	if len(os.Args) < 2 || strings.HasPrefix(os.Args[1], "-") {
+		flags.Usage()
+		os.Exit(2)
+	}
+	_ = flags.Parse(os.Args[2:]) // exits on error
+	same, err := run(os.Args[1], *seeds, *pattern, *trace)
+	switch {
+	case err != nil:
+		fmt.Fprintln(os.Stderr, "same:", err)
+		os.Exit(2)
+	case !same:
+		os.Exit(1)
+	}
+}
+
+// run builds both sides and reports whether they behave alike.
+func run(rev string, seeds int, pattern, trace string) (same bool, err error) {
+	dir, err := os.MkdirTemp("", "hb-same-")
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	builds, err := buildBoth(rev, dir)
+	if err != nil {
+		return false, err
+	}
+	if trace != "" {
+		return traceBoth(builds, trace)
+	}
+	var results [2]result
+	var errs [2]error
+	var running sync.WaitGroup
+	for i, b := range builds {
+		running.Go(func() { results[i], errs[i] = b.runAll(seeds, pattern) })
+	}
+	running.Wait()
+	for _, err := range errs {
+		if err != nil {
+			return false, err
+		}
+	}
+	return report(os.Stdout, rev, results[0], results[1]), nil
+}
+
+// traceBoth runs one seed or test on both builds, and prints the first difference.
+func traceBoth(builds [2]build, name string) (same bool, err error) {
+	var traces [2][]string
+	for i, b := range builds {
+		cmd := b.scenarios("^" + strings.ReplaceAll(name, "/", "$/^") + "$")
+		if _, err := strconv.ParseUint(name, 10, 64); err == nil {
+			cmd = b.seeds("--seed", name)
+		}
+		if traces[i], err = traceOf(cmd); err != nil {
+			return false, err
+		}
+	}
+	return reportFirstDifference(os.Stdout, traces[0], traces[1]), nil
+}
