@@ -17,7 +17,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/proc"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 )
 
 // App has all commands, in the order of the help.

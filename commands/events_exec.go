@@ -16,7 +16,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/textfile"
+	"hb/core/text/textfile"
 )
 
 // firstRetry is after how long a command is run again that failed for an event;

@@ -12,7 +12,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // dryRun prints how the leader would place a task.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/control"
-	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -2,7 +2,7 @@ package commands
 
 import (
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -19,10 +19,10 @@ import (
 	"hb/core"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/core/consensus/ledger"
 	"hb/core/enroll"
-	"hb/core/ledger"
-	"hb/core/pki"
-	"hb/core/textfile"
+	"hb/core/text/textfile"
+	"hb/core/trust/pki"
 	"hb/netutil"
 )
 

@@ -11,7 +11,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 func keysCommand() *cli.Command {

@@ -8,9 +8,9 @@ import (
 
 	"hb/commands/console"
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/items"
-	"hb/core/ledger"
-	"hb/core/textfile"
+	"hb/core/text/textfile"
 	"hb/netutil"
 )
 

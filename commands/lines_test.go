@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/items"
-	"hb/core/ledger"
 )
 
 func TestLinesAreReadAsTheyWereMeant(t *testing.T) {

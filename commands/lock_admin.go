@@ -12,7 +12,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hold"
+	"hb/core/locks/hold"
 )
 
 const (

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"hb/commands/console"
+	"hb/commands/holdd"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hold"
-	"hb/core/holdd"
+	"hb/core/locks/hold"
 	"hb/netutil"
 )
 

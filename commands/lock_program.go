@@ -10,8 +10,8 @@ import (
 	"syscall"
 
 	"hb/commands/follow"
+	"hb/commands/holdd"
 	"hb/core"
-	"hb/core/holdd"
 )
 
 // findProgram finds what is to run, before anybody waits for a lock.

@@ -64,9 +64,17 @@ func (c constants) Import(path string) (*types.Package, error) {
 	return c[path], nil
 }
 
+// importPath returns the path of core, or of the package of that name in it or in one of its folders.
+func importPath(name string) string {
+	if found, _ := filepath.Glob("../core/*/" + name); len(found) == 1 {
+		return "hb" + strings.TrimPrefix(found[0], "..")
+	}
+	return strings.TrimSuffix("hb/core/"+name, "/core")
+}
+
 // value returns a constant of a package below core, or of core itself.
 func (c constants) value(pkg, name string) (int64, error) {
-	p, err := c.Import(strings.TrimSuffix("hb/core/"+pkg, "/core"))
+	p, err := c.Import(importPath(pkg))
 	if err != nil {
 		return 0, err
 	}
@@ -122,7 +130,7 @@ func TestManLimitsHasEveryExportedLimit(t *testing.T) {
 	}
 	c, limit := constants{}, regexp.MustCompile(`^(Max|Keep)[A-Z]`)
 	for _, pkg := range []string{"api", "blobs", "events", "history", "items", "ledger"} {
-		p, err := c.Import("hb/core/" + pkg)
+		p, err := c.Import(importPath(pkg))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,7 +16,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 func membersCommand() *cli.Command {

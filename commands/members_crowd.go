@@ -13,7 +13,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // thin is what a list has lines for on a terminal: of a crowd those who vote or are not well.

@@ -16,7 +16,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/cron"
+	"hb/core/text/cron"
 )
 
 // orderFlags say what a task waits for before it begins.

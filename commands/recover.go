@@ -12,8 +12,8 @@ import (
 	"hb/commands/doctor"
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/recovery"
-	"hb/core/store"
+	"hb/core/consensus/recovery"
+	"hb/core/consensus/store"
 )
 
 func recoverCommand() *cli.Command {

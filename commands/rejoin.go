@@ -7,7 +7,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/enroll"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 // joinAgain has a machine join whose node has ended because it was forgotten. If it cannot,

@@ -7,8 +7,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
-	"hb/core/ledger"
-	"hb/core/recovery"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/recovery"
 	"hb/core/wire"
 )
 

@@ -16,7 +16,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/cron"
+	"hb/core/text/cron"
 )
 
 func scheduleCommand() *cli.Command {

@@ -14,7 +14,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 func scheduleApplyCommand() *cli.Command {

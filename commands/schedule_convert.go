@@ -12,7 +12,7 @@ import (
 
 	"hb/commands/render"
 	"hb/core/config"
-	"hb/core/cron"
+	"hb/core/text/cron"
 )
 
 // shellWords begin a command line, although no program has their name.

@@ -19,7 +19,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/items"
-	"hb/core/textfile"
+	"hb/core/text/textfile"
 	"hb/netutil"
 )
 

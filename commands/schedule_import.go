@@ -14,8 +14,8 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/cron"
-	"hb/core/textfile"
+	"hb/core/text/cron"
+	"hb/core/text/textfile"
 	"hb/netutil"
 )
 

@@ -12,8 +12,8 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/cron"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/text/cron"
 )
 
 // tellNext says when a schedule that was just set is due, by the clocks that its line

@@ -15,7 +15,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 func setCommand() *cli.Command {

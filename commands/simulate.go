@@ -12,9 +12,9 @@ import (
 	"hb/commands/chart"
 	"hb/commands/simulate"
 	"hb/core"
-	"hb/core/detect/kinds"
+	"hb/core/membership/detect/kinds"
+	"hb/core/membership/spread"
 	"hb/core/sim/lab"
-	"hb/core/spread"
 )
 
 func simulateCommand() *cli.Command {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/cron"
+	"hb/core/text/cron"
 )
 
 // timeWords describes the values of --since and --until.

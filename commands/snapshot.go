@@ -20,10 +20,10 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/config"
-	"hb/core/ledger"
-	"hb/core/recovery"
-	"hb/core/store"
-	"hb/core/textfile"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/recovery"
+	"hb/core/consensus/store"
+	"hb/core/text/textfile"
 	"hb/core/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"hb/commands/render"
 	"hb/core/config"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 // starting says how to start the node of this machine. Only who has no credentials is

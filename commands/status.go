@@ -13,8 +13,8 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
-	"hb/core/hostlist"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
+	"hb/core/text/hostlist"
 )
 
 func statusCommand() *cli.Command {

@@ -9,9 +9,9 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/recovery"
 	"hb/core/enroll"
-	"hb/core/ledger"
-	"hb/core/recovery"
 )
 
 // succession gives the only voter of a data directory a new authority, unless it holds the

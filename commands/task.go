@@ -15,7 +15,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 )
 
 // runTaskWait waits for each task, and exits with the code of the first that did not succeed.

@@ -16,8 +16,8 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hostlist"
 	"hb/core/items"
+	"hb/core/text/hostlist"
 )
 
 // taskOptions describe a task as hb run, hb submit and hb schedule add get it from flags, and

@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // definedCommand is a subcommand of tasks.

@@ -16,9 +16,9 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/consensus/ledger"
 	"hb/core/enroll"
-	"hb/core/ledger"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 func tokenCommand() *cli.Command {

@@ -11,7 +11,7 @@ import (
 	"hb/commands/doctor/judge"
 	"hb/core"
 	"hb/core/config"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/netutil"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/core/enroll"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil"
 )

@@ -23,9 +23,9 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
-	"hb/core/pki"
 	"hb/core/proc"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
+	"hb/core/trust/pki"
 	"hb/netutil"
 )
 

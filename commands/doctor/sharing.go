@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"hb/core/client"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 // recentTasks is how many of the newest tasks show who uses the cluster.

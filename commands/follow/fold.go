@@ -9,8 +9,8 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
-	"hb/core/hostlist"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/text/hostlist"
 )
 
 // sharedText is a text that some labels have in common.

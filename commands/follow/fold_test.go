@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core/api"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 func TestEqualTextsStandOnceBehindNamesThatLeaveRoomForThem(t *testing.T) {

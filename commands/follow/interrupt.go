@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hb/commands/console"
+	"hb/commands/holdd"
 	"hb/core/client"
-	"hb/core/holdd"
 )
 
 // requestTimeout limits the requests that are made beside the wait, such as a cancellation.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // mostFindings is the most lines that describe the problems of a mesh.

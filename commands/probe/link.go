@@ -8,7 +8,7 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // lossText shows a loss in per cent, and never rounds it to none or to all.

@@ -12,7 +12,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // widestMatrix is the most members that are shown as a matrix. Above it, each has a line.

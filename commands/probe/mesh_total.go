@@ -8,7 +8,7 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // meshTotal sums up the meshes of hb probe --mesh --count. It has the members of the first.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hb/core/api"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 // EventDetail returns the detail of an event, with the user who caused it.

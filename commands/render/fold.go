@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core/api"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 const (

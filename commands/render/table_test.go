@@ -7,7 +7,7 @@ import (
 
 	"github.com/olekukonko/tablewriter/pkg/twwidth"
 
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 )
 
 func written(t *testing.T, table Table, width int, color bool) string {

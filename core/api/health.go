@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/quorum"
+	"hb/core/links/quorum"
 )
 
 // WrongClock is a member whose clock is wrong.

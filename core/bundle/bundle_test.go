@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 )
 
 // do fails the test at an error.

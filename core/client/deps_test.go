@@ -18,7 +18,7 @@ func TestTheLibraryLinksNoNode(t *testing.T) {
 		t.Fatalf("go list printed %q", out)
 	}
 	for _, dep := range deps {
-		for _, banned := range []string{"hb/core/node", "hb/core/ledger", "hb/core/wire", "hb/core/detect", "hb/netutil", "raft", "netlink", "protobuf"} {
+		for _, banned := range []string{"hb/core/node", "hb/core/consensus/ledger", "hb/core/wire", "hb/core/membership/detect", "hb/netutil", "raft", "netlink", "protobuf"} {
 			if strings.Contains(dep, banned) {
 				t.Errorf("the library imports %s", dep)
 			}

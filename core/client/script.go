@@ -14,7 +14,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/items"
-	"hb/core/textfile"
+	"hb/core/text/textfile"
 )
 
 const (

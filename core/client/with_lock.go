@@ -9,8 +9,8 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/hold"
-	"hb/core/lease"
+	"hb/core/locks/hold"
+	"hb/core/locks/lease"
 )
 
 // The errors of locks, for errors.Is.

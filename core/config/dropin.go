@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"hb/core/textfile"
+	"hb/core/text/textfile"
 	"hb/core/wire"
 )
 

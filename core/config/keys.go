@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"hb/core/detect/kinds"
+	"hb/core/membership/detect/kinds"
 )
 
 // What defaults are made of, for who needs a part of one.

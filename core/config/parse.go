@@ -10,7 +10,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"hb/core/textfile"
+	"hb/core/text/textfile"
 )
 
 const (

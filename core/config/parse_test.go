@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 )
 
 // Each file is written with the findings it must give, word for word, as

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 )
 
 // A file of sample bytes may take 256 times as much memory as it is long. With the

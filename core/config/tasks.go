@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/consensus/ledger"
 	"hb/core/items"
-	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/items"
-	"hb/core/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -6,8 +6,8 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/ledger"
-	"hb/core/linkprobe"
+	"hb/core/consensus/ledger"
+	"hb/core/links/linkprobe"
 	"hb/core/node"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/hostlist"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/text/hostlist"
 	"hb/core/wire"
 )
 

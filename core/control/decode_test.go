@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 )
 
 // mostOfBody is what a request in JSON may allocate, beginning to end.

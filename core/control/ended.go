@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

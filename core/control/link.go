@@ -3,7 +3,7 @@ package control
 import (
 	"time"
 
-	"hb/core/linkprobe"
+	"hb/core/links/linkprobe"
 )
 
 func directionOf(d linkprobe.Direction) *Direction {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 // taskQuery reads the parameters of GET /v1/tasks.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -9,7 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/metric"
 	"hb/core/node"
 	"hb/core/wire"

@@ -5,7 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 )
 

@@ -3,7 +3,7 @@ package control
 import (
 	"testing"
 
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/cron"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
-	"hb/core/timetable"
+	"hb/core/tasks/timetable"
+	"hb/core/text/cron"
 	"hb/core/wire"
 )
 

@@ -3,9 +3,9 @@ package control
 import (
 	"time"
 
-	"hb/core/cron"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/metric"
+	"hb/core/text/cron"
 	"hb/core/wire"
 )
 

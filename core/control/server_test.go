@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"hb/core"
-	"hb/core/alloctest"
 	"hb/core/api"
 	"hb/core/node"
 	"hb/core/wire"
+	"hb/core/wire/alloctest"
 )
 
 // refuses answers everything with one fault.

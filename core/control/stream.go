@@ -7,8 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/events"
-	"hb/core/ledger"
+	"hb/core/consensus/events"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

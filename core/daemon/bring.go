@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/blobs"
 	"hb/core/bundle"
+	"hb/core/files/blobs"
+	"hb/core/files/space"
 	"hb/core/node"
-	"hb/core/runnerd"
-	"hb/core/space"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 )
 
 // cgroup is what the control groups around this process let it have: those of

@@ -10,7 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil"
 )

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/history"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
 	"hb/core/control"
-	"hb/core/history"
-	"hb/core/ledger"
 	"hb/core/node"
-	"hb/core/store"
 	"hb/netutil"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -329,7 +329,7 @@ func (t *tasks) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
 		return
 	}
 	env := environment(grant, spec.GetEnv(), as.env, t.name, t.id)
-	for _, kv := range o.Exec.Env { // what core/runner adds
+	for _, kv := range o.Exec.Env { // what core/tasks/runner adds
 		key, _, _ := strings.Cut(string(kv), "=")
 		env = set(env, key, string(kv))
 	}

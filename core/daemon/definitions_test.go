@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hb/core/config"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

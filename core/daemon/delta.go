@@ -5,8 +5,8 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/blobs"
 	"hb/core/delta"
+	"hb/core/files/blobs"
 	"hb/core/wire"
 )
 

@@ -11,9 +11,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"hb/core/consensus/store"
 	"hb/core/metric"
 	"hb/core/node"
-	"hb/core/store"
 	"hb/core/wire"
 )
 

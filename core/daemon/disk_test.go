@@ -13,9 +13,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
 	"hb/core/node"
-	"hb/core/store"
 	"hb/core/wire"
 )
 

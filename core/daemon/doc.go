@@ -21,7 +21,7 @@
 //	reload.go   the configuration, read again
 //	network.go  datagrams, beacons, streams (on netutil)
 //	beacons.go  the socket for beacons, on the interfaces that there are
-//	disk.go     the writer: group commit on core/store
+//	disk.go     the writer: group commit on core/consensus/store
 //	nothing.go  what stands for tasks where only the rest is measured
 //	tasks.go    attempts and their output: the runner process
 //	attempts.go which there are, for those who look from outside the loop
@@ -61,7 +61,7 @@
 //
 // # Tasks
 //
-// Tasks are run by the runner process (core/runnerd), which outlives this one.
+// Tasks are run by the runner process (core/tasks/runnerd), which outlives this one.
 // With its first step, and whenever that process was lost, the node names the
 // attempts that it believes to be there (Adopt), and a session begins: what
 // the node said before counts no more. keep finds the process, or starts one,

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hb/core"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
 

@@ -19,10 +19,10 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/blobs"
 	"hb/core/control"
+	"hb/core/files/blobs"
+	"hb/core/files/space"
 	"hb/core/node"
-	"hb/core/space"
 	"hb/core/wire"
 	"hb/netutil"
 )

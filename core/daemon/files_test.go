@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/blobs"
 	"hb/core/control"
+	"hb/core/files/blobs"
 	"hb/core/node"
 	"hb/core/wire"
 )

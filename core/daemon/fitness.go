@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
+	"hb/core/consensus/store"
 	"hb/core/node"
-	"hb/core/store"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/core/consensus/store"
 	"hb/core/node"
-	"hb/core/store"
 )
 
 func TestWhatKeepsTasksFromBeingBegunIsSeen(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/blobs"
-	"hb/core/history"
-	"hb/core/ledger"
+	"hb/core/consensus/history"
+	"hb/core/consensus/ledger"
+	"hb/core/files/blobs"
 	"hb/core/node"
 	"hb/core/wire"
 )

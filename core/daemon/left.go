@@ -15,11 +15,11 @@ import (
 	"strconv"
 
 	"hb/core"
-	"hb/core/blobs"
 	"hb/core/bundle"
 	"hb/core/control"
+	"hb/core/files/blobs"
 	"hb/core/node"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 	"hb/netutil"
 )

@@ -11,10 +11,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/blobs"
 	"hb/core/bundle"
+	"hb/core/consensus/ledger"
+	"hb/core/files/blobs"
 	"hb/core/items"
-	"hb/core/ledger"
 	"hb/core/wire"
 )
 

@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"hb/core"
-	"hb/core/blobs"
 	"hb/core/bundle"
 	"hb/core/config"
+	"hb/core/consensus/ledger"
+	"hb/core/files/blobs"
 	"hb/core/items"
-	"hb/core/ledger"
 	"hb/core/node"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
 

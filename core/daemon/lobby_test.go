@@ -11,7 +11,7 @@ import (
 	"hb/core"
 	"hb/core/control"
 	"hb/core/enroll"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 // lettingIn founds a cluster with credentials for a node that has run nowhere yet.

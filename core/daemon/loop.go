@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/runner"
+	"hb/core/tasks/runner"
 )
 
 // machine is the node as the loop sees it; *node.Node is one.

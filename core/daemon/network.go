@@ -14,7 +14,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/netutil"
 )
 

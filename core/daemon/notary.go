@@ -5,7 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"syscall"
 
-	"hb/core/blobs"
+	"hb/core/files/blobs"
 )
 
 // platter is the disk of a machine in a test. When the power goes it damages what was not

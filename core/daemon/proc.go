@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 )
 
 // cpuOf is the processor time that processes and their descendants have used,

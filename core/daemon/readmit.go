@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/enroll"
-	"hb/core/ledger"
 	"hb/core/node"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 const (

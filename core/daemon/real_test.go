@@ -16,7 +16,7 @@ import (
 	"hb/core/config"
 	"hb/core/control"
 	"hb/core/proc"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 )
 
 // patience is how long a test waits for what must come.

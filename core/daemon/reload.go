@@ -8,7 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 )
 

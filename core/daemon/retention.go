@@ -15,10 +15,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/history"
+	"hb/core/consensus/history"
+	"hb/core/files/space"
 	"hb/core/node"
-	"hb/core/runnerd"
-	"hb/core/space"
+	"hb/core/tasks/runnerd"
 )
 
 const (

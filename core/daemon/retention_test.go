@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/history"
+	"hb/core/consensus/history"
 	"hb/core/node"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 )
 
 // testSweeper returns the sweeper of a node without records, on a large and empty disk.

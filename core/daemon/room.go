@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/files/space"
 	"hb/core/node"
-	"hb/core/runnerd"
-	"hb/core/space"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"hb/netutil"
 )
 
-// routes opens the calls of this node on the paths that core/route has chosen.
+// routes opens the calls of this node on the paths that core/links/route has chosen.
 type routes struct {
 	guard *netutil.Guard
 	tell  func(node.Event) bool

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 	"hb/netutil"
 )

@@ -18,12 +18,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/consensus/store"
 	"hb/core/control"
 	"hb/core/enroll"
 	"hb/core/node"
-	"hb/core/pki"
-	"hb/core/seal"
-	"hb/core/store"
+	"hb/core/trust/pki"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/store"
 	"hb/core/control"
-	"hb/core/store"
 	"hb/core/wire"
 )
 

@@ -17,12 +17,12 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/history"
-	"hb/core/ledger"
+	"hb/core/consensus/history"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
 	"hb/core/node"
-	"hb/core/pki"
-	"hb/core/runnerd"
-	"hb/core/store"
+	"hb/core/tasks/runnerd"
+	"hb/core/trust/pki"
 	"hb/netutil"
 )
 

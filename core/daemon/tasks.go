@@ -8,8 +8,8 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/runnerd"
-	"hb/core/supervise"
+	"hb/core/tasks/runnerd"
+	"hb/core/tasks/supervise"
 	"hb/core/wire"
 )
 

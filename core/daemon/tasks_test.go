@@ -9,7 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/blobs"
+	"hb/core/files/blobs"
 	"hb/core/wire"
 )
 

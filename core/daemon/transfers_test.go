@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/blobs"
+	"hb/core/files/blobs"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"hb/core/blobs"
 	"hb/core/control"
+	"hb/core/files/blobs"
 	"hb/core/wire"
 )
 

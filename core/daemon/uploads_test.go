@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
-	"hb/core/blobs"
 	"hb/core/control"
+	"hb/core/files/blobs"
 	"hb/core/node"
 )
 

@@ -4,7 +4,7 @@ import (
 	"crypto/rand"
 
 	"hb/core/node"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 // vault is the node.Vault of a node with credentials: its keys, and the system's

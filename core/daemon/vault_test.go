@@ -5,7 +5,7 @@ import (
 	"crypto/rand"
 	"testing"
 
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 func vaultOf(t *testing.T) (vault, pki.PublicKeys) {

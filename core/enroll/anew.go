@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/pki"
-	"hb/core/store"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
+	"hb/core/trust/pki"
 )
 
 // This file is how a machine joins that has credentials already: those of the

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil"
 )

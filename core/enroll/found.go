@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
 	"hb/core/node"
-	"hb/core/pki"
-	"hb/core/store"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/alloctest"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/core/wire"
+	"hb/core/wire/alloctest"
 )
 
 // FuzzAnswer: whatever a machine without certificate says, it is answered a

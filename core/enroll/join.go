@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/pki"
-	"hb/core/store"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 )
 

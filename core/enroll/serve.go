@@ -9,7 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil"
 )

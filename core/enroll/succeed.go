@@ -5,8 +5,8 @@ import (
 	"io/fs"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/pki"
+	"hb/core/consensus/ledger"
+	"hb/core/trust/pki"
 )
 
 // Succession is a new authority for a cluster that goes on.

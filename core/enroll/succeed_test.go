@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/pki"
+	"hb/core/consensus/ledger"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"hb/core"
 	"hb/core/bundle"
-	"hb/core/replace"
+	"hb/core/files/replace"
 )
 
 // arrival is a file or link that is about to get its name.

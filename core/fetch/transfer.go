@@ -15,7 +15,7 @@ import (
 
 	"hb/core"
 	"hb/core/bundle"
-	"hb/core/replace"
+	"hb/core/files/replace"
 )
 
 // maxCommits is how many files of one transfer are synced at a time. A file system serves

@@ -1,7 +1,7 @@
 // Package items is what the elements of a task are for, where each has a line of its own:
 // hb run --each.
 //
-// The lines are no part of the log. They travel as one blob (core/blobs), a List, which the
+// The lines are no part of the log. They travel as one blob (core/files/blobs), a List, which the
 // task's spec names (Spec.items). Whichever member runs an element reads its item there and
 // puts it into the words of the command (Fill).
 //

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/member"
 	"hb/core/membership"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

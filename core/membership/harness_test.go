@@ -10,11 +10,11 @@ import (
 
 	"hb/core"
 	"hb/core/agenda"
-	"hb/core/detect"
-	"hb/core/detect/swim"
-	"hb/core/member"
 	"hb/core/membership"
-	"hb/core/spread"
+	"hb/core/membership/detect"
+	"hb/core/membership/detect/swim"
+	"hb/core/membership/member"
+	"hb/core/membership/spread"
 	"hb/core/wire"
 )
 

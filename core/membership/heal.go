@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/member"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

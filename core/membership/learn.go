@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/member"
-	"hb/core/spread"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
+	"hb/core/membership/spread"
 	"hb/core/wire"
 )
 

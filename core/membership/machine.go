@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/member"
-	"hb/core/spread"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
+	"hb/core/membership/spread"
 	"hb/core/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 
 	"hb/core"
-	"hb/core/member"
+	"hb/core/membership/member"
 )
 
 // notes remembers what has been said once.

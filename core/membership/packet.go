@@ -5,9 +5,9 @@ import (
 	"net/netip"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/member"
-	"hb/core/spread"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
+	"hb/core/membership/spread"
 	"hb/core/wire"
 )
 

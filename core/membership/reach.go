@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/member"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/member"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 
@@ -36,7 +36,7 @@ const (
 // accused, it is the network that is at fault, and nobody is called unsteady.
 //
 // A member with 80 % loss is accused every second or so by ever other members, since
-// those who have it in view look again as soon as it refutes (core/detect/swim,
+// those who have it in view look again as soon as it refutes (core/membership/detect/swim,
 // lookAgain); at 30 % loss for all, each is accused every eight minutes.
 const (
 	// unsteadyAfter accusations within unsteadyWindow periods, by unsteadyVoices

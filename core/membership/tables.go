@@ -4,7 +4,7 @@ import (
 	"net/netip"
 
 	"hb/core"
-	"hb/core/member"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect/swim"
-	"hb/core/member"
 	"hb/core/membership"
+	"hb/core/membership/detect/swim"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/detect/alltoall"
-	"hb/core/detect/central"
-	"hb/core/detect/gossip"
-	"hb/core/detect/ring"
-	"hb/core/detect/swim"
-	"hb/core/member"
 	"hb/core/membership"
-	"hb/core/spread"
+	"hb/core/membership/detect"
+	"hb/core/membership/detect/alltoall"
+	"hb/core/membership/detect/central"
+	"hb/core/membership/detect/gossip"
+	"hb/core/membership/detect/ring"
+	"hb/core/membership/detect/swim"
+	"hb/core/membership/member"
+	"hb/core/membership/spread"
 	"hb/core/wire"
 )
 

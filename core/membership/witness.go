@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/member"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 
@@ -17,7 +17,7 @@ type testimony struct {
 	by          []core.NodeID
 }
 
-// maxWitnesses bounds a testimony: as many accusers travel (core/spread).
+// maxWitnesses bounds a testimony: as many accusers travel (core/membership/spread).
 const maxWitnesses = 4
 
 // testify keeps count of the accusers of members that are not alive. Only

@@ -6,18 +6,18 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/agree"
-	"hb/core/health"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
+	"hb/core/links/health"
 	"hb/core/membership"
-	"hb/core/replog"
+	"hb/core/membership/agree"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 
 // agreement is the leader's care for the agreed directory: it turns what its
 // own table says into commands, one at a time. Who came or left on its own wish
-// is taken as it is; whether a silent member is down is decided by core/agree.
+// is taken as it is; whether a silent member is down is decided by core/membership/agree.
 type agreement struct {
 	flying int          // commands on their way
 	look   core.Instant // when to compare again at the latest

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

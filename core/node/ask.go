@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/events"
+	"hb/core/consensus/events"
 	"hb/core/wire"
 )
 

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/clocks"
-	"hb/core/timetable"
+	"hb/core/links/clocks"
+	"hb/core/tasks/timetable"
 	"hb/core/wire"
 )
 
-// This file drives core/clocks. The voters ask each other for their positions, which tell
+// This file drives core/links/clocks. The voters ask each other for their positions, which tell
 // their clocks and their histories. A leader acts on the clock of the majority, and hands
 // over (drain.go) if that is not its own.
 

@@ -5,12 +5,12 @@ import (
 	"net/netip"
 
 	"hb/core"
-	"hb/core/seal"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 
 // This file is what a cluster with credentials does to its datagrams on their way
-// out and in (core/seal). Two kinds of datagrams are never sealed: beacons and
+// out and in (core/trust/seal). Two kinds of datagrams are never sealed: beacons and
 // censuses, and what answers them, because they are for strangers. Every other
 // one that is not sealed by a member gets no answer, and changes nothing.
 //

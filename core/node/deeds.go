@@ -2,7 +2,7 @@ package node
 
 import (
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

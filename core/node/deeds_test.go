@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/events"
-	"hb/core/ledger"
+	"hb/core/consensus/events"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

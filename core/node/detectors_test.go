@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect/kinds"
+	"hb/core/membership/detect/kinds"
 )
 
 // restarted makes a founded member that its disk knows under one kind of

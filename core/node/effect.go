@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/runner"
+	"hb/core/consensus/ledger"
+	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 

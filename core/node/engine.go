@@ -10,14 +10,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/replog"
+	"hb/core/consensus/replog"
 	"hb/core/wire"
 )
 
 // This file is how the engines of the voters talk. Heartbeats and their answers
 // are most of it by far, and the only part that may be lost or overtaken: they
 // are single datagrams, half the packets of a stream and its acknowledgements.
-// Everything else goes over streams. Path probes keep those open (core/route): their
+// Everything else goes over streams. Path probes keep those open (core/links/route): their
 // end is how voters learn at once that the leader's process has died.
 
 // beatsWithoutPath is how long heartbeats go on as datagrams to a voter that no stream reaches.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/runner"
+	"hb/core/consensus/ledger"
+	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 

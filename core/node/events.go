@@ -2,9 +2,9 @@ package node
 
 import (
 	"hb/core"
-	"hb/core/events"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/events"
+	"hb/core/consensus/ledger"
+	"hb/core/membership/member"
 )
 
 // This file feeds the node's journal of events, and serves its readers.

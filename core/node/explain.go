@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/dispatch"
+	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 

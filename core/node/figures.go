@@ -5,9 +5,9 @@ import (
 	"maps"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/member"
-	"hb/core/seal"
+	"hb/core/consensus/ledger"
+	"hb/core/membership/member"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/ledger"
 	"hb/core/membership"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

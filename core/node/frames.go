@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

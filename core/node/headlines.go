@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/hostlist"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/text/hostlist"
 )
 
 // This file is what this node's log, which is the system's journal, says of the cluster: the

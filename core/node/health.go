@@ -9,16 +9,16 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/dispatch"
-	"hb/core/health"
-	"hb/core/ledger"
-	"hb/core/member"
-	"hb/core/replog"
-	"hb/core/route"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
+	"hb/core/links/health"
+	"hb/core/links/route"
+	"hb/core/membership/member"
+	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 
-// This file feeds core/health with what the node observes, and acts on its verdicts.
+// This file feeds core/links/health with what the node observes, and acts on its verdicts.
 
 const (
 	// observeEvery is how often members and links are observed.

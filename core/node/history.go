@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/member"
+	"hb/core/membership/member"
 )
 
 // This file is what a node remembers of everybody's load, for people who come after

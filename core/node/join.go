@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"hb/core"
-	"hb/core/discover"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
 	"hb/core/membership"
-	"hb/core/replog"
+	"hb/core/membership/discover"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/seal"
+	"hb/core/consensus/ledger"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

@@ -2,7 +2,7 @@ package node
 
 import (
 	"hb/core"
-	"hb/core/seal"
+	"hb/core/trust/seal"
 )
 
 // KeysView is what a node knows of the keys that datagrams are sealed with.

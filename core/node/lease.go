@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/lock"
-	"hb/core/runner"
+	"hb/core/locks/lock"
+	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 

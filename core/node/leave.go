@@ -2,9 +2,9 @@ package node
 
 import (
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/ledger"
 	"hb/core/membership"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

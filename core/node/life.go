@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/replog"
-	"hb/core/runner"
+	"hb/core/consensus/replog"
+	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 

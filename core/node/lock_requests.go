@@ -2,8 +2,8 @@ package node
 
 import (
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/lock"
+	"hb/core/consensus/ledger"
+	"hb/core/locks/lock"
 	"hb/core/wire"
 )
 

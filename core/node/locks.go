@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"hb/core"
-	"hb/core/lock"
+	"hb/core/locks/lock"
 	"hb/core/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 func TestLocksCanBeAskedForFromAClustersFirstMoment(t *testing.T) {

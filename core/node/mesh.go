@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/linkprobe"
+	"hb/core/links/linkprobe"
 	"hb/core/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 
-	"hb/core/discover"
 	"hb/core/membership"
+	"hb/core/membership/discover"
 )
 
 // Moved is the driver's request to tell others of another address by which they reach

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/ledger"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

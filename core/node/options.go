@@ -8,10 +8,10 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
-	"hb/core/detect/kinds"
-	"hb/core/events"
-	"hb/core/ledger"
-	"hb/core/replog"
+	"hb/core/consensus/events"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
+	"hb/core/membership/detect/kinds"
 	"hb/core/wire"
 )
 
@@ -60,7 +60,7 @@ type Options struct {
 	CertifiedUntil int64
 	RenewBefore    time.Duration
 	// Log bounds the log's messages, memory and disk; zero values take the
-	// defaults of core/replog.
+	// defaults of core/consensus/replog.
 	Log replog.Limits
 	// Vault holds the node's private keys, in a cluster with credentials; its
 	// datagrams are sealed then. nil: they are plain.

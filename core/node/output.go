@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

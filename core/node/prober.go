@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/linkprobe"
-	"hb/core/member"
-	"hb/core/seal"
+	"hb/core/links/linkprobe"
+	"hb/core/membership/member"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/dispatch"
-	"hb/core/ledger"
-	"hb/core/replog"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
+	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 

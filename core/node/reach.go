@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/linkprobe"
+	"hb/core/links/linkprobe"
 )
 
 // Probe and ProbeMesh, and their answers.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/replog"
+	"hb/core/consensus/replog"
 	"hb/core/wire"
 )
 

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
+	"hb/core/links/route"
 	"hb/core/membership"
-	"hb/core/replog"
-	"hb/core/route"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 
-// This file connects core/route to the driver's streams and to the wire.
+// This file connects core/links/route to the driver's streams and to the wire.
 
 const (
 	// probePadding makes a probe longer than the longest TCP segment of hb's.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"hb/core"
-	"hb/core/cron"
-	"hb/core/ledger"
-	"hb/core/timetable"
+	"hb/core/consensus/ledger"
+	"hb/core/tasks/timetable"
+	"hb/core/text/cron"
 	"hb/core/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/cron"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/text/cron"
 	"hb/core/wire"
 )
 

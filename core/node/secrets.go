@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/replog"
-	"hb/core/seal"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

@@ -8,9 +8,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/lock"
-	"hb/core/replog"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
+	"hb/core/locks/lock"
 	"hb/core/wire"
 )
 

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/discover"
-	"hb/core/dispatch"
-	"hb/core/lock"
+	"hb/core/consensus/replog"
+	"hb/core/links/route"
+	"hb/core/locks/lock"
 	"hb/core/membership"
-	"hb/core/replog"
-	"hb/core/rolling"
-	"hb/core/route"
-	"hb/core/runner"
-	"hb/core/timetable"
+	"hb/core/membership/discover"
+	"hb/core/tasks/dispatch"
+	"hb/core/tasks/rolling"
+	"hb/core/tasks/runner"
+	"hb/core/tasks/timetable"
 	"hb/core/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/route"
+	"hb/core/links/route"
 	"hb/core/wire"
 )
 

@@ -2,8 +2,8 @@ package node
 
 import (
 	"hb/core"
-	"hb/core/replog"
-	"hb/core/rolling"
+	"hb/core/consensus/replog"
+	"hb/core/tasks/rolling"
 )
 
 // voterNodes are the nodes that vote.

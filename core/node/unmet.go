@@ -4,9 +4,9 @@ import (
 	"cmp"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/ledger"
 	"hb/core/membership"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

@@ -6,12 +6,12 @@ import (
 	"net/netip"
 
 	"hb/core"
-	"hb/core/discover"
-	"hb/core/dispatch"
-	"hb/core/ledger"
-	"hb/core/member"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
 	"hb/core/membership"
-	"hb/core/replog"
+	"hb/core/membership/discover"
+	"hb/core/membership/member"
+	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 

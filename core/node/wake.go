@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
-	"hb/core/replog"
+	"hb/core/consensus/replog"
 	"hb/core/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/member"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
 )
 
 // wards are the members whose processes this node watches: the three before it on
@@ -14,7 +14,7 @@ import (
 // of it within a millisecond, ask its host, are refused, and say so. Without that
 // the next ping would be the first to find out, half a period later on average.
 //
-// An end of a stream alone accuses nobody (core/detect/swim, Refused): a host that
+// An end of a stream alone accuses nobody (core/membership/detect/swim, Refused): a host that
 // falls silent ends none, and whoever closes a stream for reasons of its own still
 // answers pings.
 type wards struct {

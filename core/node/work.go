@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/dispatch"
-	"hb/core/health"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/links/health"
 	"hb/core/membership"
-	"hb/core/runner"
+	"hb/core/tasks/dispatch"
+	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 // A leader that has started since a member died knows no accusers, and has to ask others.

@@ -3,8 +3,8 @@ package sim
 import (
 	"fmt"
 
+	"hb/core/consensus/replog"
 	"hb/core/node"
-	"hb/core/replog"
 )
 
 // buildNode makes the node of a host out of what its disk holds, as a daemon

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/supervise"
+	"hb/core/consensus/ledger"
+	"hb/core/tasks/supervise"
 	"hb/core/wire"
 )
 

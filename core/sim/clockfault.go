@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/clocks"
+	"hb/core/links/clocks"
 )
 
 // SetClock sets a host's wall clock to the true time plus off.

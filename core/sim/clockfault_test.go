@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/clocks"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/links/clocks"
 	"hb/core/node"
 	"hb/core/wire"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/proto"
 
-	"hb/core/history"
-	"hb/core/ledger"
+	"hb/core/consensus/history"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

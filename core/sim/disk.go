@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"hb/core"
-	"hb/core/store"
+	"hb/core/consensus/store"
 )
 
 // Disk is a virtual disk: a store.FS that keeps exactly what the contract of

@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"pgregory.net/rapid"
 
-	"hb/core/store"
+	"hb/core/consensus/store"
 	"hb/core/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"hb/core/store"
+	"hb/core/consensus/store"
 	"hb/core/wire"
 )
 

@@ -2,7 +2,7 @@
 //
 // It is the second driver of core/node (core/daemon is the first). The nodes
 // are the production machines, unchanged; their write-ahead logs are the
-// production core/store. Only what surrounds them is invented: the clock, the
+// production core/consensus/store. Only what surrounds them is invented: the clock, the
 // network, the disks, the child processes, the clients and the misfortunes. All
 // of it comes from one seed, so whatever goes wrong once goes wrong again, as
 // often as one likes and with any amount of tracing.

@@ -14,7 +14,7 @@ func brings(s *wire.Spec) bool {
 }
 
 // fetch brings the files of a task to a host's disk, after a while, or not. How they come,
-// core/blobs has tests of its own for; here it matters what waits for them.
+// core/files/blobs has tests of its own for; here it matters what waits for them.
 func (c *children) fetch(g *wire.Grant) {
 	fence, luck := core.Fence(g.Fence), c.h.luck
 	c.fetching[fence] = true

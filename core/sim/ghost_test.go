@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	table "hb/core/member"
+	table "hb/core/membership/member"
 	"hb/core/node"
 	"hb/core/wire"
 )

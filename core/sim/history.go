@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/history"
-	"hb/core/ledger"
+	"hb/core/consensus/history"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

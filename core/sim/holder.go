@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/hold"
+	"hb/core/locks/hold"
 	"hb/core/node"
 )
 
-// holder is one hb lock: the machine of core/hold, with simulated processes, watchdog and
+// holder is one hb lock: the machine of core/locks/hold, with simulated processes, watchdog and
 // address. Its computer is that of its host, unless it is remote.
 type holder struct {
 	all     *lockers

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/hold"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/locks/hold"
 	"hb/core/node"
 	"hb/core/wire"
 )

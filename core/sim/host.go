@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/history"
+	"hb/core/consensus/history"
 	"hb/core/node"
 	"hb/core/wire"
 )

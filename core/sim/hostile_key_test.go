@@ -9,7 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/seal"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

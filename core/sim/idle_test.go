@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/replog"
 	"hb/core/node"
-	"hb/core/replog"
 	"hb/core/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/hold"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/locks/hold"
 	"hb/core/node"
 )
 

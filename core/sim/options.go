@@ -4,8 +4,8 @@ import (
 	"io"
 	"time"
 
-	"hb/core/replog"
-	"hb/core/supervise"
+	"hb/core/consensus/replog"
+	"hb/core/tasks/supervise"
 )
 
 // Options says which world to make. The zero value of a field means what its

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/replog"
 	"hb/core/node"
-	"hb/core/replog"
 )
 
 // appendNotes appends n notes of 4 KiB to the log.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/recovery"
-	"hb/core/replog"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/recovery"
+	"hb/core/consensus/replog"
 	"hb/core/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/recovery"
 	"hb/core/node"
-	"hb/core/recovery"
 )
 
 // voters are the hosts that vote, as one sees it.

@@ -6,8 +6,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"hb/core"
-	"hb/core/history"
-	"hb/core/ledger"
+	"hb/core/consensus/history"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/wire"
 )

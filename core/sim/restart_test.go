@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 )
 
 // An upgrade starts each node again, one after the other: that is no death that

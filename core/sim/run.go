@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/dispatch"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 

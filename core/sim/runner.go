@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/supervise"
+	"hb/core/tasks/supervise"
 	"hb/core/wire"
 )
 

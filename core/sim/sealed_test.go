@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
-	"hb/core/seal"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

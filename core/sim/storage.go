@@ -7,8 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"hb/core/consensus/store"
 	"hb/core/node"
-	"hb/core/store"
 	"hb/core/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/consensus/store"
 	"hb/core/node"
-	"hb/core/store"
 	"hb/core/wire"
 )
 

@@ -56,7 +56,7 @@ func (c *chaos) healed() bool {
 
 // lost says that a voter is gone for good and not replaced yet. If the power then
 // tears the log of another, only people can say that the first will not come
-// back (core/replog, doubt.go; hb recover).
+// back (core/consensus/replog, doubt.go; hb recover).
 func (c *chaos) lost() bool { return c.wound.open && c.wound.gone && !c.healed() }
 
 // look notes what the host's node is to the log now, if it runs.

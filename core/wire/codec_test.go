@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 	"hb/core/wire/wiretest"
 )
 

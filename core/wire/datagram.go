@@ -36,7 +36,7 @@ import (
 // BeaconSize, so that no answer to one is longer than it, and that a probe and
 // its reply end with a LinkProbe (probe.go).
 //
-// There is no length field and no checksum: UDP has both. Sealing (core/seal),
+// There is no length field and no checksum: UDP has both. Sealing (core/trust/seal),
 // where a cluster has credentials, goes around the whole.
 
 // Limits of datagrams.

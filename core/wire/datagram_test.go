@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hb/core"
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 )
 
 func samplePackets() []Packet {

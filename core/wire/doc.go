@@ -15,7 +15,7 @@
 //   - The log and the disk keep Entry (one log entry: commands in order),
 //     Record (one line of the write-ahead log or the journal), Identity and
 //     Ledger (the body of a snapshot), all of hb.proto. Checksums and lengths
-//     around them belong to core/store.
+//     around them belong to core/consensus/store.
 //
 // # Versions
 //
@@ -25,7 +25,7 @@
 // another version is refused with ErrVersion, by name, and never half-read. An
 // Envelope whose body is a later addition to the same version is refused the
 // same way. In the log nothing may be skipped: it has a feature level
-// (core.Features), below which what is new is not proposed, and core/ledger
+// (core.Features), below which what is new is not proposed, and core/consensus/ledger
 // objects to entries that say more than it knows. Identity and Ledger carry a format number.
 //
 // # Determinism

@@ -7,7 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 )
 
 // mutants are datagrams in which one byte of a good one says the most, or

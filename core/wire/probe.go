@@ -10,7 +10,7 @@ import (
 // packet of 1500 bytes. These kinds exceed PlainPacket in order to test the link.
 const MaxProbe = 1500 - 28
 
-// LinkProbe follows the parts of a KindProbe or KindProbeReply datagram (core/linkprobe).
+// LinkProbe follows the parts of a KindProbe or KindProbeReply datagram (core/links/linkprobe).
 // The low six bits of the datagram's nonce number the probe within its measurement.
 //
 //	8  origin

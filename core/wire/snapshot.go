@@ -77,7 +77,7 @@ func EncodeSnapshot(snap *raftpb.Snapshot) []byte {
 }
 
 // CutSnapshot splits a file that people took away into the snapshot and what follows it, which is
-// an export of core/history. If the file is too short for its header, all is the snapshot.
+// an export of core/consensus/history. If the file is too short for its header, all is the snapshot.
 func CutSnapshot(b []byte) (snapshot, rest []byte) {
 	if len(b) < snapshotHead+sha256.Size {
 		return b, nil

@@ -11,7 +11,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 )
 
 func exampleSnapshot() *raftpb.Snapshot {

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"hb/core/alloctest"
+	"hb/core/wire/alloctest"
 	"hb/core/wire/wiretest"
 )
 

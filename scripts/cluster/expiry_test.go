@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/ledger"
-	"hb/core/pki"
-	"hb/core/store"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
+	"hb/core/trust/pki"
 )
 
 // authority takes the cluster's authority up, as its founder holds it on disk. The

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 // testdata/released has what released versions left on disks, and what they answered

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core/api"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // recentContact is how long after its last packet a member that counts as dead may still run.

@@ -12,7 +12,7 @@ import (
 	"hb/core"
 	"hb/core/control"
 	"hb/core/enroll"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 var now = time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC) // of every machine here

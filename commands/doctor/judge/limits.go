@@ -3,7 +3,7 @@ package judge
 import (
 	"time"
 
-	"hb/core/pki"
+	"hb/core/trust/pki"
 )
 
 // The limits of health: hb doctor, hb check and the alerts in scripts/monitoring warn of

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/hostlist"
-	"hb/core/pki"
-	"hb/core/runnerd"
+	"hb/core/tasks/runnerd"
+	"hb/core/text/hostlist"
+	"hb/core/trust/pki"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hb/core/api"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // stressWarn is from where a member's stress (of 1000) makes it answer late.

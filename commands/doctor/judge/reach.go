@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hb/core/api"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // reach judges by probes how the others answer.

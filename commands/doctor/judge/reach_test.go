@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hb/core/control"
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // silence adds members of whom nothing is heard.

@@ -1,6 +1,6 @@
 package judge
 
-import "hb/core/hostlist"
+import "hb/core/text/hostlist"
 
 // schedules names those whose cron line was set when hb read days in another way, and
 // that are due at other times than in a crontab.

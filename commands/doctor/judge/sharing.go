@@ -3,7 +3,7 @@ package judge
 import (
 	"slices"
 
-	"hb/core/hostlist"
+	"hb/core/text/hostlist"
 )
 
 // Sharing is what matters where several users submit.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"hb/core/textfile"
+	"hb/core/text/textfile"
 )
 
 // DefaultPath is where a user's hb.toml is looked for: /etc/hb/hb.toml for

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/dispatch"
-	"hb/core/ledger"
+	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 

@@ -1,5 +1,5 @@
 // Package balance is the laboratory of the choice: the leader's production
-// dispatcher (core/dispatch) beside a production ledger (core/ledger), driven in
+// dispatcher (core/tasks/dispatch) beside a production ledger (core/consensus/ledger), driven in
 // virtual time over members of which only the speed is invented. It measures how
 // long a load takes beside the least that it can take, and beside simpler ways of
 // choosing. The same seed gives the same figures.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/detect"
-	"hb/core/detect/swim"
+	"hb/core/membership/detect"
+	"hb/core/membership/detect/swim"
 )
 
 func BenchmarkThousandMembersForAMinute(b *testing.B) {

@@ -5,17 +5,17 @@ import (
 	"math"
 	"time"
 
-	"hb/core/detect"
-	"hb/core/detect/gossip"
-	"hb/core/detect/heartbeat"
-	"hb/core/detect/kinds"
-	"hb/core/detect/swim"
-	"hb/core/spread"
+	"hb/core/membership/detect"
+	"hb/core/membership/detect/gossip"
+	"hb/core/membership/detect/heartbeat"
+	"hb/core/membership/detect/kinds"
+	"hb/core/membership/detect/swim"
+	"hb/core/membership/spread"
 )
 
 // Case is one row of a comparison: a detector, a size, a network.
 type Case struct {
-	// Kind is the detector's, of core/detect/kinds.
+	// Kind is the detector's, of core/membership/detect/kinds.
 	Kind string
 	// Spread is how news leaves; pure SWIM has only piggyback.
 	Spread  spread.Mode

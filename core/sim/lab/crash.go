@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/member"
 	"hb/core/membership"
-	"hb/core/spread"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
+	"hb/core/membership/spread"
 )
 
 // Trial is a cluster as it really runs, in which members crash. A crashed

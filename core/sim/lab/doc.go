@@ -5,7 +5,7 @@
 //
 // # What is the same code
 //
-// Each member is a membership.Machine with a detector from core/detect/kinds: the
+// Each member is a membership.Machine with a detector from core/membership/detect/kinds: the
 // production code, unchanged, reading and writing the production datagrams byte
 // for byte. The driver beside it (lab.go, network.go) is a heap of events, one
 // goroutine and one seed, so that the same seed gives the same run. What consists

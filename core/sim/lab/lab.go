@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/member"
 	"hb/core/membership"
-	"hb/core/spread"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
+	"hb/core/membership/spread"
 	"hb/core/wire"
 )
 

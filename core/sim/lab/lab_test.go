@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/detect/kinds"
-	"hb/core/detect/swim"
 	"hb/core/membership"
+	"hb/core/membership/detect"
+	"hb/core/membership/detect/kinds"
+	"hb/core/membership/detect/swim"
 )
 
 // traffic sums up what everybody sent and got.

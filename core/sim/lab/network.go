@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"hb/core/member"
 	"hb/core/membership"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"hb/core/detect/swim"
+	"hb/core/membership/detect/swim"
 )
 
 func TestHowManyCoresThereAreChangesNothing(t *testing.T) {

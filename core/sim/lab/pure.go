@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
-	"hb/core/detect/swim"
-	"hb/core/member"
 	"hb/core/membership"
+	"hb/core/membership/detect"
+	"hb/core/membership/detect/swim"
+	"hb/core/membership/member"
 	"hb/core/wire"
 )
 

@@ -34,7 +34,7 @@ func relayed(q float64, helpers int) float64 {
 	return float64(helpers) * (1 + q + q*q + q*q*q)
 }
 
-// StandardLoad is the same of SWIM as hb runs it (core/detect/swim), which pings
+// StandardLoad is the same of SWIM as hb runs it (core/membership/detect/swim), which pings
 // again before it asks helpers, and then goes on with both.
 func StandardLoad(loss float64, helpers int) float64 {
 	q := 1 - loss

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/detect/kinds"
-	"hb/core/spread"
+	"hb/core/membership/detect/kinds"
+	"hb/core/membership/spread"
 )
 
 // scripts/goals holds the same against more trials.

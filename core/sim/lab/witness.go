@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/detect"
+	"hb/core/membership/detect"
 )
 
 // witness stands between a detector and its machine, to see what it claims,

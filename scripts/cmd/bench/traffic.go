@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"hb/core/replog"
+	"hb/core/consensus/replog"
 )
 
 // ownNetwork says that nothing else is in this network namespace: scripts/bench

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sys/unix"
 
-	"hb/core/store"
+	"hb/core/consensus/store"
 	"hb/core/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect"
 	"hb/core/membership"
+	"hb/core/membership/detect"
 	"hb/core/sim/lab"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/detect/kinds"
 	"hb/core/membership"
+	"hb/core/membership/detect/kinds"
 	"hb/core/sim/lab"
 )
 

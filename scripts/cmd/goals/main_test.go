@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/detect"
+	"hb/core/membership/detect"
 )
 
 func TestEveryGoalSaysWhatIsWantedAndCanBeMissed(t *testing.T) {

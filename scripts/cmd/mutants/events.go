@@ -3,13 +3,13 @@ package main
 // eventBugs break what hb promises about reporting what has happened.
 var eventBugs = []bug{
 	{mutant{"an overdue schedule is reported again", []change{{
-		"core/ledger/jobs.go",
+		"core/consensus/ledger/jobs.go",
 		"!watched || sc.Overdue || s.wall < at {\n",
 		"!watched || s.wall < at {\n",
-	}}}, "core/ledger.TestAScheduleIsOverdueOnceUntilItSucceeds"},
+	}}}, "core/consensus/ledger.TestAScheduleIsOverdueOnceUntilItSucceeds"},
 	{mutant{"a lost event leaves no gap", []change{{
-		"core/events/journal.go",
+		"core/consensus/events/journal.go",
 		"	case old.Index >= index || wall == 0:",
 		"	case true:",
-	}}}, "core/events.TestWhatTheLogCannotTellAgainIsAGap"},
+	}}}, "core/consensus/events.TestWhatTheLogCannotTellAgainIsAGap"},
 }

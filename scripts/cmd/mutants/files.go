@@ -18,18 +18,18 @@ var fileBugs = []bug{
 		"partial: false,\n",
 	}}}, "core/fetch.TestNoFileIsLostOrMislabelled"},
 	{mutant{"a replaced file loses its ACL", []change{{
-		"core/replace/inherit.go",
+		"core/files/replace/inherit.go",
 		"		err = copyAttribute(f.File, old, accessACL)\n",
 		"		err = nil\n",
-	}}}, "core/replace.TestTheNewFileHasTheAttributesOfTheOld"},
+	}}}, "core/files/replace.TestTheNewFileHasTheAttributesOfTheOld"},
 	{mutant{"a delta copies from another user", []change{{
-		"core/blobs/upload.go",
+		"core/files/blobs/upload.go",
 		"	return slices.Contains(s.large[id].senders, sender)\n",
 		"	return true\n",
-	}}}, "core/blobs.TestADeltaUsesOnlyWhatItsUserHasSent"},
+	}}}, "core/files/blobs.TestADeltaUsesOnlyWhatItsUserHasSent"},
 	{mutant{"two writers count on the same disk space", []change{{
-		"core/space/space.go",
+		"core/files/space/space.go",
 		"usage.Check(all)",
 		"usage.Check(need)",
-	}}}, "core/space.TestTwoWritersDoNotCountOnTheSameSpace"},
+	}}}, "core/files/space.TestTwoWritersDoNotCountOnTheSameSpace"},
 }

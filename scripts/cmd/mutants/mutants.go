@@ -9,91 +9,91 @@ type mutant struct {
 // mutants are the planted bugs, each a lie about one promise of the house.
 var mutants = []mutant{
 	{"the log replies before the sync", []change{{
-		"core/replog/disk.go",
+		"core/consensus/replog/disk.go",
 		"	p.records = nil\n	l.disk.pending = append(l.disk.pending, p)\n",
 		"	p.records = nil\n	l.deliver(p.replies)\n	p.replies = nil\n	l.disk.pending = append(l.disk.pending, p)\n",
 	}}},
 	{"a voter forgets its vote over a restart", []change{{
-		"core/replog/log.go",
+		"core/consensus/replog/log.go",
 		"	term, vote := from.Hard.GetTerm(), from.Hard.GetVote()\n	if last",
 		"	term, vote := from.Hard.GetTerm(), uint64(0)\n	if last",
 	}}},
 	{"the log on disk drops the newest hard state", []change{{
-		"core/store/wal.go",
+		"core/consensus/store/wal.go",
 		"		t.hard = h\n",
 		"		if t.hard == nil || h.GetTerm() == t.hard.GetTerm() {\n			t.hard = h\n		}\n",
 	}}},
 	{"a sync of the log syncs nothing", []change{{
-		"core/store/store.go",
+		"core/consensus/store/store.go",
 		"	return s.wal.sync()\n",
 		"	return nil\n",
 	}}},
 	{"apply grants although a grant is open", []change{{
-		"core/ledger/tasks.go",
+		"core/consensus/ledger/tasks.go",
 		"	case old.Status != Queued:\n",
 		"	case old.Status == Cancelling || IsFinal(old.Status):\n",
 	}, {
-		"core/ledger/tasks.go",
+		"core/consensus/ledger/tasks.go",
 		"	case c.Attempt != NextAttempt(old):\n",
 		"	case c.Attempt == 0:\n",
 	}, {
 		// The leader alone never proposes such a grant; its plan goes first.
-		"core/dispatch/queue.go",
+		"core/tasks/dispatch/queue.go",
 		"	if known || keyed || planned || sub.",
 		"	if keyed && (known || planned) || sub.",
 	}}},
 	{"a result with a stale fence counts", []change{{
-		"core/ledger/attempts.go",
+		"core/consensus/ledger/attempts.go",
 		"	if open := OpenAttempt(o.Task); open == nil || open.Fence != c.Fence {\n		s.finishLate",
 		"	if open := OpenAttempt(o.Task); open == nil {\n		s.finishLate",
 	}}},
 	{"a lock is taken from a client that trusts in its lease", []change{{
-		"core/lock/machine.go",
+		"core/locks/lock/machine.go",
 		"	strayAfter = core.Lease\n",
 		"	strayAfter = core.Lease / 2\n",
 	}}},
 	{"holder: a deposed node releases at once", []change{{
-		"core/lock/client.go",
+		"core/locks/lock/client.go",
 		"	m.lose(c, why)\n	m.strays[c.session] = now\n",
 		"	m.lose(c, why)\n	m.strays[c.session] = now.Add(-strayAfter)\n",
 	}}},
 	{"holder: a broken connection releases a remote lock", []change{{
-		"core/lock/client.go",
+		"core/locks/lock/client.go",
 		"		if c.pulse.remote && (c.told != 0 || c.returned) {\n",
 		"		if c.pulse.remote && c.told == 0 && c.returned {\n",
 	}}},
 	{"holder: it releases before its command has ended", []change{{
-		"core/hold/machine.go",
+		"core/locks/hold/machine.go",
 		"	if m.procs[Command].running {\n		m.terminate(Command)\n",
 		"	if m.terminate(Command); m.procs[Command].running && m.lease.expired {\n",
 	}}},
 	{"holder: the lease counts from the answer", []change{{
-		"core/hold/lease.go",
+		"core/locks/hold/lease.go",
 		"	m.extend(ev.Fence, ev.Sent.Add(ev.Left))\n",
 		"	m.extend(ev.Fence, m.now.Add(ev.Left))\n",
 	}}},
 	{"holder: the watchdog is not armed", []change{{
-		"core/hold/lease.go",
+		"core/locks/hold/lease.go",
 		"		m.put(Deadline{Kill: l.until.Add(-m.scaled(killBefore)), Last: l.until.Add(-m.scaled(lastBefore))})\n",
 		"		m.put(Deadline{})\n",
 	}}},
 	{"holder: the command starts beside the standby", []change{{
-		"core/hold/machine.go",
+		"core/locks/hold/machine.go",
 		"		m.terminate(Standby)\n		return\n",
 		"		m.terminate(Standby)\n",
 	}}},
 	{"holder: it takes an address that is in use", []change{{
-		"core/hold/address.go",
+		"core/locks/hold/address.go",
 		"	case conflict == \"\":\n",
 		"	case a.conflict == \"\":\n",
 	}}},
 	{"holder: it keeps the lock without a carrier", []change{{
-		"core/hold/address.go",
+		"core/locks/hold/address.go",
 		"		m.giveUp(problem)\n		m.removeAddress()\n",
 		"		m.removeAddress()\n",
 	}}},
 	{"holder: a standby that is not ready takes over", []change{{
-		"core/ledger/succession.go",
+		"core/consensus/ledger/succession.go",
 		"	return l.Succession.GetLast() == 0 || ",
 		"	return node != 0 || ",
 	}}},
@@ -122,7 +122,7 @@ var mutants = []mutant{
 		"return Fence(index<<20 | uint64(position)&0)",
 	}}},
 	{"what an earlier run left is not ended", []change{{
-		"core/supervise/machine.go",
+		"core/tasks/supervise/machine.go",
 		"			m.put(Reap{s})\n",
 		"			m.answer(&wire.FromRunner_Gone{Gone: uint64(f)})\n",
 	}}},

@@ -3,7 +3,7 @@ package main
 // networkMutants break what hb promises on half-broken networks.
 var networkMutants = []mutant{
 	{"no relay is tried", []change{{
-		"core/route/path.go",
+		"core/links/route/path.go",
 		"	if alive || p.rounds > 0 {\n",
 		"	if alive && p.rounds < 0 {\n",
 	}}},
@@ -22,12 +22,12 @@ var networkMutants = []mutant{
 		"len(report.Members) > 0 || ",
 	}}},
 	{"a task waits for a member that does not start it", []change{{
-		"core/dispatch/start.go",
+		"core/tasks/dispatch/start.go",
 		"	if !open || waited < startLimit {\n",
 		"	if !open || waited < 100*startLimit {\n",
 	}}},
 	{"a task moves as unstarted without its member's refusal", []change{{
-		"core/dispatch/start.go",
+		"core/tasks/dispatch/start.go",
 		"Reason: why, Abandoned: true,",
 		"Reason: why, Unstarted: true,",
 	}}},
@@ -36,7 +36,7 @@ var networkMutants = []mutant{
 // probeBugs show only in what hb probe prints.
 var probeBugs = []bug{
 	{mutant{"a probe puts loss in the wrong direction", []change{{
-		"core/linkprobe/link.go",
+		"core/links/linkprobe/link.go",
 		"	if r.Back.Sent == 0 { // the train",
 		"	if r.Out, r.Back = r.Back, r.Out; r.Back.Sent == 0 { // the train",
 	}}}, "TestAMeshShowsWhichDirectionIsCutWhoeverAsks"},

@@ -3,18 +3,18 @@ package main
 // retentionBugs break what hb promises about the results of tasks.
 var retentionBugs = []bug{
 	{mutant{"a result expires early", []change{{
-		"core/history/outputs.go",
+		"core/consensus/history/outputs.go",
 		"		o.expires = by.expires\n",
 		"		o.expires = by.expires - int64(grace)\n",
-	}}}, "core/history.TestRecordAndOutputExpireTogether"},
+	}}}, "core/consensus/history.TestRecordAndOutputExpireTogether"},
 	{mutant{"a result of a small job gives way", []change{{
-		"core/history/outputs.go",
+		"core/consensus/history/outputs.go",
 		"sizes[o.job] <= share || o.pinned",
 		"share < 0 || o.pinned",
-	}}}, "core/history.TestTheLargestJobGivesWayFirst"},
+	}}}, "core/consensus/history.TestTheLargestJobGivesWayFirst"},
 	{mutant{"a key is forgotten with its record", []change{{
-		"core/ledger/retention.go",
+		"core/consensus/ledger/retention.go",
 		"		a.keys.add(heldKey(p, keyUntil(p)))\n",
 		"		_ = heldKey(p, keyUntil(p))\n",
-	}}}, "core/ledger.TestAKeyOutlastsTheMoveOfItsTaskAndEndsInTime"},
+	}}}, "core/consensus/ledger.TestAKeyOutlastsTheMoveOfItsTaskAndEndsInTime"},
 }

@@ -3,22 +3,22 @@ package main
 // timeMutants are the planted bugs about wrong clocks and state that jumps back.
 var timeMutants = []mutant{
 	{"a leader goes by its own wrong clock", []change{{
-		"core/clocks/clocks.go",
+		"core/links/clocks/clocks.go",
 		"	j.Offset = median.offset\n",
 		"	j.Offset = m.own.offset\n",
 	}}},
 	{"a new leader does not wait for the voters' clocks", []change{{
-		"core/clocks/clocks.go",
+		"core/links/clocks/clocks.go",
 		"	case m.awaitsAnswers(now, voters):\n",
 		"	case false:\n",
 	}}},
 	{"a restore starts --once tasks again", []change{{
-		"core/ledger/restore.go",
+		"core/consensus/ledger/restore.go",
 		"	doubtful := s.MayHaveRun(now)\n",
 		"	doubtful := s.MayHaveRun(now)[:0]\n",
 	}}},
 	{"a restore takes no fences from the clock", []change{{
-		"core/recovery/fence.go",
+		"core/consensus/recovery/fence.go",
 		"	return last + uint64(min(elapsed, mostElapsed)/perEntry)\n",
 		"	return last\n",
 	}}},
@@ -39,12 +39,12 @@ var timeMutants = []mutant{
 var scriptedBugs = []bug{
 	// Seeds do not show this one: after a crash, a grant that the journal lacks counts as begun.
 	{mutant{"a task that must not run twice starts before its intent is synced", []change{{
-		"core/runner/attempt.go",
+		"core/tasks/runner/attempt.go",
 		"			if !a.early || m.diskStuck(now) {\n",
 		"			if m.diskStuck(now) {\n",
-	}}}, "core/runner.TestNothingStartsBeforeItsIntentIsOnDisk"},
+	}}}, "core/tasks/runner.TestNothingStartsBeforeItsIntentIsOnDisk"},
 	{mutant{"a voter overlooks that its leader contradicts it", []change{{
-		"core/replog/diverged.go",
+		"core/consensus/replog/diverged.go",
 		"	if m.GetType() != raftpb.MsgApp || m.GetTerm() < l.Term() {\n",
 		"	if true {\n",
 	}}}, "TestMembersWithAnotherHistoryStop"},
@@ -59,7 +59,7 @@ var scriptedBugs = []bug{
 		"	return known && m != nil\n",
 	}}}, "TestANodeThatJoinsAgainShowsNoOldValues"},
 	{mutant{"a schedule in the future is not rewound", []change{{
-		"core/timetable/machine.go",
+		"core/tasks/timetable/machine.go",
 		"		if m.mustRewind(now, sc) {\n",
 		"		if false {\n",
 	}}}, "TestAScheduleWhoseLastRunLiesInTheFutureRecovers"},

@@ -13,18 +13,18 @@ var userBugs = []bug{
 		"	case false:\n",
 	}}}, "core/control.TestEveryRouteForEveryRoleAndOwner"},
 	{mutant{"a user's list goes before later tasks", []change{{
-		"core/dispatch/fair.go",
+		"core/tasks/dispatch/fair.go",
 		"order < 0 || order == 0 && earlier(l, next) {\n",
 		"order < 2 && earlier(l, next) {\n",
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user's wide task gets no member kept", []change{{
-		"core/dispatch/kept.go",
+		"core/tasks/dispatch/kept.go",
 		"(!others || now.Sub(first.since) < patience)",
 		"(!others || now.Sub(first.since) < 100*patience)",
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user takes the reserves of all", []change{{
-		"core/ledger/reserve.go",
+		"core/consensus/ledger/reserve.go",
 		"total <= t.ceiling(limit) && own <= share\n",
 		"total <= t.ceiling(limit) && share >= 0\n",
-	}}}, "core/ledger.TestAFullQueueHasReserves"},
+	}}}, "core/consensus/ledger.TestAFullQueueHasReserves"},
 }

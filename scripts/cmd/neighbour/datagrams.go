@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/seal"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/ledger"
-	"hb/core/pki"
-	"hb/core/seal"
-	"hb/core/store"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
+	"hb/core/trust/pki"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/pki"
+	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil"
 )

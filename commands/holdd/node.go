@@ -1,0 +1,72 @@
+package holdd
+
+import (
+	"context"
+	"net"
+
+	"hb/core/api"
+	"hb/core/locks/hold"
+	"hb/core/locks/lease"
+)
+
+// connected hands a new connection of the stream to the watchdog: if this process is
+// killed, the node must not see the stream end while the command runs.
+func (h *holder) connected(conn net.Conn) {
+	local, ok := conn.(*net.UnixConn)
+	if !ok {
+		return
+	}
+	h.conn = local
+	if w := h.processes.running[hold.Command]; w != nil {
+		w.KeepOpen(local)
+	}
+}
+
+// withSessions calls f with the sessions of the lock; with none if the node does not say.
+func (h *holder) withSessions(f func([]api.LockSession)) {
+	session := h.lease.Session()
+	go func() {
+		ctx, cancel := context.WithTimeout(h.ctx, lease.AnswerWithin)
+		defer cancel()
+		var sessions []api.LockSession
+		if list, err := h.brief.Locks(ctx); err == nil {
+			for _, l := range list.Locks {
+				if l.Name == h.Request.Name {
+					sessions = l.Sessions
+				}
+			}
+		}
+		h.lease.InSession(session, func() { f(sessions) })
+	}()
+}
+
+func (h *holder) findHolders() {
+	h.withSessions(func(sessions []api.LockSession) {
+		var holders []string
+		for _, s := range sessions {
+			if s.Held && s.Session != h.lease.Session() {
+				holders = append(holders, s.Node)
+			}
+		}
+		if !h.lease.Granted() {
+			h.Impatient(holders)
+		}
+	})
+}
+
+func (h *holder) findPreferred() {
+	h.withSessions(func(sessions []api.LockSession) {
+		waits := false
+		for _, s := range sessions {
+			switch {
+			case s.Held && (s.Node == h.Options.Prefer || s.Moved):
+				return
+			case s.Node == h.Options.Prefer && (s.Ready == nil || *s.Ready):
+				waits = true
+			}
+		}
+		if waits {
+			h.step(hold.Preferred{})
+		}
+	})
+}

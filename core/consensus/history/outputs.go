@@ -1,0 +1,260 @@
+package history
+
+import (
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"time"
+	"unique"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+const (
+	// KeptRuns is the number of a schedule's latest runs that are never evicted early.
+	KeptRuns = 3
+	// grace is how long an output does not give way unless the disk is about to be full: its
+	// reader may not have got to it yet.
+	grace = time.Hour
+)
+
+// LastRuns is the set of the tasks that are among the last KeptRuns of a schedule.
+type LastRuns map[core.TaskID]bool
+
+// LastRunsOf returns the last runs of schedules.
+func LastRunsOf(schedules []*wire.Schedule) LastRuns {
+	last := LastRuns{}
+	for _, sc := range schedules {
+		for _, run := range append([]*wire.LastEnd{sc.Ended}, sc.Runs[max(0, len(sc.Runs)-KeptRuns):]...) {
+			if len(run.GetTask()) == len(core.TaskID{}) {
+				last[core.TaskID(run.Task)] = true
+			}
+		}
+	}
+	return last
+}
+
+func (l LastRuns) has(id []byte) bool { return l[core.TaskID(id)] }
+
+// An Output is what an attempt that has ended left on this member: what it printed, and its
+// directory.
+type Output struct {
+	Fence         core.Fence
+	Bytes, Inodes int64
+	Written       int64 // Unix nanoseconds
+	Failed        bool
+
+	owned   bool // its task is known, and so are the following
+	pinned  bool // it does not give way
+	expires int64
+	job     unique.Handle[string]
+}
+
+// An owner is what an output's task says about it.
+type owner struct {
+	task    core.TaskID
+	expires int64
+	written bool // the log has the expiry; before feature level 6 it did not
+	job     string
+}
+
+func ownerOf(t *wire.Task) owner {
+	return owner{core.TaskID(t.Id), ledger.Expires(t), t.KeepNanos > 0 || t.Spec.KeepNanos > 0, ledger.Job(t)}
+}
+
+func (o owner) encode() []byte {
+	return append(append(binary.BigEndian.AppendUint64(o.task[:], uint64(o.expires)), byteOf(o.written)), o.job...)
+}
+
+func decodeOwner(b []byte) owner {
+	return owner{core.TaskID(b), int64(binary.BigEndian.Uint64(b[16:])), b[24] == 1, string(b[25:])}
+}
+
+// indexOutputs records the owner of each output that a task has left on this member.
+func (h *Tasks) indexOutputs(t *wire.Task, by owner) error {
+	var value []byte
+	var b Batch
+	r := elementReader{db: h.db, of: t}
+	for n, e := 0, t; ; {
+		for i, a := range e.Attempts {
+			if a.Node != h.self.Load() || i == len(e.Attempts)-1 && leftNothing(e) {
+				continue
+			}
+			if value == nil {
+				value = by.encode()
+			}
+			b.Put(outputsBucket, binary.BigEndian.AppendUint64(nil, a.Fence), value)
+		}
+		if n++; n > int(t.Elements) || len(b.changes) >= scanEntries {
+			h.db.Write(&b)
+			h.relieve()
+			b = Batch{}
+		}
+		if n > int(t.Elements) {
+			return nil
+		}
+		var err error
+		if e, err = r.read(n); err != nil {
+			return err
+		}
+	}
+}
+
+// leftNothing reports whether the last attempt of a task is known to have left nothing on disk.
+func leftNothing(t *wire.Task) bool {
+	r := t.Result
+	return r.Good() && !r.Truncated && len(r.StdoutTail)+len(r.StderrTail) == 0 && t.Spec.Files == nil
+}
+
+// A Sweep decides which outputs a member deletes.
+type Sweep struct {
+	// Outputs are those on the disk, sorted by fence. They must be listed before the ledger is read.
+	Outputs []Output
+	// Records, Applied and Last are of the ledger.
+	Records ledger.View
+	Applied uint64
+	Last    LastRuns
+	// Now is the Unix time in nanoseconds. If it is 0, nothing expires.
+	Now int64
+	// Keep is how long an output is kept whose expiry the log does not have.
+	Keep time.Duration
+	// Bytes and Inodes are what the outputs may take.
+	Bytes, Inodes int64
+	// Urgent says that the room is needed now, so that outputs give way in their first hour too.
+	Urgent bool
+}
+
+// A Verdict is the outcome of a Sweep.
+type Verdict struct {
+	Expired []Output
+	Early   []Output // those that give way before their time
+	Kept    []Output
+	Next    int64 // when the first of Kept expires
+}
+
+// Job returns the job that a judged output counts for.
+func (o Output) Job() string { return o.job.Value() }
+
+// Judge decides which outputs go. Those of tasks that have not ended stay, with the elements that
+// have, and so do the last runs of schedules until they expire. It changes s.Outputs.
+func (h *Tasks) Judge(s Sweep) (v Verdict, err error) {
+	s.ownByLedger(h.self.Load())
+	if err := h.ownByHistory(&s); err != nil {
+		return v, err
+	}
+	doubt, unknown := h.Fetching(), unique.Make("tasks without a record")
+	v.Next, v.Kept = 1<<63-1, s.Outputs[:0]
+	for _, o := range s.Outputs {
+		if !o.owned {
+			o.job, o.pinned = unknown, o.Fence.Index() > s.Applied
+		}
+		if o.expires == 0 && (o.owned || !o.pinned && !doubt) {
+			o.expires = o.Written + int64(s.Keep)
+		}
+		if o.expires != 0 && o.expires < s.Now {
+			v.Expired = append(v.Expired, o)
+			continue
+		}
+		v.Kept, v.Next = append(v.Kept, o), min(v.Next, cmp.Or(o.expires, v.Next))
+	}
+	s.giveWay(&v, s.Bytes, func(o Output) int64 { return o.Bytes })
+	s.giveWay(&v, s.Inodes, func(o Output) int64 { return o.Inodes })
+	return v, nil
+}
+
+func (s *Sweep) find(fence uint64) *Output {
+	at, found := slices.BinarySearchFunc(s.Outputs, core.Fence(fence), func(o Output, f core.Fence) int { return cmp.Compare(o.Fence, f) })
+	if !found {
+		return nil
+	}
+	return &s.Outputs[at]
+}
+
+func (s *Sweep) own(o *Output, by owner) {
+	o.owned, o.job, o.pinned = true, unique.Make(by.job), s.Last[by.task]
+	if by.written {
+		o.expires = by.expires
+	}
+}
+
+func (s *Sweep) ownByLedger(self uint64) {
+	if len(s.Outputs) == 0 {
+		return
+	}
+	var by owner
+	open := false
+	for t := range s.Records.All() {
+		if t.N == 0 {
+			by, open = ownerOf(t), !ledger.IsFinal(t.Status)
+		}
+		for _, a := range t.Attempts {
+			if o := s.find(a.Fence); o != nil && a.Node == self {
+				if s.own(o, by); open {
+					o.pinned, o.expires = true, 1<<63-1
+				}
+			}
+		}
+	}
+}
+
+// ownByHistory also deletes the entries that are of no more use.
+func (h *Tasks) ownByHistory(s *Sweep) error {
+	if err := h.Settle(); err != nil {
+		return err
+	}
+	return h.db.Scan(outputsBucket, nil, func(key, value []byte) bool {
+		switch o, by := s.find(binary.BigEndian.Uint64(key)), decodeOwner(value); {
+		case o != nil && !o.owned:
+			s.own(o, by)
+		case o == nil && by.expires < s.Now:
+			var b Batch
+			b.Delete(outputsBucket, key)
+			h.db.Write(&b)
+			h.relieve()
+		}
+		return true
+	})
+}
+
+// giveWay moves outputs from v.Kept to v.Early until the rest takes at most room. The jobs that
+// take the most lose their oldest, those of failed attempts last. What a large job may not lose
+// yet is not taken from the small ones instead, unless the room is needed now.
+func (s *Sweep) giveWay(v *Verdict, room int64, size func(Output) int64) {
+	sizes, excess := map[unique.Handle[string]]int64{}, -room
+	for _, o := range v.Kept {
+		if excess += size(o); o.pinned && s.Urgent {
+			room -= size(o)
+		} else {
+			sizes[o.job] += size(o)
+		}
+	}
+	if excess <= 0 || room < 0 { // or all that may give way would not be enough
+		return
+	}
+	share := fairShare(slices.Collect(maps.Values(sizes)), room)
+	slices.SortStableFunc(v.Kept, func(a, b Output) int {
+		return cmp.Or(cmp.Compare(byteOf(a.Failed), byteOf(b.Failed)), cmp.Compare(a.Written, b.Written))
+	})
+	v.Kept = slices.DeleteFunc(v.Kept, func(o Output) bool {
+		if excess <= 0 || sizes[o.job] <= share || o.pinned || !s.Urgent && s.Now-o.Written <= int64(grace) {
+			return false
+		}
+		sizes[o.job], excess, v.Early = sizes[o.job]-size(o), excess-size(o), append(v.Early, o)
+		return true
+	})
+}
+
+// NoteDropped counts outputs that were deleted early, at a Unix time in nanoseconds.
+func (h *Tasks) NoteDropped(now int64, early []Output) error {
+	if len(early) == 0 {
+		return nil
+	}
+	return h.change(func() error {
+		s := &h.summary
+		s.DroppedOutputs, s.DroppedJob, s.DroppedAt = s.DroppedOutputs+int64(len(early)), early[len(early)-1].Job(), now
+		return h.write(&Batch{})
+	})
+}

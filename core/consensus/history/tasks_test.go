@@ -1,0 +1,268 @@
+package history
+
+import (
+	"bytes"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+func same(a, b []*wire.Task) bool {
+	return slices.EqualFunc(a, b, func(a, b *wire.Task) bool { return proto.Equal(a, b) })
+}
+
+func TestTheHistoryAnswersAsTheLedgerDid(t *testing.T) {
+	m := newMember(t)
+	id := m.run(batch(5000), 0)
+	task, elements, ends := m.task(id), m.state.Elements(id), m.state.EndedElements(id, 0, 5000)
+	m.flood()
+	m.restart()
+	if _, recent := m.state.Task(id); recent || !proto.Equal(m.task(id), task) {
+		t.Fatalf("in the ledger: %t; the record is %v", recent, m.task(id))
+	}
+	for _, n := range []uint32{1, 64, 65, 5000} {
+		if got := m.task(ledger.ElementID(id, n)); !proto.Equal(got, elements[n-1]) {
+			t.Errorf("element %d is %v", n, got)
+		}
+	}
+	if got := m.task(ledger.ElementID(id, 5001)); got != nil {
+		t.Errorf("element 5001 is %v", got)
+	}
+	for _, part := range [][2]int{{0, 5000}, {63, 2}, {4090, 10}, {4999, 9}, {5000, 1}} {
+		skip, end := part[0], min(5000, part[0]+part[1])
+		if got, err := m.records.Elements(id, skip, part[1]); err != nil || !same(got, elements[skip:end]) {
+			t.Errorf("Elements%v: %d records, %v", part, len(got), err)
+		}
+		if got, err := m.records.Ended(id, skip, part[1]); err != nil || !same(got, ends[skip:end]) {
+			t.Errorf("Ended%v: %d records, %v", part, len(got), err)
+		}
+	}
+}
+
+func TestPagesSpanLedgerAndHistory(t *testing.T) {
+	m := newMember(t)
+	m.schedule("nightly")
+	var all []*wire.Task
+	for i := range 30 {
+		m.now += int64(time.Hour)
+		all = append(all, m.task(m.run(job([]string{"a", "b"}[i%2]), 0)), m.task(m.fire("nightly", 0)))
+		if i == 20 {
+			m.flood()
+		}
+	}
+	for _, q := range []ledger.Query{
+		{Name: "a"}, {Schedule: "nightly", Limit: 7}, {Name: "b", Limit: 9, Newest: true}, {Name: "a", Status: []string{ledger.Failed}},
+		{Name: "nightly", Since: all[10].SubmittedNanos, Until: all[51].SubmittedNanos, Limit: 4},
+	} {
+		want := slices.DeleteFunc(slices.Clone(all), func(t *wire.Task) bool { return !q.Matches(t) })
+		if q.Newest {
+			want = want[len(want)-q.Limit:]
+		}
+		var got []*wire.Task
+		for more := true; more; {
+			older, err := m.records.Find(q)
+			m.check(err)
+			var page []*wire.Task
+			page, q.After, more = q.Merge(m.state.View().Find(q), older)
+			got = append(got, page...)
+		}
+		if !same(got, want) {
+			t.Errorf("%+v lists %d tasks, want %d", q, len(got), len(want))
+		}
+	}
+}
+
+func TestRecordAndOutputExpireTogether(t *testing.T) {
+	for _, moved := range []bool{false, true} {
+		m := newMember(t)
+		keeps := []time.Duration{time.Hour, ledger.DefaultKeep, 30 * day}
+		var ids []core.TaskID
+		for _, keep := range keeps {
+			spec := job("job")
+			if keep != ledger.DefaultKeep {
+				spec.KeepNanos = int64(keep)
+			}
+			ids = append(ids, m.run(spec, 1))
+		}
+		began := m.now
+		if moved {
+			m.flood()
+		}
+		for i, keep := range keeps {
+			m.now = began + int64(keep-time.Minute)
+			if m.sweep(math.MaxInt64, false); !m.has(ids[i]) {
+				t.Fatalf("moved %t: what is kept for %v is gone a minute before", moved, keep)
+			}
+			fence := core.Fence(m.task(ids[i]).Attempts[0].Fence)
+			m.now = began + int64(keep+time.Minute)
+			v := m.sweep(math.MaxInt64, false)
+			if m.task(ids[i]) != nil || !slices.ContainsFunc(v.Expired, func(o Output) bool { return o.Fence == fence }) || m.records.Never(ids[i]) {
+				t.Fatalf("moved %t: what is kept for %v is there a minute after, or said never to have been", moved, keep)
+			}
+		}
+		m.sweep(math.MaxInt64, false)
+		for _, bucket := range []Bucket{tasksBucket, partsBucket, idsBucket, expiryBucket, blobsBucket, outputsBucket} {
+			m.check(m.db.Scan(bucket, nil, func(key, _ []byte) bool {
+				t.Errorf("moved %t: %x is left in %s", moved, key, bucket)
+				return false
+			}))
+		}
+		if s, err := m.records.Summary(); err != nil || s.Records != 0 || s.Bytes != 0 {
+			t.Errorf("moved %t: the summary of nothing is %+v, %v", moved, s, err)
+		}
+	}
+}
+
+func TestADeletedTaskGoesWithItsOutput(t *testing.T) {
+	m := newMember(t)
+	old, other := m.run(batch(3), 1), m.run(job("other"), 1)
+	m.flood()
+	for id, outputs := range map[core.TaskID]int{old: 3, m.run(job("recent"), 1): 1} {
+		m.apply(&wire.Command{Body: &wire.Command_DeleteTask{DeleteTask: &wire.DeleteTask{Task: id[:]}}})
+		if v := m.sweep(math.MaxInt64, false); m.task(id) != nil || len(v.Expired) != outputs || !m.has(other) || m.records.Fetching() {
+			t.Errorf("%d of %d outputs go, and the record is %v", len(v.Expired), outputs, m.task(id))
+		}
+	}
+}
+
+func TestTheLargestJobGivesWayFirst(t *testing.T) {
+	m := newMember(t)
+	m.schedule("nightly")
+	small := m.run(job("small"), 10)
+	var nights []core.TaskID
+	for range KeptRuns + 1 {
+		nights = append(nights, m.fire("nightly", 100))
+	}
+	m.now += int64(day)
+	large := m.run(batch(100), 100)
+	if v := m.sweep(1000, false); len(v.Early) > 0 {
+		t.Fatalf("in the first hour of the large job, %d outputs of %s give way", len(v.Early), v.Early[0].Job())
+	}
+	m.now += int64(2 * time.Hour)
+	if v := m.sweep(1000, false); len(v.Early) != 95 || !m.has(small) || !m.has(nights[0]) || !m.has(ledger.ElementID(large, 100)) {
+		t.Fatalf("%d outputs give way, want the first 95 of the large job", len(v.Early))
+	}
+
+	open := m.submit(batch(2))
+	first := ledger.ElementID(open, 1)
+	fence := m.apply(&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: first[:], Attempt: 1, Node: self, Instance: 1}}})[0].Fence
+	m.apply(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: first[:], Fence: uint64(fence), Result: &wire.Result{}}}})
+	m.outputs = append(m.outputs, Output{Fence: fence, Bytes: 5000, Written: m.now})
+	if m.sweep(5300, true); len(m.outputs) != KeptRuns+1 || !m.has(first) || !m.has(nights[1]) {
+		t.Fatalf("without other room %d outputs stay, want the last runs and that of the open job", len(m.outputs))
+	}
+}
+
+func TestTheRecordsOfTheLargestJobGiveWayFirst(t *testing.T) {
+	m := newMember(t)
+	small, large := m.run(job("small"), 0), m.run(batch(5000), 0)
+	m.flood()
+	before, err := m.records.Summary()
+	m.check(err)
+	dropped, err := m.records.Shrink(before.Bytes-1, m.now, nil)
+	if err != nil || len(dropped) != 1 || m.task(large) != nil || m.task(small) == nil {
+		t.Fatalf("dropped %v, %v", dropped, err)
+	}
+	m.restart()
+	if s, err := m.records.Summary(); err != nil || s.Dropped != 5001 || s.Records != before.Records-5001 {
+		t.Errorf("%+v, %v", s, err)
+	}
+}
+
+func TestAMemberImportsWhatItHasMissed(t *testing.T) {
+	m := newMember(t)
+	ids := []core.TaskID{m.run(job("small"), 0), ledger.ElementID(m.run(batch(300), 0), 200)}
+	m.flood()
+	other := newMember(t)
+	other.state = m.state
+	other.restart()
+	after, upTo, err := other.records.Missing()
+	if err != nil || after != 0 || upTo == 0 || other.records.Never(ids[0]) {
+		t.Fatalf("it misses %d to %d, %v", after, upTo, err)
+	}
+	var export bytes.Buffer
+	m.check(m.records.Export(&export, after, upTo))
+	if other.records.Import(bytes.NewReader(export.Bytes()[:export.Len()-1])) == nil || !other.records.Fetching() {
+		t.Fatal("an export that is cut short counts")
+	}
+	m.check(other.records.Import(&export))
+	mine, _ := m.records.Summary()
+	theirs, _ := other.records.Summary()
+	if other.records.Fetching() || mine.Records != theirs.Records || mine.Bytes != theirs.Bytes {
+		t.Errorf("it has %+v, want %+v", theirs, mine)
+	}
+	for _, id := range ids {
+		if !proto.Equal(other.task(id), m.task(id)) {
+			t.Errorf("its record of %v is %v", id, other.task(id))
+		}
+	}
+}
+
+func TestAfterARepairTheRestIsCountedAndTheLostIsMissed(t *testing.T) {
+	m := newMember(t)
+	sound, hit := m.run(job("sound"), 0), m.run(job("to be damaged"), 0)
+	m.flood()
+	m.restart()
+	before, _ := m.records.Summary()
+	m.check(m.db.Close())
+	path := filepath.Join(m.dir, FileName)
+	content, err := os.ReadFile(path)
+	m.check(err)
+	m.check(os.WriteFile(path, bytes.ReplaceAll(content, []byte("to be damaged"), []byte("now damaged!!")), 0o600))
+	m.open()
+	m.restart()
+	if m.task(hit) != nil || m.task(sound) == nil || !m.records.Fetching() {
+		t.Fatalf("the damaged record is %v, the sound one %v; fetching: %t", m.task(hit), m.task(sound), m.records.Fetching())
+	}
+	if s, err := m.records.Summary(); err != nil || s.Records != before.Records-1 {
+		t.Errorf("%d records of %d are counted, %v", s.Records, before.Records, err)
+	}
+}
+
+func FuzzImport(f *testing.F) {
+	m := newMember(f)
+	m.run(batch(2), 0)
+	m.now += int64(15 * day)
+	id := m.state.Due(m.now, 1)[0]
+	m.apply(&wire.Command{Body: &wire.Command_Expire{Expire: &wire.Expire{Tasks: [][]byte{id[:]}}}})
+	var export bytes.Buffer
+	m.check(m.records.Export(&export, 0, math.MaxUint64))
+	f.Add(export.Bytes())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		h := NewTasks(Memory())
+		if h.Import(bytes.NewReader(b)) != nil {
+			return
+		}
+		if err := h.Expire(math.MaxInt64); err != nil {
+			t.Errorf("what was imported does not expire: %v", err)
+		}
+	})
+}
+
+// An attempt that was taken back has no result, and what it left on disk is not known.
+func TestATaskThatEndsWithoutAResultKeepsItsOutput(t *testing.T) {
+	m := newMember(t)
+	id := m.submit(job("taken back"))
+	fence := m.apply(&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: id[:], Attempt: 1, Node: self, Instance: 1}}})[0].Fence
+	m.outputs = append(m.outputs, Output{Fence: fence, Bytes: 1, Written: m.now})
+	m.apply(
+		&wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: id[:], Fence: uint64(fence), Abandoned: true}}},
+		&wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: id[:]}}},
+	)
+	m.flood()
+	m.restart()
+	kept := m.sweep(math.MaxInt64, false).Kept
+	at := slices.IndexFunc(kept, func(o Output) bool { return o.Fence == fence })
+	if task := m.task(id); task.Status != ledger.Cancelled || at < 0 || kept[at].Job() != ledger.Job(task) {
+		t.Errorf("the record is %v, and its output is at %d of those kept", task, at)
+	}
+}

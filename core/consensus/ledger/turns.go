@@ -1,0 +1,254 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// This file is how a task for all members goes over them in turns (Spec.turns): each has up
+// to three elements, its steps, of which one follows the other. When the leader gives a
+// member its turn (core/tasks/rolling) it is drained, and its first step begins once nothing else
+// runs there. Its last step ends the drain. A step that fails leaves it, and ends the task as
+// the failure of any other element does.
+
+// step is what an element does in the turn of its member.
+type step int
+
+const (
+	work   step = iota // the task's own command
+	reboot             // its member reboots
+	check              // the command that tells whether the member is well
+)
+
+// stepsOf are those of one turn, in order.
+func stepsOf(t *wire.Turns) (steps []step) {
+	if !t.GetBare() {
+		steps = append(steps, work)
+	}
+	if t.GetReboot() {
+		steps = append(steps, reboot)
+	}
+	if len(t.GetCheck()) > 0 {
+		steps = append(steps, check)
+	}
+	if len(steps) == 0 { // which judgeTurns refuses, but not whoever reads a snapshot
+		return []step{work}
+	}
+	return steps
+}
+
+// stepOf is which step an element is, and its place among those of its member, from 0.
+func stepOf(t *wire.Task) (is step, at int) {
+	steps := stepsOf(t.Spec.Turns)
+	at = int(t.N-1) % len(steps)
+	return steps[at], at
+}
+
+// StepSpec is what an element runs: what its task says, or its step.
+func StepSpec(t *wire.Task) *wire.Spec {
+	if !inTurns(t) {
+		return t.Spec
+	}
+	is, _ := stepOf(t)
+	return stepSpec(t.Spec, is)
+}
+
+func stepSpec(whole *wire.Spec, is step) *wire.Spec {
+	switch is {
+	case reboot:
+		return &wire.Spec{Name: "reboot", Once: true, TimeLimitNanos: int64(ReturnWithin(whole)), Turns: &wire.Turns{Bare: true, Reboot: true}}
+	case check:
+		words := whole.Turns.Check
+		if whole.Turns.Named {
+			return signedLike(&wire.Spec{Name: words[0], Args: words[1:], Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
+		}
+		return signedLike(&wire.Spec{Name: words[0], Argv: words, Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
+	}
+	spec := proto.CloneOf(whole)
+	spec.Turns = nil
+	return spec
+}
+
+// unfitForTurn says what keeps a member from the steps beside the task's own command, and how
+// near it is to them.
+func unfitForTurn(spec *wire.Spec, o *wire.Offer) (why string, near int) {
+	turns := spec.GetTurns()
+	if turns.GetReboot() && !o.GetReboots() {
+		return "is not to be rebooted by hb", unrebooted
+	}
+	if len(turns.GetCheck()) > 0 {
+		return unfit(stepSpec(spec, check), o)
+	}
+	return "", 0
+}
+
+// Reboots reports whether an element is the reboot of its member, which is not lost while
+// that is down.
+func Reboots(t *wire.Task) bool {
+	if !inTurns(t) {
+		return false
+	}
+	is, _ := stepOf(t)
+	return is == reboot
+}
+
+// StepName is what an element does in the turn of its member: its task's command, reboot or
+// check; empty for an element of any other task.
+func StepName(t *wire.Task) string {
+	if !inTurns(t) {
+		return ""
+	}
+	is, _ := stepOf(t)
+	return [...]string{work: "command", reboot: "reboot", check: "check"}[is]
+}
+
+// judgeTurns says what keeps turns from making sense.
+func judgeTurns(spec *wire.Spec) error {
+	t := spec.GetTurns()
+	switch {
+	case t == nil:
+		return nil
+	case !spec.All || spec.Parallel == 0:
+		return fmt.Errorf("turns are for a task on all members, so many at once")
+	case t.Bare && !t.Reboot && len(t.Check) == 0:
+		return fmt.Errorf("a turn of nothing")
+	case len(t.Check) > 0 && t.Check[0] == "":
+		return fmt.Errorf("a check without a command")
+	}
+	return nil
+}
+
+// inSteps gives each member of a task the elements of its turn.
+func inSteps(spec *wire.Spec, members []core.NodeID) []core.NodeID {
+	if spec.GetTurns() == nil {
+		return members
+	}
+	var targets []core.NodeID
+	for _, id := range members {
+		for range stepsOf(spec.Turns) {
+			targets = append(targets, id)
+		}
+	}
+	return targets
+}
+
+// AwaitsTurn says what keeps an element of a task in turns from being granted now; empty:
+// nothing.
+func (s *State) AwaitsTurn(t *wire.Task) string {
+	why, _ := s.WhyNotItsTurn(t)
+	return why
+}
+
+// WhyNotItsTurn returns the text of AwaitsTurn with its cause.
+func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
+	if !inTurns(t) {
+		return "", ""
+	}
+	m := s.members[core.NodeID(t.Target)]
+	if m == nil || !m.Drained || !bytes.Equal(m.Turn, t.Parent) {
+		return "it is not the turn of " + s.nameOf(core.NodeID(t.Target)), core.CauseNotItsTurn
+	}
+	_, at := stepOf(t)
+	switch {
+	case m.TurnState.GetCheckPaused():
+		return "the check of " + m.Row.Name + " has failed, and is repeated", core.CauseOther
+	case at > 0 && s.stepBefore(t).status() != Succeeded:
+		return "the step before it has not ended", core.CauseNotItsTurn
+	case at == 0 && len(s.tasks.on[core.NodeID(t.Target)]) > 0:
+		return m.Row.Name + " has other tasks", core.CauseOther
+	}
+	return "", ""
+}
+
+func (s *State) stepBefore(t *wire.Task) *entry {
+	return s.tasks.byID[ElementID(core.TaskID(t.Parent), t.N-1)]
+}
+
+// inTurns reports whether a record is of an element that waits for its member's turn. Unlike
+// others it waits for a member that is down, too: a reboot may be what its task is about.
+func inTurns(t *wire.Task) bool { return t.N > 0 && t.Spec.GetTurns() != nil }
+
+// usualReturn is enough for a server that tests all its memory at each start.
+const usualReturn = 15 * time.Minute
+
+// ReturnWithin is how long a member may be away while a task has steps for it.
+func ReturnWithin(spec *wire.Spec) time.Duration {
+	return cmp.Or(time.Duration(spec.GetTimeLimitNanos()), usualReturn)
+}
+
+// judgeTurn says why a member does not get its turn at a task.
+func (s *State) judgeTurn(c *wire.Drain) *wire.Verdict {
+	e := s.lookup(c.Turn)
+	switch {
+	case e == nil || e.task == nil || e.task.Spec.Turns == nil || e.task.Status != Running:
+		return refuse(core.CodeNo, "no task goes over the members in turns under this ID")
+	case !c.On:
+		return refuse(core.CodeBadInput, "a turn begins with a drain")
+	}
+	busy, waits := 0, false
+	for _, turn := range s.Turns(core.TaskID(c.Turn)) {
+		switch {
+		case turn.Node == core.NodeID(c.Node):
+			waits = !turn.Over
+		case turn.Begun && !turn.Over:
+			busy++
+		}
+	}
+	if !waits || busy >= int(e.task.Spec.Parallel) {
+		return refuse(core.CodeBusy, "%s has no turn now: %d others have theirs", s.nameOf(core.NodeID(c.Node)), busy)
+	}
+	return nil
+}
+
+// Turn is how far a member is with its turn at a task.
+type Turn struct {
+	Node core.NodeID
+	// Given says that it is drained for the task now, Begun that it was or has taken a
+	// step, Over that it takes none any more.
+	Given, Begun, Over bool
+}
+
+// Turns are those of all members of a task, in the order of their IDs.
+func (s *State) Turns(task core.TaskID) (turns []Turn) {
+	for _, t := range s.Elements(task) {
+		node := core.NodeID(t.Target)
+		if n := len(turns); n == 0 || turns[n-1].Node != node {
+			m := s.members[node]
+			given := m != nil && m.Drained && bytes.Equal(m.Turn, t.Parent)
+			turns = append(turns, Turn{Node: node, Given: given, Begun: given || t.Status != Queued, Over: true})
+		}
+		last := &turns[len(turns)-1]
+		last.Over = last.Over && IsFinal(t.Status)
+	}
+	return turns
+}
+
+// endTurn ends the drain of a member whose last step has succeeded, unless somebody else
+// has drained it, too.
+func (s *State) endTurn(o *Outcome, t *wire.Task) {
+	if Reboots(t) && (t.Status == Succeeded || t.Status == Failed) {
+		s.reviseTurn(o, t.Target, func(t *wire.TurnState) { t.Rebooting = false })
+	}
+	old := s.members[core.NodeID(t.Target)]
+	if !inTurns(t) || t.Status != Succeeded || old == nil || !bytes.Equal(old.Turn, t.Parent) {
+		return
+	}
+	if _, at := stepOf(t); at != len(stepsOf(t.Spec.Turns))-1 {
+		return
+	}
+	m := proto.CloneOf(old)
+	keep := old.TurnState.GetKeepDrained()
+	m.Drained, m.Evict, m.Turn, m.TurnState, m.Index = keep, keep && old.Evict, nil, nil, s.applied
+	s.setMember(m)
+	o.Members = append(o.Members, m)
+	if old.Drained && !keep {
+		o.Events = append(o.Events, drainEvent(o, m, old.Turn))
+	}
+}

@@ -1,0 +1,51 @@
+package recovery
+
+import (
+	"fmt"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+)
+
+const (
+	// firstJump is how many entries the first new epoch of a cluster skips at least.
+	// Released versions skip exactly as many, and their fences must not come again.
+	firstJump = 1 << 32
+	// laterJump is the same for later epochs. It is smaller, so that fences stay below
+	// 2⁵³, where a float64 holds them exactly.
+	laterJump = 1 << 20
+	// perEntry is the time for which one more entry is skipped.
+	perEntry = time.Millisecond
+	// mostElapsed keeps a clock that is far ahead from using up the indexes.
+	mostElapsed = 30 * 365 * 24 * time.Hour
+)
+
+// beginIndex returns the index at which the epoch after a ledger begins, given that
+// its log ends at last. It grows with the time since the ledger's last entry, so a
+// later restore begins above everything that an earlier one can have reached.
+func beginIndex(s *ledger.State, last uint64, now time.Time) uint64 {
+	elapsed := now.Sub(time.Unix(0, s.Wall()))
+	switch {
+	case s.Wall() == 0 || elapsed < 0:
+		return last + firstJump
+	case s.Epoch() == 0:
+		last += firstJump
+	default:
+		last += laterJump
+	}
+	return last + uint64(min(elapsed, mostElapsed)/perEntry)
+}
+
+// fenceWarnings returns what people must know about the fences of an epoch that
+// begins at index after the ledger s.
+func fenceWarnings(s *ledger.State, index uint64, now time.Time) (words []string) {
+	if now.UnixNano() < s.Wall() {
+		words = append(words, fmt.Sprintf("Clock: this machine's clock shows %s, but the last entry was written at %s. If this clock is wrong, set it first: "+
+			"with a wrong clock, fencing tokens may repeat.", core.Stamp(now.UnixNano()), core.Stamp(s.Wall())))
+	}
+	if core.NewFence(index, 0) >= 1<<53 {
+		words = append(words, "Fencing tokens: from now on they are above 2^53. Programs must compare them as 64-bit integers, not as floating-point numbers.")
+	}
+	return words
+}

@@ -1,0 +1,222 @@
+package recovery
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/consensus/history"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/store"
+	"hb/core/wire"
+)
+
+// Snapshot is a snapshot that people took away.
+type Snapshot struct {
+	Where       string
+	Index, Term uint64
+	Size        int // of the file, in bytes
+	Voters      []Voter
+	Ledger      *ledger.State
+	Older       int    // records of tasks that had left the ledger
+	export      []byte // of those
+	// Authority sees to it that the node holds the key of the cluster's authority.
+	Authority Authority
+}
+
+// Inspect reads a snapshot's file; where names it in errors. A fault has
+// CodeBadInput when it is cut, changed or none at all, CodeConfig when a newer hb
+// wrote it.
+func Inspect(where string, file []byte) (*Snapshot, error) {
+	snapshot, export := wire.CutSnapshot(file)
+	raw, err := wire.DecodeSnapshot(snapshot)
+	var older int64
+	if err == nil && len(export) > 0 {
+		older, err = history.Count(bytes.NewReader(export))
+	}
+	switch {
+	case errors.Is(err, wire.ErrVersion):
+		return nil, core.Faultf(core.CodeConfig, "%s was written by a newer hb: %v", where, err).WithHint("use the newer hb that wrote it")
+	case err != nil:
+		return nil, core.Faultf(core.CodeBadInput, "%s is not a complete snapshot: %v", where, err)
+	}
+	s := &Snapshot{Where: where, Index: raw.Metadata.GetIndex(), Term: raw.Metadata.GetTerm(), Size: len(file), Older: int(older), export: export}
+	if s.Ledger, err = decode(raw.Data, where); err != nil {
+		return nil, err
+	}
+	rows := &Survivor{Ledger: s.Ledger}
+	for _, id := range raw.Metadata.GetConfState().GetVoters() {
+		s.Voters = append(s.Voters, rows.voter(core.RaftID(id)))
+	}
+	return s, nil
+}
+
+// Restored says what became of a restored snapshot.
+type Restored struct {
+	Kept  string // where the directory's old content is; "" if there was none
+	Epoch core.Epoch
+	Index uint64
+	Node  core.NodeID
+}
+
+// Review lists what a restore at the time now does with tasks and schedules.
+func (s *Snapshot) Review(now time.Time) Review { return review(s.Ledger, now, false) }
+
+// Words explains that to whoever must decide, a paragraph each.
+func (s *Snapshot) Words(now time.Time) []string {
+	return append(s.Review(now).Words(), fenceWarnings(s.Ledger, beginIndex(s.Ledger, s.Index, now), now)...)
+}
+
+// Restore makes a data directory that of the only voter of the snapshot's
+// cluster, in a new epoch. A directory of another cluster is refused, with
+// CodeBadInput; one of the same keeps its node ID; an empty one gets one.
+func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restored, error) {
+	st, found, err := store.Open(files)
+	if err != nil {
+		return nil, err
+	}
+	defer st.Close()
+	last, term, epoch := s.Index, s.Term, s.Ledger.Epoch()
+	id := found.Identity
+	if id != nil && len(id.Cluster) > 0 {
+		if cluster := s.Ledger.Cluster(); core.ClusterID(id.Cluster) != cluster {
+			return nil, core.Faultf(core.CodeBadInput, "%s is a snapshot of cluster %s (%v); %s belongs to %s (%x)", s.Where,
+				s.Ledger.Name(), cluster, files.Path(""), id.ClusterName, id.Cluster).WithHint("name the right snapshot, or another directory with --data; or stop the node and move its directory away")
+		}
+		// The new epoch comes after all that this directory knows of, too.
+		last, term = max(last, position(found)), max(term, found.Hard.GetTerm())
+		if told := core.Epoch(id.Epoch); told.Number() > epoch.Number() {
+			epoch = told
+		}
+	}
+	out := &Restored{Epoch: epoch.Next(r.Uint64()), Index: max(beginIndex(s.Ledger, s.Index, now), last+laterJump)}
+	node, err := s.Authority.settle(s.Ledger, core.NodeID(id.GetNode()))
+	if err != nil {
+		return nil, err
+	}
+	if id = proto.CloneOf(id); id == nil {
+		if id = (&wire.Identity{Format: 1, Node: uint64(node)}); node == 0 {
+			id.Node = mint(r)
+		}
+	}
+	cluster := s.Ledger.Cluster()
+	id.Cluster, id.ClusterName, id.Raft, id.Epoch = cluster[:], s.Ledger.Name(), mint(r), uint64(out.Epoch)
+	out.Node = core.NodeID(id.Node)
+	s.Ledger.Begin(out.Epoch, out.Index, out.Node, core.RaftID(id.Raft))
+	s.Ledger.EndMayHaveRun(now.UnixNano())
+	if err := s.restoreHistory(files.Path(""), out.Node); err != nil {
+		return nil, core.Faultf(core.CodeIO, "the older records of tasks cannot be stored: %v", err)
+	}
+	if found.Identity != nil {
+		out.Kept, err = write(files, st, id, s.Ledger, term+1)
+		return out, err
+	}
+	if err := st.SaveSnapshot(alone(id, s.Ledger, term+1), out.Index+1, true); err != nil {
+		return nil, err
+	}
+	return out, st.SaveIdentity(id) // last: it makes the directory a member's
+}
+
+// restoreHistory adds the snapshot's older records to the history in a data directory.
+func (s *Snapshot) restoreHistory(dataDir string, self core.NodeID) error {
+	if len(s.export) == 0 {
+		return nil
+	}
+	return changeHistory(dataDir, s.Ledger.Cluster(), self, func(h *history.Tasks) error { return h.Import(bytes.NewReader(s.export)) })
+}
+
+// KeepRecords adds to the history in a data directory the records that left the ledger while the
+// furthest log was read, and the earlier ones that only that survivor has. Call it before Carry.
+func (p *Plan) KeepRecords(dataDir string) error {
+	moved, _ := p.From.Ledger.TakeMoved()
+	if moved.Index == 0 {
+		return nil
+	}
+	err := changeHistory(dataDir, p.From.Ledger.Cluster(), core.NodeID(p.Own.Identity.GetNode()), func(h *history.Tasks) error {
+		h.Add(moved)
+		after, upTo, err := h.Missing()
+		if err == nil && after < upTo && p.From != p.Own {
+			// The node asks the members that join again for what cannot be read, or reports it as lost.
+			_ = copyRecords(h, p.From.Where, after, moved.Index)
+		}
+		return err
+	})
+	if err != nil {
+		return core.Faultf(core.CodeIO, "the older records of tasks cannot be stored: %v", err)
+	}
+	return nil
+}
+
+// copyRecords imports the records that left the ledger at the indexes in (after, upTo] from
+// the history in another data directory.
+func copyRecords(to *history.Tasks, dataDir string, after, upTo uint64) error {
+	db := history.OpenReadOnly(dataDir)
+	r, w := io.Pipe()
+	var exporting sync.WaitGroup
+	exporting.Go(func() { w.CloseWithError(history.NewTasks(db).Export(w, after, upTo)) })
+	err := errors.Join(to.Import(r), r.Close())
+	exporting.Wait()
+	return errors.Join(err, db.Close())
+}
+
+func changeHistory(dataDir string, cluster core.ClusterID, self core.NodeID, change func(*history.Tasks) error) error {
+	db := history.Open(dataDir, func(string) {}) // the node says what it lacks after a repair
+	records := history.NewTasks(db)
+	records.SetSelf(self)
+	err := db.Claim(cluster[:])
+	if err == nil {
+		err = change(records)
+	}
+	return errors.Join(err, db.Close())
+}
+
+// position is the last index that a directory knows of.
+func position(found *store.Restored) uint64 {
+	last := found.Snapshot.GetMetadata().GetIndex()
+	if n := len(found.Entries); n > 0 {
+		last = max(last, found.Entries[n-1].GetIndex())
+	}
+	if found.Doubt != nil {
+		last = max(last, found.Doubt.Index)
+	}
+	return last
+}
+
+// forgottenStarts is more than a node is ever started between a backup of its
+// directory and the day the backup is put back.
+const forgottenStarts = 1 << 16
+
+// Rejoin puts a member's log and identity aside, deleting nothing, so that its
+// node joins its cluster anew, under the same node ID and a new raft ID.
+func Rejoin(files store.FS, r *rand.Rand) (*wire.Identity, error) {
+	st, found, err := store.Open(files)
+	if err != nil {
+		return nil, err
+	}
+	defer st.Close()
+	old := found.Identity
+	if old == nil || len(old.Cluster) == 0 {
+		return nil, core.Faultf(core.CodeBadInput, "%s is not the data directory of a member: this machine can join as it is", files.Path(""))
+	}
+	if err := st.SetAside(); err != nil {
+		return nil, err
+	}
+	again, empty, err := store.Open(files)
+	if err != nil {
+		return nil, err
+	}
+	defer again.Close()
+	if err := again.SkipStarts(forgottenStarts); err != nil {
+		return nil, err
+	}
+	// The journal went aside, too, and what it knew of earlier starts.
+	since := uint32(empty.Instance) + forgottenStarts + 1
+	id := &wire.Identity{Format: 1, Node: old.Node, Raft: mint(r), JournalSince: since, Tags: old.Tags, DroppedTags: old.DroppedTags}
+	return id, again.SaveIdentity(id)
+}

@@ -1,0 +1,206 @@
+// Package lease carries out those effects of a hold.Machine that talk to the node: it asks
+// for a lock, renews its lease and releases it. hb lock (commands/holdd) and the Go library
+// (core/client) share it.
+package lease
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http/httptrace"
+	"strconv"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/locks/hold"
+)
+
+// AnswerWithin is how long the node may take to answer. A lock that is not released in that
+// time ends with its lease.
+const AnswerWithin = 5 * time.Second
+
+// MaxSleep bounds the time between two Ticks of the machine: Go's timers do not count the
+// time for which the computer is suspended, and leases do.
+const MaxSleep = 200 * time.Millisecond
+
+// Node is the part of a client that a Driver uses.
+type Node interface {
+	Lock(ctx context.Context, want api.NewLock, each func(*api.Lock) error) error
+	RenewLock(ctx context.Context, r api.LockRenewal) (*api.Lock, error)
+	ReleaseLockFor(ctx context.Context, session, reason string) error
+}
+
+// Config connects a Driver with a node and a machine.
+type Config struct {
+	Context context.Context
+	Request api.NewLock // without a session
+	Stream  Node        // waits for a node that restarts
+	Brief   Node        // does not
+
+	// Post has the goroutine that owns the machine call a function. Only that goroutine may
+	// use the Driver, and it calls the functions below.
+	Post func(func())
+	// Step gives the machine an event. Queue does so after the current effects.
+	Step, Queue func(hold.Event)
+	Note        func(hold.Note)
+	// Connected gets each connection of a session. Closing a local one releases the lock.
+	Connected func(net.Conn)
+}
+
+// Driver keeps one session of a lock at a time.
+type Driver struct {
+	Config
+	session string // empty if none is open
+	hangUp  context.CancelFunc
+
+	// A node of hb 0.2 or earlier answers no renewals. The last line of its stream stands in
+	// for them.
+	older   bool
+	fence   core.Fence
+	expires core.Instant
+}
+
+// Session returns the ID of the open session, or "".
+func (d *Driver) Session() string { return d.session }
+
+// Granted reports whether the node has granted the lock in this session.
+func (d *Driver) Granted() bool { return d.fence != 0 }
+
+// Now returns the time on the clock of leases, which also runs during a suspend.
+func Now() core.Instant {
+	var ts unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+		panic(fmt.Sprintf("clock_gettime(CLOCK_BOOTTIME): %v", err))
+	}
+	return core.Instant(ts.Nano())
+}
+
+func isOlder(err error) bool { return errors.As(err, new(api.OlderNodeError)) }
+
+// InSession posts f, which is dropped if session has ended by then.
+func (d *Driver) InSession(session string, f func()) {
+	d.Post(func() {
+		if d.session == session {
+			f()
+		}
+	})
+}
+
+// Acquire asks for the lock in a new session.
+func (d *Driver) Acquire() {
+	want := d.Request
+	want.Session = api.MintSession()
+	if d.older {
+		want = want.ForOlderNode()
+	}
+	ctx, hangUp := context.WithCancel(d.Context)
+	d.session, d.hangUp, d.fence = want.Session, hangUp, 0
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		d.InSession(want.Session, func() { d.Connected(got.Conn) })
+	}})
+	go func() {
+		err := d.Stream.Lock(ctx, want, func(l *api.Lock) error {
+			received := Now()
+			d.InSession(want.Session, func() { d.granted(l, received) })
+			return nil
+		})
+		d.InSession(want.Session, func() { d.streamEnded(err) })
+	}()
+}
+
+func (d *Driver) granted(l *api.Lock, received core.Instant) {
+	fence, left, held := leaseOf(l)
+	if !held {
+		return
+	}
+	if d.fence, d.expires = fence, l.Instant(); d.Request.ClientRenews {
+		d.expires = received.Add(left)
+	}
+	d.Step(hold.Granted{Fence: fence, Left: left})
+}
+
+func (d *Driver) streamEnded(err error) {
+	var f *core.Fault
+	switch {
+	case err == nil:
+		f = core.Faultf(core.CodeInternal, "the node has ended the lock without a reason")
+	case !errors.As(err, &f):
+		f = core.Faultf(core.CodeInternal, "the node has ended the lock: %v", err)
+	case isOlder(err) && !d.older && !d.Request.NeedsReady:
+		d.meetOlder()
+		d.hangUp()
+		d.Acquire()
+		return
+	case isOlder(err):
+		f = core.Faultf(core.CodeInternal, "%s", f.Message).WithHint("%s", f.Hint) // not a conflict
+	}
+	d.Step(hold.Lost{Fault: f})
+}
+
+func (d *Driver) meetOlder() {
+	if !d.older && d.Request.ClientRenews {
+		d.Note(hold.Note{Warn: true, Text: "the node runs an older hb: if the connection breaks, another client can get the lock while the command still runs"})
+	}
+	d.older = true
+}
+
+// Renew asks the node how much of the lease is left.
+func (d *Driver) Renew(f hold.Renew) {
+	if d.older {
+		if d.fence != 0 {
+			d.Queue(hold.Renewed{Sent: f.Sent, Fence: d.fence, Left: d.expires.Sub(f.Sent)})
+		}
+		return
+	}
+	renewal := api.LockRenewal{Session: d.session, Ready: f.Ready}
+	go func() {
+		ctx, cancel := context.WithTimeout(d.Context, AnswerWithin)
+		defer cancel()
+		l, err := d.Brief.RenewLock(ctx, renewal)
+		d.InSession(renewal.Session, func() {
+			if isOlder(err) {
+				d.meetOlder()
+				d.Renew(f)
+				d.Step(hold.Tick{})
+			} else if fence, left, held := leaseOf(l); held { // otherwise the stream tells, or the lease ends
+				d.Step(hold.Renewed{Sent: f.Sent, Fence: fence, Left: left, Yield: l.Yield})
+			}
+		})
+	}()
+}
+
+func leaseOf(l *api.Lock) (fence core.Fence, left time.Duration, held bool) {
+	if l == nil || !l.Held || l.Fence == nil || l.Left == nil {
+		return 0, 0, false
+	}
+	n, err := strconv.ParseUint(*l.Fence, 10, 64)
+	return core.Fence(n), time.Duration(*l.Left * float64(time.Second)), err == nil
+}
+
+// Release ends the session. It reports Released once the log has that, so that the next client
+// gets the lock at once.
+func (d *Driver) Release(reason string) {
+	session, hangUp := d.session, d.hangUp
+	if d.session = ""; d.older || !d.Request.Service {
+		reason = ""
+	}
+	go func() {
+		ctx, cancel := context.WithTimeout(d.Context, AnswerWithin)
+		defer cancel()
+		// After an error the lock ends with the stream, or with its lease.
+		err := d.Brief.ReleaseLockFor(ctx, session, reason)
+		hangUp()
+		d.Post(func() { d.Step(hold.Released{Unanswered: isUnanswered(err)}) })
+	}()
+}
+
+func isUnanswered(err error) bool {
+	if f := (*core.Fault)(nil); errors.As(err, &f) {
+		return f.Code == core.CodeTimeout || f.Code == core.CodeNoNode || f.Code == core.CodeNoQuorum
+	}
+	return errors.Is(err, context.DeadlineExceeded)
+}

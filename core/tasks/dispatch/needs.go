@@ -1,0 +1,181 @@
+package dispatch
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// This file is the room that tasks need on a member besides a free slot. What open grants have
+// of it is in the ledger; the dispatcher adds what its plans will have.
+
+const (
+	// bulky is the part of a member from which a task counts as longer than it is.
+	bulky = 0.25
+	// needParts is of how many parts of the largest member needs must differ for their tasks to
+	// stand in lanes of their own.
+	needParts = 16
+)
+
+// width is how many slots a task takes: as many as its processors are worth, and one at least.
+func (h *host) width(need []*wire.Amount) int {
+	cpus := amountOf(need, wire.Processors)
+	if cpus == 0 {
+		return 1
+	}
+	has := max(1, amountOf(h.row.Offer.GetHas(), wire.Processors))
+	return max(1, min(h.slots(), int((cpus*uint64(h.slots())+has-1)/has)))
+}
+
+func amountOf(list []*wire.Amount, name string) uint64 {
+	for _, a := range list {
+		if a.Name == name {
+			return a.Amount
+		}
+	}
+	return 0
+}
+
+// had is what an attempt has of its member.
+func had(a *wire.Attempt) (list []*wire.Amount) {
+	for _, share := range a.Has {
+		list = append(list, &wire.Amount{Name: share.Name, Amount: share.Amount})
+	}
+	return list
+}
+
+// fits says whether a host that may run a task of this placement has room for it now.
+func (m *Machine) fits(p *placement, h *host) bool {
+	if !h.ready() {
+		return false
+	}
+	need := ledger.NeedOn(p.spec, h.row.Offer)
+	if m.keepsFrom(h, p) && !m.besideKept(p.spec, need) {
+		return false
+	}
+	return len(need) == 0 || h.busy()+h.width(need) <= h.slots() && h.spares(need, nil)
+}
+
+// crowded says why a host that may run a task has no room for it now; empty if it has.
+func (m *Machine) crowded(p *placement, h *host) string {
+	width := h.width(ledger.NeedOn(p.spec, h.row.Offer))
+	short := h.short(p.spec)
+	switch {
+	case m.fits(p, h):
+		return ""
+	case short != "":
+		return short
+	case width > 1:
+		return fmt.Sprintf("%d of %d slots taken, and it takes %d", h.busy(), h.slots(), width)
+	case h.ready():
+		return fmt.Sprintf("kept for task %s, which has waited longer for room", m.kept.task)
+	}
+	return fmt.Sprintf("%d of %d slots taken", h.busy(), h.slots())
+}
+
+// spares says whether a host has so much left once these runs and plans have ended.
+func (h *host) spares(need []*wire.Amount, ended []holding) bool {
+	for _, a := range need {
+		taken := h.ledger().TakenOf(h.id, a.Name)
+		for _, p := range h.plans {
+			taken += amountOf(p.need, a.Name)
+		}
+		for _, e := range ended {
+			taken -= amountOf(e.need, a.Name)
+		}
+		if taken+a.Amount > amountOf(h.row.Offer.GetHas(), a.Name) {
+			return false
+		}
+	}
+	return true
+}
+
+// holding is a run or a plan that has something of its host for so many seconds more.
+type holding struct {
+	left float64
+	need []*wire.Amount
+}
+
+// roomIn is in how many seconds a host should have room for a task.
+func (m *Machine) roomIn(now core.Instant, h *host, need []*wire.Amount) float64 {
+	in := 0.0
+	if free, lacking := m.slotTimes(now, h), h.busy()+h.width(need)-h.slots(); lacking > 0 && len(free) > 0 {
+		in = free[min(lacking, len(free))-1]
+	}
+	if h.spares(need, nil) {
+		return in
+	}
+	var all []holding
+	for _, g := range h.runs {
+		if len(g.need) > 0 {
+			all = append(all, holding{g.left(now), g.need})
+		}
+	}
+	for _, p := range h.plans {
+		if len(p.need) > 0 {
+			all = append(all, holding{p.expected, p.need})
+		}
+	}
+	slices.SortFunc(all, func(a, b holding) int { return cmp.Compare(a.left, b.left) })
+	for i, e := range all {
+		if h.spares(need, all[:i+1]) {
+			return max(in, e.left)
+		}
+	}
+	return math.Inf(1)
+}
+
+// partOf is which part of the largest member an amount is.
+func (m *Machine) partOf(a *wire.Amount) float64 {
+	if m.largest == nil {
+		m.largest = map[string]uint64{}
+		for _, h := range m.hosts {
+			for _, has := range h.row.Offer.GetHas() {
+				m.largest[has.Name] = max(m.largest[has.Name], has.Amount)
+			}
+		}
+	}
+	return float64(a.Amount) / float64(max(a.Amount, m.largest[a.Name]))
+}
+
+// bulk is how many times longer than it is a task counts in the order: the more of a member it
+// fills, the less runs beside it if it begins last.
+func (m *Machine) bulk(spec *wire.Spec) float64 {
+	part := bulky
+	for _, a := range spec.GetNeed() {
+		part = max(part, m.partOf(a))
+	}
+	return part / bulky
+}
+
+// needClass is the same for tasks that need about the same.
+func (m *Machine) needClass(spec *wire.Spec) (class string) {
+	for _, a := range spec.GetNeed() {
+		class += fmt.Sprintf("%s=%.0f\x00", a.Name, math.Ceil(m.partOf(a)*needParts))
+	}
+	return class
+}
+
+// anywhere says whether any member has room for a task now. Where many different needs wait, there
+// is none for most.
+func (m *Machine) anywhere(p *placement) bool {
+	among := m.hosts
+	if m.free != nil {
+		among = m.free
+	}
+	return slices.ContainsFunc(among, func(h *host) bool { return m.takes(p, h, false) })
+}
+
+// worthALook says whether there may be room for the first task of a lane.
+func (m *Machine) worthALook(l *lane) bool {
+	if l.key.needs == "" || l.tasks.len() == 0 {
+		return true
+	}
+	l.place.spec, l.place.passed = l.tasks.first().spec, nil
+	return m.anywhere(l.place)
+}

@@ -1,0 +1,131 @@
+package dispatch
+
+import (
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+const (
+	// startEvery is how often open grants are checked for having started.
+	startEvery = time.Second
+	// startLimit is how long a member with a free slot may take to start an
+	// attempt before it is asked to give it back.
+	startLimit = 5 * time.Second
+	// abandonAfter is when a grant that is neither started nor given back is
+	// taken anyway. A task that may not run again then ends as unknown, so its
+	// member gets abandonOnceAfter.
+	abandonAfter     = 10 * time.Second
+	abandonOnceAfter = 30 * time.Second
+	// refusalsMost is how many attempts in a row a member may refuse unasked
+	// before it counts as not starting its tasks.
+	refusalsMost = 3
+)
+
+// checkStarts asks back the grants that should have started and have not, and
+// takes them if their member does not answer.
+func (m *Machine) checkStarts(now core.Instant) {
+	if len(m.grants) == 0 || m.opt.Finishing == nil {
+		m.starts = core.Never
+		return
+	}
+	if m.starts == core.Never {
+		m.starts = now.Add(startEvery)
+	}
+	if now < m.starts {
+		return
+	}
+	m.starts = now.Add(startEvery)
+	for _, h := range m.hosts {
+		for _, g := range h.runs {
+			if h.state == ledger.Up {
+				m.checkStart(now, h, g)
+			}
+		}
+	}
+}
+
+func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
+	if m.opt.Finishing(g.fence) {
+		m.started(h, g)
+	}
+	// Files take as long as they take, and a slot may never come free.
+	due := g.begun && !(g.held && fetches(g.spec))
+	if g.started || !due && h.impaired == "" && h.slots() > 0 {
+		g.excused = now
+		return
+	}
+	t, open := m.opt.Ledger().OpenGrant(g.fence)
+	waited := now.Sub(max(g.excused, g.since, h.arrived))
+	if !open || waited < startLimit {
+		return
+	}
+	if due && !g.recalled {
+		m.missed(h)
+	}
+	g.recalled = true
+	why := h.name + " did not start it"
+	m.put(Kill{h.id, &wire.Kill{
+		Task: t.Id, Fence: uint64(g.fence), Reason: why, Unstarted: true,
+		Instance: ledger.OpenAttempt(t).Instance, Repeatable: t.Spec.Repeatable(),
+	}})
+	limit := abandonAfter
+	if g.once {
+		limit = abandonOnceAfter
+	}
+	// A step of a rolling run is for that member alone, and has its own time limit.
+	if waited >= limit && g.spec.GetTurns() == nil && m.opt.Ledger().Features() >= core.FeaturesAbandon {
+		m.abandon(now, g, why+", and did not give it back")
+	}
+}
+
+// fetches reports whether a member must fetch something before it starts a task.
+func fetches(s *wire.Spec) bool { return s.GetFiles() != nil || bringsFiles(s) || s.GetItems() != nil }
+
+// abandon takes a grant from a member that is up, once its lease is over.
+func (m *Machine) abandon(now core.Instant, g *grant, why string) {
+	if g.abandoned = true; now < g.taken || now < m.leaseEnd(g) {
+		return
+	}
+	g.taken = now.Add(ReplanAfter)
+	m.put(Propose{&wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{
+		Task: g.task[:], Fence: uint64(g.fence), Reason: why, Abandoned: true,
+	}}}})
+}
+
+// started records that an attempt has run on its member.
+func (m *Machine) started(h *host, g *grant) {
+	if g.started {
+		return
+	}
+	g.started, g.abandoned, h.refusals = true, false, 0
+	if h.missed {
+		h.missed = false
+		m.put(Start{Node: h.id, OK: true})
+	}
+}
+
+// missed records that a member did not start an attempt.
+func (m *Machine) missed(h *host) {
+	h.missed, h.refusals = true, 0
+	m.put(Start{Node: h.id})
+}
+
+// countRefusal counts an attempt that its member gave back although it had a
+// slot, the files, and no order to.
+func (m *Machine) countRefusal(h *host, g *grant) {
+	if !g.begun || g.recalled || g.cancelled || g.taken != 0 || h.row.Drained || h.state != ledger.Up || fetches(g.spec) {
+		return
+	}
+	if ledger.Unfit(g.spec, h.row.Offer) != "" {
+		return // it has said why, such as that it lacks the submitter's account
+	}
+	if t, open := m.opt.Ledger().OpenGrant(g.fence); !open || core.Instance(ledger.OpenAttempt(t).Instance) != h.instance {
+		return
+	}
+	if h.refusals++; h.refusals >= refusalsMost {
+		m.missed(h)
+	}
+}

@@ -1,0 +1,70 @@
+package rolling
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// current returns the run that may give turns: the one that has begun, else the oldest.
+func (m *Machine) current(runs []*wire.Task) (first *wire.Task) {
+	begun := func(t *wire.Task) bool {
+		return slices.ContainsFunc(m.opt.Ledger().Turns(core.TaskID(t.Id)), func(turn ledger.Turn) bool { return turn.Begun })
+	}
+	for _, t := range runs {
+		if first == nil || begun(t) && !begun(first) || begun(t) == begun(first) && t.Index < first.Index {
+			first = t
+		}
+	}
+	return first
+}
+
+// rebooting returns the members that other runs have told to reboot, and that are not back.
+func (m *Machine) rebooting(id core.TaskID) (names []string) {
+	for _, row := range m.opt.Ledger().Members() {
+		if row.TurnState.GetRebooting() && !slices.Equal(row.Turn, id[:]) {
+			names = append(names, row.Row.Name)
+		}
+	}
+	return names
+}
+
+// stall notes that no member of a run has its turn, and why, and ends the run when that has
+// lasted for its time limit.
+func (m *Machine) stall(now core.Instant, t *wire.Task, why string, warn bool) {
+	id := core.TaskID(t.Id)
+	if m.say(id, why, warn); why == "" {
+		return
+	}
+	since, stalled := m.stalled[id]
+	limit := ledger.ReturnWithin(t.Spec)
+	grace := time.Duration(0)
+	if len(m.restarted(t)) > 0 {
+		grace = stableAfter // the machine's own wait does not count
+	}
+	if stalled && now.Sub(since) < limit+grace {
+		return
+	}
+	m.stalled[id] = now
+	elements := m.opt.Ledger().Elements(id)
+	if i := slices.IndexFunc(elements, func(e *wire.Task) bool { return e.Status == ledger.Queued }); stalled && i >= 0 {
+		why = fmt.Sprintf("hb: gave up after %v: %s", core.FormatDuration(limit), why)
+		m.effects = append(m.effects, Effect{Note: why, Warn: true, Propose: &wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: elements[i].Id, By: why}}}})
+	}
+}
+
+// repeatCheck lets a member's check run again after its pause.
+func (m *Machine) repeatCheck(now core.Instant, id core.TaskID, node core.NodeID) {
+	at, pausing := m.checkAt[node]
+	switch {
+	case !pausing:
+		m.checkAt[node] = now.Add(ledger.CheckPause)
+	case now >= at:
+		delete(m.checkAt, node)
+		m.give(now, id, node)
+	}
+}

@@ -1,0 +1,77 @@
+// Package runnerd is the runner process: the one process that forks all tasks of
+// a node, keeps their output, and learns how they end. It outlives the daemon.
+//
+//	runner.go   Serve: the one goroutine that owns the supervisor
+//	link.go     how a daemon finds it, and what the two say to each other
+//	fork.go     a process, from its fork to its end
+//	command.go  what is forked: the command, its environment, its directory, its user
+//	limits.go   what it may use
+//	attempt.go  the life of one process
+//	outlet.go   what it writes
+//	family.go   everything that belongs to an attempt, however it hides
+//	guard.go    the watchdog of an attempt that has a lease
+//	cgroup.go   the same, where the kernel keeps count
+//	controllers.go  what limits there are in them
+//	scope.go    a unit of systemd for this process
+//	elder.go    a runner process of hb 0.1 that still has tasks
+//	spool.go    the output of one attempt, in files; segments.go
+//	work.go     the directories of attempts that bring files, or leave some
+//	inputs.go   what was sent into them, kept once if it is unchanged
+//	runaway.go  stops an attempt that fills the disk
+//	clear.go    how long both are kept
+//	proc.go     processes by /proc
+//
+// What must be decided, core/tasks/supervise decides; this package carries out, for
+// the daemon and for the supervisor.
+//
+// # One for each data directory
+//
+// The process holds a lock on tasks.lock in the data directory for as long as
+// it lives, and listens on tasks.sock beside it. A daemon that starts connects;
+// if nobody listens, it starts one. The newest daemon is the one that counts.
+// Where systemd runs the daemon, the process gets a transient scope beside the service,
+// for systemd removes the empty cgroups below a service that ends, and lets nothing be
+// limited below one that a daemon is in.
+// Before it serves, it ends everything that an earlier one may have left in its
+// cgroups.
+//
+// # Processes
+//
+// An attempt is a process with its own session and group, a clean environment
+// and /dev/null to read. Its two pipes are read into the spool in the order in
+// which output is seen; of one that ends within watchAfter, first all of stdout.
+//
+// It ends when its process does: whatever it has started and left behind is ended
+// then, too, if that has not ended by itself after 200 ms, and the result counts it.
+// Until then the leader is not reaped, so that its group's number cannot become
+// another's, and a signal never hits a stranger. Nor does its cgroup become another's
+// while a signal may be on its way.
+//
+// Where the order says keep_children, what is left behind goes on, and outlives this
+// process, unless the attempt did not end by itself. Its cgroup is apart from the
+// others, so its limits still bind, and nobody clears it.
+//
+// What cannot begin for a reason of this machine is given back, to begin elsewhere or
+// later; only what is the command's own fault is its end (126, 127).
+//
+// No attempt gains privileges by what it executes (no_new_privs), unless its order says
+// allow_setuid. Whom it runs as
+// and what it may use, the daemon says (RunnerExec). Memory, processor time and
+// processes are limited by its cgroup. Where that has no controller for one of them,
+// the limit does not bind, and the result says so; processes are then counted by their
+// user. The number of files cannot be given to a process that another program makes, so
+// such an attempt begins as this program, which limits itself and then executes the
+// command: about two milliseconds more.
+//
+// To find what a task has left behind there are three ways. Where cgroup v2 can
+// be written, every attempt is born in a cgroup of its own, and nothing gets out
+// of it. Everywhere, this process is the subreaper: what loses its parent
+// becomes its child, and is told apart by its session, or by its HB_FENCE; what
+// has neither is ended when all attempts are over that ran when it came.
+//
+// If this process itself is killed, the kernel kills the leaders with it (their
+// parent-death signal); the next one ends the rest by its cgroups, by process
+// ID, start time and boot ID, or by HB_FENCE and HB_NODE_ID in the environment.
+// All of these tell a reused number from the real one. An attempt with a lease cannot
+// wait for that: a watchdog of core/proc ends it when this process is killed or stopped.
+package runnerd

@@ -1,0 +1,213 @@
+package runnerd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"hb/core"
+	"hb/core/files/replace"
+	"hb/core/wire"
+	"hb/netutil"
+)
+
+// placeWord is the first argument, behind Word, by which the program puts the files of its
+// working directory where they belong: BELOW TO OWNER MODE BACKUP.
+const placeWord = "place"
+
+// PlaceCommand is the command that does so for a task. Nothing is written but below a
+// directory, whatever links others make in it.
+func PlaceCommand(p *wire.Place, below string) []string {
+	return []string{self, Word, placeWord, below, p.To, p.Owner, strconv.FormatUint(uint64(p.Mode), 8), strconv.FormatBool(p.Backup)}
+}
+
+// placing is where files belong, and as what.
+type placing struct {
+	below  *os.Root
+	dir    string // the name of below, the directory that the files go into
+	uid    int    // -1: whose the file there is, or this process's own user's
+	gid    int
+	mode   fs.FileMode // 0: as it was sent
+	backup bool
+}
+
+// place puts all files of the working directory into their places, and tells of each.
+func place(args []string, out io.Writer) error {
+	if len(args) != 5 {
+		return core.Faultf(core.CodeUsage, "expected BELOW TO OWNER MODE BACKUP")
+	}
+	p := placing{uid: -1, gid: -1, backup: args[4] == "true"}
+	if err := p.findOwner(args[2]); err != nil {
+		return err
+	}
+	mode, err := strconv.ParseUint(args[3], 8, 12)
+	if err != nil {
+		return core.Faultf(core.CodeUsage, "the mode %q is not an octal number", args[3])
+	}
+	p.mode = fs.FileMode(mode)
+	to, err := p.open(args[0], args[1])
+	if err != nil {
+		return err
+	}
+	defer p.below.Close()
+	files, err := os.ReadDir(".")
+	if err != nil {
+		return err
+	}
+	info, err := p.below.Stat(to)
+	into := err == nil && info.IsDir()
+	if !into && (len(files) > 1 || strings.HasSuffix(args[1], "/")) {
+		return core.Faultf(core.CodeIO, "%s is not a directory", args[1])
+	}
+	for _, file := range files {
+		to := to
+		if into {
+			to = filepath.Join(to, file.Name())
+		}
+		written, notes, err := p.file(file.Name(), to)
+		if err != nil {
+			return err
+		}
+		word := "kept"
+		if written {
+			word = "wrote"
+		}
+		line := word + " " + p.shown(to)
+		if len(notes) > 0 {
+			line += " (" + strings.Join(notes, "; ") + ")"
+		}
+		fmt.Fprintln(out, line)
+		_ = os.Remove(file.Name()) // else it would be kept here for days, as what the task has left
+	}
+	return nil
+}
+
+// open opens the directory that the files go into, which must be below another, and returns
+// the name of the file in it: "." if the path is itself a directory, or a link to one.
+func (p *placing) open(below, to string) (name string, err error) {
+	top, err := filepath.EvalSymlinks(below)
+	if err != nil {
+		return "", err
+	}
+	dir, name := filepath.Dir(filepath.Clean(to)), filepath.Base(filepath.Clean(to))
+	if info, err := os.Stat(to); err == nil && info.IsDir() {
+		dir, name = filepath.Clean(to), "."
+	}
+	p.dir, err = resolve("/", dir, maxLinks)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+		return "", core.Faultf(core.CodeIO, "there is no directory %s", dir)
+	case err != nil:
+		return "", err
+	}
+	if at, err := filepath.Rel(top, p.dir); err != nil || !filepath.IsLocal(at) {
+		return "", core.Faultf(core.CodeDenied, "%s is not below %s", to, below)
+	}
+	p.below, err = openResolved(p.dir)
+	return name, err
+}
+
+// shown is the whole path of a file.
+func (p *placing) shown(at string) string { return filepath.Join(p.dir, at) }
+
+// findOwner reads USER or USER:GROUP.
+func (p *placing) findOwner(word string) error {
+	user, group, grouped := strings.Cut(word, ":")
+	if user != "" {
+		u, err := netutil.FindUser(user)
+		if err != nil {
+			return core.Faultf(core.CodeIO, "there is no user %s", user)
+		}
+		p.uid, _ = strconv.Atoi(u.Uid)
+		p.gid, _ = strconv.Atoi(u.Gid)
+	}
+	if grouped {
+		g, err := netutil.FindGroup(group)
+		if err != nil {
+			return core.Faultf(core.CodeIO, "there is no group %s", group)
+		}
+		p.gid, _ = strconv.Atoi(g.Gid)
+	}
+	return nil
+}
+
+// file replaces the file to by the file from, unless it is the same already. The notes say what
+// has changed besides its contents.
+func (p *placing) file(from, to string) (written bool, notes []string, err error) {
+	in, err := os.OpenFile(from, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if errors.Is(err, syscall.ELOOP) {
+		return false, nil, core.Faultf(core.CodeBadInput, "%s was sent as a link, and only files are copied", from)
+	}
+	if err != nil {
+		return false, nil, err
+	}
+	defer in.Close()
+	info, err := in.Stat()
+	if err != nil {
+		return false, nil, err
+	}
+	if !info.Mode().IsRegular() {
+		return false, nil, core.Faultf(core.CodeBadInput, "%s is not a file", from).WithHint("use hb run --send for directories")
+	}
+	mode := cmp.Or(p.mode, info.Mode().Perm())
+	if old, err := p.below.Lstat(to); err == nil && old.Mode().IsRegular() {
+		was := old.Sys().(*syscall.Stat_t)
+		sameOwner := (p.uid < 0 || p.uid == int(was.Uid)) && (p.gid < 0 || p.gid == int(was.Gid))
+		if mode == old.Mode().Perm() && sameOwner && replace.Equal(in, p.below, to) {
+			return false, nil, nil
+		}
+		if oldMode := was.Mode & 0o7777; oldMode != uint32(mode) {
+			notes = append(notes, fmt.Sprintf("mode %03o, was %03o", uint32(mode), oldMode))
+		}
+	}
+	lost, err := p.write(in, to, mode)
+	if len(lost) > 0 {
+		notes = append(notes, "without "+strings.Join(lost, ", "))
+	}
+	return true, notes, err
+}
+
+// write replaces the file to, and returns what the new file could not take over from the old.
+func (p *placing) write(in io.Reader, to string, mode fs.FileMode) (lost []string, err error) {
+	next, err := replace.Create(p.below, to, p.shown(to), 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer next.Discard()
+	if _, err := io.Copy(next.File, in); err != nil {
+		return nil, core.Faultf(core.CodeIO, "cannot write %s: %v", p.shown(to), netutil.Reason(err))
+	}
+	options := replace.Options{Mode: &mode, Owner: &replace.Owner{UID: p.uid, GID: p.gid}}
+	if p.backup {
+		options.Backup = replace.SimpleBackup
+	}
+	result, err := next.Commit(options)
+	if err != nil {
+		return nil, err
+	}
+	return result.Lost, replace.SyncDir(p.below)
+}
+
+// placeMain is the program as PlaceCommand begins it.
+func placeMain(args []string) int {
+	err := place(args, os.Stdout)
+	if err == nil {
+		return 0
+	}
+	var f *core.Fault
+	if !errors.As(err, &f) {
+		f = core.Faultf(core.CodeIO, "%v", err)
+	}
+	fmt.Fprintln(os.Stderr, "hb:", f.Message)
+	if f.Hint != "" {
+		fmt.Fprintln(os.Stderr, "hint:", f.Hint)
+	}
+	return int(f.Code)
+}

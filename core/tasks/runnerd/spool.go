@@ -1,0 +1,217 @@
+package runnerd
+
+import (
+	"encoding/binary"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+
+	"hb/core"
+	"hb/core/files/space"
+)
+
+// A spool is the output of one attempt: records of one byte stream (1 stdout, 2
+// stderr), three bytes length, big endian, and the bytes, in the order in which
+// they were read from the pipes. A place in it is counted in bytes from the
+// first record on, whether those before it are still kept or not.
+//
+// Its first part is a file named after the fence; what comes when that is full
+// goes into segments, FENCE.more/PLACE-BYTES, of which the newest are kept. So a reader
+// finds, without asking anybody, what there is and what is missing.
+const (
+	spoolHeader = 4
+	maxRecord   = 32 << 10
+	// firstPart and lastPart are kept of every output, 64 MiB together, and more as far as
+	// the disk has room. The last part is lastSegments whole segments and the one that grows.
+	firstPart    = 32 << 20
+	lastSegments = 7
+	manySegments = 64
+	lastPart     = 32 << 20
+	// checkEvery is the number of bytes written between checks for free disk space.
+	checkEvery = 64 << 10
+	// spoolWait is how long a reader waits for output that is not there yet.
+	spoolWait = 500 * time.Millisecond
+)
+
+// spool is the output of an attempt that runs. Its two writers and its readers
+// share it.
+type spool struct {
+	path           string
+	first, segment int64 // how long the first part, and a segment, may be at least
+	// room is how many bytes behind the first part may be kept, if there are so many now.
+	room func(now int64) int64
+
+	mu       sync.Mutex
+	file     *os.File
+	start    int64 // the place at which the file begins
+	size     int64 // the place at which the next record begins
+	bytes    int64 // of output in the records before it
+	checkAt  int64 // the size at which the disk is looked at again
+	segments []segment
+	dropped  bool  // something is missing in the middle
+	failed   error // why nothing is kept any more
+	ended    bool
+	changed  chan struct{} // closed at the next change
+	audience *audience     // for whom the task is held back; nil: for nobody
+}
+
+func spoolPath(dir string, f core.Fence) string { return filepath.Join(dir, f.String()) }
+
+// newSpool is a spool without a file yet.
+func newSpool(path string) *spool {
+	s := &spool{path: path, first: firstPart, segment: lastPart / (lastSegments + 1), changed: make(chan struct{})}
+	s.room = func(now int64) int64 { return roomForOne(filepath.Dir(path), now) }
+	return s
+}
+
+func createFile(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+}
+
+// write appends output of at most maxRecord bytes. When the disk is full, the
+// rest is dropped: a task is not ended for its output.
+func (s *spool) write(stream byte, data []byte) {
+	record := make([]byte, spoolHeader, spoolHeader+len(data))
+	binary.BigEndian.PutUint32(record, uint32(len(data)))
+	record[0] = stream
+	record = append(record, data...)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failed != nil {
+		return
+	}
+	if s.file == nil { // most tasks print nothing, and need none
+		if s.file, s.failed = createFile(s.path); s.failed != nil {
+			return
+		}
+	}
+	for err := s.put(record); err != nil; err = s.put(record) {
+		if !s.heldByDisk(err) {
+			s.failed = err
+			return
+		}
+		s.pause()
+	}
+	s.size, s.bytes = s.size+int64(len(record)), s.bytes+int64(len(data))
+	s.wake()
+}
+
+// put writes a record behind the others.
+func (s *spool) put(record []byte) error {
+	for s.held(int64(len(record))) {
+		s.pause()
+	}
+	if err := s.makeRoom(int64(len(record))); err != nil {
+		return err
+	}
+	if s.size+int64(len(record)) > max(s.checkAt, tailLength) {
+		if space.Exhausted(s.path) {
+			return &os.PathError{Op: "write", Path: s.file.Name(), Err: syscall.ENOSPC} // the rest is the log's
+		}
+		s.checkAt = s.size + checkEvery
+	}
+	_, err := s.file.WriteAt(record, s.size-s.start)
+	if err != nil {
+		_ = s.file.Truncate(s.size - s.start) // readers stop at s.size anyway
+	}
+	return err
+}
+
+// fits reports whether the present file takes so many more bytes. Segments grow with the
+// output, so that they stay few.
+func (s *spool) fits(more int64) bool {
+	most := max(s.segment, s.size/manySegments)
+	if s.start == 0 {
+		most = s.first
+	}
+	return s.size-s.start+more <= most || s.size == s.start
+}
+
+// tooMuch reports whether the share of one attempt would be kept without the oldest segment,
+// too, and not only its end.
+func (s *spool) tooMuch() bool {
+	return len(s.segments) > lastSegments && s.size-s.segments[1].start >= s.room(s.size-s.segments[0].start)
+}
+
+// makeRoom begins a segment when the present file is full, and drops the oldest
+// ones beyond what is kept, unless somebody is to read them.
+func (s *spool) makeRoom(more int64) error {
+	if s.fits(more) {
+		return nil
+	}
+	for s.tooMuch() && !s.awaited() {
+		s.dropped = true
+		_ = os.Remove(s.segments[0].path(s.path))
+		s.segments = s.segments[1:]
+	}
+	if err := os.MkdirAll(s.path+segmentsDir, 0o700); err != nil {
+		return err
+	}
+	next := segment{start: s.size, at: s.bytes}
+	file, err := createFile(next.path(s.path))
+	if err != nil {
+		return err
+	}
+	s.file.Close()
+	s.file, s.start = file, s.size
+	s.segments = append(s.segments, next)
+	return nil
+}
+
+// end says that no more will come; whether something was dropped, and why.
+func (s *spool) end() (truncated bool, why error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ended = true
+	if s.file != nil {
+		s.file.Close()
+	}
+	s.wake()
+	return s.dropped || s.failed != nil, s.failed
+}
+
+// empty says whether nothing was written, and nothing lost.
+func (s *spool) empty() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.size == 0 && s.failed == nil
+}
+
+func (s *spool) wake() {
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+func (s *spool) state() (size int64, ended bool, changed <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.size, s.ended, s.changed
+}
+
+// await waits until there is more than the first bytes, or no more will come,
+// or the time is up; it gives how far whole records reach.
+func (s *spool) await(from int64, quit <-chan struct{}) (size int64, ended bool) {
+	late := time.NewTimer(spoolWait)
+	defer late.Stop()
+	for {
+		size, ended, changed := s.state()
+		if size > from || ended {
+			return size, ended
+		}
+		select {
+		case <-changed:
+		case <-late.C:
+			return size, ended
+		case <-quit:
+			return size, ended
+		}
+	}
+}
+
+// openSpools makes the directory of the spools.
+func openSpools(dataDir string) (string, error) {
+	dir := spoolsDir(dataDir)
+	return dir, os.MkdirAll(dir, 0o700)
+}

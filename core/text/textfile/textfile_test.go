@@ -1,0 +1,77 @@
+package textfile
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hb/core/wire/alloctest"
+)
+
+func TestATextIsReadAsItWasMeant(t *testing.T) {
+	for _, c := range []struct{ what, saved, text, fault string }{
+		{"plain", "naïve\n", "naïve\n", ""},
+		{"with a mark", "\xef\xbb\xbfa\n", "a\n", ""},
+		{"by Notepad as Unicode", "\xff\xfea\x00\xe9\x00\n\x00", "aé\n", ""},
+		{"the other way round", "\xfe\xff\x00a\x00\n", "a\n", ""},
+		{"UTF-16 without a byte-order mark", "a\x00b\x00", "", "line 1 contains a zero byte"},
+		{"Latin-1", "a\nM\xfcller\n", "", "line 2 is not in UTF-8 (byte 0xfc)"},
+		{"nothing", "", "", ""},
+	} {
+		text, err := Decode([]byte(c.saved))
+		if string(text) != c.text || (err != nil) != (c.fault != "") || err != nil && !strings.Contains(err.Error(), c.fault) {
+			t.Errorf("%s: %q, %v", c.what, text, err)
+		}
+	}
+}
+
+func TestOnlyWindowsLinesAreChanged(t *testing.T) {
+	for saved, want := range map[string]string{
+		"a\r\nb\r\n": "a\nb\n", "a\r\nb": "a\nb", "a\nb\r\n": "a\nb\r\n", "a\n": "a\n", "a\rb": "a\rb", "": "",
+	} {
+		if got := string(UnixLines([]byte(saved))); got != want {
+			t.Errorf("%q is %q, not %q", saved, got, want)
+		}
+	}
+}
+
+func TestAFileThatIsTooBigIsNotRead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "big")
+	if err := os.WriteFile(path, []byte("12345"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if b, err := Read(path, 5); err != nil || string(b) != "12345" {
+		t.Fatalf("%q, %v", b, err)
+	}
+	var big *TooBig
+	if _, err := Read(path, 4); !errors.As(err, &big) || big.Size != 5 {
+		t.Fatalf("%v", err)
+	}
+	if _, err := ReadFrom(strings.NewReader("12345"), 4); !errors.As(err, &big) || big.Size != 0 {
+		t.Fatalf("%v", err)
+	}
+	if err := os.Truncate(path, 1<<40); err != nil {
+		t.Fatal(err)
+	}
+	alloctest.Within(t, 64<<10, func() { _, _ = Read(path, 1<<20) })
+	if _, err := Read(filepath.Dir(path), 10); err == nil || strings.Contains(err.Error(), path) {
+		t.Fatalf("a directory: %v", err)
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	for _, s := range []string{"a", "\xff\xfe", "\xef\xbb\xbf", "\xfe\xff\xd8\x00", "\x00"} {
+		f.Add([]byte(s))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		text, err := Decode(b)
+		if err != nil {
+			return
+		}
+		if again, err := Decode(text); err != nil || string(again) != string(text) && text[0] != 0xef {
+			t.Errorf("%q is %q, and that is %q: %v", b, text, again, err)
+		}
+	})
+}
