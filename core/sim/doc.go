@@ -36,7 +36,7 @@
 // matter, so ambush.go also looks at the frames and strikes at some votes and
 // grants while they travel. Every second seed shortens the nodes' logs, so that
 // snapshots are made, sent and installed. Some runs end with the loss of all hosts,
-// and go on from a backup (disaster.go).
+// and go on from a backup (disaster.go); in the others members leave (operator.go).
 //
 // In some runs broken, lossy or long links (link.go) stay when the other faults end.
 // Work must finish while they last, and one leader must stay (liveness.go).

@@ -51,6 +51,7 @@ func (w *World) run() (Report, error) {
 	w.crowd = newCrowd(w)
 	w.after(time.Second, func() { w.crowd.enter(o.Clients) })
 	watchers, disaster := w.watchEverywhere(), w.planDisaster()
+	operator := w.startOperator()
 	w.lockers = newLockers(w)
 	w.after(time.Second, func() { w.lockers.enter(o.Clients / 2) })
 	w.after(2*time.Second, func() { w.chaos = newChaos(w, o.Faults, quiet) })
@@ -66,6 +67,9 @@ func (w *World) run() (Report, error) {
 	w.checkWatchers(watchers)
 	w.referee.check("a task is the same in the history", w.referee.checkArchiving())
 	report := w.report()
+	if disaster.snapshot == nil {
+		operator.shrink()
+	}
 	disaster.strike()
 	report.Hash = w.Hash()
 	return report, w.Err()

@@ -1,0 +1,176 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+const (
+	// operatorPause is the mean time between two requests of the operator.
+	operatorPause = 600 * time.Millisecond
+	// operatorPatience is how long the operator stays with a request that never ends.
+	operatorPatience = 2 * time.Second
+	// adminLimit is how long a request may take in a healthy cluster.
+	adminLimit = 30 * time.Second
+)
+
+// An operator makes the kinds of requests that the crowd and the lockers do not, so
+// that a run uses all of them.
+type operator struct {
+	w    *World
+	luck *rand.Rand
+	deck []func(*host) node.Request // what is left of the current round
+}
+
+// startOperator has an operator work for as long as there are faults.
+func (w *World) startOperator() *operator {
+	o := &operator{w: w, luck: w.chance("operator")}
+	w.after(time.Second, o.next)
+	return o
+}
+
+// next makes one request, without waiting for the one before. Each round has every
+// kind once, in random order.
+func (o *operator) next() {
+	w := o.w
+	if w.crowd.calm {
+		return
+	}
+	w.after(time.Duration(o.luck.ExpFloat64()*float64(operatorPause)), o.next)
+	if len(o.deck) == 0 {
+		o.deck = append(o.queries(), o.changes()...)
+		o.luck.Shuffle(len(o.deck), func(i, j int) { o.deck[i], o.deck[j] = o.deck[j], o.deck[i] })
+	}
+	h := w.hosts[o.luck.IntN(len(w.hosts))]
+	request := o.deck[0](h)
+	o.deck = o.deck[1:]
+	call := w.ask(h, request, func(c *Call) {
+		if a, ok := c.Answer().(node.Submitted); ok {
+			w.crowd.tasks = append(w.crowd.tasks, a.Task)
+		}
+		if f := c.Fault(); f != nil && f.Code == core.CodeInternal {
+			w.fail("clients get sensible answers", "%T: %s", c.Body, f)
+		}
+	})
+	patience := clientPatience
+	switch request.(type) {
+	case node.FollowLog, node.FollowEvents, node.Await, node.ListEnded:
+		patience = operatorPatience
+	}
+	w.after(patience, func() { w.leave(call) })
+}
+
+func always(q node.Request) func(*host) node.Request {
+	return func(*host) node.Request { return q }
+}
+
+// queries returns the requests that change nothing.
+func (o *operator) queries() []func(*host) node.Request {
+	coin := func() bool { return o.luck.IntN(2) == 0 }
+	stranger := &wire.Admit{Node: 42, Name: "stranger", Token: []byte("guessed")}
+	return []func(*host) node.Request{
+		always(node.GetMembers{Agreed: coin()}), always(node.GetStatus{}), always(node.GetFigures{}), always(node.GetLoad{}),
+		always(node.GetVoters{}), always(node.GetPositions{}), always(node.GetSnapshot{Stale: coin()}),
+		always(node.FollowEvents{FromNow: coin(), Follow: coin()}),
+		always(node.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "members", N: uint64(len(o.w.hosts))}}}),
+		always(node.GetKeys{}), always(node.GetTokens{}), always(node.ListLocks{}), always(node.ListSchedules{}),
+		always(node.GetBlobs{}), always(node.GetRetention{Brief: coin()}), always(node.ProbeMesh{}),
+		always(node.Enroll{Admit: stranger, Unread: coin()}), always(node.TryEnroll{Admit: stranger}), always(node.Readmit{Admit: stranger}),
+		func(*host) node.Request { return node.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
+		func(*host) node.Request { return node.Probe{Node: o.member()} },
+		func(*host) node.Request { return node.ListElements{Task: o.task()} },
+		func(*host) node.Request { return node.ListEnded{Task: o.task()} },
+		func(*host) node.Request { return node.AskRuns{Tasks: []core.TaskID{o.task(), o.task()}} },
+		func(*host) node.Request {
+			return node.ExplainTask{Spec: &wire.Spec{Name: "job", Argv: []string{Work, "1s"}}}
+		},
+	}
+}
+
+// changes returns the requests that change something, but leave the members and the
+// number of voters as the faults expect them.
+func (o *operator) changes() []func(*host) node.Request {
+	token := fmt.Appendf(nil, "%05x", o.luck.IntN(1<<20))
+	create := &wire.CreateToken{Id: token, Hash: make([]byte, 32), TtlNanos: int64(time.Minute)}
+	return []func(*host) node.Request{
+		always(node.RotateKeys{}), always(node.ResumeCluster{}), always(node.TransferLeader{}),
+		always(node.SetTags{Set: map[string]string{"shift": string(token)}}),
+		always(node.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
+		func(*host) node.Request { return node.RetryTask{Task: o.task(), As: o.w.mintTask()} },
+		func(h *host) node.Request { return node.Moved{Addr: h.addr} },
+		func(h *host) node.Request { return node.Certified{Until: h.until} },
+	}
+}
+
+// task returns an acknowledged task, or an unknown one while there is none.
+func (o *operator) task() core.TaskID {
+	tasks := o.w.crowd.tasks
+	if len(tasks) == 0 {
+		return core.TaskID{1}
+	}
+	return tasks[o.luck.IntN(len(tasks))]
+}
+
+// member returns a member, or an unknown ID while there is none.
+func (o *operator) member() core.NodeID {
+	if l := o.w.referee.ledger; l != nil && len(l.Members()) > 0 {
+		members := l.Members()
+		return core.NodeID(members[o.luck.IntN(len(members))].Row.Id)
+	}
+	return 1
+}
+
+// shrink ends a run with the requests that cannot be taken back: it deletes a task,
+// changes the voters, has one member leave and forgets another. The rest must go on.
+func (o *operator) shrink() {
+	w := o.w
+	if len(w.hosts) < 5 {
+		return
+	}
+	order := o.luck.Perm(len(w.hosts))
+	stays, leaves, forgotten := order[0], order[1], order[2]
+	o.request(stays, node.DeleteTask{Task: o.task()})
+	o.require(stays, node.SetVoters{Target: 3 + 2*o.luck.IntN(2)})
+	if w.broken != nil {
+		return
+	}
+	o.require(stays, node.SetVote{Node: w.Node(stays).ID(), Vote: ledger.VoteWanted})
+	w.hosts[leaves].asked = true
+	o.require(leaves, node.Leave{})
+	if w.broken != nil {
+		return
+	}
+	id := w.Node(forgotten).ID()
+	w.Foresee(forgotten, core.CodeBadInput)
+	o.require(forgotten, node.Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")})
+	o.require(stays, node.Forget{Node: id, Force: true})
+	o.require(stays, node.AppendNote{Text: []byte("the last note")})
+}
+
+// request waits for the answer to q.
+func (o *operator) request(host int, q node.Request) *Call {
+	c := o.w.Ask(host, q)
+	if err := o.w.Until(func() bool { return c.Done }, adminLimit); err != nil || c.Lost {
+		o.w.fail("every node answers in quiet times", "%s: %T: lost %t, %v", o.w.hosts[host].name, q, c.Lost, err)
+	}
+	return c
+}
+
+// require repeats q until it succeeds; an election may come in between.
+func (o *operator) require(host int, q node.Request) {
+	for end := o.w.now + adminLimit; o.w.broken == nil; _ = o.w.For(time.Second) {
+		f := o.request(host, q).Fault()
+		if f == nil {
+			return
+		}
+		if o.w.now > end {
+			o.w.fail("a healthy cluster can shrink", "%s: %T: %s", o.w.hosts[host].name, q, f)
+		}
+	}
+}
