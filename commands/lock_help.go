@@ -19,8 +19,9 @@ half a second before, and exits 125. If overload makes hb a quarter of a second
 late for that, the kernel kills hb, too. With --via, hb renews the lease itself,
 and loses the lock one lease after its network. The margins scale with --lease.
 
-When the lock is lost, or hb or CMD is told to stop, every process that CMD has
-started ends before the next holder begins, daemons too. A second process,
+When the lock is lost, CMD dies of a signal, or hb gets SIGHUP, SIGINT, SIGQUIT
+or SIGTERM, every process that CMD has started ends before the next holder
+begins, daemons too, whatever the exit code of CMD is. A second process,
 hb-watchdog, sees to that even if hb is killed or stopped; the kernel then kills
 a stopped hb. If both are killed at once, only CMD and its process group die,
 and other processes keep the lock for as long as they keep its inherited file

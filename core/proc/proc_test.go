@@ -127,6 +127,61 @@ func TestTheWholeTreeEnds(t *testing.T) {
 	}
 }
 
+func TestTheWholeTreeEndsAfterASignalWhateverTheExitCode(t *testing.T) {
+	for _, c := range []struct {
+		name, trap string
+		sig        syscall.Signal
+	}{
+		{"SIGINT, exit 0", "trap 'exit 0' INT", syscall.SIGINT},
+		{"SIGINT, exit 1", "trap 'exit 1' INT", syscall.SIGINT},
+		{"SIGHUP, exit 0", "trap 'exit 0' HUP", syscall.SIGHUP},
+		{"SIGQUIT, exit 0", "trap 'exit 0' QUIT", syscall.SIGQUIT},
+		{"SIGTERM, exit 0", "trap 'exit 0' TERM", syscall.SIGTERM},
+		{"killed by SIGUSR1", ":", syscall.SIGUSR1},
+		{"killed by SIGPIPE", ":", syscall.SIGPIPE},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			w, pid := startWithDaemon(t, c.trap)
+			w.Signal(c.sig)
+			if r := w.Wait(func(Report) {}); len(living([]int{pid})) > 0 {
+				t.Errorf("%+v, and process %d lives on", r, pid)
+			}
+		})
+	}
+}
+
+// The terminal signals the command and the owner at once, so the command may be gone
+// before the owner reports the key.
+func TestTheWatchdogWaitsForAKeyThatIsReportedAfterTheExit(t *testing.T) {
+	w := &watchdog{child: child{exited: true, group: -1, clearBy: time.Now().Add(time.Hour)}}
+	if w.clear() {
+		t.Error("the watchdog leaves as soon as the command's group is empty")
+	}
+	if w.obey(message{op: opInterrupt}); !w.wasEnded() {
+		t.Error("the command counts as having ended by itself")
+	}
+}
+
+// startWithDaemon starts a shell that runs first, starts a daemon and waits. It returns
+// the daemon's process ID.
+func startWithDaemon(t *testing.T, first string) (w *Watchdog, pid int) {
+	t.Helper()
+	file := emptyFile(t)
+	script := first + `; setsid sh -c 'echo $$ >"$0"; exec sleep 600' "$0" & wait`
+	w, err := Start(Command{Path: "/bin/sh", Args: []string{"sh", "-c", script, file}, Env: os.Environ(), Stdio: [3]int{0, 1, 2}, OwnGroup: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { Tree{Env: w.tree.Env}.Kill(time.Minute) })
+	await(t, "the daemon starts", func() bool {
+		b, _ := os.ReadFile(file)
+		pid, err = strconv.Atoi(strings.TrimSpace(string(b)))
+		return err == nil
+	})
+	return w, pid
+}
+
 func TestACommandThatEndsByItselfMayLeaveADaemon(t *testing.T) {
 	w, pids := startScattered(t, Command{}, "", "exit 3")
 	r := w.Wait(func(Report) {})

@@ -26,7 +26,8 @@ const Name = "hb-watchdog"
 
 const (
 	// leaveTime is how long the rest of a command's group may take to end by itself:
-	// bash does not wait for the tee of `exec > >(tee log)`.
+	// bash does not wait for the tee of `exec > >(tee log)`. It is also the time that the
+	// owner has to report a ^C, which reaches the command first.
 	leaveTime = 200 * time.Millisecond
 	// graceTime is how long the rest of a tree may take to end after SIGTERM.
 	graceTime = 2 * time.Second
@@ -57,7 +58,7 @@ type child struct {
 	exited      bool
 	status      syscall.WaitStatus
 	terminated  bool      // its group was sent SIGTERM
-	interrupted bool      // it was sent another signal that usually ends a program
+	interrupted bool      // it was sent a signal that asks a program to end
 	wholeTree   bool      // the whole tree ends with it
 	clearBy     time.Time // when what it has left is killed
 }
@@ -307,15 +308,15 @@ func (w *watchdog) clear() bool {
 			}
 		}
 	}
-	late := time.Now().After(w.clearBy)
+	if time.Now().Before(w.clearBy) {
+		return false
+	}
 	if w.wholeTree {
-		if late {
-			w.kill()
-		}
-		return late
+		w.kill()
+		return true
 	}
 	left, cleared := w.members(), 0
-	for try := 0; late && len(left) > 0 && try < 10; try++ { // they may fork meanwhile
+	for try := 0; len(left) > 0 && try < 10; try++ { // they may fork meanwhile
 		for _, pid := range left {
 			send(pid, unix.SIGKILL)
 		}
@@ -325,14 +326,12 @@ func (w *watchdog) clear() bool {
 	if cleared > 0 {
 		w.owner.tell(opCleared, int64(cleared))
 	}
-	return late || len(left) == 0
+	return true
 }
 
-// wasEnded reports whether the command was made to end, and did not end by itself.
-func (w *watchdog) wasEnded() bool {
-	return w.terminated || w.interrupted && w.status != 0 ||
-		w.status.Signaled() && (asksToEnd(w.status.Signal()) || w.status.Signal() == unix.SIGKILL)
-}
+// wasEnded reports whether the command was told to end, or died of a signal. Its exit
+// code does not count: a script that handles a signal may exit with any.
+func (w *watchdog) wasEnded() bool { return w.interrupted || w.status.Signaled() }
 
 func asksToEnd(sig syscall.Signal) bool {
 	return sig == unix.SIGTERM || sig == unix.SIGINT || sig == unix.SIGHUP || sig == unix.SIGQUIT
