@@ -179,6 +179,7 @@ func (s *State) Begin(epoch core.Epoch, index uint64, leader core.NodeID, raft c
 		}
 		s.setMember(m)
 	}
+	s.takeRestoreLock(leader)
 }
 
 // reasonRecovered is why members are down with which a new epoch begins.

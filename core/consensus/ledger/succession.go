@@ -100,6 +100,8 @@ func (s *State) tenureEnded(o *Outcome, l *wire.Lock, x *wire.LockSession, c *wi
 	on := "on " + s.nameOf(core.NodeID(x.Node))
 	switch {
 	case s.features < core.FeaturesServices:
+	case l.Name == RestoreLock:
+		o.Events = append(o.Events, Event{LockReleased, l.Name, "all leases from before the restore or recovery are over"})
 	case c.Lost:
 		o.Events = append(o.Events, Event{LockLost, l.Name, on + ": the lease has expired"})
 	case x.Service != nil:

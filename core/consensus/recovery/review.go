@@ -78,7 +78,8 @@ func missed(sc *wire.Schedule, now time.Time) bool {
 	return ever && next <= now.UnixNano()
 }
 
-// Words explains the review, a paragraph for each of its lists that is not empty.
+// Words explains the review, a paragraph for each of its lists that is not empty, and
+// one about locks.
 func (r Review) Words() (words []string) {
 	add := func(what string, names []string) {
 		const most = 20
@@ -94,7 +95,8 @@ func (r Review) Words() (words []string) {
 	add("Tasks that are cancelled because they wait for those", taskNames(r.Dependent))
 	add("Schedules that catch up on missed times, again if they have run meanwhile", r.CatchUp)
 	add("Schedules with --once that skip the missed times, since they may have run meanwhile", r.Skip)
-	return words
+	return append(words, fmt.Sprintf("Locks: for its first %v the cluster grants no lock, and starts no task with --exclusive or --at-most, "+
+		"because earlier holders may still be at work.", core.Lease+core.LeaseGrace))
 }
 
 func taskNames(tasks []*wire.Task) (names []string) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 
@@ -215,7 +216,7 @@ func (m *Machine) look(now core.Instant) {
 		case c.pulse.remote && now >= c.silentAt():
 			m.lose(c, core.Faultf(core.CodeTaskLost, "the client did not renew lock %q in time", c.name))
 			m.put(End{Command: Release(c.session, m.opt.Self)})
-		case known && x.Fence != 0:
+		case known && x.Fence != 0 && !state.OldLeasesMayLast():
 			m.tell(now, c, core.Fence(x.Fence))
 		case known && !c.queued:
 			c.queued = true
@@ -251,7 +252,7 @@ func (m *Machine) lookForStrays(now core.Instant) {
 	for _, l := range m.opt.Ledger().Locks() {
 		for _, x := range l.Sessions {
 			id := Session(x.Session)
-			if core.NodeID(x.Node) != m.opt.Self || m.behind(id) != nil {
+			if core.NodeID(x.Node) != m.opt.Self || m.behind(id) != nil || l.Name == ledger.RestoreLock {
 				continue
 			}
 			alone[id] = true

@@ -29,6 +29,10 @@
 // for core.Lease and core.LeaseGrace. A new leader does not know what its
 // predecessor renewed; that was before it led, so it counts from then.
 //
+// A restored ledger does not know the sessions that began after its last entry. One
+// session, in ledger.RestoreLock, stands for them all: until the leader has ended it,
+// no client is told that it has a lock.
+//
 // The leader also keeps the ledger's list of the waiters that are ready to take a
 // lock over (ready.go).
 //

@@ -95,6 +95,9 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 
 // waits says why a task waits.
 func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates []Candidate) (string, core.Cause) {
+	if t.Spec.Leased() && m.opt.Ledger().OldLeasesMayLast() {
+		return "a task from before the restore or recovery may hold its key for a few more seconds", core.CauseOther
+	}
 	if holder, held := m.opt.Ledger().Holder(t.Spec.Exclusive); held {
 		return fmt.Sprintf("task %s holds %q", ledger.Name(holder), t.Spec.Exclusive), core.CauseOther
 	}

@@ -56,7 +56,7 @@ func (m *Machine) returnEnd(g *grant) core.Instant {
 // the runner asked. Once the grant is being taken back there is no way back.
 func (m *Machine) Renew(now core.Instant, node core.NodeID, f core.Fence) bool {
 	t, open := m.opt.Ledger().OpenGrant(f)
-	if !m.leading || !open || core.NodeID(ledger.OpenAttempt(t).Node) != node {
+	if !m.leading || !open || m.opt.Ledger().OldLeasesMayLast() || core.NodeID(ledger.OpenAttempt(t).Node) != node {
 		return false
 	}
 	g := m.grants[core.TaskID(t.Id)]
@@ -82,6 +82,9 @@ func (m *Machine) notTaken(o *ledger.Outcome) {
 // blocked says that the tasks of a lane must wait for others that hold their keys, or are
 // about to, or for others of the elements of their parent.
 func (m *Machine) blocked(spec *wire.Spec, parent core.TaskID) bool {
+	if spec.Leased() && m.opt.Ledger().OldLeasesMayLast() {
+		return true
+	}
 	if spec.GetParallel() > 0 && parent != (core.TaskID{}) {
 		if m.opt.Ledger().Running(parent)+m.flying[parent] >= int(spec.Parallel) {
 			return true

@@ -134,3 +134,15 @@ func jobLike(s *wire.Spec, on string) *wire.Spec {
 	s.On = on
 	return s
 }
+
+// The lost part of the log may have given the key to another task.
+func TestARestoredGrantGetsNoLeaseWhileOlderOnesMayLast(t *testing.T) {
+	d := newDesk(t, 1)
+	d.submit(1, alone("k"))
+	d.settle()
+	d.state.Begin(d.state.Epoch().Next(1), d.state.Applied()+1<<20, 1, 9)
+	d.do(Led{})
+	if d.Renew(d.now, 1, d.fence(1)) {
+		t.Error("it is renewed")
+	}
+}
