@@ -20,12 +20,7 @@ func earlier(t *testing.T, dir string, hello *wire.RunnerHello) (told chan *wire
 		t.Fatal(err)
 	}
 	told = make(chan *wire.ToRunner, 10)
-	go func() {
-		defer l.Close()
-		conn, err := l.Accept()
-		if err != nil {
-			return
-		}
+	serve := func(conn net.Conn) {
 		defer conn.Close()
 		conn.Write(netutil.AppendFrame(nil, wire.Marshal(&wire.FromRunner{Body: &wire.FromRunner_Hello{Hello: hello}})))
 		frames := netutil.NewFrameReader(conn)
@@ -37,8 +32,15 @@ func earlier(t *testing.T, dir string, hello *wire.RunnerHello) (told chan *wire
 			}
 			told <- m
 			if m.GetQuit() {
+				l.Close()
 				return
 			}
+		}
+	}
+	l.(*net.UnixListener).SetUnlinkOnClose(false) // the path may be its successor's by then
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go serve(conn)
 		}
 	}()
 	t.Cleanup(func() { l.Close() })
@@ -53,7 +55,6 @@ func TestANewDaemonKeepsTheTasksOfAnEarlierRunnerProcess(t *testing.T) {
 		replaces bool   // it ends it, and starts another
 	}{
 		{"of the same program", &wire.RunnerHello{Version: runnerd.Version, Build: "new", Attempts: 1}, "", false},
-		{"of an earlier one, with tasks", &wire.RunnerHello{Version: runnerd.Version, Build: "old", Attempts: 3}, "", false},
 		{"that it does not understand, with tasks", &wire.RunnerHello{Version: runnerd.Version + 1, Build: "old", Attempts: 3, Pid: 77},
 			"the runner process 77 belongs to another version of hb, which this one does not understand, and still runs 3 tasks", false},
 		{"of an earlier one, without tasks", &wire.RunnerHello{Version: runnerd.Version, Build: "old"}, "", true},
@@ -80,5 +81,28 @@ func TestANewDaemonKeepsTheTasksOfAnEarlierRunnerProcess(t *testing.T) {
 				link.Abort()
 			}
 		})
+	}
+}
+
+func TestAnEarlierRunnerProcessWithTasksGetsNoNewOnes(t *testing.T) {
+	dir := t.TempDir()
+	told := earlier(t, dir, &wire.RunnerHello{Version: runnerd.Version, Build: "old", Attempts: 1})
+	tasks := &tasks{runner: runnerd.Options{DataDir: dir, Build: "new"}}
+	link, err := tasks.find()
+	if err != nil {
+		t.Fatal(err)
+	}
+	link.Send(&wire.ToRunner{Body: &wire.ToRunner_Adopt{Adopt: &wire.RunnerAdopt{Attempts: []*wire.Started{{Fence: 1}}}}})
+	link.Send(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: &wire.RunnerExec{Fence: 2, Argv: raw([]string{"true"})}}})
+	link.Send(&wire.ToRunner{Body: &wire.ToRunner_Quit{Quit: true}})
+	defer awaitEOF(link)
+	adopted := 0
+	for m := await(t, told, "a hello"); !m.GetQuit(); m = await(t, told, "its end") {
+		if adopted += len(m.GetAdopt().GetAttempts()); m.GetExec() != nil {
+			t.Errorf("it is told %v", m)
+		}
+	}
+	if adopted != 1 {
+		t.Errorf("it keeps %d attempts, want 1", adopted)
 	}
 }

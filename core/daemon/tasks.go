@@ -206,17 +206,21 @@ func (t *tasks) connect() *runnerd.Link {
 	}
 }
 
-// find is one attempt to connect. One of another program that has nothing to do
-// gives way to this program's own.
+// find is one attempt to connect. A runner process of another version gives way to this
+// program's own: it ends if it is idle, and otherwise keeps only the attempts that it has.
 func (t *tasks) find() (*runnerd.Link, error) {
 	link, hello, err := runnerd.Dial(t.runner.DataDir, t.runner.Build)
 	t.fit.runner.Store(hello.GetPid())
-	if err == nil && hello.GetVersion() == runnerd.Version && (hello.GetBuild() == t.runner.Build || hello.GetAttempts() > 0) {
+	if err == nil && hello.GetVersion() == runnerd.Version && hello.GetBuild() == t.runner.Build {
 		return link, nil
 	}
+	options := t.runner
 	switch {
 	case err != nil && !runnerd.Absent(err):
 		return nil, fmt.Errorf("the runner process does not answer: %w", err)
+	case err == nil && hello.GetAttempts() > 0 && hello.GetVersion() == runnerd.Version:
+		defer link.Close() // it is never without a daemon
+		options.TakeOver = true
 	case err == nil && hello.GetAttempts() > 0:
 		link.Close()
 		return nil, fmt.Errorf("the runner process %d belongs to another version of hb, which this one does not understand, and still runs %d tasks", hello.GetPid(), hello.GetAttempts())
@@ -224,7 +228,7 @@ func (t *tasks) find() (*runnerd.Link, error) {
 		link.Send(&wire.ToRunner{Body: &wire.ToRunner_Quit{Quit: true}})
 		awaitEOF(link)
 	}
-	if err := runnerd.Start(t.runner); err != nil {
+	if err := runnerd.Start(options); err != nil {
 		return nil, fmt.Errorf("the runner process does not start: %w", err)
 	}
 	if link, hello, err = runnerd.Dial(t.runner.DataDir, t.runner.Build); err != nil {

@@ -2,6 +2,7 @@ package runnerd
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +27,7 @@ import (
 // making one takes longer than many a task.
 type cgroups struct {
 	root   string   // "": there are none
+	tag    string   // begins the names of places, where an elder has its own under the same root
 	limits []string // of hb.toml that do not bind in them
 
 	mu   sync.Mutex
@@ -51,7 +53,7 @@ const Unconfined = "a process that leaves its task's session and hides its envir
 // Confine says why attempts of a data directory would get no cgroups, if they were
 // begun by this process or a child of it; nil: they get some.
 func Confine(dataDir string) error {
-	c, err := makeCgroups(dataDir, trial)
+	c, err := makeCgroups(dataDir, trial, false)
 	if err == nil {
 		removeTrials(filepath.Dir(c.root))
 	}
@@ -79,8 +81,9 @@ func removeTrials(own string) {
 
 // openCgroups finds or makes the root of a data directory's cgroups, and ends
 // every process that is left below it. Where there can be none, there are none.
-func openCgroups(dataDir string) *cgroups {
-	c, err := makeCgroups(dataDir, "hb")
+// With shared it ends nothing, because an elder's attempts may run there.
+func openCgroups(dataDir string, shared bool) *cgroups {
+	c, err := makeCgroups(dataDir, "hb", shared)
 	var able []string
 	if err == nil {
 		enable(filepath.Dir(c.root))
@@ -90,7 +93,7 @@ func openCgroups(dataDir string) *cgroups {
 	return c
 }
 
-func makeCgroups(dataDir, prefix string) (*cgroups, error) {
+func makeCgroups(dataDir, prefix string, shared bool) (*cgroups, error) {
 	own, err := proc.OwnCgroup()
 	if err != nil {
 		return &cgroups{}, err
@@ -103,9 +106,14 @@ func makeCgroups(dataDir, prefix string) (*cgroups, error) {
 	if err := os.Mkdir(c.root, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return &cgroups{}, err
 	}
-	c.clear()
-	c.close()
-	if err = os.Mkdir(c.root, 0o755); err == nil {
+	if shared {
+		c.tag = rand.Text()[:8] + "-"
+	} else {
+		c.clear()
+		c.close()
+		err = os.Mkdir(c.root, 0o755)
+	}
+	if err == nil {
 		err = c.bear()
 	}
 	if err != nil {
@@ -241,7 +249,7 @@ func (c *cgroups) take() *cgroup {
 		return nil
 	}
 	c.made++
-	path := filepath.Join(c.root, strconv.Itoa(c.made))
+	path := filepath.Join(c.root, c.tag+strconv.Itoa(c.made))
 	if err := os.Mkdir(path, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 // someCgroups are real ones, where this process can make any.
 func someCgroups(t *testing.T) *cgroups {
 	t.Helper()
-	c, err := makeCgroups(t.TempDir(), "hb-test")
+	c, err := makeCgroups(t.TempDir(), "hb-test", false)
 	if err != nil {
 		t.Skipf("SKIPPED: no cgroups can be made, so what they do is NOT tested in this run: %v", err)
 	}

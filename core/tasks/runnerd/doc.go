@@ -13,7 +13,7 @@
 //	cgroup.go   the same, where the kernel keeps count
 //	controllers.go  what limits there are in them
 //	scope.go    a unit of systemd for this process
-//	elder.go    a runner process of hb 0.1 that still has tasks
+//	elder.go    a runner process of another version that still has tasks
 //	spool.go    the output of one attempt, in files; segments.go
 //	work.go     the directories of attempts that bring files, or leave some
 //	inputs.go   what was sent into them, kept once if it is unchanged
@@ -29,10 +29,12 @@
 // The process holds a lock on tasks.lock in the data directory for as long as
 // it lives, and listens on tasks.sock beside it. A daemon that starts connects;
 // if nobody listens, it starts one. The newest daemon is the one that counts.
+// If a process of another version listens and has attempts, the new one takes both files
+// over, and relays for that one until its attempts have ended.
 // Where systemd runs the daemon, the process gets a transient scope beside the service,
 // for systemd removes the empty cgroups below a service that ends, and lets nothing be
 // limited below one that a daemon is in.
-// Before it serves, it ends everything that an earlier one may have left in its
+// Unless it takes over, it first ends everything that an earlier one may have left in its
 // cgroups.
 //
 // # Processes

@@ -5,16 +5,17 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"hb/core"
 	"hb/core/wire"
 )
 
-// elder is a runner process of hb 0.1 that still had attempts when this program was
-// installed. One that systemd started can begin no others: the cgroups that it keeps
-// for them are gone since its service was started again. So this process begins them,
-// and stands between the elder and the daemon for those that the elder has.
+// elder is a runner process of another version that still had attempts when this program
+// was installed. It gets no new ones, because it may lack what this version promises for
+// them, such as a watchdog. This process starts them, and relays between the elder and the
+// daemon for those that the elder has.
 type elder struct {
 	link *Link
 	has  map[core.Fence]bool // what it was asked about; its other attempts have ended
@@ -22,16 +23,31 @@ type elder struct {
 	ends bool                // it was told to end
 }
 
-// The elder's files in the data directory.
+// The files of a runner process of hb 0.1 in the data directory.
 const (
 	elderSocket = "runner.sock"
 	elderLock   = "runner.lock"
 )
 
-// meetElder finds the elder of a data directory, nil if there is none or it has
+// takeOver makes the runner process of the data directory the elder, and frees the lock
+// file for this one. Once this process listens on the socket, the elder can be reached only
+// through it: should this process die, the elder finds its socket gone and ends its attempts.
+func takeOver(o Options) (*elder, error) {
+	e, err := meetElder(o.DataDir, socketName, o.Build)
+	if e == nil {
+		return nil, err
+	}
+	if err := os.Remove(filepath.Join(o.DataDir, lockName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		e.leave()
+		return nil, err
+	}
+	return e, nil
+}
+
+// meetElder finds the elder on a socket of a data directory, nil if there is none or it has
 // nothing to do, for then it is ended.
-func meetElder(dataDir, build string) (*elder, error) {
-	l, hello, err := dial(dataDir, elderSocket, build)
+func meetElder(dataDir, socket, build string) (*elder, error) {
+	l, hello, err := dial(dataDir, socket, build)
 	switch {
 	case Absent(err):
 		return nil, nil
@@ -57,7 +73,7 @@ func (r *runner) meetLate() (err error) {
 	if r.elder != nil || r.options.elder {
 		return nil
 	}
-	if r.elder, err = meetElder(r.options.DataDir, r.options.Build); r.elder != nil {
+	if r.elder, err = meetElder(r.options.DataDir, elderSocket, r.options.Build); r.elder != nil {
 		r.hearElder()
 	}
 	return err
@@ -184,6 +200,9 @@ func (r *runner) fromElder(a wire.RunnerAnswer) {
 		r.elder = nil
 		for f := range left { // each on its own
 			go r.reap(&wire.Started{Fence: uint64(f)})
+		}
+		if r.daemon != nil {
+			go r.daemon.Abort() // the daemon learns of lost attempts only when it adopts them again
 		}
 		return
 	}

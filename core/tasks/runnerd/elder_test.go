@@ -1,10 +1,12 @@
 package runnerd
 
 import (
+	"syscall"
 	"testing"
 	"time"
 
 	"hb/core"
+	"hb/core/proc"
 	"hb/core/wire"
 )
 
@@ -107,4 +109,72 @@ func TestAnElderThatBeganLaterKeepsItsTasks(t *testing.T) {
 		t.Error(err)
 	}
 	later.ended <- nil
+}
+
+// takeOver starts another runner process in the place of the workshop's, and connects to it.
+func (w *workshop) takeOver(left ...*wire.Started) {
+	w.t.Helper()
+	if err := Start(Options{DataDir: w.dir, Build: "test", Linger: time.Hour, TakeOver: true}); err != nil {
+		w.t.Fatal(err)
+	}
+	w.connect(left...)
+	link, pid := w.link, int(w.pid)
+	w.t.Cleanup(func() {
+		link.Send(&wire.ToRunner{Body: &wire.ToRunner_Quit{Quit: true}})
+		link.Close()
+		proc.AwaitEnd(pid, patience)
+	})
+}
+
+func TestTasksSurviveTwoUpgradesAndEachRunnerProcessEndsWithItsLast(t *testing.T) {
+	w := &workshop{t: t, dir: t.TempDir()}
+	var running []*wire.Started
+	var runners []int
+	for range 3 {
+		w.takeOver(running...)
+		for range running {
+			w.started()
+		}
+		w.start(shell("exec sleep 1000"))
+		running, runners = append(running, w.started()), append(runners, int(w.pid))
+	}
+	for i, s := range running {
+		if stat, _ := proc.StatOf(int(s.Pid)); !stat.Alive() || stat.Parent != runners[i] {
+			t.Fatalf("task %d is %+v, want a child of %d", i, stat, runners[i])
+		}
+	}
+	for i, s := range running[:2] {
+		w.terminate(core.Fence(s.Fence), time.Second)
+		if r := w.result(); r.Signal != 15 || !r.Cancelled {
+			t.Errorf("task %d ended with %v", i, r)
+		}
+		w.send(&wire.ToRunner{Body: &wire.ToRunner_Release{Release: s.Fence}})
+		awaitGone(t, runners[i])
+	}
+	if !runs(int(running[2].Pid)) {
+		t.Error("the newest task has ended with an elder")
+	}
+}
+
+func TestTheDaemonLearnsOfTasksThatDieWithAnElder(t *testing.T) {
+	w := &workshop{t: t, dir: t.TempDir()}
+	w.takeOver()
+	w.start(shell("exec sleep 1000"))
+	old, elder := w.started(), int(w.pid)
+	w.takeOver(old)
+	w.started()
+	if err := syscall.Kill(elder, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	closed := make(chan bool)
+	go func() {
+		for range w.told {
+		}
+		closed <- true
+	}()
+	await(t, closed, "the end of the link")
+	w.connect(old)
+	defer w.send(&wire.ToRunner{Body: &wire.ToRunner_Quit{Quit: true}})
+	for w.next().GetGone() != old.Fence {
+	}
 }

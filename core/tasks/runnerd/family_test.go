@@ -198,7 +198,7 @@ func zombie(pid int) bool {
 
 func TestWhetherThereAreCgroupsIsKnownBeforeAndAsksNobodyToLeave(t *testing.T) {
 	dir := t.TempDir()
-	places := openCgroups(dir)
+	places := openCgroups(dir, false)
 	defer places.close()
 	if err := Confine(dir); (err == nil) != (places.root != "") {
 		t.Fatalf("it says %v, and their root is %q", err, places.root)

@@ -53,6 +53,7 @@ func Main(args []string) int {
 	flags.StringVar(&o.Build, "build", "", "")
 	flags.DurationVar(&o.Linger, "linger", supervise.Forever, "")
 	flags.BoolVar(&o.Untuned, "untuned", false, "")
+	flags.BoolVar(&o.TakeOver, "take-over", false, "")
 	if err := flags.Parse(args); err != nil || o.DataDir == "" || flags.NArg() > 0 {
 		fmt.Fprintln(os.Stderr, "hb: runner: a node starts this by itself")
 		return int(core.CodeUsage)
@@ -99,6 +100,9 @@ func Start(o Options) error {
 	args := []string{Word, "-data", o.DataDir, "-linger", o.Linger.String(), "-build", o.Build}
 	if o.Untuned { // else the words are those of 0.1, which may be what is installed by now
 		args = append(args, "-untuned")
+	}
+	if o.TakeOver {
+		args = append(args, "-take-over")
 	}
 	if s := ownScope(args); s != nil {
 		path, argv := s.wrap(program(), args)

@@ -29,6 +29,9 @@ type Options struct {
 	Build string
 	// Untuned says that the Go runtime is to watch over this process as closely as over any.
 	Untuned bool
+	// TakeOver says that a runner process of another version runs, which is to keep its
+	// attempts and leave all new ones to this one.
+	TakeOver bool
 	// Ready is called once, when a daemon can connect; nil is allowed.
 	Ready func()
 	// Stop, when it is closed, says that the machine stops; nil: never.
@@ -109,6 +112,13 @@ func lock(dir, name string) (*os.File, *core.Fault) {
 }
 
 func open(o Options) (*runner, *core.Fault) {
+	var old *elder
+	var err error
+	if o.TakeOver {
+		if old, err = takeOver(o); err != nil {
+			return nil, core.Faultf(core.CodeBusy, "%v", err)
+		}
+	}
 	held, fault := lock(o.DataDir, o.lockName())
 	if fault != nil {
 		return nil, fault
@@ -118,11 +128,11 @@ func open(o Options) (*runner, *core.Fault) {
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
 	r := &runner{
-		options: o, lock: held, in: make(chan input, 256), done: make(chan struct{}), attempts: map[core.Fence]*attempt{},
+		options: o, lock: held, elder: old, in: make(chan input, 256), done: make(chan struct{}), attempts: map[core.Fence]*attempt{},
 		machine: supervise.New(now(), supervise.Options{Linger: o.Linger}),
 	}
-	if !o.elder {
-		if r.elder, err = meetElder(o.DataDir, o.Build); err != nil {
+	if !o.elder && old == nil {
+		if r.elder, err = meetElder(o.DataDir, elderSocket, o.Build); err != nil {
 			return nil, core.Faultf(core.CodeBusy, "%v", err)
 		}
 	}
@@ -135,7 +145,7 @@ func open(o Options) (*runner, *core.Fault) {
 	}
 	places := &cgroups{}
 	if !o.bare {
-		places = openCgroups(o.DataDir)
+		places = openCgroups(o.DataDir, old != nil)
 	}
 	r.around = surroundings{
 		dataDir: r.options.DataDir,
@@ -267,7 +277,7 @@ func (r *runner) take(i input) {
 	case i.from != nil && i.frame == nil:
 		go r.daemon.Abort()
 		r.daemon = nil
-		r.step(supervise.Went{})
+		r.step(supervise.Went{Relaying: r.elder != nil})
 	case i.from != nil:
 		r.asked(i.frame.Body)
 	case i.note != "":

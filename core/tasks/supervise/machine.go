@@ -56,8 +56,9 @@ type (
 	// Came says that there is a daemon.
 	Came struct{}
 
-	// Went says that there is none any more.
-	Went struct{}
+	// Went says that there is none any more. Relaying says that another runner process has
+	// attempts, which would end with this one.
+	Went struct{ Relaying bool }
 
 	// Homeless says that the data directory is gone.
 	Homeless struct{}
@@ -135,6 +136,7 @@ type Machine struct {
 	gone     core.Instant // since when there is no daemon; Never: there is one
 	met      bool         // there has been one
 	quitting core.Instant // when to exit at the latest; Never: not quitting
+	relaying bool         // as of the last Went
 	stopping bool
 	exited   bool
 }
@@ -201,11 +203,11 @@ func (m *Machine) ordered(now core.Instant, o wire.RunnerOrder) {
 
 // life takes what concerns the process as a whole.
 func (m *Machine) life(now core.Instant, ev Event) {
-	switch ev.(type) {
+	switch ev := ev.(type) {
 	case Came:
 		m.gone, m.met = core.Never, true
 	case Went:
-		m.gone = now
+		m.gone, m.relaying = now, ev.Relaying
 	case Homeless:
 		m.quit(now)
 	case Stop:
@@ -319,7 +321,7 @@ func (m *Machine) leaveAt() core.Instant {
 	switch {
 	case !m.met:
 		linger = IdleLinger
-	case len(m.attempts) == 0:
+	case len(m.attempts) == 0 && !m.relaying:
 		linger = min(linger, IdleLinger)
 	}
 	if linger == Forever {

@@ -485,3 +485,12 @@ func TestWhateverHappens(t *testing.T) {
 		}
 	})
 }
+
+func TestItStaysForTheAttemptsOfAnotherRunnerProcess(t *testing.T) {
+	b := newBench(t, time.Hour)
+	b.do(Went{Relaying: true})
+	b.after(time.Hour - 1)
+	b.want("")
+	b.after(1)
+	b.want("exit")
+}
