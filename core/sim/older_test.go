@@ -126,8 +126,8 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 		"a schedule made good for long": scheduled(&wire.Schedule{Cron: "@daily", WithinNanos: int64(time.Hour)}),
 		"a schedule of a group":         scheduled(&wire.Schedule{Cron: "@daily", Group: "g"}),
 	}
-	for name, spec := range specs {
-		requests["a task with "+string(name)] = node.SubmitTask{Task: w.mintTask(), Spec: runnable(spec)}
+	for _, name := range slices.Sorted(maps.Keys(specs)) {
+		requests["a task with "+string(name)] = node.SubmitTask{Task: w.mintTask(), Spec: runnable(specs[name])}
 	}
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
 		refusedAsUnknown(t, w, name, requests[name])

@@ -98,14 +98,18 @@ func (o *operator) queries() []func(*host) node.Request {
 func (o *operator) changes() []func(*host) node.Request {
 	token := fmt.Appendf(nil, "%05x", o.luck.IntN(1<<20))
 	create := &wire.CreateToken{Id: token, Hash: make([]byte, 32), TtlNanos: int64(time.Minute)}
-	return []func(*host) node.Request{
-		always(node.RotateKeys{}), always(node.ResumeCluster{}), always(node.TransferLeader{}),
+	list := []func(*host) node.Request{
+		always(node.RotateKeys{}), always(node.ResumeCluster{}),
 		always(node.SetTags{Set: map[string]string{"shift": string(token)}}),
 		always(node.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
 		func(*host) node.Request { return node.RetryTask{Task: o.task(), As: o.w.mintTask()} },
 		func(h *host) node.Request { return node.Moved{Addr: h.addr} },
 		func(h *host) node.Request { return node.Certified{Until: h.until} },
 	}
+	if !o.w.options.Faults.none() { // without faults, a run must keep its leader
+		list = append(list, always(node.TransferLeader{}))
+	}
+	return list
 }
 
 // task returns an acknowledged task, or an unknown one while there is none.

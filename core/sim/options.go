@@ -133,6 +133,9 @@ type Faults struct {
 	Link int
 }
 
+// none reports whether nothing goes wrong.
+func (f Faults) none() bool { return f == Faults{Every: f.Every} }
+
 // AllFaults is every kind of fault, in the proportions of scripts/soak seeds.
 func AllFaults() Faults {
 	return Faults{

@@ -137,7 +137,7 @@ func newViolation(w *World, invariant, detail string) *Violation {
 		Seed: o.Seed, Invariant: invariant, Detail: detail, At: w.now, Lines: w.trace.tail(40),
 		Replay: fmt.Sprintf("scripts/soak seeds --seed %d --nodes %d --time %s --trace", o.Seed, o.Nodes, o.Time),
 	}
-	if o.Faults == (Faults{Every: o.Faults.Every}) {
+	if o.Faults.none() {
 		v.Replay += " --calm"
 	}
 	if o.Detector != "" {
