@@ -301,5 +301,9 @@ func (db *DB) Close() error {
 	if db.file == nil {
 		return nil
 	}
-	return cmp.Or(db.Flush(), db.file.close())
+	err := db.Flush()
+	if err == nil {
+		err = db.Flush() // the record of a loss that the first has found
+	}
+	return cmp.Or(err, db.file.close())
 }

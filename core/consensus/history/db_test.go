@@ -194,3 +194,72 @@ func TestDamageIsReportedAndTheRestKept(t *testing.T) {
 		})
 	}
 }
+
+// A copy that broke off leaves a file of any length, and a node may have the file open meanwhile.
+func TestATruncatedFileIsRepairedAndReported(t *testing.T) {
+	const keys = 300
+	source := t.TempDir()
+	db := openQuiet(t, source)
+	for i := range keys {
+		put(db, fmt.Sprintf("%04d", i), fmt.Sprintf("value %04d %1000s", i, ""))
+	}
+	must(t, db.Flush())
+	for range 4 { // as in a file that is in use, the root and the free list move to early pages
+		put(db, "0000", "value 0000")
+		must(t, db.Flush())
+	}
+	must(t, db.Close())
+	path := filepath.Join(source, FileName)
+	content, err := os.ReadFile(path)
+	must(t, err)
+	whole, err := openWhole(path, true)
+	must(t, err)
+	used, page := whole.used.Load(), int64(os.Getpagesize())
+	must(t, whole.Close())
+
+	for _, length := range []int64{0, 1, page, 2*page - 1, 2 * page, 8 * page, 16 * page, used / 2, used - page, used - 1} {
+		for _, open := range []bool{false, true} {
+			dir, warnings := t.TempDir(), 0
+			path := filepath.Join(dir, FileName)
+			must(t, os.WriteFile(path, content, 0o600))
+			db := Open(dir, func(string) { warnings++ })
+			if open {
+				must(t, db.Claim([]byte("one")))
+			}
+			must(t, os.Truncate(path, length))
+			put(db, "new", "value new")
+			must(t, db.Flush())
+			if warnings != 1 || db.Damaged() == 0 {
+				t.Errorf("length %d, open %t: %d warnings, want 1", length, open, warnings)
+			}
+			must(t, db.Close())
+
+			db, left := openQuiet(t, dir), 0
+			must(t, db.Scan("b", nil, func(key, value []byte) bool {
+				left++
+				return bytes.HasPrefix(value, append([]byte("value "), key...))
+			}))
+			must(t, db.Close())
+			if left == 0 || length == used-1 && left < keys/2 {
+				t.Errorf("length %d, open %t: %d keys are left", length, open, left)
+			}
+		}
+	}
+}
+
+func TestAFileThatIsDeletedWhileOpenIsWrittenAgain(t *testing.T) {
+	dir, warnings := t.TempDir(), 0
+	db := Open(dir, func(string) { warnings++ })
+	put(db, "a", "1")
+	must(t, db.Flush())
+	must(t, os.Remove(filepath.Join(dir, FileName)))
+	put(db, "b", "2")
+	must(t, db.Close())
+	db = openQuiet(t, dir)
+	must(t, db.Claim([]byte("one")))
+	compare(t, db, map[string]string{"a": "1", "b": "2"}, "a")
+	if warnings != 1 || db.Damaged() == 0 {
+		t.Errorf("%d warnings, want 1; the loss is dated %d", warnings, db.Damaged())
+	}
+	must(t, db.Close())
+}

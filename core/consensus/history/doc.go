@@ -3,6 +3,7 @@
 //
 //	db.go        an ordered key-value store: recent writes in memory, the rest in a file
 //	file.go      the file, a bbolt database; what happens when it is damaged
+//	bolt.go      opening that database, and checking that it has not lost its end
 //	loss.go      how a file that was deleted or replaced is noticed
 //	tasks.go     the records of the tasks that have left the ledger; query.go reads them
 //	expire.go    which records are deleted, and when
@@ -20,6 +21,7 @@
 // # Damage
 //
 // Each value has a checksum. When a value or a page is found damaged, the file gets another name,
-// and what can still be read of it is copied to a new one. The node goes on, and says so,
-// as it does when the file was deleted or replaced while it was down.
+// and what can still be read of it is copied to a new one. The same happens when the file is
+// shorter than its pages, or no longer at its path. The node goes on, and says so, as it does when
+// the file was deleted or replaced while it was down.
 package history

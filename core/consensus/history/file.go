@@ -10,14 +10,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	bolt "go.etcd.io/bbolt"
-	bolterrors "go.etcd.io/bbolt/errors"
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -29,8 +25,6 @@ const (
 	// derived is the bucket of what is computed from the others. A repair leaves it out.
 	derived Bucket = "derived"
 
-	// growBy is the step by which the file grows; bbolt's own 16 MiB would waste a small disk.
-	growBy = 1 << 20
 	// unmapAfter is the number of page reads after which the mapped pages are released.
 	unmapAfter = 64
 )
@@ -51,49 +45,14 @@ type file struct {
 	repairs  atomic.Int64
 
 	mu     sync.RWMutex // held for reading by transactions
-	bolt   *bolt.DB     // nil: not open
+	bolt   *boltFile    // nil: not open
+	damage error        // why the file must be replaced, if a repair has failed
 	owner  []byte
 	closed bool
 }
 
 func newFile(dataDir string, warn func(string), queue func(*Batch)) *file {
 	return &file{path: filepath.Join(dataDir, FileName), warn: warn, queue: queue}
-}
-
-// guarded calls do, and returns as errDamaged what bbolt makes of bad pages: a panic, or a fault
-// in the mapped file.
-func guarded(do func() error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: %v", errDamaged, p)
-		}
-	}()
-	return do()
-}
-
-// openBolt opens a database, which must exist unless creation is requested.
-func openBolt(path string, readOnly bool) (db *bolt.DB, err error) {
-	var opened *os.File
-	open := func(name string, flag int, mode os.FileMode) (f *os.File, err error) {
-		opened, err = os.OpenFile(name, flag, mode)
-		return opened, err
-	}
-	err = guarded(func() (err error) {
-		db, err = bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second, ReadOnly: readOnly, FreelistType: bolt.FreelistMapType, OpenFile: open})
-		return err
-	})
-	var errno unix.Errno
-	switch {
-	case err == nil:
-		db.AllocSize = growBy
-		return db, nil
-	case errors.Is(err, errDamaged): // bbolt has not let go of the file
-		return nil, errors.Join(err, unix.Flock(int(opened.Fd()), unix.LOCK_UN), opened.Close())
-	case errors.As(err, &errno), errors.Is(err, bolterrors.ErrTimeout):
-		return nil, err
-	}
-	return nil, fmt.Errorf("%w: %w", errDamaged, err)
 }
 
 // create makes a new file. It gets its name when it is whole, so that a power cut leaves no half.
@@ -110,13 +69,13 @@ func (f *file) create(fill func(*bolt.DB) error) error {
 		return store(tx, ownerBucket, []entry{{key: []byte(ownerBucket), value: append([]byte{}, f.owner...)}})
 	})
 	if err == nil && fill != nil {
-		err = fill(db)
+		err = fill(db.DB)
 	}
 	if err = cmp.Or(err, db.Close()); err != nil {
 		return errors.Join(err, os.Remove(part))
 	}
 	if fill != nil {
-		if err := os.Rename(f.path, f.path+".damaged"); err != nil {
+		if err := os.Rename(f.path, f.path+".damaged"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -139,6 +98,9 @@ func (f *file) open(create bool) (err error) {
 		return nil
 	}
 	if _, err = os.Stat(f.path); errors.Is(err, fs.ErrNotExist) {
+		if f.damage != nil {
+			return f.repair(f.damage)
+		}
 		if !create || f.readOnly {
 			return nil
 		}
@@ -147,7 +109,7 @@ func (f *file) open(create bool) (err error) {
 	if err != nil {
 		return err
 	}
-	if f.bolt, err = openBolt(f.path, f.readOnly); errors.Is(err, errDamaged) {
+	if f.bolt, err = openWhole(f.path, f.readOnly); errors.Is(err, errDamaged) {
 		return f.repair(err)
 	}
 	return err
@@ -156,7 +118,7 @@ func (f *file) open(create bool) (err error) {
 // use runs a transaction. On damage it repairs the file and retries. Without a file it does
 // nothing, unless it writes.
 func (f *file) use(write bool, do func(*bolt.Tx) error) error {
-	var damaged *bolt.DB
+	var damaged *boltFile
 	var damage error
 	for repaired := false; ; {
 		f.mu.RLock()
@@ -178,7 +140,7 @@ func (f *file) use(write bool, do func(*bolt.Tx) error) error {
 }
 
 // ready opens the file, or repairs it if it is still the damaged one.
-func (f *file) ready(create bool, damaged *bolt.DB, damage error) (exists bool, err error) {
+func (f *file) ready(create bool, damaged *boltFile, damage error) (exists bool, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if damaged != nil && f.bolt == damaged {
@@ -189,7 +151,10 @@ func (f *file) ready(create bool, damaged *bolt.DB, damage error) (exists bool, 
 	return f.bolt != nil, err
 }
 
-func (f *file) transact(db *bolt.DB, write bool, do func(*bolt.Tx) error) error {
+func (f *file) transact(db *boltFile, write bool, do func(*bolt.Tx) error) error {
+	if err := db.check(); err != nil {
+		return err
+	}
 	tx, err := db.Begin(write)
 	if err != nil {
 		return err
@@ -200,23 +165,17 @@ func (f *file) transact(db *bolt.DB, write bool, do func(*bolt.Tx) error) error 
 	}
 	if write || f.touched.Load() >= unmapAfter {
 		f.touched.Store(0)
-		unmap(db, tx)
+		db.unmap()
 	}
 	if !write {
 		return nil
 	}
 	id := tx.ID()
-	if err := tx.Commit(); err != nil {
+	if err := db.commit(tx); err != nil {
 		return err
 	}
 	f.mark(id)
 	return nil
-}
-
-// unmap takes the pages of the file out of the resident set, where a long scan would leave all
-// of them. They stay in the page cache. The transaction keeps the mapping in place.
-func unmap(db *bolt.DB, tx *bolt.Tx) {
-	_, _, _ = unix.Syscall(unix.SYS_MADVISE, db.Info().Data, uintptr(tx.Size()), unix.MADV_DONTNEED) // only advice
 }
 
 // checksum returns the checksum that follows a value in the file.
@@ -313,7 +272,12 @@ func (f *file) repair(damage error) (err error) {
 		return damage
 	}
 	old := f.bolt
-	if f.bolt = nil; old == nil {
+	f.bolt, f.damage = nil, damage
+	if old != nil && errors.Is(old.check(), errTruncated) {
+		_ = old.Close() // even its header may be gone
+		old = nil
+	}
+	if old == nil {
 		old, _ = openBolt(f.path, true) // needs no free list; if it fails too, nothing can be read
 	}
 	err = f.create(func(fresh *bolt.DB) error {
@@ -328,14 +292,15 @@ func (f *file) repair(damage error) (err error) {
 	if err != nil {
 		return fmt.Errorf("%s is damaged, and cannot be replaced: %w", f.path, err)
 	}
+	f.damage = nil
 	f.repairs.Add(1)
-	f.lose(fmt.Sprintf("%s: %v; the node goes on with what it could read, and asks other members for the rest; %s.damaged may be deleted", f.path, damage, FileName))
+	f.lose(fmt.Sprintf("%s: %v; the node goes on with what it could read, and asks other members for the rest; %s.damaged, if it exists, may be deleted", f.path, damage, FileName))
 	f.bolt, err = openBolt(f.path, false)
 	return err
 }
 
 // salvage copies the sound entries of each bucket, from both its ends as far as its pages allow.
-func salvage(old, fresh *bolt.DB) error {
+func salvage(old *boltFile, fresh *bolt.DB) error {
 	var buckets []Bucket
 	_ = guarded(func() error { // those before the damage are copied
 		return old.View(func(tx *bolt.Tx) error {
@@ -361,7 +326,7 @@ func salvage(old, fresh *bolt.DB) error {
 }
 
 // salvageBucket copies a bucket in one direction, and reports whether it came to the end.
-func salvageBucket(old, fresh *bolt.DB, bucket Bucket, back bool) (whole bool, err error) {
+func salvageBucket(old *boltFile, fresh *bolt.DB, bucket Bucket, back bool) (whole bool, err error) {
 	var list []entry
 	size := 0
 	flush := func() {
@@ -381,7 +346,7 @@ func salvageBucket(old, fresh *bolt.DB, bucket Bucket, back bool) (whole bool, e
 				}
 				if size >= scanBytes {
 					flush()
-					unmap(old, tx)
+					old.unmap()
 				}
 			}
 			return nil

@@ -61,6 +61,7 @@ func (f *file) lose(warning string) {
 	f.warn(warning)
 	var b Batch
 	b.Put(lossBucket, []byte(lossBucket), binary.BigEndian.AppendUint64(nil, uint64(now)))
+	b.Delete(derived, []byte(summaryKey)) // one that waits for a flush still counts what is lost
 	f.queue(&b)
 }
 

@@ -160,6 +160,9 @@ func (h *Tasks) load() error {
 			return err
 		}
 	}
+	if repaired { // a change may have written the old summary since the repair
+		return h.write(&Batch{})
+	}
 	h.loaded = true
 	return nil
 }

@@ -228,6 +228,18 @@ func TestAfterARepairTheRestIsCountedAndTheLostIsMissed(t *testing.T) {
 	}
 }
 
+func TestALossThatTheLastFlushFindsIsKnownAfterARestart(t *testing.T) {
+	m := newMember(t)
+	m.flood()
+	m.restart()
+	m.flood() // the summary that waits for a flush counts all records
+	m.check(os.Truncate(filepath.Join(m.dir, FileName), 0))
+	m.restart()
+	if !m.records.Fetching() {
+		t.Error("the history is taken for complete")
+	}
+}
+
 func FuzzImport(f *testing.F) {
 	m := newMember(f)
 	m.run(batch(2), 0)

@@ -95,11 +95,15 @@ func (h *Tasks) GiveUp(after, upTo uint64) error {
 
 // Export writes the records that were archived at the log indexes in (after, upTo].
 func (h *Tasks) Export(w io.Writer, after, upTo uint64) error {
+	// This read finds a file that was truncated or deleted, so that the summary tells of the loss.
+	if _, err := h.db.Get(derived, []byte(summaryKey)); err != nil {
+		return err
+	}
+	repairs, out := h.db.repairs(), bufio.NewWriter(w)
 	summary, err := h.Summary()
 	if err != nil {
 		return err
 	}
-	repairs, out := h.db.repairs(), bufio.NewWriter(w)
 	err = h.each(nil, func(r head) (bool, error) {
 		if r.moved() <= after || r.moved() > upTo {
 			return true, nil
