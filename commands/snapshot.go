@@ -48,13 +48,19 @@ started, and prints what the snapshot holds. An existing FILE is replaced only
 once the new one is complete. Without a majority of the voters, only --stale
 works.
 
+If this node lacks records of ended tasks, because it is still fetching them or
+they are lost, the snapshot is partial: it has everything else, and hb saves it
+with a warning. A snapshot in FILE that lacks less is then kept as
+FILE.before-N.
+
 Examples:
 
     hb snapshot save cluster.snapshot`},
 			{Name: "inspect", Usage: "check a snapshot and show what it holds", ArgsUsage: "FILE", Action: plainWords(1, runSnapshotInspect),
 				Description: `Checks the file of a snapshot and shows its cluster, its last log entry and what
-it holds. It exits 65 if the file is truncated or damaged, and 78 if a newer hb
-wrote it.
+it holds. A partial snapshot lacks records of ended tasks, and hb says which; it
+can be restored. hb exits 65 if the file is truncated or damaged, and 78 if a
+newer hb wrote it.
 
 Examples:
 
@@ -117,12 +123,19 @@ func runSnapshotSave(c *call) error {
 	if err != nil {
 		return err
 	}
+	s, err := recovery.Inspect("the node's snapshot", file)
 	if c.words[0] == "-" {
+		if err == nil { // or else the node is newer than this hb
+			c.warnOfPartial(s)
+		}
 		_, err := c.stdout.Write(file)
 		return err
 	}
-	s, err := recovery.Inspect("the node's snapshot", file)
 	if err != nil {
+		return err
+	}
+	c.warnOfPartial(s)
+	if err := c.keepBetterSnapshot(c.words[0], s); err != nil {
 		return err
 	}
 	if err := replaceFile(c.words[0], file); err != nil {
@@ -130,6 +143,46 @@ func runSnapshotSave(c *call) error {
 	}
 	s.Where = c.words[0]
 	return printSnapshot(c, s)
+}
+
+// warnOfPartial warns if a snapshot lacks records.
+func (c *call) warnOfPartial(s *recovery.Snapshot) {
+	hint := "everything else is in it, and it can be restored"
+	if s.Older.Fetching {
+		hint = "save on another member, or again when all members are up; hb forget removes one that is gone for good"
+	}
+	if lacks := s.Lacks(); lacks != "" {
+		c.warn("the snapshot is partial: it lacks "+lacks, hint)
+	}
+}
+
+// keepBetterSnapshot copies the snapshot in a file that next is about to replace, if it may have
+// records that next lacks.
+func (c *call) keepBetterSnapshot(name string, next *recovery.Snapshot) error {
+	if info, err := os.Stat(name); next.Lacks() == "" || err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	file, err := readSnapshotFile(name)
+	if err != nil {
+		return fileFault(name, err)
+	}
+	old, err := recovery.Inspect(name, file)
+	switch {
+	case errors.Is(err, core.CodeError(core.CodeBadInput)): // it is no backup
+		return nil
+	case err != nil || !next.LacksMoreThan(old):
+		return err
+	}
+	var kept string
+	for n := 1; err == nil; n++ { // until a name is free
+		kept = fmt.Sprintf("%s.before-%d", name, n)
+		_, err = os.Lstat(kept)
+	}
+	if err := replaceFile(kept, file); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.stderr, "hb: the earlier snapshot may have records that the new one lacks, and is kept as %s\n", render.Safe(kept))
+	return nil
 }
 
 // replaceFile writes a file that is there as a whole or not at all.
@@ -215,6 +268,9 @@ func runSnapshotInspect(c *call) error {
 	if err != nil {
 		return err
 	}
+	if c.form == "plain" { // it has no column for that
+		c.warnOfPartial(s)
+	}
 	return printSnapshot(c, s)
 }
 
@@ -229,6 +285,7 @@ type snapshotDoc struct {
 	Index       string     `json:"index"`
 	Term        string     `json:"term"`
 	Written     *time.Time `json:"written"` // when the last entry with commands was
+	Lacks       *string    `json:"lacks"`   // null: the snapshot is whole
 	Voters      []string   `json:"voters"`
 	Members     int        `json:"members"`
 	Tasks       int        `json:"tasks"`
@@ -239,7 +296,7 @@ func docOf(s *recovery.Snapshot) snapshotDoc {
 	doc := snapshotDoc{
 		Schema: "hb.snapshot/1", File: s.Where, Size: s.Size, Cluster: s.Ledger.Cluster().String(), ClusterName: s.Ledger.Name(),
 		Epoch: s.Ledger.Epoch().String(), Index: strconv.FormatUint(s.Index, 10), Term: strconv.FormatUint(s.Term, 10),
-		Tasks: s.Ledger.Records() + s.Older, Open: s.Ledger.Open(), Voters: []string{},
+		Tasks: s.Ledger.Records() + int(s.Older.Records), Open: s.Ledger.Open(), Voters: []string{}, Lacks: knownText(s.Lacks()),
 	}
 	if wall := s.Ledger.Wall(); wall != 0 {
 		at := time.Unix(0, wall).UTC()
@@ -263,8 +320,12 @@ func printSnapshot(c *call, s *recovery.Snapshot) error {
 		written = doc.Written.Format(time.RFC3339)
 	}
 	if c.form == "table" {
+		state := "whole"
+		if doc.Lacks != nil {
+			state = "partial: it lacks " + *doc.Lacks
+		}
 		return render.Pairs(c.stdout, [][2]string{
-			{"file", fmt.Sprintf("%s, %d bytes, whole", doc.File, doc.Size)},
+			{"file", fmt.Sprintf("%s, %d bytes, %s", doc.File, doc.Size, state)},
 			{"cluster", fmt.Sprintf("%s (%s), epoch %s", doc.ClusterName, doc.Cluster, doc.Epoch)},
 			{"log", fmt.Sprintf("up to entry %s of term %s, written %s", doc.Index, doc.Term, written)},
 			{"voters", strings.Join(doc.Voters, ", ")},

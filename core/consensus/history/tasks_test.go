@@ -240,6 +240,30 @@ func TestALossThatTheLastFlushFindsIsKnownAfterARestart(t *testing.T) {
 	}
 }
 
+func TestAnExportSaysWhatItLacks(t *testing.T) {
+	m := newMember(t)
+	m.flood()
+	m.restart()
+	inspect := func() Contents {
+		var export bytes.Buffer
+		m.check(m.records.Export(&export, 0, m.state.Applied()))
+		c, err := Inspect(&export, m.state.LastArchived())
+		m.check(err)
+		return c
+	}
+	if c := inspect(); c.Records == 0 || c.Fetching || c.LostUntil != 0 {
+		t.Errorf("of a complete history: %+v", c)
+	}
+	m.check(os.Truncate(filepath.Join(m.dir, FileName), 0))
+	if c := inspect(); c != (Contents{Fetching: true}) {
+		t.Errorf("of an emptied history: %+v", c)
+	}
+	m.check(m.records.GiveUp(0, m.state.LastArchived()))
+	if c := inspect(); c.Fetching || c.LostUntil == 0 {
+		t.Errorf("of a history that no member can complete: %+v", c)
+	}
+}
+
 func FuzzImport(f *testing.F) {
 	m := newMember(f)
 	m.run(batch(2), 0)

@@ -162,24 +162,36 @@ func readFrame(r io.Reader) (kind byte, e entry, err error) {
 	return header[0], e, err
 }
 
-// Count checks an export, and returns how many records it has, elements included.
-func Count(export io.Reader) (records int64, err error) {
+// Contents describes an export.
+type Contents struct {
+	Records int64 // elements included
+	// Fetching says that its member had not yet got some records from the others.
+	Fetching bool
+	// LostUntil is as in Summary.
+	LostUntil int64
+}
+
+// Inspect checks an export that should have all records archived up to a log index.
+func Inspect(export io.Reader, upTo uint64) (c Contents, err error) {
 	for {
 		kind, e, err := readFrame(export)
 		switch {
 		case err != nil:
-			return 0, err
+			return c, err
 		case kind == lastFrame:
 			if n, _ := io.CopyN(io.Discard, export, 1); n > 0 { // its error is the end
-				return 0, fmt.Errorf("%w: bytes follow the last record", wire.ErrMalformed)
+				return c, fmt.Errorf("%w: bytes follow the last record", wire.ErrMalformed)
 			}
-			return records, nil
+			var s Summary
+			err := json.Unmarshal(e.value, &s)
+			c.Fetching, c.LostUntil = !s.Have.contains(span{0, upTo}), s.LostUntil
+			return c, err
 		case kind == headFrame && len(e.value) >= headSize:
 			t, err := head{e.key, e.value}.task()
 			if err != nil {
-				return 0, err
+				return c, err
 			}
-			records += 1 + int64(t.Elements)
+			c.Records += 1 + int64(t.Elements)
 		}
 	}
 }

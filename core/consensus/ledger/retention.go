@@ -144,6 +144,9 @@ func (s *State) Archived(id core.TaskID) bool {
 // HasArchived reports whether any record has moved to the history.
 func (s *State) HasArchived() bool { return s.archive.index > 0 }
 
+// LastArchived returns the last index at which a record moved to the history or was deleted there.
+func (s *State) LastArchived() uint64 { return s.archive.index }
+
 // Overfull reports whether the next entry would move records to the history.
 func (s *State) Overfull() bool { return s.archives() && s.overBy(1) }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,8 +25,8 @@ type Snapshot struct {
 	Size        int // of the file, in bytes
 	Voters      []Voter
 	Ledger      *ledger.State
-	Older       int    // records of tasks that had left the ledger
-	export      []byte // of those
+	Older       history.Contents // the records of tasks that had left the ledger
+	export      []byte           // of those
 	// Authority sees to it that the node holds the key of the cluster's authority.
 	Authority Authority
 }
@@ -36,25 +37,47 @@ type Snapshot struct {
 func Inspect(where string, file []byte) (*Snapshot, error) {
 	snapshot, export := wire.CutSnapshot(file)
 	raw, err := wire.DecodeSnapshot(snapshot)
-	var older int64
-	if err == nil && len(export) > 0 {
-		older, err = history.Count(bytes.NewReader(export))
-	}
 	switch {
 	case errors.Is(err, wire.ErrVersion):
 		return nil, core.Faultf(core.CodeConfig, "%s was written by a newer hb: %v", where, err).WithHint("use the newer hb that wrote it")
 	case err != nil:
-		return nil, core.Faultf(core.CodeBadInput, "%s is not a complete snapshot: %v", where, err)
+		return nil, malformed(where, err)
 	}
-	s := &Snapshot{Where: where, Index: raw.Metadata.GetIndex(), Term: raw.Metadata.GetTerm(), Size: len(file), Older: int(older), export: export}
+	s := &Snapshot{Where: where, Index: raw.Metadata.GetIndex(), Term: raw.Metadata.GetTerm(), Size: len(file), export: export}
 	if s.Ledger, err = decode(raw.Data, where); err != nil {
 		return nil, err
+	}
+	if len(export) > 0 || s.Ledger.HasArchived() {
+		if s.Older, err = history.Inspect(bytes.NewReader(export), s.Ledger.LastArchived()); err != nil {
+			return nil, malformed(where, err)
+		}
 	}
 	rows := &Survivor{Ledger: s.Ledger}
 	for _, id := range raw.Metadata.GetConfState().GetVoters() {
 		s.Voters = append(s.Voters, rows.voter(core.RaftID(id)))
 	}
 	return s, nil
+}
+
+func malformed(where string, err error) error {
+	return core.Faultf(core.CodeBadInput, "%s is not a complete snapshot: %v", where, err)
+}
+
+// Lacks describes the records that the snapshot should have and does not, or returns "".
+func (s *Snapshot) Lacks() string {
+	var parts []string
+	if s.Older.Fetching {
+		parts = append(parts, "older records of ended tasks, which the member that saved it had not got from the others yet")
+	}
+	if s.Older.LostUntil != 0 {
+		parts = append(parts, "some records of ended tasks from before "+core.Stamp(s.Older.LostUntil)+", which the cluster has lost")
+	}
+	return strings.Join(parts, "; and ")
+}
+
+// LacksMoreThan reports whether an earlier snapshot may have records that s lacks.
+func (s *Snapshot) LacksMoreThan(earlier *Snapshot) bool {
+	return s.Older.Fetching && !earlier.Older.Fetching || s.Older.LostUntil > earlier.Older.LostUntil
 }
 
 // Restored says what became of a restored snapshot.
@@ -70,7 +93,11 @@ func (s *Snapshot) Review(now time.Time) Review { return review(s.Ledger, now, f
 
 // Words explains that to whoever must decide, a paragraph each.
 func (s *Snapshot) Words(now time.Time) []string {
-	return append(s.Review(now).Words(), fenceWarnings(s.Ledger, beginIndex(s.Ledger, s.Index, now), now)...)
+	words := append(s.Review(now).Words(), fenceWarnings(s.Ledger, beginIndex(s.Ledger, s.Index, now), now)...)
+	if lacks := s.Lacks(); lacks != "" {
+		words = append(words, "The snapshot lacks "+lacks+".")
+	}
+	return words
 }
 
 // Restore makes a data directory that of the only voter of the snapshot's
