@@ -30,7 +30,7 @@ func webCommand() *cli.Command {
 		Name:  "web",
 		Usage: "show the cluster on a page in your browser",
 		Description: `Opens a page in your browser that shows the cluster: what is wrong and what to do
-about it, a timeline of the last 24 hours, events, schedules with their last runs,
+about it, a timeline of up to 24 hours, events, schedules with their last runs,
 locks, tasks by job and their output, members with their load over the last hour,
 and which members reach each other. The page changes nothing.
 Without a browser (xdg-open and a display) hb web only prints the link.

@@ -26,8 +26,9 @@ import (
 type scene struct {
 	members int
 	tasks   int
-	trouble bool   // members dead or suspected, no leader, a queue that does not move
-	name    string // of the first member and of the newest task's command; empty: an ordinary one
+	trouble bool          // members dead or suspected, no leader, a queue that does not move
+	name    string        // of the first member and of the newest task's command; empty: an ordinary one
+	founded time.Duration // if not 0, the only event is an election so long ago
 
 	version string // of the hb that is tested: another one on the node would be pointed out
 	now     time.Time
@@ -260,6 +261,10 @@ func (s *scene) load() node.LoadView {
 func (s *scene) events() (list []node.Record) {
 	add := func(ago time.Duration, kind, subject, detail string) {
 		list = append(list, node.Record{Cursor: uint64(len(list) + 1), Wall: s.ago(ago), Kind: kind, Subject: subject, Detail: detail})
+	}
+	if s.founded > 0 {
+		add(s.founded, "leader", "web1", "term 2")
+		return list
 	}
 	add(9*time.Hour, "leader", "web2", "term 4")
 	for i, m := range s.view.Members[:min(20, s.members)] {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // pictures is for people: whether the page looks well is not a thing that a test can judge.
@@ -78,6 +79,26 @@ func TestThePageFitsEveryScreenWhateverThereIs(t *testing.T) {
 	}
 	if worst := b.eval(`document.querySelector("#wrong .what").textContent`); worst != "there is no leader: 3 of 5 voters are dead: web2, web3, web4" {
 		t.Errorf("first it says %q", worst)
+	}
+	b.complaints()
+}
+
+func TestTheTimelineStartsWithTheRangeThatHasTheEvents(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: the range of the timeline is NOT tested in this run")
+	}
+	const pressed = `document.querySelector("#timeline [aria-pressed=true]").textContent`
+	b := startBrowser(t)
+	for age, want := range map[time.Duration]string{time.Minute: "5 min", 20 * time.Minute: "1 h", 3 * time.Hour: "24 h", 30 * time.Hour: "24 h"} {
+		b.open("about:blank")
+		b.show(&scene{members: 1, founded: age})
+		if got := b.eval(pressed); got != want {
+			t.Errorf("with one event %v ago the range is %v, want %s", age, got, want)
+		}
+	}
+	b.eval(`document.querySelectorAll("#timeline .choice button")[1].click(); dispatchEvent(new Event("resize"))`)
+	if got := b.eval(pressed); got != "1 h" {
+		t.Errorf("the user chose 1 h, and the range is %v", got)
 	}
 	b.complaints()
 }

@@ -8,14 +8,15 @@ import { byJob, showLocks, showSchedules } from './jobs.js'
 import { most, showMembers } from './members.js'
 import { showMesh } from './mesh.js'
 import { choices, showTasks, showWrong } from './tasks.js'
-import { showTimeline } from './timeline.js'
+import { fittingRange, ranges, showTimeline } from './timeline.js'
 import { clock, many } from './words.js'
 
 const id = (name) => document.getElementById(name)
 
 // seen is what the page knows.
 const seen = { look: null, load: { times: [], queued: [], members: [] }, work: { schedules: [], locks: [], wrong: [] }, story: { events: [] }, tasks: [], fault: null, at: null }
-let choice = 'by job', limit = 50, hours = 24
+let choice = 'by job', limit = 50
+let range = null // of the timeline, once the user has chosen one
 
 // perJob is how many more tasks are asked for when they are grouped.
 const perJob = 8
@@ -153,7 +154,14 @@ function whenOthers(members) {
 // story asks for the timeline and the events of the last day.
 async function story() {
   seen.story = await ask('story')
-  showTimeline(id('lanes'), seen.story, hours)
+  drawTimeline()
+}
+
+function drawTimeline() {
+  if (!seen.story.lanes) return
+  const name = range ?? fittingRange(seen.story)
+  for (const button of id('timeline').querySelector('.choice').children) set(button, 'aria-pressed', String(button.textContent === name))
+  showTimeline(id('lanes'), seen.story, ranges[name])
 }
 
 let cursor = '0', retell = () => {}
@@ -210,11 +218,11 @@ async function begin() {
   chooseTasks(again(2, optional(async () => { seen.tasks = await ask('tasks', { limit: choice === 'by job' ? limit * perJob : limit, status: choices[choice] }) })))
   const jobs = [again(10, optional(async () => { seen.work = await ask('work') })), again(60, optional(story))]
   retell = () => jobs.forEach((now) => now())
-  choose(id('timeline').querySelector('.choice'), ['24 h', '1 h'], (name) => {
-    hours = parseInt(name, 10)
-    showTimeline(id('lanes'), seen.story, hours)
+  choose(id('timeline').querySelector('.choice'), Object.keys(ranges), (name) => {
+    range = name
+    drawTimeline()
   })
-  addEventListener('resize', () => seen.story.lanes && showTimeline(id('lanes'), seen.story, hours))
+  addEventListener('resize', drawTimeline)
   again(60, optional(async () => { seen.load = await ask('load') }))
   for (const list of ['members', 'events', 'schedules', 'locks']) {
     const button = `all-${list}`
