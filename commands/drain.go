@@ -2,7 +2,6 @@ package commands
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -60,8 +59,8 @@ func runDrain(c *call) error {
 		delay = noticeDelay
 	}
 	long := time.AfterFunc(delay, func() {
-		if !c.Bool("no-wait") && !c.quiet {
-			fmt.Fprintln(c.stderr, "hb: waiting for the tasks that run there; hb tasks --status running lists them")
+		if !c.Bool("no-wait") {
+			c.console().Tipf("hb: waiting for the tasks that run there; hb tasks --status running lists them")
 		}
 	})
 	defer long.Stop()

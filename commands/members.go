@@ -299,7 +299,7 @@ func printMembers(c *call, list *api.Members) error {
 		fmt.Fprintln(c.stderr, "hb: "+line)
 	}
 	if unclear(list) {
-		fmt.Fprintln(c.stderr, "hint: hb probe --mesh shows which members reach each other")
+		c.console().Tipf("hint: hb probe --mesh shows which members reach each other")
 	}
 	return nil
 }

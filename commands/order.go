@@ -53,8 +53,12 @@ func (o *taskOptions) beginsAt(now time.Time) (*time.Time, error) {
 
 // tellStart prints how hb has understood --at or --in.
 func (o *taskOptions) tellStart(c *console.Console) {
+	say := c.Tipf
+	if o.DryRun { // it is part of the answer
+		say = c.Notef
+	}
 	if o.start != "" {
-		c.Notef("hb: the task starts at %s", o.start)
+		say("hb: the task starts at %s", o.start)
 	}
 }
 

@@ -98,8 +98,8 @@ func scheduleAddCommand() *cli.Command {
 		Usage:     "add a schedule",
 		UsageText: "hb schedule add SCHEDULE 'CRON' [FLAGS] -- CMD...\nhb schedule add SCHEDULE 'CRON' [FLAGS] NAME [-- ARG...]\nhb schedule add SCHEDULE --event KIND [FLAGS] -- CMD...",
 		ArgsUsage: "SCHEDULE",
-		Description: `Adds the schedule SCHEDULE, and prints on stderr when it is due next. CRON is a
-cron line with five fields (minute, hour, day of the month, month, weekday), or
+		Description: `Adds the schedule SCHEDULE, and on a terminal says when it is due next. CRON is
+a cron line with five fields (minute, hour, day of the month, month, weekday), or
 @hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
 
     hb schedule add rotate '*/5 * * * *' --on @leader -- /usr/local/bin/rotate

@@ -26,7 +26,7 @@ func (c *call) tellNext(sc *api.Schedule) {
 		fmt.Fprintf(c.stderr, "hb: %s\n", word)
 	}
 	if zone, err := time.LoadLocation(sc.Zone); err == nil && len(sc.Next) > 0 {
-		fmt.Fprintf(c.stderr, "hb: %s is due next on %s (%s)\n", sc.Name, sc.Next[0].In(zone).Format("Mon 2006-01-02 15:04:05 -07:00"), sc.Zone)
+		c.console().Tipf("hb: %s is due next on %s (%s)", sc.Name, sc.Next[0].In(zone).Format("Mon 2006-01-02 15:04:05 -07:00"), sc.Zone)
 	}
 	for i := 1; i < len(sc.Next) && sc.OverdueAfter != nil; i++ {
 		if pause := sc.Next[i].Sub(sc.Next[i-1]); pause.Seconds() >= *sc.OverdueAfter {

@@ -28,7 +28,8 @@ func TestMain(m *testing.M) {
 		}
 	}
 	testscript.Main(m, map[string]func(){
-		"hb": func() { os.Exit(Main("0.1.0", os.Args)) },
+		"hb":       func() { os.Exit(Main("0.1.0", os.Args)) },
+		"withtips": withTips,
 	})
 }
 

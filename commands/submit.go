@@ -176,7 +176,7 @@ func submitOnly(c *call, cl *client.Client, spec api.Spec, o *taskOptions) error
 		o.tellStart(c.console())
 	}
 	if c.IsSet("timeout") && o.TimeLimit == 0 && !block && !c.isJSON() {
-		c.console().Notef("hb: --timeout limits only how long hb waits for the node; --time-limit limits how long the task runs")
+		c.console().Tipf("hb: --timeout limits only how long hb waits for the node; --time-limit limits how long the task runs")
 	}
 	return c.printMade(made)
 }

@@ -156,8 +156,8 @@ func (c *call) withVoters(ask func(context.Context, *client.Client) (*api.Voters
 	if v.Voting < v.Target && !c.quiet {
 		fmt.Fprintf(c.stderr, "%d of %d wanted voters: %s\n", v.Voting, v.Target, render.Safe(whyFewer(v)))
 	}
-	if hint := moreVoters(v); hint != "" && !c.quiet {
-		fmt.Fprintln(c.stderr, hint)
+	if hint := moreVoters(v); hint != "" {
+		c.console().Tipf("%s", hint)
 	}
 	return nil
 }

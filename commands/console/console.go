@@ -75,6 +75,15 @@ func (c *Console) Notef(format string, args ...any) {
 	}
 }
 
+// Tipf prints a line like Notef, but only if the standard error is a terminal: under cron, each
+// line there is a mail. It is for advice and confirmations that change nothing about the result.
+// What hb skips, loses or ignores is never a tip.
+func (c *Console) Tipf(format string, args ...any) {
+	if f, ok := c.Stderr.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		c.Notef(format, args...)
+	}
+}
+
 // Print prints doc as JSON, its records as lines of JSON, or its table.
 func (c *Console) Print(doc any, records []any, t *render.Table) error {
 	switch c.Form {
