@@ -148,7 +148,7 @@ func (d *demo) look(n int) error {
 // spread runs tasks, which must use more than one member.
 func (d *demo) spread() error {
 	d.step("A command runs on the member that should finish it first.")
-	if err := d.hb("run", "--", "sh", "-c", "echo hello from $HB_NODE"); err != nil {
+	if err := d.hb("run", "--name", "hello", "--", "sh", "-c", "echo hello from $HB_NODE"); err != nil {
 		return err
 	}
 	d.step("Nine tasks at once are spread over the members.")
@@ -174,7 +174,7 @@ func (d *demo) spread() error {
 	if where = slices.Compact(where); len(where) < 2 {
 		return demoFault("the tasks all ran on %s", strings.Join(where, ", "))
 	}
-	d.say("They ran on %s.", strings.Join(where, ", "))
+	d.say("They ran on the nodes %s.", strings.Join(where, ", "))
 	return nil
 }
 
@@ -203,7 +203,7 @@ func (d *demo) loseLeader() error {
 	if orEmpty(leader.Name) == old || !leader.Confirmed {
 		return demoFault("the leader is still %s", old)
 	}
-	d.say("%s leads, %v after the kill.", orEmpty(leader.Name), took.Round(10*time.Millisecond))
+	d.say("Node %s leads, %v after the kill.", orEmpty(leader.Name), took.Round(10*time.Millisecond))
 	return nil
 }
 
@@ -251,7 +251,7 @@ func (d *demo) untilBusy(leader string, ids []string) (bool, error) {
 		case open == 0:
 			return false, nil
 		case there > 0:
-			d.say("%d of %d still run or wait, %d of them run on %s.", open, len(ids), there, leader)
+			d.say("%d of them have not ended, and some run on node %s.", open, leader)
 			return true, nil
 		}
 		select {
@@ -268,7 +268,7 @@ func (d *demo) finish() error {
 	if err := d.waitFor(d.ids); err != nil {
 		return err
 	}
-	if err := errors.Join(d.hb("tasks", "list", "--name", "sh"), d.hb("members")); err != nil {
+	if err := d.hb("tasks", "list", "--name", "sh"); err != nil {
 		return err
 	}
 	again := 0
@@ -285,7 +285,8 @@ func (d *demo) finish() error {
 		}
 	}
 	d.say("All %d succeeded; %d of them needed a second attempt.", len(d.ids), again)
-	return nil
+	d.step("The others know which member is dead, and why.")
+	return d.hb("members")
 }
 
 func tail(t *api.Task) string {

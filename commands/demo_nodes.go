@@ -151,11 +151,12 @@ func (d *demo) ask(name string) {
 	}
 }
 
-// hb runs one command as typed, its output on ours.
+// hb runs one command as typed. Its output and its messages become part of the story. It prints
+// no tips, because d.stdout is never a terminal itself.
 func (d *demo) hb(args ...string) error {
 	d.say("$ hb %s", render.CommandLine(args))
 	cmd := d.command(args...)
-	cmd.Stdout, cmd.Stderr = d.App.Writer, d.stderr
+	cmd.Stdout, cmd.Stderr = d.App.Writer, d.stdout
 	if d.quiet {
 		cmd.Stdout = nil
 	}
@@ -183,7 +184,7 @@ func (d *demo) submit(times int, words ...string) ([]string, error) {
 		args := append([]string{"submit", "--env", marker + d.dir, "--"}, words...)
 		cmd := d.command(args...)
 		var said bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &said, d.stderr
+		cmd.Stdout, cmd.Stderr = &said, d.stdout
 		if err := cmd.Run(); err != nil {
 			return nil, demoFault("hb submit: %v", err)
 		}

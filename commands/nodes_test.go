@@ -3,11 +3,13 @@ package commands
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -289,17 +291,28 @@ func nothingLeft(t *testing.T, dir string) {
 	}
 }
 
+// demoLine matches the lines that belong to the demo.
+const demoLine = `^(|(\d\. )?[A-Z\d].*\.|All have ended.*|\$ .*` + // its own sentences, and the commands
+	`|(NAME|ID|[a-c]|[\da-v]{26})(  .*)?|\.\.\. and \d+ more|hello from [a-c]` + // their results
+	`|hb: [a-c] is (dead|suspect|unreachable|alive, agreed down).*|hb: waiting.*)$` // the kill, and a slow machine
+
 func TestTheDemoIsTrueAndLeavesNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED by -short: what takes real nodes is NOT tested in this run")
 	}
 	t.Parallel()
 	dir := t.TempDir()
-	cmd := exec.Command(program(), "demo")
-	cmd.Args[0], cmd.Env = "hb", append(os.Environ(), "TMPDIR="+dir)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Errorf("%v:\n%s", err, out)
+	cmd := exec.Command("withtips", cmp.Or(os.Getenv("HB_UNDER_TEST"), "hb"), "demo") // testscript has put both in PATH
+	var stderr bytes.Buffer
+	cmd.Env, cmd.Stderr = append(os.Environ(), "TMPDIR="+dir), &stderr
+	out, err := cmd.Output()
+	if err != nil || stderr.Len() > 0 {
+		t.Errorf("%v:\n%s\non stderr:\n%s", err, out, &stderr)
+	}
+	for line := range strings.Lines(string(out)) {
+		if !regexp.MustCompile(demoLine).MatchString(strings.TrimSuffix(line, "\n")) {
+			t.Errorf("a stray line: %q", line)
+		}
 	}
 	submitted := 12 * (1 + bytes.Count(out, []byte(": twelve more."))) // where the leader was the busiest of all
 	for _, words := range []string{"$ hb members", "$ kill -9 ", "hello from ", fmt.Sprintf("All %d succeeded", submitted), "Every step worked."} {
