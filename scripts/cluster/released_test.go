@@ -116,6 +116,9 @@ func answers(t *testing.T, text []byte) (all []answer) {
 	return all
 }
 
+// aboutNewTask matches the calls of play that show where a task of its own has run.
+var aboutNewTask = regexp.MustCompile(`^hb (run|task (wait|retry|cancel)) `)
+
 func compareAnswers(t *testing.T, release string, text []byte) {
 	t.Helper()
 	var then [2][]answer
@@ -136,11 +139,8 @@ func compareAnswers(t *testing.T, release string, text []byte) {
 			continue
 		}
 		for _, problem := range missing("", then[0][i].records, then[1][i].records, a.records) {
-			if strings.HasPrefix(a.call, "hb run ") && strings.Contains(problem, "].node is ") {
-				continue // a new task goes to whichever member is less busy now
-			}
-			if strings.HasPrefix(a.call, "hb task wait ") && strings.Contains(problem, ".attempts[].why is the first to be done, in ") {
-				continue // that task is new, too, and this machine as quick as it is
+			if aboutNewTask.MatchString(a.call) && (strings.Contains(problem, "].node is ") || strings.Contains(problem, "lacks map[column 0:TRY ")) {
+				continue // a new task goes to whichever member is less busy now, and its name sets the width of a column
 			}
 			if strings.HasPrefix(a.call, "hb task cancel ") && strings.Contains(problem, "lacks map[column 0:index ") {
 				continue // where in the log a new task lands
@@ -165,6 +165,9 @@ func missing(path string, a, b, now any) (problems []string) {
 		now, is := now.(map[string]any)
 		if !is {
 			return []string{path + " is no object"}
+		}
+		if b != nil && a["started"] != b["started"] {
+			b["why"] = "" // the attempt is new, and its estimate depends on this machine's load
 		}
 		for key, value := range a {
 			if _, is := now[key]; !is {
