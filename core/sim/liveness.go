@@ -128,6 +128,7 @@ func (l *lasting) judgeAndRepair() {
 	w := l.w
 	if l.pass(time.Millisecond); l.outcast >= 0 {
 		l.pass(runLimit)
+		l.awaitRollingRuns()
 	} else {
 		l.awaitTasks()
 	}
@@ -168,6 +169,19 @@ func (l *lasting) awaitTasks() {
 	}
 	w.eachEnded()
 	w.crowd.tasks = append(w.crowd.tasks, excused...)
+}
+
+// awaitRollingRuns lets the rolling runs go as far as they can without the outcast. Each hands
+// the leadership over once, which must not be taken for an unstable leader.
+func (l *lasting) awaitRollingRuns() {
+	w := l.w
+	rolling := func(id core.TaskID) bool {
+		t := w.referee.task(id)
+		return t.GetSpec().GetTurns() != nil && !ledger.IsFinal(t.Status)
+	}
+	for end := w.now + patience; w.broken == nil && w.now < end && slices.ContainsFunc(w.crowd.tasks, rolling); {
+		l.pass(time.Second)
+	}
 }
 
 // hubNeeded reports whether the voters have no majority without the hub.
