@@ -26,6 +26,9 @@ type browser struct {
 // loudly, where there is none.
 func startBrowser(t *testing.T) *browser {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: the page of hb web in a browser is NOT tested in this run")
+	}
 	program, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("SKIPPED: chromium is not installed, so the page of hb web is NOT tested in a browser in this run")

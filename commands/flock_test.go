@@ -239,9 +239,6 @@ func sit(t *testing.T, socket string) *sitting {
 // What stands before a command in a script changes nothing of what happens to the
 // script: flock(1) is the measure.
 func TestAScriptBehavesAsUnderFlock(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED by -short: what takes real nodes is NOT tested in this run")
-	}
 	for _, needed := range []string{"bash", "flock"} {
 		if _, err := exec.LookPath(needed); err != nil {
 			t.Skipf("SKIPPED: scripts behind hb are NOT compared with those behind flock in this run: %v", err)
@@ -275,9 +272,6 @@ func TestAScriptBehavesAsUnderFlock(t *testing.T) {
 }
 
 func TestWhoWaitsForALockAtATerminalIsToldSo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED by -short: what takes real nodes is NOT tested in this run")
-	}
 	binary, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

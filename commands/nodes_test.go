@@ -22,9 +22,6 @@ import (
 // TestRealScripts runs the command line against real nodes, each a process of
 // its own with a disk and sockets of its own.
 func TestRealScripts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED by -short: what takes real nodes is NOT tested in this run")
-	}
 	all := &stages{of: map[*testscript.TestScript]*stage{}}
 	testscript.Run(t, testscript.Params{
 		Dir:                 "../testdata/commands/real",
@@ -239,9 +236,6 @@ func lines(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func TestTheDemoCleansUpAfterAnInterrupt(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED by -short: what takes real nodes is NOT tested in this run")
-	}
 	t.Parallel()
 	interruptible(t)
 	dir := t.TempDir()
@@ -297,9 +291,6 @@ const demoLine = `^(|(\d\. )?[A-Z\d].*\.|All have ended.*|\$ .*` + // its own se
 	`|hb: [a-c] is (dead|suspect|unreachable|alive, agreed down).*|hb: waiting.*)$` // the kill, and a slow machine
 
 func TestTheDemoIsTrueAndLeavesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED by -short: what takes real nodes is NOT tested in this run")
-	}
 	t.Parallel()
 	dir := t.TempDir()
 	cmd := exec.Command("withtips", cmp.Or(os.Getenv("HB_UNDER_TEST"), "hb"), "demo") // testscript has put both in PATH

@@ -17,9 +17,6 @@ import (
 )
 
 func TestEachKindOfRunWithEachOutputFlag(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED by -short: what takes real nodes is NOT tested in this run")
-	}
 	t.Parallel()
 	node := clienttest.Start(t, "--name", "a", "--slots", "2")
 	hb := func(t *testing.T, args ...string) (stdout, stderr string, code int) {

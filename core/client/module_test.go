@@ -47,6 +47,9 @@ func buildElsewhere(t *testing.T) string {
 }
 
 func TestAProgramOfAnotherModuleStopsBeforeTheNextHolderStarts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: the library in another module is NOT tested in this run")
+	}
 	t.Parallel()
 	cmd := exec.Command(buildElsewhere(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

@@ -220,6 +220,7 @@ func (c *crush) round() {
 // none after its end, nobody comes back who was forgotten, and no key is made for them.
 // HB_CRUSHES is how many seeds are tried, if not these few.
 func TestNobodyGetsInButByAGoodTokenWhateverHappens(t *testing.T) {
+	skipIfShort(t)
 	seeds := uint64(5)
 	if more, err := strconv.ParseUint(os.Getenv("HB_CRUSHES"), 10, 32); err == nil {
 		seeds = more

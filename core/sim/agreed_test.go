@@ -63,6 +63,7 @@ func spared(t *testing.T, w *World, n int) (chosen []int) {
 }
 
 func TestTenKilledAtOnceAreOneEntryWithinEightSeconds(t *testing.T) {
+	skipIfShort(t)
 	for _, c := range []struct {
 		how  string
 		kill func(w *World, hosts []int)
@@ -159,6 +160,7 @@ func TestOneMembersWordGetsNobodyAgreedDown(t *testing.T) {
 // down all the same, once, and nobody else; and when its link is well again it
 // comes back.
 func TestAMemberThatLosesMostPacketsIsAgreedDownAndComesBack(t *testing.T) {
+	skipIfShort(t)
 	for seed := range uint64(2) {
 		w := cluster(t, 400+seed, 12)
 		pass(t, w, 5*time.Second)

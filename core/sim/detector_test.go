@@ -53,6 +53,7 @@ func believed(t *testing.T, w *World, about int, status core.Status, limit time.
 }
 
 func TestEveryDetectorAndDisseminationServesWholeNodes(t *testing.T) {
+	skipIfShort(t)
 	for _, o := range ways() {
 		t.Run(o.way(), func(t *testing.T) {
 			o.Seed, o.Nodes, o.Net = 7, 5, Network{Loss: 0.05}
@@ -77,6 +78,7 @@ func TestEveryDetectorAndDisseminationServesWholeNodes(t *testing.T) {
 // TestTheSeedsHoldUnderEveryDetectorAndDissemination runs the worst of weathers
 // once for each.
 func TestTheSeedsHoldUnderEveryDetectorAndDissemination(t *testing.T) {
+	skipIfShort(t)
 	for i, o := range ways() {
 		o.Seed, o.Faults, o.Time = uint64(100+i), AllFaults(), 30*time.Second
 		report, err := Run(o)

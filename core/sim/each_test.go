@@ -12,6 +12,7 @@ import (
 // A task with more lines than are open at once outlives whoever leads and whoever runs them:
 // each line ends once, well, and none is opened before its turn.
 func TestManyLinesOutliveLeadersAndMembers(t *testing.T) {
+	skipIfShort(t)
 	w := cluster(t, 35, 5)
 	const lines, window = 3000, 5 * 512
 	id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "10ms"}, Array: lines, Items: &wire.Blob{Id: make([]byte, 32), Size: 9}, MaxFailures: -1, Retries: 9})

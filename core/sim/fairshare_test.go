@@ -88,6 +88,7 @@ func (c *fairnessCheck) crashLeader() {
 // While one user's list fills every slot, other users' tasks, a schedule of the same user and a
 // task that needs a whole member start within their bounds, before and after the leader crashes.
 func TestNothingStarvesBehindALongList(t *testing.T) {
+	skipIfShort(t)
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			luck := rand.New(rand.NewPCG(seed, 0))

@@ -26,6 +26,7 @@ func TestAnAnswerComesOnTheStreamOfItsQuestionAlsoBehindAFirewall(t *testing.T) 
 
 // Each member in turn is behind one from when all have joined: the leader, too.
 func TestAMemberBehindAFirewallIsOfUse(t *testing.T) {
+	skipIfShort(t)
 	for at := range 7 {
 		w := New(Options{Seed: 440 + uint64(at), Nodes: 7, Time: 40 * time.Second, Faults: Faults{}})
 		w.after(5*time.Second, func() { w.Firewall(at, true) })

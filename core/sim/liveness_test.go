@@ -139,6 +139,7 @@ func shapes(rooted bool) (all [][][2]int) {
 
 // Host 0 leads at first, so the rooted graphs are the 34 shapes with each starting leader.
 func TestEveryShapeOfFiveVotersWithEachLeader(t *testing.T) {
+	skipIfShort(t)
 	rooted := shapes(true)
 	if len(shapes(false)) != 34 || len(rooted) != 90 {
 		t.Fatalf("%d shapes and %d rooted ones, want 34 and 90", len(shapes(false)), len(rooted))

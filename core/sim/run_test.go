@@ -23,6 +23,7 @@ func simulate(t *testing.T, o Options) Report {
 }
 
 func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
+	skipIfShort(t)
 	all := reflect.ValueOf(AllFaults())
 	for i := range all.NumField() {
 		name := all.Type().Field(i).Name
@@ -53,6 +54,7 @@ func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
 }
 
 func TestClustersOfAnySizeRun(t *testing.T) {
+	skipIfShort(t)
 	for _, n := range []int{1, 2, 3, 4, 7, 12} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			report := simulate(t, Options{Seed: uint64(n), Nodes: n, Time: 40 * time.Second, Faults: AllFaults()})

@@ -92,6 +92,9 @@ func TestWhateverHBSendsIsLightEnough(t *testing.T) {
 }
 
 func TestNothingWeighsLessThanItAllocates(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: the weights of messages are NOT tested in this run")
+	}
 	all := []proto.Message{}
 	for _, n := range []int{1, 2, 9, 100, 2000} {
 		for _, m := range heaps(n) {

@@ -169,6 +169,7 @@ func TestAllKilledAndStartedAgainAreTheSameCluster(t *testing.T) {
 }
 
 func TestADemoLeavesNothingBehind(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
 	cmd := nodes.Command("", binary(t), "demo", "--yes")

@@ -140,6 +140,7 @@ func (c *cluster) when(n *node, since time.Time, kind string, subject *node) (ti
 }
 
 func TestAKilledMemberIsDeadInEveryViewUnderEveryDetector(t *testing.T) {
+	skipIfShort(t)
 	for _, kind := range detectorKinds()[:6] {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
@@ -232,6 +233,7 @@ func (c *cluster) missesNeighbours(count int) {
 }
 
 func TestACentreThatCannotBeReplacedIsShownUnreachableAndNotDead(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := watchedBy(t, "central", "one voter", "spread = \"multicast\"\n[log]\nvoters = 1\n")
 	centre := c.nodes[0]

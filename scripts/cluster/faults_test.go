@@ -66,6 +66,7 @@ func openFaults() []fault {
 }
 
 func TestFaults(t *testing.T) {
+	skipIfShort(t)
 	all := append(faults(), openFaults()...)
 	verdicts := make([]string, len(all))
 	t.Cleanup(func() {

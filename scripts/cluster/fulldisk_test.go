@@ -65,6 +65,7 @@ func (n *node) says(words string) func() bool {
 }
 
 func TestALeaderWhoseDiskIsFullYieldsAndGoesOnByItselfWhenThereIsRoom(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := block(t, 7, 3)
 	var disks []*volume
@@ -152,6 +153,7 @@ func thinPool(t *testing.T, size string) (dir string) {
 // TestANodeWhoseThinDiskRunsOutLosesNothing is about a disk that has room, as the
 // file system sees it, and none below: writes succeed, and syncs do not.
 func TestANodeWhoseThinDiskRunsOutLosesNothing(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := block(t, 9, 3)
 	ill := c.nodes[1]
@@ -198,6 +200,7 @@ func TestANodeWhoseThinDiskRunsOutLosesNothing(t *testing.T) {
 }
 
 func TestWhatTasksPrintLeavesRoomForTheLog(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := loopback(t, 1)
 	n := c.nodes[0]

@@ -71,6 +71,7 @@ func (c *cluster) snapshotLog(n *node) {
 }
 
 func TestAMemberGetsItsLostHistoryFromAnother(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := loopback(t, 2)
 	c.startAll()
@@ -97,6 +98,7 @@ func TestAMemberGetsItsLostHistoryFromAnother(t *testing.T) {
 // The member that is recovered has missed records: some are only in the other's history, and some
 // only in its log.
 func TestRecoverKeepsTheHistoryOfAllSurvivors(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := loopback(t, 2)
 	c.startAll()

@@ -31,6 +31,7 @@ var (
 // of their node, no more with an at-most key than it allows, none before what it is to come
 // after, and each element with its own line.
 func TestWhatIsKilledLosesNoTask(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	seed := *killSeed
 	if seed == 0 {

@@ -25,6 +25,7 @@ type lan struct {
 // where namespaces cannot be made.
 func newLAN(t testing.TB, count int) *lan {
 	t.Helper()
+	skipIfShort(t)
 	if os.Geteuid() != 0 {
 		t.Skip("SKIPPED: network namespaces need root; machines of their own are NOT tested in this run")
 	}

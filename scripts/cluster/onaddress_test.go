@@ -191,7 +191,7 @@ type candidate struct {
 func (m *candidate) ask() {
 	m.hold = nodes.Command(m.Netns, binary(m.c.t), "--socket", m.Socket, "lock", "web", "--address", sharedAddress+"/24@eth1")
 	m.hold.Stderr = os.Stderr
-	if testing.Short() || !testing.Verbose() {
+	if !testing.Verbose() {
 		m.hold.Stderr = nil
 	}
 	m.hold.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -48,6 +48,7 @@ func (c *cluster) recovered() {
 }
 
 func TestPowerCutsLoseNothing(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c, disks, l := onDisks(t, 5)
 	luck := rand.New(rand.NewPCG(1, uint64(*powerCuts)))
@@ -72,6 +73,7 @@ func TestPowerCutsLoseNothing(t *testing.T) {
 }
 
 func TestKilledNodesLoseNothing(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := block(t, 6, 3)
 	c.startAll()

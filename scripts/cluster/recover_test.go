@@ -28,6 +28,7 @@ func (c *cluster) offline(args ...string) result {
 // TestTwoOfThreeVotersAreLostAndTheCommandsOwnWordsBringTheClusterBack does what
 // an operator does who knows nothing but what hb prints.
 func TestTwoOfThreeVotersAreLostAndTheCommandsOwnWordsBringTheClusterBack(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := block(t, 1, 5)
 	c.startAll()

@@ -20,6 +20,7 @@ import (
 // when they opened it (README.md there). Whoever upgrades has the same: this hb opens it,
 // and its answers have at least what theirs had.
 func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	for _, tool := range []string{"unshare", "curl", "tar"} {
 		if _, err := exec.LookPath(tool); err != nil {

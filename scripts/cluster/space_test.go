@@ -10,6 +10,7 @@ import (
 // On a disk of 64 MiB, tasks that write without end are stopped, and a batch that is sent more than
 // the disk holds ends well. The log never lacks room.
 func TestTasksLeaveTheLogItsRoom(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := loopback(t, 1)
 	n := c.nodes[0]

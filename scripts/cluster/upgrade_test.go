@@ -72,6 +72,7 @@ func older(t *testing.T, commit string) string {
 }
 
 func TestARollingUpgradeUnderLoadLosesNothing(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	old := older(t, *upgradeFrom)
 	c := loopback(t, 5)

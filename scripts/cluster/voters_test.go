@@ -119,6 +119,7 @@ func (c *cluster) changes(n *node, from string) (lines []string) {
 }
 
 func TestAMemberTakesADeadVotersPlaceInOneChangeAndAllSevenAreLevel(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	c := block(t, 0, 7)
 	c.startAll()

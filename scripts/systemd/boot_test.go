@@ -38,6 +38,9 @@ func boot(t *testing.T) *machine {
 // machine's. It skips, loudly, where that cannot be.
 func switchOn(t *testing.T, lay func(root string)) *machine {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: how the units work is NOT tested in this run")
+	}
 	if os.Geteuid() != 0 {
 		t.Skip("SKIPPED: a systemd in namespaces needs root, so how the units work is NOT tested in this run")
 	}

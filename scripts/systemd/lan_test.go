@@ -19,6 +19,9 @@ var lans atomic.Int32 // that there were
 
 func newLAN(t *testing.T) lan {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: a network of machines is NOT tested in this run")
+	}
 	if os.Geteuid() != 0 {
 		t.Skip("SKIPPED: a network of machines needs root, so this is NOT tested in this run")
 	}

@@ -23,6 +23,9 @@ func (w *world) crowd(members int) {
 // whoever has an entry passes it on. Each line of the curve is ten seconds with
 // ten entries a second.
 func TestTheLeadersLoadDoesNotGrowWithTheMembers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: large clusters are NOT tested in this run")
+	}
 	const seconds, rate = 10, 10
 	share := map[int]int{}
 	for _, members := range []int{10, 100, 1000} {

@@ -127,6 +127,9 @@ func readTruth(t *testing.T, m *memFS) *Restored {
 }
 
 func TestNoFlippedBitLosesAnythingInSilence(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: flipping every bit is NOT tested in this run")
+	}
 	m := smallLog(t)
 	truth := readTruth(t, m)
 	counts := map[string]int{}

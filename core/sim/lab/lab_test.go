@@ -185,6 +185,7 @@ func TestACrowdThatJoinsAtOnceKnowsEachOtherSoon(t *testing.T) {
 // All that lose four packets of five are known for it soon, and so about together, as
 // the log would have them in one change; and nobody else is.
 func TestWhoLosesMostPacketsIsKnownForItSoon(t *testing.T) {
+	skipIfShort(t)
 	make, _ := kinds.Find(kinds.Default)
 	for seed := range uint64(3) {
 		l := New(Options{Seed: seed, Members: 100, Detector: make})

@@ -20,6 +20,7 @@ func TestWhoBlocksAgainAndAgainCallsOthersDeadUnderSWIMAndNotUnderHb(t *testing.
 // Half a period at a time is too short for many a gate, and long enough to fall ever
 // further behind one's mail.
 func TestWhoBlocksForHalfAPeriodAllTheTimeCallsNobodyDead(t *testing.T) {
+	skipIfShort(t)
 	a := Anomaly{Seed: 1<<32 + 152, Blocked: 12, Duration: 512 * time.Millisecond, Interval: time.Millisecond}
 	if hb := a.Run(Variants()[5]); hb.False != 0 {
 		t.Errorf("hb: %+v", hb)

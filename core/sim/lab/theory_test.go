@@ -12,6 +12,7 @@ import (
 // scripts/goals holds the same against more trials.
 
 func TestCrashesAreFoundWhenSWIMSaysSo(t *testing.T) {
+	skipIfShort(t)
 	for _, members := range []int{10, 40} {
 		got := Pure{Seed: 1, Members: members, Helpers: 3, Loss: 0.05}.Detections(1500)
 		if want := DetectionTheory(members); math.Abs(got.Mean()-want) > 4*got.Error() || got.Error() > 0.04 {
@@ -32,6 +33,7 @@ func TestGoingRoundBoundsTheTimeUntilACrashIsFound(t *testing.T) {
 }
 
 func TestTheLivingAreAccusedAsOftenAsSWIMSays(t *testing.T) {
+	skipIfShort(t)
 	for k := range 4 {
 		for _, loss := range []float64{0.01, 0.1} {
 			p := Pure{Seed: uint64(k), Members: 50, Helpers: k, Loss: loss}
@@ -44,6 +46,7 @@ func TestTheLivingAreAccusedAsOftenAsSWIMSays(t *testing.T) {
 }
 
 func TestWeighingAndCountingAgree(t *testing.T) {
+	skipIfShort(t)
 	p := Pure{Seed: 9, Members: 50, Helpers: 1, Loss: 0.1}
 	tally := p.tallies(40_000, 0)
 	counted, weighed := poissonRate(tally.count, tally.trials), p.weighedMistakes(20_000)

@@ -74,6 +74,9 @@ func TestGoalsArePrintedInOrderWithWhatWasTriedWhereTheyAreMissed(t *testing.T) 
 func nobodyHears(time.Duration, bool) float64 { return 1 }
 
 func TestEachGateIsWorthItsWhile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: the effect of each gate is NOT tested in this run")
+	}
 	s := scale{seed: 1}
 	whole := detached(s, 0)
 	if whole.deaths != 0 {
