@@ -1,7 +1,10 @@
-// Command gotest runs the tests of the module's packages and says what a reader of a
-// whole run wants to know: nothing of what passed, all that a failed test said, and one
-// line a test that was skipped, with the reason. (go test itself tells of skipped tests
-// only with -v, among everything that passed.)
+// Command gotest runs the tests of the module's packages for scripts/test. It prints the
+// output of failed tests, and otherwise only these lines:
+//
+//	PASSED package.Test
+//	FAILED package.Test
+//	SKIPPED package.Test: reason
+//	PROGRESS 12 of 84 packages done; running: commands core/daemon
 //
 // Usage: go run ./scripts/cmd/gotest [-race] [flags of go test]
 //
@@ -16,7 +19,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"runtime"
@@ -36,7 +38,10 @@ func main() {
 	}
 	var runs sync.WaitGroup // side by side: those with real nodes wait for most of their time
 	var failed atomic.Bool
-	out := &whole{to: os.Stdout}
+	out := newSummary(os.Stdout)
+	for _, names := range all {
+		out.packages += len(names)
+	}
 	for kind, names := range all {
 		args := append([]string{"go", "test", "-json"}, flags...)
 		if kind == pure {
@@ -65,7 +70,7 @@ func main() {
 }
 
 // run runs a command line of go test -json, and tells what is worth it.
-func run(out io.Writer, args []string) error {
+func run(out *summary, args []string) error {
 	test := exec.Command(args[0], args[1:]...)
 	test.Stderr = os.Stderr
 	events, err := test.StdoutPipe()
@@ -75,21 +80,9 @@ func run(out io.Writer, args []string) error {
 	if err := test.Start(); err != nil {
 		return err
 	}
-	fault := summarize(events, out)
+	fault := out.read(events)
 	if err := test.Wait(); err != nil {
 		return err
 	}
 	return fault
-}
-
-// whole lets several write to one stream, each a test's words as a whole.
-type whole struct {
-	mutex sync.Mutex
-	to    io.Writer
-}
-
-func (w *whole) Write(b []byte) (int, error) {
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	return w.to.Write(b)
 }

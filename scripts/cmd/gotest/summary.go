@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // event is one line of go test -json (go doc test2json).
@@ -24,13 +25,21 @@ type who struct{ pkg, test string }
 
 // summary holds what was said until it is known whether anybody wants to read it.
 type summary struct {
-	to   io.Writer
-	said map[who][]string
+	packages int // how many will be tested
+
+	mutex   sync.Mutex
+	to      io.Writer
+	said    map[who][]string
+	running []string // packages, oldest first
+	done    int      // packages
 }
 
-// summarize reads events until their end.
-func summarize(events io.Reader, to io.Writer) error {
-	s := summary{to: to, said: map[who][]string{}}
+func newSummary(to io.Writer) *summary {
+	return &summary{to: to, said: map[who][]string{}}
+}
+
+// read processes events until their end. It may be called concurrently.
+func (s *summary) read(events io.Reader) error {
 	decoder := json.NewDecoder(events)
 	for {
 		var e event
@@ -45,6 +54,8 @@ func summarize(events io.Reader, to io.Writer) error {
 }
 
 func (s *summary) take(e event) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
 	of := who{e.Package, e.Test}
 	switch e.Action {
 	case "output":
@@ -57,18 +68,40 @@ func (s *summary) take(e event) {
 		}
 		delete(s.said, of)
 	case "pass":
-		for _, line := range s.said[of] {
-			if strings.Contains(line, "advice: ") {
-				fmt.Fprint(s.to, line)
-			}
+		if e.Test != "" {
+			fmt.Fprintf(s.to, "PASSED %s.%s\n", e.Package, e.Test)
 		}
 		delete(s.said, of)
 	case "fail":
 		if e.Test == "" {
 			s.unended(e.Package)
+		} else {
+			fmt.Fprintf(s.to, "FAILED %s.%s\n", e.Package, e.Test)
 		}
 		s.tell(of)
 	}
+	if e.Test == "" {
+		s.progress(e)
+	}
+}
+
+// progress prints a line when the tests of a package start or end.
+func (s *summary) progress(e event) {
+	name := strings.TrimPrefix(e.Package, "hb/")
+	switch e.Action {
+	case "start":
+		s.running = append(s.running, name)
+	case "pass", "fail", "skip":
+		s.running = slices.DeleteFunc(s.running, func(other string) bool { return other == name })
+		s.done++
+	default:
+		return
+	}
+	line := fmt.Sprintf("PROGRESS %d of %d packages done", s.done, s.packages)
+	if len(s.running) > 0 {
+		line += "; running: " + strings.Join(s.running[:min(3, len(s.running))], " ")
+	}
+	fmt.Fprintln(s.to, line)
 }
 
 // unended tells what those tests of a package said that never ended: it panicked,
@@ -94,12 +127,15 @@ func (s *summary) tell(of who) {
 // place is where go test says a line was logged.
 var place = regexp.MustCompile(`^\s*\S+\.go:\d+: `)
 
-// reason is what a test gave for being skipped: the last that it logged.
+// reason returns why a test was skipped: its last message that begins with SKIPPED, or else
+// its last message. (testscript logs the script after the reason.)
 func reason(said []string) string {
-	for _, line := range slices.Backward(said) {
-		if at := place.FindString(line); at != "" {
-			return strings.TrimSpace(strings.TrimPrefix(line[len(at):], "SKIPPED: "))
+	why, marked := "without a reason", false
+	for _, line := range said {
+		at := place.FindString(line)
+		if text := line[len(at):]; at != "" && (!marked || strings.HasPrefix(text, "SKIPPED")) {
+			why, marked = strings.TrimPrefix(text, "SKIPPED: "), strings.HasPrefix(text, "SKIPPED")
 		}
 	}
-	return "without a reason"
+	return strings.TrimSpace(why)
 }

@@ -23,7 +23,7 @@ import "testing"
 
 func TestPasses(t *testing.T) { t.Log("nobody wants this") }
 
-func TestNeedsRoot(t *testing.T) { t.Skip("SKIPPED: only root can do it") }
+func TestNeedsRoot(t *testing.T) { defer t.Log("cleaning up"); t.Skip("SKIPPED: only root can do it") }
 
 func TestParts(t *testing.T) {
 	t.Run("one", func(t *testing.T) { t.Skipf("no %s here", "ext4") })
@@ -44,6 +44,10 @@ func TestOfARunOnlyFailuresAndSkipsAreTold(t *testing.T) {
 	for _, want := range []string{
 		"SKIPPED example.TestNeedsRoot: only root can do it\n",
 		"SKIPPED example.TestParts/one: no ext4 here\n",
+		"PASSED example.TestPasses\n",
+		"FAILED example.TestParts/two\n",
+		"PROGRESS 0 of 1 packages done; running: example\n",
+		"PROGRESS 1 of 1 packages done\n",
 		"two is wrong", "--- FAIL: TestParts/two",
 	} {
 		if !strings.Contains(out, want) {
@@ -72,6 +76,9 @@ func TestARunThatPanicsOrDoesNotCompileSaysWhy(t *testing.T) {
 // What go test would take from its cache, though the machine has changed, is run again;
 // and the race detector watches what it can find something in.
 func TestOnlyWhatComputesIsCachedAndOnlyWhatIsConcurrentIsWatched(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: building with the race detector is NOT tested in this run")
+	}
 	of := files{
 		"go.mod":            module,
 		"race.go":           "//go:build race\n\npackage example\n\nconst Race = true\n",
@@ -84,7 +91,7 @@ func TestOnlyWhatComputesIsCachedAndOnlyWhatIsConcurrentIsWatched(t *testing.T) 
 	for _, dir := range []string{"pure", "asks", "tasks", "scripts/tool"} {
 		pkg := path.Base(dir)
 		of[dir+"/a_test.go"] = "package " + pkg + "\n\nimport (\n\"os\"\n\"testing\"\n\"example\"\n)\n\n" +
-			"func TestA(t *testing.T) { t.Logf(\"advice: " + pkg + " %t %d\", example.Race, os.Getpid()) }\n"
+			"func TestA(t *testing.T) { t.Skipf(\"ran: " + pkg + " %t %d\", example.Race, os.Getpid()) }\n"
 	}
 	dir, pids, flags, watched := write(t, of), map[string]bool{}, []string{}, false
 	if _, err := exec.LookPath("cc"); err == nil { // which the race detector needs
@@ -92,7 +99,7 @@ func TestOnlyWhatComputesIsCachedAndOnlyWhatIsConcurrentIsWatched(t *testing.T) 
 	}
 	for range 2 {
 		out, code := gotest(t, dir, flags...)
-		said := regexp.MustCompile(`advice: (\S+ \S+ \d+)`).FindAllStringSubmatch(out, -1)
+		said := regexp.MustCompile(`ran: (\S+ \S+ \d+)`).FindAllStringSubmatch(out, -1)
 		if code != 0 || len(said) != 4 {
 			t.Fatalf("exit %d\n%s", code, out)
 		}
@@ -111,10 +118,10 @@ func TestOnlyWhatComputesIsCachedAndOnlyWhatIsConcurrentIsWatched(t *testing.T) 
 
 func TestAStreamThatIsTornOrNoJSONIsAFault(t *testing.T) {
 	var out strings.Builder
-	if err := summarize(strings.NewReader(`{"Action":"output"`), &out); err == nil {
+	if err := newSummary(&out).read(strings.NewReader(`{"Action":"output"`)); err == nil {
 		t.Error("a torn line was taken for the end")
 	}
-	if err := summarize(strings.NewReader("ok example\n"), &out); err == nil {
+	if err := newSummary(&out).read(strings.NewReader("ok example\n")); err == nil {
 		t.Error("a line that is no JSON was taken")
 	}
 }
@@ -144,7 +151,7 @@ func gotest(t *testing.T, dir string, flags ...string) (out string, code int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run := exec.Command(self, flags...)
+	run := exec.Command(self, append(flags, "-vet=off")...)
 	run.Dir, run.Args[0] = dir, "gotest"
 	text, err := run.CombinedOutput()
 	if run.ProcessState == nil {
