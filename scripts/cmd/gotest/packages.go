@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"go/ast"
 	"go/parser"
@@ -58,6 +59,7 @@ func packages() (map[kind][]string, error) {
 		return nil, err
 	}
 	tested, does := map[kind][]string{}, map[string]traits{}
+	files := map[string]int{} // by package, with its tests
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
 		var p listed
 		if err := d.Decode(&p); err != nil {
@@ -74,6 +76,8 @@ func packages() (map[kind][]string, error) {
 			tested[kindOf(name, all)] = append(tested[kindOf(name, all)], name)
 			continue
 		}
+		name, _, _ := strings.Cut(p.ImportPath, " [") // the variant for tests is "name [name.test]"
+		files[name] = max(files[name], len(p.GoFiles))
 		for _, file := range p.GoFiles {
 			found, err := traitsOf(filepath.Join(p.Dir, file))
 			if err != nil {
@@ -83,7 +87,8 @@ func packages() (map[kind][]string, error) {
 		}
 	}
 	for _, names := range tested {
-		slices.Sort(names) // so commands and scripts/cluster, which take longest, begin early
+		// The packages with the most files take longest, so they start first.
+		slices.SortFunc(names, func(a, b string) int { return cmp.Or(files[b]-files[a], cmp.Compare(a, b)) })
 	}
 	return tested, nil
 }
