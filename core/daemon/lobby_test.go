@@ -32,6 +32,9 @@ func foundedAt(t *testing.T, o *Options, at time.Time) {
 // The battery of a machine is empty: it boots years back, and NTP comes later. Here it is
 // the certificate that begins later, which is the same to the node.
 func TestANodeWhoseClockIsBackWaitsAndGoesOnByItself(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: waiting for the clock is NOT tested in this run")
+	}
 	o := options(t, "one")
 	// The checks of the waiting node must be over by then, also on a busy machine.
 	begins := time.Now().Add(12 * time.Second).Truncate(time.Second) // as certificates have it

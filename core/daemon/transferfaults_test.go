@@ -141,7 +141,11 @@ func (s *storm) rage(rotten *site) {
 // acknowledged before two disks have what it brings, and that is not lost with one of them;
 // and what nothing refers to any more goes.
 func TestWhatTasksBringOutlivesAllFaults(t *testing.T) {
-	for seed := range uint64(12) {
+	seeds := uint64(12)
+	if testing.Short() {
+		seeds = 2
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			real := time.Now()
 			synctest.Test(t, func(t *testing.T) {

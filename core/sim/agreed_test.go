@@ -96,6 +96,7 @@ func TestTenKilledAtOnceAreOneEntryWithinEightSeconds(t *testing.T) {
 
 // A member that hears one other only, while all hear it, accuses the rest.
 func TestAHalfDetachedNodeGetsNobodyAgreedDown(t *testing.T) {
+	skipIfShort(t)
 	for _, kind := range []string{"swim", "all-to-all", "gossip", "ring-bi"} {
 		for seed := range uint64(4) {
 			w := New(Options{Seed: 200 + seed, Nodes: 7, Detector: kind})

@@ -77,6 +77,7 @@ func TestAnIdleClusterSendsHeartbeatsAsDatagramsAndLittleElse(t *testing.T) {
 // The death of a leader is seen by the end of its streams, so an hour of silence
 // must not have closed them: without them, an election timeout is the least.
 func TestALeaderKilledAfterALongSilenceIsReplacedAtOnce(t *testing.T) {
+	skipIfShort(t)
 	w := cluster(t, 6, 3)
 	pass(t, w, time.Hour)
 	old := w.Leader()

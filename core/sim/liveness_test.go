@@ -87,6 +87,7 @@ func judgeShape(t *testing.T, w *World) {
 }
 
 func TestEveryDirectedGraphOfThreeVoters(t *testing.T) {
+	skipIfShort(t)
 	arcs := [][2]int{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
 	for graph := range 1 << len(arcs) {
 		t.Run(fmt.Sprintf("%06b", graph), func(t *testing.T) {
@@ -308,6 +309,7 @@ func TestARollingRunSparesTheOnlyRelayBetweenVoters(t *testing.T) {
 
 // The ends of a broken link forget it when they reboot, and need some seconds to find it again.
 func TestARollingRebootSparesTheOnlyRelayBetweenVoters(t *testing.T) {
+	skipIfShort(t)
 	for run := range 9 {
 		t.Run(fmt.Sprint(run), func(t *testing.T) {
 			relay, a, b := run%3, (run+1)%3, (run+2)%3

@@ -17,6 +17,9 @@ var (
 // TestSeeds is the first of the seeds that scripts/soak seeds runs by the thousand.
 func TestSeeds(t *testing.T) {
 	first, last := uint64(1), *howMany
+	if testing.Short() {
+		last = 1
+	}
 	if *oneSeed != 0 {
 		first, last = *oneSeed, *oneSeed
 	}

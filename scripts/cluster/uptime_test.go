@@ -14,6 +14,7 @@ import (
 // A client with --via counts its lease on its own clock, whichever machine was started first:
 // when its link to the node stalls, its command ends before the next holder's starts.
 func TestALockThroughViaHoldsWhateverTheUptimes(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	older := []string{"unshare", "--time", "--boottime", "86400", "--monotonic", "86400"}
 	if out, err := exec.Command(older[0], append(older[1:], "true")...).CombinedOutput(); err != nil {

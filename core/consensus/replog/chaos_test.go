@@ -15,8 +15,12 @@ var chaosSeeds = flag.Int("chaos", 25, "seeds of TestNothingAcknowledgedIsLost")
 // leader, that applied logs agree, that no read misses what was acknowledged
 // before; the end, that all is there everywhere.
 func TestNothingAcknowledgedIsLost(t *testing.T) {
+	seeds := *chaosSeeds
+	if testing.Short() {
+		seeds = 5
+	}
 	committed, elections, installs := 0, 0, 0
-	for seed := range uint64(*chaosSeeds) {
+	for seed := range uint64(seeds) {
 		w := newWorld(t, seed)
 		w.chaos(seed)
 		committed += len(w.acked)
@@ -29,7 +33,7 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 		}
 	}
 	t.Logf("%d entries acknowledged, %d leaders, %d snapshots installed", committed, elections, installs)
-	if committed < 50**chaosSeeds || elections < 3**chaosSeeds || installs < *chaosSeeds {
+	if committed < 50*seeds || elections < 3*seeds || installs < seeds {
 		t.Errorf("too little happened")
 	}
 }

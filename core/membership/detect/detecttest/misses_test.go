@@ -153,6 +153,9 @@ func TestTheRingFindsTheRestAfterItsRepair(t *testing.T) {
 // missed with probability (f−1)/(N−1); bi, with two watchers,
 // (f−1)(f−2)/((N−1)(N−2)).
 func TestTheRingMissesWhoseWatchersCrashWithIt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: what the ring misses is NOT tested in this run")
+	}
 	const n, trials = 10, 1000
 	for _, c := range []struct {
 		kind string
