@@ -148,7 +148,7 @@ func choosePlan(c *call, o *client.DownloadOptions, task *api.Task, path []strin
 		}
 		plan.Exclude = append(plan.Exclude, stored.Exclude...)
 		if len(stored.Rules) > 0 && task.Fetch.Waited {
-			c.console().Tipf("hb: copying all files of the task\nhint: to get only what its --fetch named, in the same places: %s", fetchLine(task.ID, planFlags(stored)))
+			c.console().Notef("hb: copying all files of the task\nhint: to get only what its --fetch named, in the same places: %s", fetchLine(task.ID, planFlags(stored)))
 		} else {
 			plan.Rules = stored.Rules
 		}
