@@ -126,7 +126,7 @@ func runSnapshotSave(c *call) error {
 	s, err := recovery.Inspect("the node's snapshot", file)
 	if c.words[0] == "-" {
 		if err == nil { // or else the node is newer than this hb
-			c.warnOfPartial(s)
+			warnOfPartial(c, s)
 		}
 		_, err := c.stdout.Write(file)
 		return err
@@ -134,8 +134,8 @@ func runSnapshotSave(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.warnOfPartial(s)
-	if err := c.keepBetterSnapshot(c.words[0], s); err != nil {
+	warnOfPartial(c, s)
+	if err := keepBetterSnapshot(c, c.words[0], s); err != nil {
 		return err
 	}
 	if err := replaceFile(c.words[0], file); err != nil {
@@ -146,7 +146,7 @@ func runSnapshotSave(c *call) error {
 }
 
 // warnOfPartial warns if a snapshot lacks records.
-func (c *call) warnOfPartial(s *recovery.Snapshot) {
+func warnOfPartial(c *call, s *recovery.Snapshot) {
 	hint := "everything else is in it, and it can be restored"
 	if s.Older.Fetching {
 		hint = "save on another member, or again when all members are up; hb forget removes one that is gone for good"
@@ -158,7 +158,7 @@ func (c *call) warnOfPartial(s *recovery.Snapshot) {
 
 // keepBetterSnapshot copies the snapshot in a file that next is about to replace, if it may have
 // records that next lacks.
-func (c *call) keepBetterSnapshot(name string, next *recovery.Snapshot) error {
+func keepBetterSnapshot(c *call, name string, next *recovery.Snapshot) error {
 	if info, err := os.Stat(name); next.Lacks() == "" || err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
@@ -269,7 +269,7 @@ func runSnapshotInspect(c *call) error {
 		return err
 	}
 	if c.form == "plain" { // it has no column for that
-		c.warnOfPartial(s)
+		warnOfPartial(c, s)
 	}
 	return printSnapshot(c, s)
 }
