@@ -59,7 +59,8 @@ func TestAMemberCannotTakeTheLeadByTalking(t *testing.T) {
 		if i == liar {
 			continue
 		}
-		for name, from := range map[*node.Node]uint64{own: uint64(own.Part().Raft), theirs: uint64(theirs.Part().Raft)} {
+		for _, name := range []*node.Node{own, theirs} {
+			from := uint64(name.Part().Raft)
 			for _, kind := range []raftpb.MessageType{raftpb.MsgHeartbeat, raftpb.MsgApp, raftpb.MsgVote, raftpb.MsgTimeoutNow, raftpb.MsgHup} {
 				e := &wire.Envelope{From: uint64(name.ID()), Instance: 1, Cluster: cluster[:]}
 				e.Body = lead(from, kind)
