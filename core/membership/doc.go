@@ -43,4 +43,12 @@
 // What strangers send can make the machine keep at most 256 remarks and the
 // detector 256 relays. Members are trusted to be members: rows they send are
 // kept, at most 72 hours after the member's death.
+//
+// # Packages below this one
+//
+//	member    the member table: which evidence overrides which
+//	detect    the contract of failure detectors; detect/swim and others fulfil it
+//	spread    which news rides on which packet, and how often
+//	discover  beacons, seeds and joining
+//	agree     which silent members the log calls down, and when
 package membership

@@ -1,15 +1,16 @@
 package tidy
 
 import (
+	"maps"
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+	"testing"
 )
 
-// mapFile is the file whose comment is the map of the house.
-const mapFile = "core/doc.go"
+// layoutFile has the floors and the allowed sideways imports.
+const layoutFile = "scripts/tidy/layout_test.go"
 
 // above is the rank of everything that stands above the floors.
 const above = 9
@@ -18,116 +19,78 @@ const above = 9
 // imports nothing of hb, and no protocol may touch it.
 const netutil = "netutil"
 
-// houseMap is what the comment of core/doc.go says.
-type houseMap struct {
-	floor    map[string]int      // by directory under core ("detect"), or "core" itself
-	sideways map[string][]string // importer → imported, both as written
-	paths    map[string]int      // files named under "Where to look", with their line
-	lines    map[string]int      // where each room is named
-}
-
-var (
-	roomLine     = regexp.MustCompile(`^//\t(?:floor (\d)|(above))?\s+([a-z/]+)\s\s+\S`)
-	sidewaysLine = regexp.MustCompile(`^//\t([a-z/]+)\s+→ ([a-z/]+(?:, [a-z/]+)*)\s\s+\S`)
-	pathWord     = regexp.MustCompile(`\b[a-z]+(?:/[a-z_]+)*\.go\b`)
-)
-
-// readMap reads the comment line by line: rooms with their floor, the table of
-// sideways imports (each with its reason, or it does not count), and the files
-// that the comment sends people to.
-func readMap(text string) houseMap {
-	m := houseMap{floor: map[string]int{}, sideways: map[string][]string{}, paths: map[string]int{}, lines: map[string]int{}}
-	floor := -1
-	for i, line := range strings.Split(text, "\n") {
-		if s := sidewaysLine.FindStringSubmatch(line); s != nil {
-			m.sideways[s[1]] = append(m.sideways[s[1]], strings.Split(s[2], ", ")...)
-			continue
-		}
-		if s := roomLine.FindStringSubmatch(line); s != nil {
-			switch {
-			case s[1] != "":
-				floor, _ = strconv.Atoi(s[1])
-			case s[2] != "":
-				floor = above
-			}
-			m.floor[s[3]], m.lines[s[3]] = floor, i+1
-			continue
-		}
-		for _, p := range pathWord.FindAllString(line, -1) {
-			if !strings.HasPrefix(p, "commands/x") {
-				m.paths[p] = i + 1
-			}
-		}
-	}
-	return m
-}
-
-func (t *tree) houseMap() houseMap { return readMap(string(t.texts[mapFile])) }
-
-// room is the name on the map of a directory, and its floor; not ok when the
-// map does not have it. A room's inner rooms are on its floor.
-func (m houseMap) room(dir string) (name string, floor int, ok bool) {
-	if dir == "." || dir == "scripts" || strings.HasPrefix(dir, "scripts/") || strings.HasPrefix(dir, "commands/") {
-		return dir, above, true
+// floorOf returns the name of a directory in the layout, and its floor.
+func floorOf(dir string) (name string, floor int, ok bool) {
+	if dir != "core" && !strings.HasPrefix(dir, "core/") {
+		top, _, _ := strings.Cut(dir, "/")
+		return dir, above, slices.Contains([]string{".", "commands", "scripts", netutil}, top)
 	}
 	name = strings.TrimPrefix(dir, "core/")
-	for inner := name; ; inner = path.Dir(inner) {
-		if floor, ok := m.floor[inner]; ok {
-			return name, floor, true
-		}
-		if !strings.Contains(inner, "/") {
-			return name, 0, false
+	for outer := name; outer != "."; outer = path.Dir(outer) {
+		for floor, names := range floors() {
+			if slices.Contains(names, outer) {
+				return name, floor, true
+			}
 		}
 	}
+	return name, 0, false
+}
+
+// ownImports returns the other directories of the module that f imports.
+func (f *file) ownImports() (dirs []string) {
+	for _, pkg := range f.imported() {
+		if dir, ok := strings.CutPrefix(pkg, "hb/"); ok && dir != f.dir {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
 }
 
 // floorsRule: imports point down.
 var floorsRule = rule{
 	name: "floors",
-	why:  "imports point down and sideways only where the table in core/doc.go says so: that keeps the protocols free of the drivers, and lets one read a part without the rest",
+	why:  "imports point down, and sideways only where " + layoutFile + " says so: that keeps the protocols free of the drivers, and lets one read a package without the rest",
 	check: func(t *tree) (found []finding) {
-		m := t.houseMap()
 		for _, f := range t.files {
-			from, floor, ok := m.room(f.dir)
+			from, floor, ok := floorOf(f.dir)
 			if !ok {
-				found = append(found, t.at(f, f.ast.Package, "%s is not on the map in %s", f.dir, mapFile))
+				found = append(found, t.at(f, f.ast.Package, "%s has no floor in %s", f.dir, layoutFile))
 				continue
 			}
-			for _, pkg := range f.imported() {
-				if dir, ok := strings.CutPrefix(pkg, "hb/"); ok && dir != f.dir {
-					if problem := m.mayImport(from, floor, dir, f.test); problem != "" {
-						found = append(found, t.at(f, t.importLine(f, pkg), "%s", problem))
-					}
+			for _, dir := range f.ownImports() {
+				if problem := checkImport(from, floor, dir, f.test); problem != "" {
+					found = append(found, t.at(f, t.importLine(f, "hb/"+dir), "%s", problem))
 				}
 			}
 		}
 		return found
 	},
 	bad: []fixture{
-		{mapFile: mapText, "core/low/a.go": "package low\n\nimport _ \"hb/core/high\"\n"},
-		{mapFile: mapText, "core/low/a_test.go": "package low\n\nimport _ \"hb/core/high\"\n"},
-		{mapFile: mapText, "core/side/a.go": "package side\n\nimport _ \"hb/core/low\"\n"},
-		{mapFile: mapText, "core/unheard/a.go": "package unheard\n"},
-		{mapFile: mapText, "core/low/a.go": "package low\n\nimport _ \"hb/netutil\"\n"},
-		{mapFile: mapText, "netutil/a.go": "package netutil\n\nimport _ \"hb/core\"\n"},
-		{mapFile: mapText, "commands/render/a.go": "package render\n\nimport _ \"hb/commands\"\n"},
+		{"core/tasks/runner/a.go": "package runner\n\nimport _ \"hb/core/tasks/runnerd\"\n"},
+		{"core/tasks/runner/a_test.go": "package runner\n\nimport _ \"hb/core/tasks/runnerd\"\n"},
+		{"core/consensus/ledger/a.go": "package ledger\n\nimport _ \"hb/core/tasks/dispatch\"\n"},
+		{"core/node/keys/a.go": "package keys\n\nimport _ \"hb/core/node\"\n"},
+		{"core/node/keys/a.go": "package keys\n\nimport _ \"hb/core/node/values\"\n"},
+		{"core/unheard/a.go": "package unheard\n"},
+		{"core/tasks/runner/a.go": "package runner\n\nimport _ \"hb/netutil\"\n"},
+		{"netutil/a.go": "package netutil\n\nimport _ \"hb/core\"\n"},
+		{"commands/render/a.go": "package render\n\nimport _ \"hb/commands\"\n"},
 	},
-	good: fixture{mapFile: mapText,
-		"core/low/a.go":       "package low\n\nimport (\n_ \"hb/core\"\n_ \"hb/core/side\"\n)\n",
-		"core/side/a_test.go": "package side\n\nimport _ \"hb/core/low\"\n",
-		"core/high/a.go":      "package high\n\nimport (\n_ \"hb/core/low\"\n_ \"hb/netutil\"\n_ \"hb/core/high/inner\"\n)\n",
-		"commands/a.go":       "package commands\n\nimport (\n_ \"hb/commands/render\"\n_ \"hb/core/high\"\n)\n",
-		"main.go":             "package main\n\nimport _ \"hb/commands\"\n",
+	good: fixture{
+		"core/tasks/dispatch/a.go":        "package dispatch\n\nimport (\n_ \"hb/core\"\n_ \"hb/core/consensus/ledger\"\n)\n",
+		"core/consensus/ledger/a_test.go": "package ledger\n\nimport _ \"hb/core/tasks/dispatch\"\n",
+		"core/config/a.go":                "package config\n\nimport (\n_ \"hb/core/tasks/runner\"\n_ \"hb/netutil\"\n_ \"hb/core/config/paths\"\n)\n",
+		"commands/a.go":                   "package commands\n\nimport (\n_ \"hb/commands/render\"\n_ \"hb/core/client\"\n)\n",
+		"main.go":                         "package main\n\nimport _ \"hb/commands\"\n",
 	},
 }
 
-// mayImport says what is wrong with an import, if anything. Tests may look
-// sideways, never up.
-func (m houseMap) mayImport(from string, floor int, dir string, test bool) string {
-	to, toFloor, ok := m.room(dir)
+// checkImport returns what is wrong with an import, or "". Tests may import sideways, never upward.
+func checkImport(from string, floor int, dir string, test bool) string {
+	to, toFloor, ok := floorOf(dir)
 	switch {
 	case !ok:
-		return dir + " is not on the map in " + mapFile
+		return dir + " has no floor in " + layoutFile
 	case from == netutil:
 		return "netutil knows nothing of the rest, but imports " + to
 	case to == netutil && floor >= 3:
@@ -138,50 +101,146 @@ func (m houseMap) mayImport(from string, floor int, dir string, test bool) strin
 		return ""
 	case toFloor > floor:
 		return from + " imports upward: " + to
-	case toFloor < floor || strings.HasPrefix(to, from+"/") && floor >= 3 || test && floor != above:
+	case toFloor < floor || strings.HasPrefix(to, from+"/") && floor >= 2 || test && floor != above:
 		return ""
-	case slices.Contains(m.sideways[from], to):
+	case slices.ContainsFunc(allowedSideways(), func(s sideways) bool { return s.allows(from, to) }):
 		return ""
 	}
-	return from + " imports sideways: " + to + " (not in the table of " + mapFile + ")"
+	return from + " imports sideways: " + to + " (not allowed in " + layoutFile + ")"
 }
 
-// mapRule: the map shows what is there.
-var mapRule = rule{
-	name: "map",
-	why:  "a map that shows rooms or files which are not there sends newcomers nowhere",
-	check: func(t *tree) (found []finding) {
-		m, dirs := t.houseMap(), t.dirs()
-		for room, line := range m.lines {
-			if !slices.Contains(dirs, room) && !slices.Contains(dirs, "core/"+room) {
-				found = append(found, finding{mapFile, line, room + " is on the map but has no Go files"})
+func (s sideways) allows(from, to string) bool {
+	return slices.Contains(strings.Fields(s.from), from) && slices.Contains(strings.Fields(s.to), to)
+}
+
+func TestEveryAllowedSidewaysImportIsUsed(t *testing.T) {
+	files := checkout(t).pick(func(f *file) bool { return !f.test })
+	imports := func(from, to []string) bool {
+		return slices.ContainsFunc(files, func(f *file) bool {
+			return slices.Contains(from, strings.TrimPrefix(f.dir, "core/")) &&
+				slices.ContainsFunc(f.ownImports(), func(dir string) bool { return slices.Contains(to, strings.TrimPrefix(dir, "core/")) })
+		})
+	}
+	for _, s := range allowedSideways() {
+		from, to := strings.Fields(s.from), strings.Fields(s.to)
+		for _, name := range from {
+			if !imports([]string{name}, to) {
+				t.Errorf("%s imports none of %s any more", name, s.to)
 			}
 		}
-		for name, line := range m.paths {
-			if t.texts[name] == nil && t.texts["core/"+name] == nil {
-				found = append(found, finding{mapFile, line, name + " is named on the map but is not there"})
+		for _, name := range to {
+			if !imports(from, []string{name}) {
+				t.Errorf("none of %s imports %s any more", s.from, name)
+			}
+		}
+	}
+}
+
+// entryOf returns the entry of core that a directory is in, or "".
+func entryOf(dir string) string {
+	rest, ok := strings.CutPrefix(dir, "core/")
+	if !ok {
+		return ""
+	}
+	entry, _, _ := strings.Cut(rest, "/")
+	return entry
+}
+
+// subjectsRule: the entries of core do not import each other in a circle.
+var subjectsRule = rule{
+	name: "subjects",
+	why:  "subjects that import each other in a circle cannot be read one after the other",
+	check: func(t *tree) (found []finding) {
+		uses := map[string]map[string]bool{}
+		for _, f := range t.pick(func(f *file) bool { return !f.test && entryOf(f.dir) != "" }) {
+			from := entryOf(f.dir)
+			for _, dir := range f.ownImports() {
+				if to := entryOf(dir); to != "" && to != from {
+					if uses[from] == nil {
+						uses[from] = map[string]bool{}
+					}
+					uses[from][to] = true
+				}
+			}
+		}
+		for _, start := range slices.Sorted(maps.Keys(uses)) {
+			reached := maps.Clone(uses[start])
+			for range uses {
+				for entry := range maps.Clone(reached) {
+					maps.Copy(reached, uses[entry])
+				}
+			}
+			if reached[start] {
+				found = append(found, finding{"core/" + start, 1, "is in a circle of imports"})
+			}
+		}
+		return found
+	},
+	bad: []fixture{{
+		"core/tasks/a/a.go": "package a\n\nimport _ \"hb/core/locks/a\"\n",
+		"core/locks/b/b.go": "package b\n\nimport _ \"hb/core/files/a\"\n",
+		"core/files/b/b.go": "package b\n\nimport _ \"hb/core/tasks/b\"\n",
+	}},
+	good: fixture{
+		"core/tasks/a/a.go":      "package a\n\nimport (\n_ \"hb/core/locks/a\"\n_ \"hb/core/tasks/b\"\n)\n",
+		"core/locks/b/b_test.go": "package b\n\nimport _ \"hb/core/tasks/b\"\n",
+	},
+}
+
+// listedIn returns the names in the first column of the tables in the package comment of dir.
+func (t *tree) listedIn(dir string) (names []string, doc *file) {
+	for _, f := range t.pick(func(f *file) bool { return f.dir == dir && !f.test && f.ast.Doc != nil }) {
+		doc = f
+		for _, c := range f.ast.Doc.List {
+			if m := tableRow.FindStringSubmatch(c.Text); m != nil {
+				names = append(names, strings.Split(m[1], ", ")...)
+			}
+		}
+	}
+	return names, doc
+}
+
+var tableRow = regexp.MustCompile(`^//\t([a-z]+(?:, [a-z]+)*)  +\S`)
+
+// mapRule: the comments of core and of its subjects list the packages below them.
+var mapRule = rule{
+	name: "map",
+	why:  "a map that lacks a package, or shows one that is not there, sends newcomers nowhere",
+	check: func(t *tree) (found []finding) {
+		for _, dir := range []string{
+			"core", "core/membership", "core/links", "core/consensus", "core/tasks", "core/locks", "core/files", "core/trust", "core/text", "core/node",
+		} {
+			listed, doc := t.listedIn(dir)
+			if doc == nil {
+				continue // packageDocsRule reports it
+			}
+			below := map[string]bool{}
+			for _, other := range t.dirs() {
+				if rest, ok := strings.CutPrefix(other, dir+"/"); ok {
+					name, _, _ := strings.Cut(rest, "/")
+					below[name] = true
+				}
+			}
+			for name := range below {
+				if !slices.Contains(listed, name) {
+					found = append(found, t.at(doc, doc.ast.Package, "the package comment does not list %s", name))
+				}
+			}
+			for _, name := range listed {
+				if !below[name] {
+					found = append(found, t.at(doc, doc.ast.Package, "the package comment lists %s, which is not there", name))
+				}
 			}
 		}
 		return found
 	},
 	bad: []fixture{
-		{mapFile: "//\tfloor 0   core     IDs\n//\t          wire     bytes\npackage core\n"},
-		{mapFile: "//\tfloor 0   core     IDs\n//\n// Look at core/lost.go.\npackage core\n"},
+		{"core/doc.go": "// Package core is a map.\n//\n//\twire   bytes\npackage core\n"},
+		{"core/tasks/doc.go": "// Package tasks is a subject.\npackage tasks\n", "core/tasks/runner/a.go": "package runner\n"},
 	},
-	good: fixture{mapFile: "//\tfloor 0   core     IDs\n//\n// `hb X` is commands/x.go; look at doc.go.\npackage core\n"},
+	good: fixture{
+		"core/doc.go":       "// Package core is a map.\n//\n//\twire, api   bytes\npackage core\n",
+		"core/wire/in/a.go": "package in\n",
+		"core/api/a.go":     "package api\n",
+	},
 }
-
-// mapText is the map of the fixtures.
-const mapText = `// Package core is a map.
-//
-//	floor 0   core        IDs
-//	floor 1   low         a protocol
-//	          side        another
-//	floor 3   high        a driver
-//	above     commands    commands
-//	          netutil     sockets
-//
-//	low       → side      it needs it
-//	side      → low
-package core
-`

@@ -17,9 +17,8 @@ var orderRule = rule{
 	name: "map order",
 	why:  "Go shuffles maps, so a loop over one gives another order at each run and a seed does not replay; sort the keys (slices.Sorted(maps.Keys(m))), or say in a comment on the loop why the order does not matter",
 	check: func(t *tree) (found []finding) {
-		m := t.houseMap()
 		for _, dir := range t.dirs() {
-			if !m.isPure(dir) || len(t.code(dir)) == 0 {
+			if !isPure(dir) || len(t.code(dir)) == 0 {
 				continue
 			}
 			info, err := t.typed(dir)
@@ -43,7 +42,7 @@ var orderRule = rule{
 		"func f(m map[int]int) []int { return slices.Collect(maps.Keys(m)) }",
 		"func f(m map[int]int, g func(int)) { for k := range maps.Keys(m) { g(k) } }",
 	),
-	good: fixture{mapFile: mapText, "core/low/a.go": "package low\n\nimport (\n\"maps\"\n\"slices\"\n)\n\n" +
+	good: fixture{"core/tasks/low/a.go": "package low\n\nimport (\n\"maps\"\n\"slices\"\n)\n\n" +
 		"func f(m map[int]int, n map[int]int, s []int) (all []int, sum int) {\n" +
 		"for _, k := range s { all = append(all, k) }\n" +
 		"for k := range m { all = append(all, k) }\nslices.Sort(all)\n" +
@@ -51,7 +50,7 @@ var orderRule = rule{
 		"// Any will do, in any order.\nfor _, v := range m { sum = v }\n" +
 		"for _, v := range m { sum += v; sum = max(v, sum); sum++ }\n" +
 		"for _, k := range slices.Sorted(maps.Keys(m)) { all = append(all, k) }\nreturn all, sum }\n",
-		"core/high/a.go": "package high\n\nfunc f(m map[int]int, g func(int)) { for k := range m { g(k) } }\n"},
+		"core/daemon/high/a.go": "package high\n\nfunc f(m map[int]int, g func(int)) { for k := range m { g(k) } }\n"},
 }
 
 // untyped begins the finding about a package that does not build.
@@ -59,8 +58,7 @@ const untyped = "cannot be typed: "
 
 func orderFixtures(pieces ...string) (fixtures []fixture) {
 	for _, p := range pieces {
-		fixtures = append(fixtures, fixture{mapFile: mapText,
-			"core/low/a.go": "package low\n\nimport (\n\"maps\"\n\"slices\"\n)\n\nvar _, _ = maps.Keys[map[int]int], slices.Sort[[]int]\n\n" + p + "\n"})
+		fixtures = append(fixtures, fixture{"core/tasks/low/a.go": "package low\n\nimport (\n\"maps\"\n\"slices\"\n)\n\nvar _, _ = maps.Keys[map[int]int], slices.Sort[[]int]\n\n" + p + "\n"})
 	}
 	return fixtures
 }

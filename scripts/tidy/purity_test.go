@@ -41,8 +41,8 @@ func pureSelectors() map[string][]string {
 func isPrint(name string) bool { return name == "Print" || name == "Printf" || name == "Println" }
 
 // isPure says whether a directory is on one of the floors of pure machines.
-func (m houseMap) isPure(dir string) bool {
-	_, floor, ok := m.room(dir)
+func isPure(dir string) bool {
+	_, floor, ok := floorOf(dir)
 	return ok && (floor == 1 || floor == 2)
 }
 
@@ -51,8 +51,7 @@ var purityRule = rule{
 	name: "purity",
 	why:  "protocols are pure: Step(now, event) gives effects. Only so can the simulator replay a whole cluster from a seed",
 	check: func(t *tree) (found []finding) {
-		m := t.houseMap()
-		for _, f := range t.pick(func(f *file) bool { return !f.test && !f.generated && m.isPure(f.dir) }) {
+		for _, f := range t.pick(func(f *file) bool { return !f.test && !f.generated && isPure(f.dir) }) {
 			found = append(found, t.impureImports(f)...)
 			found = append(found, t.impureSyntax(f)...)
 			found = append(found, t.impureCalls(f)...)
@@ -82,18 +81,17 @@ var purityRule = rule{
 		"import \"crypto/rand\"\n\nvar n = rand.Reader",
 		"import \"fmt\"\n\nfunc f() { fmt.Println() }",
 	),
-	good: fixture{mapFile: mapText,
-		"core/low/a.go": "package low\n\nimport (\n\"fmt\"\n\"math/rand/v2\"\n\"net/netip\"\n\"time\"\n)\n\n" +
-			"func f(r *rand.Rand, a netip.Addr, d time.Duration) string { return fmt.Sprint(r.IntN(3), a, d < time.Second) }\n",
-		"core/low/a_test.go": "package low\n\nimport \"time\"\n\nfunc g() { go g(); time.Now() }\n",
-		"core/high/a.go":     "package high\n\nimport \"os\"\n\nfunc g() { go g(); os.Getpid() }\n",
+	good: fixture{"core/tasks/low/a.go": "package low\n\nimport (\n\"fmt\"\n\"math/rand/v2\"\n\"net/netip\"\n\"time\"\n)\n\n" +
+		"func f(r *rand.Rand, a netip.Addr, d time.Duration) string { return fmt.Sprint(r.IntN(3), a, d < time.Second) }\n",
+		"core/tasks/low/a_test.go": "package low\n\nimport \"time\"\n\nfunc g() { go g(); time.Now() }\n",
+		"core/daemon/high/a.go":    "package high\n\nimport \"os\"\n\nfunc g() { go g(); os.Getpid() }\n",
 	},
 }
 
 // impure makes a fixture of each piece of code.
 func impure(pieces ...string) (fixtures []fixture) {
 	for _, p := range pieces {
-		fixtures = append(fixtures, fixture{mapFile: mapText, "core/low/a.go": "package low\n\n" + p + "\n"})
+		fixtures = append(fixtures, fixture{"core/tasks/low/a.go": "package low\n\n" + p + "\n"})
 	}
 	return fixtures
 }

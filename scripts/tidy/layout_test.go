@@ -1,0 +1,63 @@
+package tidy
+
+// floors lists the packages of each floor, by their directories below core. Imports
+// point down. A package that is not listed is on the floor of the directory above it.
+// Floors 1 and 2 are pure state machines; commands and scripts are above all floors.
+func floors() [][]string {
+	return [][]string{
+		0: {"core", "agenda", "bundle", "delta", "fetch", "items", "metric", "wire", "text", "files", "links/quorum"},
+		1: {"membership", "links", "consensus", "tasks", "locks", "trust"},
+		2: {"node"},
+		3: {
+			"api", "client", "control", "config", "enroll", "proc", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
+			"consensus/store", "consensus/history", "consensus/recovery",
+		},
+		4: {"daemon", "sim"},
+	}
+}
+
+// A sideways import is one between two packages of a floor.
+type sideways struct {
+	from, to string // each a list of packages, separated by spaces
+	why      string
+}
+
+// allowedSideways lists the sideways imports that product code may have. From floor 3
+// on, a package may also import those below its own directory.
+func allowedSideways() []sideways {
+	const (
+		detect    = "membership/detect"
+		member    = "membership/member"
+		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
+		output    = "commands/console commands/render"
+	)
+	return []sideways{
+		{"text/cron bundle delta files/replace links/quorum wire", "core", "they use its IDs and faults"},
+		{"fetch", "core bundle items files/replace", "it writes what bundles bring, for each line"},
+
+		{detect + " membership/spread", member, "evidence and news are about rows of the table"},
+		{detect + "/relay " + detect + "/detecttest", detect + " " + member, "they serve detectors of every kind"},
+		{detect + "/swim " + detect + "/heartbeat", detect + " " + detect + "/relay " + member, "they fulfil the contract on the table"},
+		{detectors, detect + " " + detect + "/heartbeat", "they are schemes for the heartbeat machine"},
+		{detect + "/kinds", detect + " " + detect + "/swim " + detectors, "it lists them"},
+		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
+		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger", "they read the ledger"},
+
+		{"tasks/runnerd", "proc", "it ends what tasks have started"},
+		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},
+		{"enroll", "trust/pki consensus/store config", "it stores credentials, under a name that hb.toml would take"},
+		{"locks/lease", "api", "it sends and receives those types"},
+		{"client", "api locks/lease config/paths", "it uses those types, holds locks and finds the socket"},
+		{"client/clienttest", "client", "it returns one for each node"},
+		{"control", "api client", "it serves those types, and keeps aliases for older importers"},
+
+		{"commands/console commands/cmdline commands/sshrelay", "commands/render", "they print tables or quote command lines"},
+		{"commands/live", output, "it prints"},
+		{"commands/follow", output + " commands/holdd", "it prints, and asks for the terminal"},
+		{"commands/simulate", output + " commands/chart", "it prints and plots"},
+		{"commands/check", "commands/render commands/doctor/judge", "it shares limits with hb doctor"},
+		{"commands/probe", output + " commands/doctor", "it samples members as hb doctor does"},
+		{"commands/top", output + " commands/live commands/doctor/judge", "it is a live view"},
+		{"commands/web", "commands/render commands/check commands/probe commands/doctor/judge", "it shows their findings"},
+	}
+}
