@@ -16,6 +16,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -207,7 +208,7 @@ func (f *fake) answer(r node.Request) any {
 		return f.status()
 	case node.GetLeader:
 		if f.mode == "no-quorum" {
-			return node.LeaderView{}
+			return cluster.LeaderView{}
 		}
 		return f.leader()
 	case node.TransferLeader:
@@ -251,8 +252,8 @@ func (f *fake) answer(r node.Request) any {
 	return f.quorum(r)
 }
 
-func (f *fake) leader() node.LeaderView {
-	return node.LeaderView{
+func (f *fake) leader() cluster.LeaderView {
+	return cluster.LeaderView{
 		ID: 2, Name: "b", Addr: netip.MustParseAddrPort("127.0.0.1:7002"), Term: 4,
 		Confirmed: true, Age: 1500 * time.Millisecond, Self: f.mode == "leads",
 	}
@@ -262,7 +263,7 @@ func (f *fake) members() node.MembersView {
 	if n := f.crowd(); n > 0 {
 		return crowdMembers(n)
 	}
-	v := node.MembersView{Cluster: node.ClusterView{ID: core.ClusterID{0xab}, Name: "lab"}}
+	v := node.MembersView{Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}}
 	add := func(id core.NodeID, name string, status core.Status, agreed, role string) *node.MemberView {
 		v.Members = append(v.Members, node.MemberView{
 			ID: id, Name: name, Addr: netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), 7000+uint16(id)),
@@ -285,7 +286,7 @@ func (f *fake) members() node.MembersView {
 
 func (f *fake) status() node.StatusView {
 	v := node.StatusView{
-		ID: 1, Name: "a", Version: "0.1.0", Cluster: node.ClusterView{ID: core.ClusterID{0xab}, Name: "lab"}, Detector: "swim",
+		ID: 1, Name: "a", Version: "0.1.0", Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}, Detector: "swim",
 		Features: node.FeaturesView{Cluster: 1, Here: 2, Holding: []string{"b (hb 0.0.9)"}}, Leader: f.leader(), Term: 4, Commit: 20, Applied: 19, Voters: []core.NodeID{1, 2, 3}, Role: "voter", Health: "degraded",
 		Stress: 120, Uptime: 90 * time.Second, MembersAlive: 2, Members: 4, Unconfined: "the whole of cgroup v2 is not to be seen here",
 	}

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -22,7 +23,7 @@ func (f *fake) crowd() int {
 // crowdMembers are many machines, all well but a few: of the last ten, two are dead, one is
 // suspected, one takes no tasks, one is overloaded and one is drained.
 func crowdMembers(count int) node.MembersView {
-	v := node.MembersView{Cluster: node.ClusterView{ID: core.ClusterID{0xab}, Name: "lab"}}
+	v := node.MembersView{Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}}
 	for i := range count {
 		m := node.MemberView{
 			ID: core.NodeID(i + 1), Name: fmt.Sprintf("web%04d", i+1), Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}), 7117),

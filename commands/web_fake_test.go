@@ -19,6 +19,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -64,7 +65,7 @@ func (s *scene) ago(d time.Duration) int64 { return s.now.Add(-d).UnixNano() }
 // gather makes the members.
 func (s *scene) gather() {
 	random := rand.New(rand.NewPCG(1, 2))
-	s.view.Cluster = node.ClusterView{ID: core.ClusterID{0xab}, Name: "lab"}
+	s.view.Cluster = cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}
 	for i := range s.members {
 		m := node.MemberView{
 			ID: core.NodeID(i + 1), Name: fmt.Sprintf("web%d", i+1), Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), 7117),
@@ -218,7 +219,7 @@ func (s *scene) status() node.StatusView {
 			v.Voters = append(v.Voters, m.ID)
 		}
 		if m.Role == "leader" {
-			v.Leader = node.LeaderView{ID: m.ID, Name: m.Name, Term: 4, Self: m.Self}
+			v.Leader = cluster.LeaderView{ID: m.ID, Name: m.Name, Term: 4, Self: m.Self}
 		}
 	}
 	for _, t := range s.list {

@@ -14,6 +14,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -107,11 +108,11 @@ func exampleTask() *wire.Task {
 
 // example answers every request with something that fills its shape.
 func example(r node.Request) []node.Reply {
-	leader := node.LeaderView{ID: 2, Name: "b", Addr: netip.MustParseAddrPort("127.0.0.1:7002"), Term: 4, Confirmed: true}
+	leader := cluster.LeaderView{ID: 2, Name: "b", Addr: netip.MustParseAddrPort("127.0.0.1:7002"), Term: 4, Confirmed: true}
 	switch q := r.(type) {
 	case node.GetMembers:
 		return last(node.MembersView{
-			Cluster: node.ClusterView{ID: core.ClusterID{1, 2}, Name: "lab"},
+			Cluster: cluster.Info{ID: core.ClusterID{1, 2}, Name: "lab"},
 			Members: []node.MemberView{
 				{
 					ID: 1, Name: "a", Addr: netip.MustParseAddrPort("127.0.0.1:7001"), Status: core.Alive, Agreed: "up", Role: "voter", Self: true,
@@ -123,7 +124,7 @@ func example(r node.Request) []node.Reply {
 		})
 	case node.GetLeader:
 		if q.Stale {
-			return last(node.LeaderView{})
+			return last(cluster.LeaderView{})
 		}
 		return last(leader)
 	case node.ListSchedules:
@@ -147,7 +148,7 @@ func example(r node.Request) []node.Reply {
 		return last(leader)
 	case node.GetStatus:
 		return last(node.StatusView{
-			ID: 1, Name: "a", Version: "0.1.0", Cluster: node.ClusterView{ID: core.ClusterID{1, 2}, Name: "lab"}, Features: node.FeaturesView{Cluster: 1, Here: 2, Holding: []string{"b (hb 0.1.0)"}}, Detector: "swim", Leader: leader,
+			ID: 1, Name: "a", Version: "0.1.0", Cluster: cluster.Info{ID: core.ClusterID{1, 2}, Name: "lab"}, Features: node.FeaturesView{Cluster: 1, Here: 2, Holding: []string{"b (hb 0.1.0)"}}, Detector: "swim", Leader: leader,
 			Term: 4, Commit: 20, Applied: 19, Voters: []core.NodeID{1, 2, 77}, Role: "voter", Health: "healthy", Stress: 12,
 			Uptime: 90 * time.Second, MembersAlive: 3, Members: 4,
 		})

@@ -11,6 +11,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -50,7 +51,7 @@ func (s server) leader(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	v, err := one[node.LeaderView](r.Context(), s, node.GetLeader{Stale: stale})
+	v, err := one[cluster.LeaderView](r.Context(), s, node.GetLeader{Stale: stale})
 	return leaderOf(v), err
 }
 
@@ -66,7 +67,7 @@ func (s server) transfer(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	v, err := one[node.LeaderView](r.Context(), s, node.TransferLeader{To: to})
+	v, err := one[cluster.LeaderView](r.Context(), s, node.TransferLeader{To: to})
 	return leaderOf(v), err
 }
 

@@ -15,6 +15,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/node"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -134,7 +135,7 @@ func one[T any](ctx context.Context, s server, q node.Request) (T, error) {
 		if !ok {
 			return none, errStopping
 		}
-		if later, is := reply.Body.(node.Later); is {
+		if later, is := reply.Body.(requests.Later); is {
 			reply.Body = later()
 		}
 		switch body := reply.Body.(type) {

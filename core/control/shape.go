@@ -9,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -74,7 +75,7 @@ func membersOf(v node.MembersView) Members {
 	return out
 }
 
-func clusterOf(v node.ClusterView) Cluster {
+func clusterOf(v cluster.Info) Cluster {
 	in := !v.ID.IsZero()
 	return Cluster{ID: known(v.ID.String(), in), Name: known(v.Name, in), Epoch: known(v.Epoch.String(), in)}
 }
@@ -111,7 +112,7 @@ func memberOf(v *node.MemberView) Member {
 	}
 }
 
-func leaderOf(v node.LeaderView) Leader {
+func leaderOf(v cluster.LeaderView) Leader {
 	some := v.ID != 0
 	return Leader{
 		Schema:    "hb.leader/1",

@@ -16,6 +16,7 @@ import (
 	"hb/core/config"
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/netutil"
 )
 
@@ -137,11 +138,11 @@ func TestAnIdleLoopFeedsTheWatchdogInTime(t *testing.T) {
 }
 
 func TestTheStatusLineSaysHowTheNodeFares(t *testing.T) {
-	in := node.ClusterView{ID: core.ClusterID{1}}
+	in := cluster.Info{ID: core.ClusterID{1}}
 	for want, s := range map[string]node.StatusView{
 		"in no cluster yet":                    {},
-		"leader, term 7, 5/5 alive":            {Cluster: in, Role: "leader", Leader: node.LeaderView{ID: 1, Self: true}, Term: 7, Members: 5, MembersAlive: 5},
-		"voter led by web1, term 7, 4/5 alive": {Cluster: in, Role: "voter", Leader: node.LeaderView{ID: 1, Name: "web1"}, Term: 7, Members: 5, MembersAlive: 4},
+		"leader, term 7, 5/5 alive":            {Cluster: in, Role: "leader", Leader: cluster.LeaderView{ID: 1, Self: true}, Term: 7, Members: 5, MembersAlive: 5},
+		"voter led by web1, term 7, 4/5 alive": {Cluster: in, Role: "voter", Leader: cluster.LeaderView{ID: 1, Name: "web1"}, Term: 7, Members: 5, MembersAlive: 4},
 		"voter, no leader, term 8, 1/3 alive":  {Cluster: in, Role: "voter", Term: 8, Members: 3, MembersAlive: 1},
 	} {
 		if got := statusLine(s); got != want {

@@ -8,6 +8,9 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -42,7 +45,8 @@ type admission struct {
 
 // enrolling is one machine that is let in and waits for its certificate.
 type enrolling struct {
-	pending
+	requests.Pending
+	n     *Node
 	admit *wire.Admit
 	limit core.Instant
 }
@@ -61,7 +65,7 @@ const (
 // EnrolledView is what a machine needs that was let in.
 type EnrolledView struct {
 	Certificate []byte // DER
-	Cluster     ClusterView
+	Cluster     cluster.Info
 	Detector    string
 	ForgetAfter time.Duration // how long it may be down before it is forgotten; 0: for ever
 }
@@ -69,42 +73,42 @@ type EnrolledView struct {
 // TryEnroll is the request whether Enroll would let a machine in; it changes nothing.
 // The machine's ID and keys may be left out. Answered by nothing, if it would.
 type TryEnroll struct {
+	requests.Base
 	Admit *wire.Admit
 	// Unread is that of Enroll.
 	Unread bool
 }
 
-func (TryEnroll) request() {}
-
-// serve answers when the log has brought the certificate here.
-func (w *enrolling) serve(n *Node) core.Instant {
+// Serve answers when the log has brought the certificate here.
+func (w *enrolling) Serve() core.Instant {
+	n := w.n
 	c, known := n.ledger.Credential(core.NodeID(w.admit.Node))
 	switch {
 	case known && len(c.Certificate) > 0 && bytes.Equal(c.SignKey, w.admit.SignKey):
-		n.reply(w.id, EnrolledView{Certificate: c.Certificate, Cluster: n.clusterView(), Detector: n.opts.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos)}, true)
+		n.clients.Reply(w.ID, EnrolledView{Certificate: c.Certificate, Cluster: n.self.Info(), Detector: n.self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos)})
 	case n.now >= w.limit:
-		n.reply(w.id, core.Faultf(core.CodeNoQuorum, "this machine is let in, but has no certificate yet: no voter with the key of the cluster's certificate authority has made one").
-			WithHint("try again with the same token, which counts this machine only once"), true)
+		n.clients.Reply(w.ID, core.Faultf(core.CodeNoQuorum, "this machine is let in, but has no certificate yet: no voter with the key of the cluster's certificate authority has made one").
+			WithHint("try again with the same token, which counts this machine only once"))
 	}
 	return w.limit
 }
 
 // askTokens shows the join tokens.
 func (n *Node) askTokens(id uint64) {
-	n.readFor(id, func() { n.reply(id, n.tokensView(), true) })
+	n.commit.ReadFor(id, func() { n.clients.Reply(id, n.tokensView()) })
 }
 
 func (n *Node) tokensView() TokensView {
-	return TokensView{Authority: n.ledger.Authority(), Tokens: n.ledger.Tokens(), Wall: n.wall()}
+	return TokensView{Authority: n.ledger.Authority(), Tokens: n.ledger.Tokens(), Wall: n.view.Wall()}
 }
 
 // changeToken proposes a command about a token, and shows what there is then.
 func (n *Node) changeToken(id uint64, q ChangeToken) {
 	if f := n.knowsLapse(q.Command.GetCreateToken()); f != nil {
-		n.reply(id, f, true)
+		n.clients.Reply(id, f)
 		return
 	}
-	n.proposeFor(id, q.Command, func(answer) { n.askTokens(id) })
+	n.commit.ProposeFor(id, q.Command, func(commit.Result) { n.askTokens(id) })
 }
 
 // touchesAdmission says whether an outcome may leave something to be done here.
@@ -118,7 +122,7 @@ func touchesAdmission(c *wire.Command) bool {
 
 // keepAdmission does what there is to do about certificates and the key.
 func (n *Node) keepAdmission() {
-	if n.opts.Notary == nil || !n.self.joined || n.now < n.admission.look {
+	if n.opts.Notary == nil || !n.self.Joined || n.now < n.admission.look {
 		return
 	}
 	n.admission.look = n.now.Add(renewLook)
@@ -137,7 +141,7 @@ func (n *Node) lookSoon(after time.Duration) {
 
 // nextAdmission is when keepAdmission has something to do.
 func (n *Node) nextAdmission() core.Instant {
-	if n.opts.Notary == nil || !n.self.joined {
+	if n.opts.Notary == nil || !n.self.Joined {
 		return core.Never
 	}
 	return n.admission.look
@@ -147,9 +151,9 @@ func (n *Node) nextAdmission() core.Instant {
 // this node, and else puts it away.
 func (n *Node) keepKey() {
 	a := &n.admission
-	c, _ := n.ledger.Credential(n.self.id)
+	c, _ := n.ledger.Credential(n.self.ID)
 	sealed := c.GetAuthority()
-	if !n.votes() {
+	if !n.view.Votes() {
 		sealed = nil
 	}
 	if bytes.Equal(sealed, a.opened) {
@@ -180,7 +184,7 @@ func (n *Node) complainOfNotary(what string, err error) {
 // asks for one in time.
 func (n *Node) keepCertificate() {
 	a := &n.admission
-	c, known := n.ledger.Credential(n.self.id)
+	c, known := n.ledger.Credential(n.self.ID)
 	if a.until == 0 || !known {
 		return
 	}
@@ -194,7 +198,7 @@ func (n *Node) keepCertificate() {
 		return
 	}
 	n.tellEnd()
-	if n.clock == 0 || len(c.Certificate) == 0 || n.wall() < min(a.until, c.UntilNanos)-int64(n.opts.RenewBefore) {
+	if n.clock == 0 || len(c.Certificate) == 0 || n.view.Wall() < min(a.until, c.UntilNanos)-int64(n.opts.RenewBefore) {
 		return
 	}
 	n.lookSoon(renewAgain)
@@ -202,8 +206,8 @@ func (n *Node) keepCertificate() {
 		return
 	}
 	a.asked = n.now
-	ask := &wire.Recertify{Node: uint64(n.self.id), UntilNanos: c.UntilNanos}
-	n.propose(&wire.Command{Body: &wire.Command_Recertify{Recertify: ask}}, func(answer) {})
+	ask := &wire.Recertify{Node: uint64(n.self.ID), UntilNanos: c.UntilNanos}
+	n.commit.Propose(&wire.Command{Body: &wire.Command_Recertify{Recertify: ask}}, func(commit.Result) {})
 }
 
 // certificateEnd says that this node's certificate has ended, and what to do about
@@ -211,7 +215,7 @@ func (n *Node) keepCertificate() {
 // itself so: nobody opens a stream to it or takes one from it. It goes on, since
 // the clock may be what is wrong.
 func (n *Node) certificateEnd() (why, hint string) {
-	left := time.Duration(n.admission.until - n.wall())
+	left := time.Duration(n.admission.until - n.view.Wall())
 	if n.admission.until == 0 || n.clock == 0 || left > 0 {
 		return "", ""
 	}
@@ -226,7 +230,7 @@ func (n *Node) tellEnd() {
 	switch {
 	case why == "":
 		a.ended = false
-		n.lookSoon(time.Duration(a.until - n.wall()))
+		n.lookSoon(time.Duration(a.until - n.view.Wall()))
 	case !a.ended:
 		a.ended = true
 		n.log(true, why+", so other members refuse its connections; "+hint)
@@ -237,18 +241,18 @@ func (n *Node) tellEnd() {
 // while that does not hold the key, the first voter that does and lives. If two
 // think so, the log takes the first.
 func (n *Node) signs() bool {
-	leader := n.leader().id
+	leader := n.leader().ID
 	if len(n.admission.opened) == 0 || leader == 0 {
 		return false
 	}
-	if c, _ := n.ledger.Credential(leader); leader == n.self.id || len(c.GetAuthority()) > 0 {
-		return leader == n.self.id
+	if c, _ := n.ledger.Credential(leader); leader == n.self.ID || len(c.GetAuthority()) > 0 {
+		return leader == n.self.ID
 	}
 	for _, c := range n.ledger.Credentials() {
 		id := core.NodeID(c.Node)
 		row, seen := n.membership.Table().Get(id)
 		if len(c.Authority) > 0 && seen && row.Living() {
-			return id == n.self.id
+			return id == n.self.ID
 		}
 	}
 	return false
@@ -260,7 +264,7 @@ func (n *Node) certifyPending() {
 		if len(c.Certificate) > 0 {
 			continue
 		}
-		certificate, until, err := n.opts.Notary.Certify(c, n.clusterWall())
+		certificate, until, err := n.opts.Notary.Certify(c, n.view.ClusterWall())
 		if err != nil {
 			n.complainOfNotary("this node cannot make a certificate for "+c.Name, err)
 			continue
@@ -274,7 +278,7 @@ func (n *Node) certifyPending() {
 // it from members that do not vote any more.
 func (n *Node) entrustVoters() {
 	for _, c := range n.ledger.Credentials() {
-		raft, _ := n.raftOf(core.NodeID(c.Node))
+		raft, _ := n.view.RaftOf(core.NodeID(c.Node))
 		votes := slices.Contains(n.replog.Voters(), raft)
 		if votes == (len(c.Authority) > 0) {
 			continue
@@ -295,7 +299,7 @@ func (n *Node) entrustVoters() {
 // proposeOwn proposes what nobody here waits for, and looks again what came of it.
 func (n *Node) proposeOwn(c *wire.Command) {
 	n.admission.flying++
-	n.propose(c, func(answer) {
+	n.commit.Propose(c, func(commit.Result) {
 		n.admission.flying--
 		n.lookSoon(0)
 	})

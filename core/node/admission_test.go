@@ -63,7 +63,7 @@ func chartered(t *testing.T, until time.Duration) (*solo, *clerk) {
 		Notary: c, CertifiedUntil: wall + int64(until), RenewBefore: 30 * 24 * time.Hour,
 	}, Restored{Identity: id, Snapshot: snap, Instance: 1})
 	s.tell(Clock{Offset: 1_000_000 * time.Hour})
-	s.until("leads and is agreed up", func() bool { return s.n.leading && s.n.memberHere() })
+	s.until("leads and is agreed up", func() bool { return s.n.leading && s.n.view.IsUp() })
 	return s, c
 }
 

@@ -18,14 +18,14 @@ func (n *Node) admissionText(c *wire.Command) string {
 	case *wire.Command_Admit:
 		return fmt.Sprintf("%s (%v) asks to be let in, by token %x", b.Admit.Name, core.NodeID(b.Admit.Node), b.Admit.Token)
 	case *wire.Command_Certify:
-		return "certificate of " + n.nameOf(core.NodeID(b.Certify.Node)) + " until " + core.Stamp(b.Certify.UntilNanos)
+		return "certificate of " + n.view.Name(core.NodeID(b.Certify.Node)) + " until " + core.Stamp(b.Certify.UntilNanos)
 	case *wire.Command_Recertify:
-		return "further certificate asked for by " + n.nameOf(core.NodeID(b.Recertify.Node))
+		return "further certificate asked for by " + n.view.Name(core.NodeID(b.Recertify.Node))
 	case *wire.Command_Entrust:
 		if len(b.Entrust.Sealed) == 0 {
-			return "authority's key taken from " + n.nameOf(core.NodeID(b.Entrust.Node))
+			return "authority's key taken from " + n.view.Name(core.NodeID(b.Entrust.Node))
 		}
-		return "authority's key sealed for " + n.nameOf(core.NodeID(b.Entrust.Node))
+		return "authority's key sealed for " + n.view.Name(core.NodeID(b.Entrust.Node))
 	}
 	return ""
 }

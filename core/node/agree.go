@@ -12,6 +12,8 @@ import (
 	"hb/core/membership"
 	"hb/core/membership/agree"
 	"hb/core/membership/member"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -42,7 +44,7 @@ const agreeEvery = time.Second
 
 // beginAgreement gives a new leader its filter.
 func (n *Node) beginAgreement() {
-	n.agreement.filter, n.agreement.asks = agree.New(n.opts.Period), map[uint64]core.NodeID{}
+	n.agreement.filter, n.agreement.asks = agree.New(n.self.Period), map[uint64]core.NodeID{}
 	n.agreement.look, n.agreement.begun = n.now, n.now
 }
 
@@ -115,7 +117,7 @@ func (n *Node) filterSilent(silent []member.Row) {
 	}
 	if len(silent) > 0 {
 		n.membership.Table().Each(func(row member.Row) bool {
-			if row.Living() && row.ID != n.self.id && n.hearsSince(row.ID, company) {
+			if row.Living() && row.ID != n.self.ID && n.hearsSince(row.ID, company) {
 				look.Peers++
 			}
 			return look.Peers < agree.High
@@ -130,20 +132,20 @@ func (n *Node) filterSilent(silent []member.Row) {
 // hearsSince says whether this node heard a member within so many periods.
 func (n *Node) hearsSince(id core.NodeID, periods time.Duration) bool {
 	at, ever := n.membership.Heard(id)
-	return ever && n.now.Sub(at) <= periods*n.opts.Period
+	return ever && n.now.Sub(at) <= periods*n.self.Period
 }
 
 // carryFilter does what the filter wants.
 func (n *Node) carryFilter(f agree.Effect) {
 	switch f := f.(type) {
 	case agree.Roll:
-		n.memberships.do(n.now, membership.Roll{})
+		n.memberships.Do(n.now, membership.Roll{})
 	case agree.Ask:
 		row, _ := n.membership.Table().Get(f.ID)
 		maps.DeleteFunc(n.agreement.asks, func(_ uint64, id core.NodeID) bool { return id == f.ID })
-		n.clients.tickets++
-		n.agreement.asks[n.clients.tickets] = f.ID
-		n.memberships.do(n.now, membership.Reach{Ticket: n.clients.tickets, Target: f.ID, Addr: row.Addr, Helpers: probeHelpers, Wait: agree.AnswerTime / 2, Slack: agree.AnswerTime / 2})
+		ticket := n.clients.Ticket()
+		n.agreement.asks[ticket] = f.ID
+		n.memberships.Do(n.now, membership.Reach{Ticket: ticket, Target: f.ID, Addr: row.Addr, Helpers: probeHelpers, Wait: agree.AnswerTime / 2, Slack: agree.AnswerTime / 2})
 	case agree.Down:
 		down := &wire.MemberDown{Reason: reasonCrash}
 		if f.Unsteady {
@@ -171,7 +173,7 @@ func (n *Node) filterHeard(f membership.Reached) bool {
 	}
 	by := f.Via
 	if by == 0 {
-		by = n.self.id
+		by = n.self.ID
 	}
 	if f.OK || f.Told || f.Via == 0 {
 		n.agreement.filter.Step(n.now, agree.Said{ID: id, By: by, Answered: f.OK})
@@ -207,16 +209,11 @@ func (n *Node) stale(m *wire.Agreed, row member.Row) bool {
 	case m.State == ledger.Down && m.Reason == ledger.Unreachable:
 		return n.routes.Confirmed(n.now, row.ID)
 	case m.State == ledger.Down:
-		return !saidItself(m.Reason)
+		return !cluster.Graceful(m.Reason)
 	case m.State == ledger.Left:
 		return false // comes back with a newer instance only
 	}
 	return m.Row.Addr != row.Addr.String() || m.Row.Name != row.Name || m.Row.Raft != uint64(row.Raft) || m.Row.Version != row.Version || m.Row.Features != uint32(row.Features) || !maps.Equal(m.Row.Tags, row.Tags)
-}
-
-// saidItself says whether a run that is down for that reason has said so itself.
-func saidItself(reason string) bool {
-	return reason == reasonShutdown || reason == reasonRestart || reason == ledger.Overdue
 }
 
 // overdueAfter is how long a member may take that has said that it will be back: as
@@ -227,7 +224,7 @@ const overdueAfter = 5 * time.Minute
 func (n *Node) overdue() *wire.MemberDown {
 	late := &wire.MemberDown{Reason: ledger.Overdue}
 	for _, m := range n.ledger.Members() {
-		if m.State == ledger.Down && m.Reason == reasonRestart && !n.clockPending() && n.clusterWall() >= m.SinceNanos+int64(overdueAfter) {
+		if m.State == ledger.Down && m.Reason == reasonRestart && !n.view.ClockPending() && n.view.ClusterWall() >= m.SinceNanos+int64(overdueAfter) {
 			late.Ids, late.Instances = append(late.Ids, m.Row.Id), append(late.Instances, m.Row.Instance)
 		}
 	}
@@ -236,10 +233,10 @@ func (n *Node) overdue() *wire.MemberDown {
 
 func (n *Node) proposeAgreed(c *wire.Command) {
 	n.agreement.flying++
-	n.propose(c, func(a answer) {
+	n.commit.Propose(c, func(a commit.Result) {
 		n.agreement.flying--
 		n.agreement.look = n.now
-		if answerFault(a) != nil {
+		if a.Err() != nil {
 			n.agreement.look = n.now.Add(agreeEvery)
 		}
 	})

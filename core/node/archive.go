@@ -8,6 +8,9 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -56,10 +59,16 @@ type (
 
 	// GetRetention is answered by a RetentionView of what this node has applied.
 	// Brief leaves out Records, Schedules and Members.
-	GetRetention struct{ Brief bool }
+	GetRetention struct {
+		requests.Base
+		Brief bool
+	}
 
 	// DeleteTask is answered by the *wire.Task that has expired through it.
-	DeleteTask struct{ Task core.TaskID }
+	DeleteTask struct {
+		requests.Base
+		Task core.TaskID
+	}
 
 	// RetentionView is what decides how long this node keeps what tasks have left.
 	RetentionView struct {
@@ -77,11 +86,9 @@ type (
 	}
 )
 
-func (Archive) effect()       {}
-func (Recall) effect()        {}
-func (Recalled) event()       {}
-func (GetRetention) request() {}
-func (DeleteTask) request()   {}
+func (Archive) effect() {}
+func (Recall) effect()  {}
+func (Recalled) event() {}
 
 // Read looks the tasks up. It may be called from any goroutine.
 func (f Recall) Read(h History) Recalled {
@@ -115,24 +122,20 @@ func (n *Node) archive() {
 // recall looks tasks up in the history, for a client.
 func (n *Node) recall(client uint64, tasks []core.TaskID, then func(Recalled)) {
 	n.archive()
-	c := &n.clients
-	if c.recalls == nil {
-		c.recalls = map[uint64]func(Recalled){}
-	}
-	c.tickets++
-	c.recalls[c.tickets] = func(ev Recalled) {
+	ticket := n.clients.Ticket()
+	n.recalls[ticket] = func(ev Recalled) {
 		if ev.Err != nil {
-			n.reply(client, unreadableHistory(ev.Err), true)
-		} else if n.asks(client) {
+			n.clients.Reply(client, unreadableHistory(ev.Err))
+		} else if n.clients.IsOpen(client) {
 			then(ev)
 		}
 	}
-	n.put(Recall{Ticket: c.tickets, Tasks: tasks})
+	n.put(Recall{Ticket: ticket, Tasks: tasks})
 }
 
 func (n *Node) recalled(ev Recalled) {
-	if then := n.clients.recalls[ev.Ticket]; then != nil {
-		delete(n.clients.recalls, ev.Ticket)
+	if then := n.recalls[ev.Ticket]; then != nil {
+		delete(n.recalls, ev.Ticket)
 		then(ev)
 	}
 }
@@ -155,7 +158,7 @@ func (n *Node) findTask(client uint64, task core.TaskID, then func(*wire.Task)) 
 	}
 	fault := n.noRecord(task)
 	if !n.ledger.HasArchived() {
-		n.reply(client, fault, true)
+		n.clients.Reply(client, fault)
 		return
 	}
 	moved := n.ledger.Archived(task)
@@ -164,11 +167,11 @@ func (n *Node) findTask(client uint64, task core.TaskID, then func(*wire.Task)) 
 		case ev.Tasks[0] != nil:
 			then(ev.Tasks[0])
 		case moved && ev.Fetching:
-			n.reply(client, stillFetching(task), true)
+			n.clients.Reply(client, stillFetching(task))
 		case moved && ev.Never:
-			n.reply(client, noSuchTask(task), true)
+			n.clients.Reply(client, noSuchTask(task))
 		default:
-			n.reply(client, fault, true)
+			n.clients.Reply(client, fault)
 		}
 	})
 }
@@ -184,13 +187,13 @@ func (n *Node) archived() History {
 // later answers a client with what read returns, off the loop. History is nil if there is none.
 func (n *Node) later(client uint64, read func(History) (any, error)) {
 	h := n.archived()
-	n.reply(client, Later(func() any {
+	n.clients.Reply(client, requests.Later(func() any {
 		answer, err := read(h)
 		if err != nil {
 			return unreadableHistory(err)
 		}
 		return answer
-	}), true)
+	}))
 }
 
 func (n *Node) listTasks(client uint64, q ledger.Query) {
@@ -260,11 +263,11 @@ func (n *Node) vouch(client uint64, c *wire.Submit, then func(earlier *wire.Task
 		for i := 1; i < len(ids); i++ {
 			switch t := cmp.Or(known[i], ev.Tasks[i]); {
 			case t == nil && ev.Fetching:
-				n.reply(client, stillFetching(ids[i]), true)
+				n.clients.Reply(client, stillFetching(ids[i]))
 				return
 			case t == nil || !ended(t):
 			case i <= len(c.Spec.After) && t.Status != ledger.Succeeded:
-				n.reply(client, ledger.NotAfter(t).Fault(), true)
+				n.clients.Reply(client, ledger.NotAfter(t).Fault())
 				return
 			default:
 				c.Met = append(c.Met, t.Id)
@@ -284,45 +287,45 @@ func (n *Node) needsHistory(q SubmitTask, refusal *core.Fault) bool {
 // submitVouched resubmits a task with what the history knows about it.
 func (n *Node) submitVouched(client uint64, q SubmitTask, refusal *core.Fault) {
 	if !n.ledger.HasArchived() {
-		n.reply(client, refusal, true)
+		n.clients.Reply(client, refusal)
 		return
 	}
 	c := &wire.Submit{Task: q.Task[:], Spec: q.Spec}
 	n.vouch(client, c, func(earlier *wire.Task) {
 		switch {
 		case earlier == nil && c.AbsentAt == 0 && len(c.Met) == 0:
-			n.reply(client, refusal, true)
+			n.clients.Reply(client, refusal)
 		case earlier == nil:
-			n.proposeFor(client, &wire.Command{Body: &wire.Command_Submit{Submit: c}}, func(a answer) { n.submitted(client, q.Task, a) })
+			n.commit.ProposeFor(client, &wire.Command{Body: &wire.Command_Submit{Submit: c}}, func(a commit.Result) { n.submitted(client, q.Task, a) })
 		case ledger.JudgeRepeat(earlier, q.Spec) != nil:
-			n.reply(client, ledger.JudgeRepeat(earlier, q.Spec).Fault(), true)
+			n.clients.Reply(client, ledger.JudgeRepeat(earlier, q.Spec).Fault())
 		default:
-			n.submitted(client, q.Task, answer{fence: core.Fence(earlier.Order)})
+			n.submitted(client, q.Task, commit.Result{Fence: core.Fence(earlier.Order)})
 		}
 	})
 }
 
 func (n *Node) deleteTask(client uint64, t *wire.Task) {
 	if n.ledger.Features() < core.FeaturesHistory {
-		n.reply(client, unknownYet("how to delete a task"), true)
+		n.clients.Reply(client, cluster.Unsupported("how to delete a task"))
 		return
 	}
 	if f := ledger.Undeletable(t).Fault(); f != nil {
-		n.reply(client, f, true)
+		n.clients.Reply(client, f)
 		return
 	}
 	c := &wire.Command{Body: &wire.Command_DeleteTask{DeleteTask: &wire.DeleteTask{Task: t.Id}}}
-	n.proposeFor(client, c, func(answer) { n.reply(client, t, true) })
+	n.commit.ProposeFor(client, c, func(commit.Result) { n.clients.Reply(client, t) })
 }
 
 func (n *Node) retentionView(q GetRetention) RetentionView {
 	n.archive()
-	v := RetentionView{Self: n.self.id, Applied: n.ledger.Applied(), Keys: n.ledger.Keys()}
+	v := RetentionView{Self: n.self.ID, Applied: n.ledger.Applied(), Keys: n.ledger.Keys()}
 	if v.Ended, v.Since = n.ledger.EndedRecords(); !q.Brief {
 		v.Records, v.Schedules, v.Members = n.ledger.View(), n.ledger.Schedules(), n.ledger.Members()
 	}
-	if !n.clocksDisputed() && !n.clockPending() {
-		v.Now = n.clusterWall()
+	if !n.view.ClocksDisputed() && !n.view.ClockPending() {
+		v.Now = n.view.ClusterWall()
 	}
 	return v
 }

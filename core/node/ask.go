@@ -5,32 +5,16 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/consensus/events"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
-// clients is what local clients have asked for.
-type clients struct {
-	open    map[uint64]bool   // all requests without a last reply; true: it is in waiting
-	users   map[uint64]string // who asks, of those of whom it is known
-	waiting []waiter          // in order of asking
-	resumed []Asked           // requests whose wait is over, to be handled in this step
-	ended   bool              // some of waiting have had their last reply, or no client any more
-	due     core.Instant      // when one of waiting must be served at the latest
-	events  *events.Journal
-	taking  []*meshPart // in meshes of anybody
-	tickets uint64      // of probes, meshes, questions, surveys and recalls
-	recalls map[uint64]func(Recalled)
-}
-
 // asked answers a local request, now or later.
 func (n *Node) asked(ev Asked) {
-	n.clients.open[ev.ID] = false
-	if ev.User != "" {
-		n.clients.users[ev.ID] = ev.User
-	}
+	n.clients.Open(ev.ID, ev.User)
 	if n.dependsOnLevel(ev.Body) && n.levelPending() {
-		n.wait(&awaitingLevel{pending{ev.ID}, ev, n.now.Add(n.timeout(proposeLimit))})
+		n.clients.Wait(&awaitingLevel{Pending: requests.Pending{ID: ev.ID}, n: n, request: ev, limit: n.view.Deadline(commit.ProposeLimit)})
 		return
 	}
 	n.handle(ev)
@@ -42,17 +26,17 @@ func (n *Node) handle(ev Asked) {
 	case GetMembers:
 		n.askMembers(ev.ID, q)
 	case GetStatus:
-		n.reply(ev.ID, n.statusView(), true)
+		n.clients.Reply(ev.ID, n.statusView())
 	case GetFigures:
-		n.reply(ev.ID, n.figuresView(), true)
+		n.clients.Reply(ev.ID, n.figuresView())
 	case GetLoad:
-		n.reply(ev.ID, n.loadView(), true)
+		n.clients.Reply(ev.ID, n.loadView())
 	case GetLeader:
 		n.askLeader(ev.ID, q)
 	case SubmitTask:
 		n.submit(ev.ID, q)
 	case GetTask:
-		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.reply(ev.ID, t, true) })
+		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.clients.Reply(ev.ID, t) })
 	case WaitTask:
 		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.waitTask(ev.ID, t) })
 	case ListEnded:
@@ -74,7 +58,7 @@ func (n *Node) handle(ev Asked) {
 	case CancelTask:
 		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.cancel(ev.ID, t) })
 	case FollowOutput:
-		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.wait(newFollower(ev.ID, q, t)) })
+		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.clients.Wait(n.newFollower(ev.ID, q, t)) })
 	default:
 		n.askedOfNode(ev)
 	}
@@ -86,11 +70,11 @@ func (n *Node) askedOfNode(ev Asked) {
 	case AppendNote:
 		n.appendNote(ev.ID, q.Text)
 	case FollowLog:
-		n.wait(&logReader{pending: pending{ev.ID}, next: q.From, follow: q.Follow, paced: q.Paced})
+		n.clients.Wait(&logReader{Pending: requests.Pending{ID: ev.ID}, n: n, next: q.From, follow: q.Follow, paced: q.Paced})
 	case FollowEvents:
 		n.followEvents(ev.ID, q)
 	case Await:
-		n.wait(&awaiting{pending: pending{ev.ID}, conditions: q.Conditions})
+		n.clients.Wait(&awaiting{Pending: requests.Pending{ID: ev.ID}, n: n, conditions: q.Conditions})
 	case Probe:
 		n.probe(ev.ID, q)
 	case ProbeMesh:
@@ -104,9 +88,9 @@ func (n *Node) askedOfNode(ev Asked) {
 	case SetTags:
 		n.setTags(ev.ID, q)
 	case GetBlobs:
-		n.readFor(ev.ID, func() { n.reply(ev.ID, BlobsView{n.ledger.Blobs()}, true) })
+		n.commit.ReadFor(ev.ID, func() { n.clients.Reply(ev.ID, BlobsView{n.ledger.Blobs()}) })
 	case GetRetention:
-		n.reply(ev.ID, n.retentionView(q), true)
+		n.clients.Reply(ev.ID, n.retentionView(q))
 	case DeleteTask:
 		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.deleteTask(ev.ID, t) })
 	case ListSchedules:
@@ -146,7 +130,7 @@ func (n *Node) askedOfQuorum(ev Asked) {
 	case WatchValues:
 		n.watchValues(ev.ID, q)
 	case ListLocks:
-		n.reply(ev.ID, LocksView{Locks: n.ledger.Locks()}, true)
+		n.clients.Reply(ev.ID, LocksView{Locks: n.ledger.Locks()})
 	case Forget:
 		n.forget(ev.ID, q)
 	case GetKeys:
@@ -161,9 +145,9 @@ func (n *Node) askedOfQuorum(ev Asked) {
 		n.readmit(ev.ID, q)
 	case Certified:
 		n.certified(q.Until)
-		n.reply(ev.ID, nil, true)
+		n.clients.Reply(ev.ID, nil)
 	case Forgotten:
-		n.reply(ev.ID, nil, true)
+		n.clients.Reply(ev.ID, nil)
 		n.forgotten(q.Why.Message, q.Why.Hint)
 	case Moved:
 		n.moved(ev.ID, q.Addr)
@@ -178,37 +162,9 @@ func (n *Node) askedOfQuorum(ev Asked) {
 	}
 }
 
-// asks reports whether a client still wants an answer.
-func (n *Node) asks(id uint64) bool {
-	_, open := n.clients.open[id]
-	return open
-}
-
-// reply answers a client that still waits.
-func (n *Node) reply(id uint64, body any, last bool) {
-	waits, open := n.clients.open[id]
-	if !open {
-		return
-	}
-	if last {
-		delete(n.clients.open, id)
-		delete(n.clients.users, id)
-		n.clients.ended = n.clients.ended || waits
-	}
-	n.put(Reply{ID: id, Body: body, Last: last})
-}
-
-// answerFault tells whether a proposal failed, as the fault a client gets.
-func answerFault(a answer) *core.Fault {
-	if a.fault != nil {
-		return a.fault
-	}
-	return a.verdict.Fault()
-}
-
 // noQuorum is the answer to a read that no quorum confirmed.
 func (n *Node) noQuorum() *core.Fault {
-	if !n.self.joined {
+	if !n.self.Joined {
 		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet")
 	}
 	if why, hint := n.plight(); why != "" {
@@ -225,11 +181,11 @@ func (n *Node) noQuorum() *core.Fault {
 // appendNote puts a user's note in the log.
 func (n *Node) appendNote(id uint64, text []byte) {
 	if len(text) > noteMost {
-		n.reply(id, core.Faultf(core.CodeBadInput, "the note has %d bytes: at most %d are allowed", len(text), noteMost), true)
+		n.clients.Reply(id, core.Faultf(core.CodeBadInput, "the note has %d bytes: at most %d are allowed", len(text), noteMost))
 		return
 	}
 	c := &wire.Command{Body: &wire.Command_Note{Note: &wire.Note{Text: text}}}
-	n.proposeFor(id, c, func(a answer) { n.reply(id, Appended{Index: a.fence.Index()}, true) })
+	n.commit.ProposeFor(id, c, func(a commit.Result) { n.clients.Reply(id, Appended{Index: a.Fence.Index()}) })
 }
 
 // noteMost is the longest note in bytes.
@@ -239,17 +195,17 @@ const noteMost = 64 << 10
 func (n *Node) askMembers(id uint64, q GetMembers) {
 	answer := func() {
 		if len(q.Of) == 0 {
-			q.Of = n.called(q.Called)
+			q.Of = n.view.Lookup(q.Called)
 		}
-		n.reply(id, n.membersView(q.Of), true)
+		n.clients.Reply(id, n.membersView(q.Of))
 	}
 	if !q.Agreed {
 		answer()
 		return
 	}
-	n.readIndex(true, func(res readResult) {
-		if !res.ok {
-			n.reply(id, n.noQuorum().WithHint("hb members --agreed --stale shows what this node knows"), true)
+	n.commit.Read(func(res commit.ReadIndex) {
+		if !res.OK {
+			n.clients.Reply(id, n.noQuorum().WithHint("hb members --agreed --stale shows what this node knows"))
 			return
 		}
 		answer()
@@ -259,14 +215,16 @@ func (n *Node) askMembers(id uint64, q GetMembers) {
 // askLeader answers who leads.
 func (n *Node) askLeader(id uint64, q GetLeader) {
 	if q.Stale {
-		n.reply(id, n.leaderView(), true)
+		n.clients.Reply(id, n.view.LastLeaderView())
 		return
 	}
-	n.readIndex(false, func(res readResult) {
-		if !res.ok {
-			n.reply(id, n.noQuorum(), true)
+	n.commit.Confirm(func(res commit.ReadIndex) {
+		if !res.OK {
+			n.clients.Reply(id, n.noQuorum())
 			return
 		}
-		n.reply(id, n.confirmedLeader(res), true)
+		v := n.view.DescribeLeader(res.Leader, res.Term)
+		v.Confirmed = true
+		n.clients.Reply(id, v)
 	})
 }

@@ -39,13 +39,6 @@ func (n *Node) setClock(offset time.Duration) {
 	n.judgeClocks()
 }
 
-// clusterWall returns the Unix time, in nanoseconds, by which this node decides for the
-// cluster: the majority's if its own clock is wrong.
-func (n *Node) clusterWall() int64 { return int64(n.now.Add(n.clocks.Last().Offset)) }
-
-// clockPending reports whether a leader must wait a moment before it writes anything.
-func (n *Node) clockPending() bool { return n.clocks.Last().Verdict == clocks.Pending }
-
 // clockWrong reports whether most voters disagree with this node's clock.
 func (n *Node) clockWrong() bool { return n.clocks.Last().Verdict == clocks.Wrong }
 
@@ -60,19 +53,9 @@ func (n *Node) clockMayLead(id core.NodeID) bool {
 	return true
 }
 
-// expiresTooEarly reports whether a command would drop records by a time that is in doubt.
-// Records expire by the time of the last entry; to keep them a while longer harms nobody.
-func (n *Node) expiresTooEarly(c *wire.Command) bool {
-	return c.GetExpire() != nil &&
-		(n.clocksDisputed() || n.ledger.Wall() > n.clusterWall()+int64(clocks.Tolerance))
-}
-
-// clocksDisputed reports whether no majority of the voters agrees on the time.
-func (n *Node) clocksDisputed() bool { return n.clocks.Last().Verdict == clocks.Disputed }
-
 // readsClocks reports whether this node asks the voters for their clocks by itself.
 func (n *Node) readsClocks() bool {
-	return n.opts.Features >= core.FeaturesRewind && n.clock != 0 && n.votes()
+	return n.self.Features >= core.FeaturesRewind && n.clock != 0 && n.view.Votes()
 }
 
 // keepClocks asks the other voters when that is due, and judges their answers.
@@ -86,7 +69,7 @@ func (n *Node) keepClocks() {
 	}
 	if n.clocks.Ask(n.now) {
 		for _, v := range n.clockVoters() {
-			if v.ID != n.self.id && !v.Old && (!v.Down || n.replog.Leading() && n.clockPending()) {
+			if v.ID != n.self.ID && !v.Old && (!v.Down || n.replog.Leading() && n.view.ClockPending()) {
 				n.askPosition(v.ID, 0)
 			}
 		}
@@ -112,7 +95,7 @@ func (n *Node) nextClocks() core.Instant {
 
 // clockVoters returns the voters, and whether each can be expected to tell its clock.
 func (n *Node) clockVoters() (voters []clocks.Voter) {
-	if n.opts.Features < core.FeaturesRewind {
+	if n.self.Features < core.FeaturesRewind {
 		return nil
 	}
 	for _, raft := range n.replog.Voters() {
@@ -128,7 +111,7 @@ func (n *Node) judgeClocks() {
 	before := n.clocks.Last()
 	j := n.clocks.Judge(n.now, n.clockVoters())
 	if j.Verdict != before.Verdict || j.Offset != before.Offset {
-		n.timetables.do(n.now, timetable.Clock{
+		n.timetables.Do(n.now, timetable.Clock{
 			Offset: j.Offset, Pending: j.Verdict == clocks.Pending, Confirmed: j.Verdict == clocks.Agrees || j.Verdict == clocks.Wrong,
 		})
 	}
@@ -152,7 +135,7 @@ func (n *Node) judgeClocks() {
 // wrongClocks returns the clocks that the last judgement found wrong, by name.
 func (n *Node) wrongClocks() (list []ClockView) {
 	for _, s := range n.clocks.Last().Skews {
-		list = append(list, ClockView{Name: n.nameOf(s.Node), Ahead: s.Ahead})
+		list = append(list, ClockView{Name: n.view.Name(s.Node), Ahead: s.Ahead})
 	}
 	slices.SortFunc(list, func(a, b ClockView) int { return strings.Compare(a.Name, b.Name) })
 	return list
@@ -160,8 +143,8 @@ func (n *Node) wrongClocks() (list []ClockView) {
 
 // describeSelf adds this node's clock and history to its answer to a question.
 func (n *Node) describeSelf(p *wire.Position, q *wire.PositionAsk) *wire.Position {
-	if n.opts.Features >= core.FeaturesRewind && n.clock != 0 {
-		p.Asked, p.WallNanos = q.Asked, n.wall()
+	if n.self.Features >= core.FeaturesRewind && n.clock != 0 {
+		p.Asked, p.WallNanos = q.Asked, n.view.Wall()
 	}
 	p.Digest = n.digestAt(min(q.Applied, n.ledger.Applied()))
 	return p

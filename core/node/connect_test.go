@@ -24,7 +24,7 @@ func (s *solo) hearConnect(from core.NodeID) {
 	if !known {
 		s.t.Fatal("no such member")
 	}
-	p := wire.Packet{Kind: wire.KindConnect, Cluster: s.n.tag(), From: from, Instance: row.Instance}
+	p := wire.Packet{Kind: wire.KindConnect, Cluster: s.n.self.Tag(), From: from, Instance: row.Instance}
 	s.tell(Datagram{From: row.Addr, Data: wire.AppendPacket(nil, &p)})
 }
 

@@ -45,7 +45,7 @@ func (s *solo) admin() (told []string) {
 func capable(t *testing.T) *solo {
 	t.Helper()
 	s := found(t)
-	s.until("has its own features", func() bool { return s.n.ledger.Features() == s.n.opts.Features })
+	s.until("has its own features", func() bool { return s.n.ledger.Features() == s.n.self.Features })
 	return s
 }
 
@@ -54,22 +54,24 @@ func TestWhatAUserHasDoneIsToldWithHisNameAlsoAfterARestart(t *testing.T) {
 	s.askAs("alice", SetVoters{Target: 5})
 	s.askAs("bob", SetTags{Set: map[string]string{"zone": "a"}, Drop: []string{"old"}})
 	s.askAs("", SetVoters{Target: 3})
-	s.askAs("alice", DrainNode{Node: s.n.self.id, On: true})
+	s.askAs("alice", DrainNode{Node: s.n.self.ID, On: true})
 	want := []string{"admin test voters set to 5 by alice@n1", "admin n1 tagged zone=a, no old by bob@n1", "drained n1 by alice@n1"}
 	if got := s.admin(); !slices.Equal(got, want) {
 		t.Errorf("told is %q", got)
 	}
-	if n := len(s.n.clients.users); n > 0 {
-		t.Errorf("%d users are remembered whose requests are over", n)
+	for id := range s.asked + 1 {
+		if user := s.n.clients.User(id); user != "" {
+			t.Errorf("%s is remembered for request %d, which is over", user, id)
+		}
 	}
 
 	// As a node that begins with a snapshot of all this, or is given one.
-	s.n.clients.events = events.Open(nil, "n1", 2)
+	s.n.events = events.Open(nil, "n1", 2)
 	s.n.tellActs(0)
 	if got := s.admin(); !slices.Equal(got, want) {
 		t.Errorf("told again is %q", got)
 	}
-	s.n.clients.events = events.Open(nil, "n1", 3)
+	s.n.events = events.Open(nil, "n1", 3)
 	s.n.tellActs(s.n.ledger.Acts()[1].Index)
 	if got := s.admin(); !slices.Equal(got, want[2:]) {
 		t.Errorf("told of what is new is %q", got)
@@ -78,10 +80,10 @@ func TestWhatAUserHasDoneIsToldWithHisNameAlsoAfterARestart(t *testing.T) {
 
 func TestMembersThatDoNotKnowUsersAreToldNone(t *testing.T) {
 	s := capable(t)
-	s.n.clients.users[1] = "alice"
+	s.n.clients.Open(1, "alice")
 	for level, want := range map[core.Features]string{core.FeaturesByWhom: "alice", core.FeaturesByWhom - 1: ""} {
 		s.n.ledger = featured(t, level)
-		if c := s.n.signed(1, &wire.Command{Body: &wire.Command_Drain{}}); c.User != want {
+		if c := s.n.commit.WithUser(1, &wire.Command{Body: &wire.Command_Drain{}}); c.User != want {
 			t.Errorf("at feature level %d the command is by %q", level, c.User)
 		}
 	}
@@ -113,7 +115,7 @@ func TestARotationOfTheKeysIsToldWithWhoAskedForIt(t *testing.T) {
 		Name: "n1", Version: "v", Addr: netip.MustParseAddrPort("10.0.0.1:7117"), Slots: 2, Rand: r, Vault: openVault{bytesOf(2)},
 	}, Restored{Identity: id, Snapshot: snap, Instance: 1})
 	s.tell(Clock{Offset: 1_000_000 * time.Hour})
-	s.until("has its own features and the first key", func() bool { return s.n.ledger.Features() == s.n.opts.Features && s.n.newestKey() == 1 })
+	s.until("has its own features and the first key", func() bool { return s.n.ledger.Features() == s.n.self.Features && s.n.newestKey() == 1 })
 
 	s.askAs("alice", RotateKeys{})
 	if got, want := s.admin(), []string{"admin test key 2 made by alice@n1"}; !slices.Equal(got, want) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -20,6 +21,7 @@ type (
 	// ends, but for the first After of them. It is answered by an EndedView: with some of
 	// them, or, when there is none left, once the task has ended, too.
 	ListEnded struct {
+		requests.Base
 		Task  core.TaskID
 		After int
 	}
@@ -32,32 +34,28 @@ type (
 	}
 )
 
-func (ListEnded) request() {}
-
-// Later is in the place of an answer that takes longer to make than a step may take: whoever
-// gets it calls it, once, beside the node.
-type Later func() any
-
 // listEnded answers it. That the task is known is asked of a quorum once.
 func (n *Node) listEnded(id uint64, q ListEnded) {
-	w := &endedWait{pending: pending{id}, ListEnded: q, due: core.Never}
+	w := &endedWait{Pending: requests.Pending{ID: id}, n: n, ListEnded: q, due: core.Never}
 	if q.After > 0 {
-		n.wait(w)
+		n.clients.Wait(w)
 		return
 	}
-	n.withTask(id, q.Task, func(*wire.Task) { n.wait(w) })
+	n.withTask(id, q.Task, func(*wire.Task) { n.clients.Wait(w) })
 }
 
 // endedWait is one client that waits for elements to end.
 type endedWait struct {
-	pending
+	requests.Pending
+	n *Node
 	ListEnded
 	seen  uint64       // how far the log was when this was last looked at
 	due   core.Instant // when the client gets what there is; core.Never: there is nothing
 	moved bool         // the history is asked
 }
 
-func (w *endedWait) serve(n *Node) core.Instant {
+func (w *endedWait) Serve() core.Instant {
+	n := w.n
 	if w.moved || w.seen == n.ledger.Applied() && n.now < w.due {
 		return w.due
 	}
@@ -66,7 +64,7 @@ func (w *endedWait) serve(n *Node) core.Instant {
 	switch {
 	case !known:
 		w.moved, w.due = true, core.Never
-		n.listArchivedEnds(w.id, w.ListEnded)
+		n.listArchivedEnds(w.ID, w.ListEnded)
 		return core.Never
 	case count <= w.After && !over:
 		w.due = core.Never
@@ -75,7 +73,7 @@ func (w *endedWait) serve(n *Node) core.Instant {
 		if over && w.After+len(v.Elements) >= count {
 			v.Task, _ = n.ledger.Task(w.Task)
 		}
-		n.reply(w.id, v, true)
+		n.clients.Reply(w.ID, v)
 		return core.Never
 	case w.due == core.Never:
 		w.due = n.now.Add(endedTogether)

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -30,7 +31,7 @@ func (n *Node) startOver(id core.NodeID, start core.Instance) (why string, over 
 	case !known:
 	case n.outdated(id, start):
 		return fmt.Sprintf("%s runs with an older state of its data directory (start %d) than the cluster has seen (start %d, at %s)", m.Row.Name, start, m.Row.Instance, m.Row.Addr), true
-	case start == core.Instance(m.Row.Instance) && m.State == ledger.Down && saidItself(m.Reason):
+	case start == core.Instance(m.Row.Instance) && m.State == ledger.Down && cluster.Graceful(m.Reason):
 		return fmt.Sprintf("%s runs with an older state of its data directory: start %d of its node has already ended", m.Row.Name, start), true
 	}
 	return "", false
@@ -41,7 +42,7 @@ func (n *Node) startOver(id core.NodeID, start core.Instance) (why string, over 
 // heard, since it may be about to; if it is, it takes no notice.
 func (n *Node) fromEarlierStart(id core.NodeID, start core.Instance, to netip.AddrPort) bool {
 	why, over := n.startOver(id, start)
-	if over && id != n.self.id && !n.toldLately(id) {
+	if over && id != n.self.ID && !n.toldLately(id) {
 		for _, at := range n.whereTold(id, to) {
 			n.refuse(id, at, startRefusal(why, start))
 		}
@@ -58,7 +59,7 @@ const sourceAgain = time.Minute
 // source, to have streams opened there; but the member may have moved, so at times
 // it is told there, too.
 func (n *Node) whereTold(id core.NodeID, source netip.AddrPort) (list []netip.AddrPort) {
-	known, is := n.addrOf(id)
+	known, is := n.view.Addr(id)
 	if is {
 		list = append(list, known)
 	}

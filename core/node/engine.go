@@ -49,11 +49,11 @@ func (n *Node) sendRaft(f replog.Send) {
 // sent it: what it says moves the log, and confirms who leads. False if it has to
 // take the stream.
 func (n *Node) sendBeat(id core.NodeID, p wire.Packet) bool {
-	to, ok := n.addrOf(id)
+	to, ok := n.view.Addr(id)
 	if !ok {
 		return false
 	}
-	p.Cluster, p.From, p.Instance = n.tag(), n.self.id, n.self.instance
+	p.Cluster, p.From, p.Instance = n.self.Tag(), n.self.ID, n.self.Instance
 	return n.sendDatagram(to, id, true, wire.AppendPacket(make([]byte, 0, p.Size()), &p))
 }
 
@@ -70,8 +70,8 @@ func (n *Node) raftCame(from core.NodeID, b []byte) {
 // beatCame does the same with one that came as a datagram.
 func (n *Node) beatCame(from netip.AddrPort, p *wire.Packet) {
 	switch {
-	case !n.self.joined:
-	case p.Cluster != n.tag():
+	case !n.self.Joined:
+	case p.Cluster != n.self.Tag():
 		n.complainOnce(from.Addr(), errForeign)
 	default:
 		if p.Kind == wire.KindEngineAnswer {

@@ -4,12 +4,14 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
 // FollowLog is answered by LogRecords from an index on (0: the oldest this
 // node has), then by an empty Last; with Follow it does not end.
 type FollowLog struct {
+	requests.Base
 	From   uint64
 	Follow bool
 	// Paced holds further records back until a Taken says that the client has read some.
@@ -36,7 +38,8 @@ const (
 
 // logReader is one client that reads the log.
 type logReader struct {
-	pending
+	requests.Pending
+	n      *Node
 	next   uint64
 	follow bool
 	end    uint64 // the last index to send, unless it follows
@@ -45,10 +48,11 @@ type logReader struct {
 	behind bool // entry next was held back for that
 }
 
-// serve tells what this node has of the log and the client has not read.
-func (r *logReader) serve(n *Node) core.Instant {
+// Serve tells what this node has of the log and the client has not read.
+func (r *logReader) Serve() core.Instant {
+	n := r.n
 	if r.behind && r.next < n.replog.FirstIndex() {
-		n.reply(r.id, core.Faultf(core.CodeBusy, "the log was read too slowly: this node no longer has entry %d", r.next), true)
+		n.clients.Reply(r.ID, core.Faultf(core.CodeBusy, "the log was read too slowly: this node no longer has entry %d", r.next))
 		return core.Never
 	}
 	if r.follow || !r.behind {
@@ -64,19 +68,19 @@ func (r *logReader) serve(n *Node) core.Instant {
 				record.Weight = recordWeight + len(e.Data)
 				r.unread += record.Weight
 			}
-			n.reply(r.id, record, false)
+			n.clients.Stream(r.ID, record)
 		}
 	}
 	if !r.follow {
-		n.reply(r.id, nil, true)
+		n.clients.Reply(r.ID, nil)
 	}
 	return core.Never
 }
 
 // logTaken makes room for more records to a paced reader.
 func (n *Node) logTaken(ev Taken) {
-	for r := range waitersOf[*logReader](n) {
-		if r.id == ev.ID {
+	for r := range requests.Waiting[*logReader](n.clients) {
+		if r.ID == ev.ID {
 			r.unread -= ev.Weight
 			return
 		}

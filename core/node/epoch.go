@@ -20,41 +20,33 @@ import (
 // the majority that lives must not stop because of it.
 const abandonAfter = 10 * time.Second
 
-// tag is how this node's datagrams name its cluster.
-func (n *Node) tag() wire.Tag {
-	if !n.self.joined {
-		return wire.Tag{}
-	}
-	return wire.TagOf(n.self.cluster, n.self.epoch)
-}
-
 // sameLog says whether a frame is of this node's cluster and epoch. Of another
 // epoch it is told now and then.
 func (n *Node) sameLog(e *wire.Envelope, from netip.AddrPort) bool {
-	if string(e.Cluster) != string(n.self.cluster[:]) {
+	if string(e.Cluster) != string(n.self.Cluster[:]) {
 		n.complainOnce(from.Addr(), errForeign)
 		return false
 	}
-	if core.Epoch(e.Epoch) == n.self.epoch {
+	if core.Epoch(e.Epoch) == n.self.Epoch {
 		return true
 	}
-	if to, ok := n.addrOf(core.NodeID(e.From)); ok {
+	if to, ok := n.view.Addr(core.NodeID(e.From)); ok {
 		n.tellEpoch(core.NodeID(e.From), to)
 	}
-	n.complainOnce(from.Addr(), fmt.Errorf("frame of epoch %v of this cluster; here is epoch %v", core.Epoch(e.Epoch), n.self.epoch))
+	n.complainOnce(from.Addr(), fmt.Errorf("frame of epoch %v of this cluster; here is epoch %v", core.Epoch(e.Epoch), n.self.Epoch))
 	return false
 }
 
 // fromAnotherEpoch says whether a datagram is from a member of this cluster that
 // lives in another epoch of it, and tells it now and then.
 func (n *Node) fromAnotherEpoch(tag wire.Tag, id core.NodeID, to netip.AddrPort) bool {
-	if !n.self.joined || tag.IsZero() || tag == n.tag() {
+	if !n.self.Joined || tag.IsZero() || tag == n.self.Tag() {
 		return false
 	}
 	if _, known := n.ledger.Member(id); !known {
 		return false
 	}
-	n.complainOnce(to.Addr(), fmt.Errorf("datagrams of another epoch of this cluster than %v", n.self.epoch))
+	n.complainOnce(to.Addr(), fmt.Errorf("datagrams of another epoch of this cluster than %v", n.self.Epoch))
 	n.tellEpoch(id, to)
 	return true
 }
@@ -81,42 +73,34 @@ func (n *Node) toldLately(id core.NodeID) bool {
 func (n *Node) epochRefusal() *wire.Refusal {
 	return &wire.Refusal{
 		Final:  true,
-		Reason: fmt.Sprintf("%s is in epoch %v of cluster %s and refuses nodes of other epochs", n.opts.Name, n.self.epoch, n.self.clusterName),
+		Reason: fmt.Sprintf("%s is in epoch %v of cluster %s and refuses nodes of other epochs", n.self.Name, n.self.Epoch, n.self.ClusterName),
 		Hint:   "hb recover --rejoin moves the log of an older epoch aside and lets its node join again",
 	}
 }
 
 // superseded hears that this node's cluster has another epoch.
 func (n *Node) superseded(from netip.AddrPort, theirs core.Epoch) {
-	ours := n.self.epoch
+	ours := n.self.Epoch
 	switch {
-	case theirs.Number() > ours.Number() && n.leaderless() >= abandonAfter:
+	case theirs.Number() > ours.Number() && n.view.Leaderless() >= abandonAfter:
 		n.stop(core.Faultf(core.CodeBadInput, "the cluster %s was recovered without this node: it is in epoch %v, and this node's log in epoch %v (according to %v)",
-			n.self.clusterName, theirs, ours, from).
+			n.self.ClusterName, theirs, ours, from).
 			WithHint("hb recover --rejoin moves the old log aside, without deleting it, and lets the node join again"))
 	case theirs.Number() > ours.Number():
-		n.complainOnce(from.Addr(), fmt.Errorf("the cluster %s was recovered there, to epoch %v, but still runs here, in epoch %v: stop the nodes of one of the two", n.self.clusterName, theirs, ours))
+		n.complainOnce(from.Addr(), fmt.Errorf("the cluster %s was recovered there, to epoch %v, but still runs here, in epoch %v: stop the nodes of one of the two", n.self.ClusterName, theirs, ours))
 	case theirs.Number() == ours.Number():
-		n.complainOnce(from.Addr(), fmt.Errorf("the cluster %s was recovered twice, as epoch %v and epoch %v: stop the nodes of one of the two", n.self.clusterName, theirs, ours))
+		n.complainOnce(from.Addr(), fmt.Errorf("the cluster %s was recovered twice, as epoch %v and epoch %v: stop the nodes of one of the two", n.self.ClusterName, theirs, ours))
 	}
-}
-
-// leaderless is for how long this node has known no leader.
-func (n *Node) leaderless() time.Duration {
-	if n.leader().id != 0 {
-		return 0
-	}
-	return n.now.Sub(max(n.started, n.lastLeader.heard))
 }
 
 // ownLog checks that what the disk holds belongs together: a recovery writes the
 // identity first.
 func (n *Node) ownLog(state *ledger.State) *core.Fault {
 	switch {
-	case state.Cluster() != n.self.cluster:
-		return core.Faultf(core.CodeBadInput, "the data directory belongs to cluster %s, but its snapshot to %s", n.self.cluster, state.Cluster())
-	case state.Epoch() != n.self.epoch:
-		return core.Faultf(core.CodeBadInput, "the data directory is in epoch %v, but its log in epoch %v: a recovery was not finished", n.self.epoch, state.Epoch()).
+	case state.Cluster() != n.self.Cluster:
+		return core.Faultf(core.CodeBadInput, "the data directory belongs to cluster %s, but its snapshot to %s", n.self.Cluster, state.Cluster())
+	case state.Epoch() != n.self.Epoch:
+		return core.Faultf(core.CodeBadInput, "the data directory is in epoch %v, but its log in epoch %v: a recovery was not finished", n.self.Epoch, state.Epoch()).
 			WithHint("run the same hb recover again to finish it")
 	}
 	return nil

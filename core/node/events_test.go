@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -16,11 +17,11 @@ func TestWhoIsForgottenDidNotLeaveOnItsOwnWish(t *testing.T) {
 		{Body: &wire.Command_Forget{Forget: &wire.Forget{Node: 9, Instance: 1, Force: true}}},
 	} {
 		applied := false
-		s.n.propose(c, func(answer) { applied = true })
+		s.n.commit.Propose(c, func(commit.Result) { applied = true })
 		s.until("applies "+s.n.commandText(c), func() bool { return applied })
 	}
 	var told []string
-	for _, rec := range s.n.clients.events.After(0, 0) {
+	for _, rec := range s.n.events.After(0, 0) {
 		if rec.Kind == "member-left" {
 			told = append(told, rec.Subject+" "+rec.Detail)
 		}

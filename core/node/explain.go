@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/requests"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
@@ -13,15 +14,15 @@ const explainLimit = 2 * time.Second
 
 // explain answers a client, now or when the leader has: only its dispatcher knows.
 func (n *Node) explain(client uint64, q ExplainTask) {
-	ask := &wire.Explain{Id: n.nextQuestion(), Spec: q.Spec}
+	ask := &wire.Explain{Id: n.clients.Ticket(), Spec: q.Spec}
 	if !q.Task.IsZero() {
 		ask.Task = q.Task[:]
 	}
-	n.wait(&question{
-		pending: pending{client}, ticket: ask.Id, limit: n.now.Add(n.timeout(explainLimit)),
-		frame: &wire.Envelope{Body: &wire.Envelope_Explain{Explain: ask}},
-		here:  func() any { return n.explained(ask) },
-		alone: func() any { return n.noQuorum() },
+	n.clients.AskLeader(n.view, n.out, requests.Question{
+		Client: client, Ticket: ask.Id, Deadline: n.view.Deadline(explainLimit),
+		Frame:    &wire.Envelope{Body: &wire.Envelope_Explain{Explain: ask}},
+		Local:    func() any { return n.explained(ask) },
+		Fallback: func() any { return n.noQuorum() },
 	})
 }
 

@@ -18,7 +18,7 @@ func TestWhoHasLeftIsToldSoAgain(t *testing.T) {
 	s.n.ledger.Apply(s.n.ledger.Applied()+1, &wire.Entry{Commands: []*wire.Command{goodbye(reasonLeft)}})
 	ask := func(c *wire.Command) int {
 		s.frames = nil
-		s.frame(&wire.Envelope{From: uint64(aMember), Instance: 1, Cluster: s.n.self.cluster[:], Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: c.Id, Command: c}}})
+		s.frame(&wire.Envelope{From: uint64(aMember), Instance: 1, Cluster: s.n.self.Cluster[:], Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: c.Id, Command: c}}})
 		answers := sent[*wire.Envelope_Proposed](s)
 		for _, e := range answers {
 			if p := e.GetProposed(); p.Id != c.Id || p.Verdict != nil || p.Index == 0 {

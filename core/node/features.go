@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hb/core"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -13,12 +14,12 @@ import (
 func (n *Node) raiseFeatures(coming []*wire.Row) {
 	level, holding := n.ledger.Attainable()
 	if len(holding) == 0 && len(coming) > 0 {
-		level = n.opts.Features
+		level = n.self.Features
 		for _, row := range coming {
 			level = min(level, core.Features(row.Features))
 		}
 	}
-	if level <= n.ledger.Features() || level > n.opts.Features {
+	if level <= n.ledger.Features() || level > n.self.Features {
 		return
 	}
 	n.proposeAgreed(&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(level)}}})
@@ -31,7 +32,7 @@ func (n *Node) dependsOnLevel(q Request) bool {
 	case SubmitTask, ExplainTask, ChangeSchedule, SetValue, ChangeToken:
 		return true
 	case HoldLock:
-		return n.self.joined && (q.Service != nil || q.Lease != 0)
+		return n.self.Joined && (q.Service != nil || q.Lease != 0)
 	}
 	return false
 }
@@ -39,29 +40,31 @@ func (n *Node) dependsOnLevel(q Request) bool {
 // levelPending reports whether the level in this node's ledger may be too low: it is about to
 // found or join a cluster or has just done so, or the last older member has just been upgraded.
 func (n *Node) levelPending() bool {
-	if n.ledger.Features() >= n.opts.Features {
+	if n.ledger.Features() >= n.self.Features {
 		return false
 	}
 	attainable, _ := n.ledger.Attainable()
-	return !n.hasLog() || min(attainable, n.opts.Features) > n.ledger.Features()
+	return !n.view.HasLog() || min(attainable, n.self.Features) > n.ledger.Features()
 }
 
 // awaitingLevel is a request that waits for the level as long as a proposal waits for a leader.
 type awaitingLevel struct {
-	pending
+	requests.Pending
+	n       *Node
 	request Asked
 	limit   core.Instant
 }
 
-func (w *awaitingLevel) serve(n *Node) core.Instant {
+func (w *awaitingLevel) Serve() core.Instant {
+	n := w.n
 	_, lock := w.request.Body.(HoldLock) // it may wait for a cluster without limit
 	switch pending := n.levelPending(); {
 	case pending && n.now < w.limit:
 		return w.limit
-	case pending && !n.hasLog() && !lock:
-		n.reply(w.id, n.nothingWritten(), true)
+	case pending && !n.view.HasLog() && !lock:
+		n.clients.Reply(w.ID, n.commit.NothingWritten())
 	default:
-		n.clients.resumed = append(n.clients.resumed, w.request)
+		n.clients.Resume(w.ID, func() { n.handle(w.request) })
 	}
 	return core.Never
 }
@@ -69,10 +72,10 @@ func (w *awaitingLevel) serve(n *Node) core.Instant {
 // tooOld stops a node that cannot carry out what the log may hold from here on.
 func (n *Node) tooOld() bool {
 	level := n.ledger.Features()
-	if level <= n.opts.Features {
+	if level <= n.self.Features {
 		return false
 	}
-	n.stop(core.Faultf(core.CodeConfig, "the cluster's log is at feature level %d, but this hb (%s) supports only %d", level, n.opts.Version, n.opts.Features).
+	n.stop(core.Faultf(core.CodeConfig, "the cluster's log is at feature level %d, but this hb (%s) supports only %d", level, n.self.Version, n.self.Features).
 		WithHint("install the version of hb that the other members run"))
 	return true
 }
@@ -86,19 +89,13 @@ type FeaturesView struct {
 
 // featuresView says what the cluster can carry out, and who holds it back.
 func (n *Node) featuresView() FeaturesView {
-	v := FeaturesView{Cluster: n.ledger.Features(), Here: n.opts.Features}
+	v := FeaturesView{Cluster: n.ledger.Features(), Here: n.self.Features}
 	level, holding := n.ledger.Attainable()
-	if level >= n.opts.Features {
+	if level >= n.self.Features {
 		return v
 	}
 	for _, m := range holding {
 		v.Holding = append(v.Holding, fmt.Sprintf("%s (hb %s)", m.Row.Name, m.Row.Version))
 	}
 	return v
-}
-
-// unknownYet refuses what members of an older hb could not carry out. It must not even come into
-// the log: they stop at an entry that says more than they know, also if that is refused.
-func unknownYet(what string) *core.Fault {
-	return core.Faultf(core.CodeBusy, "not all members support this yet: %s", what).WithHint("hb status names the members that run an older hb")
 }

@@ -68,10 +68,11 @@ type FiguresView struct {
 func (n *Node) figuresView() FiguresView {
 	v := FiguresView{
 		Status: n.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
-		Isolated: n.membership.Isolated(), Proposals: len(n.proposals.open), Reads: len(n.reads.waiting) + len(n.reads.asked) + len(n.reads.lagging), Requests: len(n.clients.open),
+		Isolated: n.membership.Isolated(), Requests: n.clients.Len(),
 		Leaders: n.counted.leaders, Led: n.counted.led, Refused: maps.Clone(n.counted.refused), Stalled: n.disk.stalled(n.now),
 		CertifiedUntil: n.admission.until, Keys: len(n.ledger.DatagramKeys()), LockRecords: n.ledger.Locks(), ScheduleRecords: n.ledger.Schedules(),
 	}
+	v.Proposals, v.Reads = n.commit.Pending()
 	v.Schedules = len(v.ScheduleRecords)
 	for _, l := range v.LockRecords {
 		if ledger.Holder(l) != nil {
@@ -89,7 +90,7 @@ func (n *Node) figuresView() FiguresView {
 			v.Agreed[m.State]++
 		}
 	}
-	if m, known := n.ledger.Member(n.self.id); known {
+	if m, known := n.ledger.Member(n.self.ID); known {
 		v.Drained = m.Drained
 	}
 	return v

@@ -9,6 +9,8 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/membership"
 	"hb/core/membership/member"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -19,12 +21,12 @@ const tellAgain = 2 * time.Second
 // forget takes a member out for good.
 func (n *Node) forget(id uint64, q Forget) {
 	if f := n.whyNotForget(q); f != nil {
-		n.reply(id, f, true)
+		n.clients.Reply(id, f)
 		return
 	}
 	m, _ := n.ledger.Member(q.Node)
 	c := &wire.Forget{Node: uint64(q.Node), Instance: m.Row.Instance, Force: q.Force}
-	n.proposeFor(id, &wire.Command{Body: &wire.Command_Forget{Forget: c}}, func(answer) { n.reply(id, nil, true) })
+	n.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Forget{Forget: c}}, func(commit.Result) { n.clients.Reply(id, nil) })
 }
 
 // whyNotForget is the reason to refuse; nil for none. The ledger judges again.
@@ -36,13 +38,13 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 	row, seen := n.membership.Table().Get(q.Node)
 	switch {
 	case !known:
-		return core.Faultf(core.CodeUnheard, "the replicated log has no member %s", n.nameOf(q.Node))
-	case q.Node == n.self.id:
+		return core.Faultf(core.CodeUnheard, "the replicated log has no member %s", n.view.Name(q.Node))
+	case q.Node == n.self.ID:
 		return core.Faultf(core.CodeUsage, "%s is this node itself", m.Row.Name).WithHint("hb leave removes it from its cluster")
 	case !q.Force && seen && row.Living() && m.State == ledger.Up:
 		return core.Faultf(core.CodeNo, "%s is %s", m.Row.Name, row.Status).
 			WithHint("to remove a member that runs, type hb leave on its machine; --force forgets it at once, and its node stops")
-	case !q.Force && m.State == ledger.Up && n.leader().id == 0:
+	case !q.Force && m.State == ledger.Up && n.leader().ID == 0:
 		return n.noQuorum() // nothing can be agreed
 	case !q.Force && m.State == ledger.Up:
 		return core.Faultf(core.CodeBusy, "the members have not yet agreed that %s is down", m.Row.Name).WithHint("try again in a moment")
@@ -59,22 +61,22 @@ func (n *Node) screenForget(c *wire.Command) {
 	m, known := n.ledger.Member(id)
 	switch {
 	case !n.leading: // what another leader has put there is not applied yet
-		n.answerProposer(c, answer{verdict: notLeading()})
+		n.commit.Redirect(c)
 		return
 	case known && !n.isForgotten(id) && !n.losing[id]:
 		if fault := n.whyNotLose(id, m); fault != nil {
-			n.answerProposer(c, answer{verdict: wire.VerdictOf(fault)})
+			n.commit.Reject(c, fault)
 			return
 		}
 		n.losing[id] = true
 	}
-	n.enqueue(c)
+	n.commit.Enqueue(c)
 }
 
 // whyNotLose refuses to lose a voter without which there is no majority.
 func (n *Node) whyNotLose(id core.NodeID, m *wire.Agreed) *core.Fault {
 	voters := n.replog.Voters()
-	if !isVoter(n.replog.Role(core.RaftID(m.Row.Raft))) {
+	if !cluster.IsVoter(n.replog.Role(core.RaftID(m.Row.Raft))) {
 		return nil
 	}
 	able := 0
@@ -94,7 +96,7 @@ func (n *Node) whyNotLose(id core.NodeID, m *wire.Agreed) *core.Fault {
 // buried drops a member that was forgotten from the weak view: its row becomes
 // one that nothing outranks. This node itself ends.
 func (n *Node) buried(m *wire.Agreed, t *wire.Tombstone) {
-	if core.NodeID(t.Node) == n.self.id {
+	if core.NodeID(t.Node) == n.self.ID {
 		r := n.forgottenRefusal(t)
 		n.forgotten(r.Reason, r.Hint)
 		return
@@ -103,13 +105,13 @@ func (n *Node) buried(m *wire.Agreed, t *wire.Tombstone) {
 	row := wire.Row{}
 	copyRow(&row, m.Row)
 	member.MarkForgotten(&row)
-	n.memberships.do(n.now, membership.Rows{Rows: []*wire.Row{&row}})
+	n.memberships.Do(n.now, membership.Rows{Rows: []*wire.Row{&row}})
 }
 
 // barForgotten revokes the certificates of all whom the log has forgotten.
 func (n *Node) barForgotten() {
 	for _, t := range n.ledger.Tombstones() {
-		if core.NodeID(t.Node) != n.self.id {
+		if core.NodeID(t.Node) != n.self.ID {
 			n.put(Bar{Node: core.NodeID(t.Node)})
 		}
 	}
@@ -131,7 +133,7 @@ func (n *Node) fromTheGrave(id core.NodeID, to netip.AddrPort) bool {
 func (n *Node) forgottenRefusal(t *wire.Tombstone) *wire.Refusal {
 	return &wire.Refusal{
 		Final: true, Forgotten: true,
-		Reason: fmt.Sprintf("%s (%v) was forgotten by its cluster, %s, in log entry %d", t.Name, core.NodeID(t.Node), n.self.clusterName, t.Index),
+		Reason: fmt.Sprintf("%s (%v) was forgotten by its cluster, %s, in log entry %d", t.Name, core.NodeID(t.Node), n.self.ClusterName, t.Index),
 		Hint:   "hb join TOKEN makes this machine a new member; a --dev node needs another data directory",
 	}
 }

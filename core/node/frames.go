@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -21,14 +22,14 @@ func (n *Node) sendOn(on netip.AddrPort, id core.NodeID, e *wire.Envelope) {
 
 // sendVia is sendOn through a given relay, or on the direct link if that is 0.
 func (n *Node) sendVia(on netip.AddrPort, id, relay core.NodeID, e *wire.Envelope) {
-	addr, ok := n.addrOf(id)
+	addr, ok := n.view.Addr(id)
 	if !ok {
 		return
 	}
 	f := SendFrame{To: addr, On: on}
 	if relay != 0 {
 		f.On = netip.AddrPort{}
-		if f.Via, ok = n.addrOf(relay); !ok {
+		if f.Via, ok = n.view.Addr(relay); !ok {
 			return
 		}
 	}
@@ -43,9 +44,9 @@ func (n *Node) sendVia(on netip.AddrPort, id, relay core.NodeID, e *wire.Envelop
 func (n *Node) sendFrame(to netip.AddrPort, e *wire.Envelope) { n.envelope(SendFrame{To: to}, e) }
 
 func (n *Node) envelope(f SendFrame, e *wire.Envelope) {
-	e.From, e.Instance = uint64(n.self.id), uint32(n.self.instance)
-	if n.self.joined {
-		e.Cluster, e.Epoch = n.self.cluster[:], uint64(n.self.epoch)
+	e.From, e.Instance = uint64(n.self.ID), uint32(n.self.Instance)
+	if n.self.Joined {
+		e.Cluster, e.Epoch = n.self.Cluster[:], uint64(n.self.Epoch)
 	}
 	f.Data = wire.EncodeEnvelope(e)
 	n.put(f)
@@ -63,7 +64,7 @@ func (n *Node) frame(ev Frame) {
 		if errors.Is(why, errNoRight) && n.bidsFarewell(from, e.GetPropose()) {
 			return
 		}
-		if to, _ := n.addrOf(from); !errors.Is(why, errNoRight) || !n.fromTheGrave(from, to) {
+		if to, _ := n.view.Addr(from); !errors.Is(why, errNoRight) || !n.fromTheGrave(from, to) {
 			n.complainOnce(ev.From.Addr(), why)
 		}
 		return
@@ -84,13 +85,13 @@ func (n *Node) frame(ev Frame) {
 		n.echo(e, body.Echo)
 		return
 	}
-	if !n.self.joined {
+	if !n.self.Joined {
 		return // early: whoever let this node in speaks to it already
 	}
 	if !n.sameLog(e, ev.From) {
 		return
 	}
-	if e.To != 0 && core.NodeID(e.To) != n.self.id {
+	if e.To != 0 && core.NodeID(e.To) != n.self.ID {
 		n.complainOnce(ev.From.Addr(), errForAnother)
 		return
 	}
@@ -108,7 +109,7 @@ func (n *Node) bidsFarewell(from core.NodeID, p *wire.Propose) bool {
 	if !known || m.State != ledger.Left || c.GetMemberDown().GetReason() != reasonLeft || core.NodeID(c.Proposer) != from {
 		return false
 	}
-	n.answerProposer(c, answer{fence: core.NewFence(m.Index, 0)})
+	n.commit.Answer(c, commit.Result{Fence: core.NewFence(m.Index, 0)})
 	return true
 }
 
@@ -133,13 +134,13 @@ func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
 	case *wire.Envelope_Page:
 		n.pageCame(from, body.Page)
 	case *wire.Envelope_Propose:
-		n.proposeAsked(from, body.Propose)
+		n.commit.HandlePropose(from, body.Propose)
 	case *wire.Envelope_Proposed:
-		n.proposedCame(body.Proposed)
+		n.commit.HandleProposed(body.Proposed)
 	case *wire.Envelope_ReadIndex:
-		n.readAsked(from, body.ReadIndex)
+		n.commit.HandleReadIndex(from, body.ReadIndex)
 	case *wire.Envelope_ReadIndexed:
-		n.readIndexedCame(body.ReadIndexed)
+		n.commit.HandleReadIndexed(body.ReadIndexed)
 	case *wire.Envelope_Transfer:
 		n.transferAsked(core.NodeID(body.Transfer.To))
 	case *wire.Envelope_Rows:
@@ -185,11 +186,11 @@ func (n *Node) taskFrame(from core.NodeID, e *wire.Envelope) {
 	case *wire.Envelope_Explain:
 		n.explainAsked(from, body.Explain)
 	case *wire.Envelope_Explained:
-		n.answerCame(body.Explained.Id, body.Explained.Leading, body.Explained)
+		n.clients.Answered(body.Explained.Id, body.Explained.Leading, body.Explained)
 	case *wire.Envelope_RunsAsk:
 		n.runsAsked(from, body.RunsAsk)
 	case *wire.Envelope_Runs:
-		n.answerCame(body.Runs.Id, body.Runs.Leading, runsView(body.Runs))
+		n.clients.Answered(body.Runs.Id, body.Runs.Leading, runsView(body.Runs))
 	case *wire.Envelope_OutputPull:
 		n.outputAsked(from, body.OutputPull)
 	case *wire.Envelope_OutputChunk:

@@ -41,7 +41,7 @@ func FuzzFrame(f *testing.F) {
 				p.Command.Id, p.Command.Proposer = p.Id, uint64(from)
 			}
 			heard = true
-			e.From, e.Instance, e.Cluster, e.To = uint64(from), 1, victim.n.self.cluster[:], 0
+			e.From, e.Instance, e.Cluster, e.To = uint64(from), 1, victim.n.self.Cluster[:], 0
 			victim.frame(e)
 		}
 		if heard {
@@ -63,7 +63,7 @@ func FuzzDatagram(f *testing.F) {
 			return
 		}
 		s := crowded(t)
-		p.From, p.Cluster = []core.NodeID{aMember, aLearner, unheardOf, p.From}[who%4], s.n.tag()
+		p.From, p.Cluster = []core.NodeID{aMember, aLearner, unheardOf, p.From}[who%4], s.n.self.Tag()
 		s.tell(Datagram{From: netip.MustParseAddrPort("10.0.0.2:7117"), Data: wire.AppendPacket(nil, &p)})
 		s.pass(300 * time.Millisecond)
 	})

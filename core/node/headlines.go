@@ -40,7 +40,7 @@ func weighty(rec Record) bool {
 // of the node happened earlier: it stands in the journals of that time.
 func (n *Node) headline(rec Record) {
 	h := &n.headlines
-	if h.begun = h.begun || n.memberHere(); rec.Index != 0 && !h.begun {
+	if h.begun = h.begun || n.view.IsUp(); rec.Index != 0 && !h.begun {
 		return
 	}
 	rec.Detail = ledger.WithAsker(rec.Kind, rec.Detail, rec.By)

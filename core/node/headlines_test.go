@@ -13,7 +13,7 @@ import (
 // happened has the node take in an event about each of some subjects.
 func (s *solo) happened(kind, detail string, subjects ...string) {
 	for _, subject := range subjects {
-		s.n.emitAt(Record{Wall: s.n.wall(), Index: s.n.ledger.Applied(), Kind: kind, Subject: subject, Detail: detail})
+		s.n.emitAt(Record{Wall: s.n.view.Wall(), Index: s.n.ledger.Applied(), Kind: kind, Subject: subject, Detail: detail})
 	}
 }
 
@@ -67,10 +67,10 @@ func TestWhatHappenedJustBeforeTheEndIsLogged(t *testing.T) {
 
 func TestWhatHappenedBeforeAStartIsNotLoggedAgain(t *testing.T) {
 	s := crowded(t)
-	s.n.self.instance, s.lines = 2, nil // the log knows of the first start
+	s.n.self.Instance, s.lines = 2, nil // the log knows of the first start
 	s.happened("agreed-down", ledger.Crash, "web1")
 	s.pass(headlineEvery)
-	up := &wire.Row{Id: uint64(s.n.self.id), Raft: uint64(s.n.self.raft), Name: "n1", Addr: "10.0.0.1:7117", Instance: 2, Features: uint32(core.FeaturesNow)}
+	up := &wire.Row{Id: uint64(s.n.self.ID), Raft: uint64(s.n.self.Raft), Name: "n1", Addr: "10.0.0.1:7117", Instance: 2, Features: uint32(core.FeaturesNow)}
 	s.n.ledger.Apply(s.n.ledger.Applied()+1, &wire.Entry{Commands: []*wire.Command{{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{up}}}}}})
 	s.happened("agreed-down", ledger.Crash, "web2")
 	s.pass(headlineEvery)

@@ -14,6 +14,8 @@ import (
 	"hb/core/links/health"
 	"hb/core/links/route"
 	"hb/core/membership/member"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
@@ -59,7 +61,7 @@ func (n *Node) health() string {
 	switch {
 	case n.membership.Isolated():
 		return "isolated"
-	case n.leader().id == 0:
+	case n.leader().ID == 0:
 		return "no-quorum"
 	case n.obstacle() != "" || n.troubled() || n.ledger.QueueFull():
 		return "degraded"
@@ -78,7 +80,7 @@ func (n *Node) troubled() bool {
 
 func (n *Node) someInTrouble() bool {
 	for _, m := range n.ledger.Members() {
-		if p := n.peers[core.NodeID(m.Row.Id)]; m.State == ledger.Down || m.State == ledger.Up && p.loaded && p.load.Slots == 0 {
+		if p := n.peers[core.NodeID(m.Row.Id)]; m.State == ledger.Down || m.State == ledger.Up && p.NoSlots() {
 			return true
 		}
 	}
@@ -92,14 +94,14 @@ func (n *Node) someInTrouble() bool {
 
 // tellHealth emits an event when the node's health has changed for long enough.
 func (n *Node) tellHealth() {
-	if !n.self.joined {
+	if !n.self.Joined {
 		return
 	}
 	if n.condition.observed == 0 || n.now.Sub(n.condition.observed) >= observeEvery {
 		n.observe()
 	}
 	if word := n.health(); n.condition.SetState(n.now, word) {
-		n.emitState(Record{Wall: n.wall(), Kind: "health", Subject: n.opts.Name, Detail: word})
+		n.emitState(Record{Wall: n.view.Wall(), Kind: "health", Subject: n.self.Name, Detail: word})
 	}
 }
 
@@ -107,7 +109,7 @@ func (n *Node) tellHealth() {
 // lead observes only when something else wakes it.
 func (n *Node) nextHealth() core.Instant {
 	switch {
-	case !n.self.joined:
+	case !n.self.Joined:
 		return core.Never
 	case n.condition.observed == 0:
 		return n.now
@@ -122,18 +124,18 @@ func (n *Node) observe() {
 	c := &n.condition
 	c.observed = n.now
 	quorum := min(n.quorumRTT(), longestRTT)
-	c.roundTrip = min(max(quorum, n.routes.RTT(n.leader().id)), longestRTT)
-	if n.votes() && n.replog.WantsRoundTrip(quorum) {
+	c.roundTrip = min(max(quorum, n.routes.RTT(n.leader().ID)), longestRTT)
+	if n.view.Votes() && n.replog.WantsRoundTrip(quorum) {
 		n.replogStep(replog.RoundTrip{Quorum: quorum})
 	}
 	if n.leading {
-		n.linksCame(n.self.id, n.ownLinks())
-		n.monitors.do(n.now, health.Look{Members: n.observations(), Commit: n.replog.Commit(), Period: n.opts.Period})
+		n.linksCame(n.self.ID, n.ownLinks())
+		n.monitors.Do(n.now, health.Look{Members: n.observations(), Commit: n.replog.Commit(), Period: n.self.Period})
 		n.reportHealth()
 	}
 	if watched := n.linksToWatch(); !slices.Equal(watched, c.watched) {
 		c.watched = watched
-		n.routings.do(n.now, route.Watch{Peers: watched})
+		n.routings.Do(n.now, route.Watch{Peers: watched})
 	}
 	c.look = c.look || c.troubled || n.monitor.Report() != nil || n.ledger.Health() != nil
 }
@@ -142,9 +144,9 @@ func (n *Node) observe() {
 // idle. The leader and its voters watch each other; of two followers, the lower ID
 // watches. The leader also watches members that gossip cannot settle.
 func (n *Node) linksToWatch() (ids []core.NodeID) {
-	leader := n.leader().id
-	for _, id := range n.voterNodes() {
-		if id != n.self.id && n.votes() && (n.leading || id != leader && id > n.self.id) {
+	leader := n.leader().ID
+	for _, id := range n.view.Voters() {
+		if id != n.self.ID && n.view.Votes() && (n.leading || id != leader && id > n.self.ID) {
 			ids = append(ids, id)
 		}
 	}
@@ -156,7 +158,7 @@ func (n *Node) linksToWatch() (ids []core.NodeID) {
 			}
 		}
 		ids = append(ids, n.silentNewcomers()...)
-	} else if leader != 0 && leader != n.self.id && (len(n.ownLinks()) > 0 || n.votes()) {
+	} else if leader != 0 && leader != n.self.ID && (len(n.ownLinks()) > 0 || n.view.Votes()) {
 		ids = append(ids, leader)
 	}
 	return ids
@@ -167,7 +169,7 @@ func (n *Node) linksToWatch() (ids []core.NodeID) {
 // that hears from so few is more likely overloaded than cut off.
 func (n *Node) silentNewcomers() (ids []core.NodeID) {
 	for _, id := range slices.Sorted(maps.Keys(n.unmet)) {
-		if greeted := n.unmet[id].first; greeted != 0 && n.now.Sub(greeted) >= greetPatience*n.opts.Period {
+		if greeted := n.unmet[id].first; greeted != 0 && n.now.Sub(greeted) >= greetPatience*n.self.Period {
 			ids = append(ids, id)
 		}
 	}
@@ -190,14 +192,14 @@ func (n *Node) observations() (all []health.Observation) {
 		}
 		p := n.peers[id]
 		o := health.Observation{
-			Node: id, Instance: core.Instance(m.Row.Instance), NoSlots: p.loaded && p.load.Slots == 0, Index: p.applied, At: p.heard,
+			Node: id, Instance: core.Instance(m.Row.Instance), NoSlots: p.NoSlots(), Index: p.Applied, At: p.Heard,
 		}
 		if row, ok := n.membership.Table().Get(id); ok && (row.Status == core.Alive || row.Living() && n.membership.Unreachable(id)) {
 			o.NoPath = n.routes.Unreachable(n.now, id) // for any other the failure detector decides
 		}
 		if index, votes := match[core.RaftID(m.Row.Raft)]; votes {
 			o.Index, o.At = index, n.now
-		} else if id != n.self.id && n.now.Sub(max(p.datagram, n.agreement.begun)) >= reportOverdue && n.wall()-m.SinceNanos >= int64(reportOverdue) {
+		} else if id != n.self.ID && n.now.Sub(max(p.Datagram, n.agreement.begun)) >= reportOverdue && n.view.Wall()-m.SinceNanos >= int64(reportOverdue) {
 			n.routes.ExpectDatagram(n.now, id)
 		}
 		all = append(all, o)
@@ -213,7 +215,7 @@ func (n *Node) carryHealth(f health.Effect) {
 		if f.Verdict == health.NoSlots {
 			why = "" // the dispatcher counts slots itself, and sooner
 		}
-		n.dispatches.do(n.now, dispatch.Impaired{Node: f.Node, Why: why})
+		n.dispatches.Do(n.now, dispatch.Impaired{Node: f.Node, Why: why})
 		n.peersChanged = n.now
 	case health.Down:
 		if n.agreement.flying > 0 {
@@ -242,27 +244,27 @@ func (n *Node) reportHealth() {
 		report = &wire.Health{}
 	}
 	n.condition.reporting = true
-	n.propose(&wire.Command{Body: &wire.Command_SetHealth{SetHealth: report}}, func(answer) { n.condition.reporting = false })
+	n.commit.Propose(&wire.Command{Body: &wire.Command_SetHealth{SetHealth: report}}, func(commit.Result) { n.condition.reporting = false })
 }
 
 // linksChanged has the leader told of this node's broken links.
 func (n *Node) linksChanged() {
 	n.condition.look, n.condition.observed = true, 0
 	n.agreement.look = n.now
-	if leader := n.leader().id; leader != 0 && leader != n.self.id && n.probes(leader) && (len(n.ownLinks()) > 0 || n.ledger.Health() != nil) {
-		n.routings.do(n.now, route.Recheck{Peer: leader})
+	if leader := n.leader().ID; leader != 0 && leader != n.self.ID && n.probes(leader) && (len(n.ownLinks()) > 0 || n.ledger.Health() != nil) {
+		n.routings.Do(n.now, route.Recheck{Peer: leader})
 	}
 }
 
 // linksCame gives the monitor a member's broken links.
 func (n *Node) linksCame(from core.NodeID, links []*wire.BrokenLink) {
-	n.monitors.do(n.now, health.Links{Node: from, Links: links})
+	n.monitors.Do(n.now, health.Links{Node: from, Links: links})
 }
 
 // ownLinks returns this node's broken links to members that live.
 func (n *Node) ownLinks() (links []*wire.BrokenLink) {
 	for _, l := range n.routes.Broken() {
-		link := &wire.BrokenLink{A: uint64(min(n.self.id, l.Peer)), B: uint64(max(n.self.id, l.Peer)), Via: uint64(l.Via), UdpOnly: l.UDPOnly}
+		link := &wire.BrokenLink{A: uint64(min(n.self.ID, l.Peer)), B: uint64(max(n.self.ID, l.Peer)), Via: uint64(l.Via), UdpOnly: l.UDPOnly}
 		if n.linkMatters(link) {
 			links = append(links, link)
 		}
@@ -276,7 +278,7 @@ func (n *Node) linkMatters(l *wire.BrokenLink) bool {
 	for _, id := range [...]core.NodeID{core.NodeID(l.A), core.NodeID(l.B)} {
 		row, known := n.membership.Table().Get(id)
 		m, agreed := n.ledger.Member(id)
-		if !known || !agreed || m.State == ledger.Left || m.State == ledger.Down && saidItself(m.Reason) {
+		if !known || !agreed || m.State == ledger.Left || m.State == ledger.Down && cluster.Graceful(m.Reason) {
 			return false
 		}
 		if row.Status != core.Alive && l.Via == 0 && !l.UdpOnly {
@@ -333,7 +335,7 @@ func (n *Node) quorumWithout(away func(core.NodeID) bool) bool {
 		m, known := n.ledger.Member(id)
 		return known && m.State == ledger.Up && n.monitor.Verdict(id).Votes() && !away(id)
 	}
-	return health.Quorum(n.voterNodes(), present, n.healthReport().Links)
+	return health.Quorum(n.view.Voters(), present, n.healthReport().Links)
 }
 
 // obstacle returns why this node cannot start tasks now, or "".

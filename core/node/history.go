@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/membership/member"
+	"hb/core/node/requests"
 )
 
 // This file is what a node remembers of everybody's load, for people who come after
@@ -16,7 +17,7 @@ const minutesKept = 60
 
 type (
 	// GetLoad is answered by a LoadView.
-	GetLoad struct{}
+	GetLoad struct{ requests.Base }
 
 	// LoadView is the load of the last hour, oldest first.
 	LoadView struct{ Minutes []MinuteView } // read only
@@ -35,8 +36,6 @@ type (
 		Stress, Running uint16
 	}
 )
-
-func (GetLoad) request() {}
 
 // history is the load of the last hour.
 type history struct {
@@ -64,11 +63,11 @@ func (n *Node) remember() {
 		return
 	}
 	h.next = n.now.Add(time.Minute)
-	minute := MinuteView{Wall: n.wall(), Queued: n.ledger.Waiting()}
+	minute := MinuteView{Wall: n.view.Wall(), Queued: n.ledger.Waiting()}
 	n.membership.Table().Each(func(r member.Row) bool {
 		stress, heard := h.highest[r.ID]
-		if last := n.peers[r.ID]; !heard && last.loaded { // in a large cluster not everybody is heard each minute
-			stress, heard = last.load.Stress, true
+		if last := n.peers[r.ID]; !heard && last.HasLoad { // in a large cluster not everybody is heard each minute
+			stress, heard = last.Load.Stress, true
 		}
 		if heard && r.Living() {
 			minute.Members = append(minute.Members, MinuteLoad{ID: r.ID, Stress: stress, Running: uint16(len(n.ledger.OpenOn(r.ID)))})

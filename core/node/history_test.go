@@ -13,7 +13,7 @@ import (
 func TestANodeRemembersTheLoadOfTheLastHour(t *testing.T) {
 	s := found(t)
 	s.one(SubmitTask{Task: someTask, Spec: &wire.Spec{Name: "sleep", Argv: []string{"sleep", "inf"}}})
-	began := s.n.wall()
+	began := s.n.view.Wall()
 	for minute := range minutesKept + 5 {
 		s.tell(Measured{Load: core.Load{Stress: uint16(100 + minute)}})
 		s.pass(30 * time.Second)
@@ -32,7 +32,7 @@ func TestANodeRemembersTheLoadOfTheLastHour(t *testing.T) {
 			t.Errorf("minute %d: %+v", i, minute)
 		}
 	}
-	if ago := time.Duration(s.n.wall() - minutes[0].Wall); ago > (minutesKept+1)*time.Minute || minutes[0].Wall < began {
+	if ago := time.Duration(s.n.view.Wall() - minutes[0].Wall); ago > (minutesKept+1)*time.Minute || minutes[0].Wall < began {
 		t.Errorf("the oldest is of %v ago", ago)
 	}
 }

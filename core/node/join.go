@@ -12,6 +12,7 @@ import (
 	"hb/core/membership"
 	"hb/core/membership/discover"
 	"hb/core/membership/member"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -20,13 +21,7 @@ const notAMember = "this node was never let in, or it has left"
 
 // self is who this node is.
 type self struct {
-	id          core.NodeID
-	raft        core.RaftID
-	instance    core.Instance
-	cluster     core.ClusterID
-	clusterName string
-	epoch       core.Epoch // of the cluster
-	joined      bool       // in a cluster, and its disk says so
+	cluster.Self
 	// journalSince is the first run whose grants the journal surely has.
 	journalSince core.Instance
 	saving       *wire.Welcome
@@ -36,14 +31,14 @@ type self struct {
 
 // checkWay stops a node that is in no cluster and could never ask to be let in.
 func (n *Node) checkWay() {
-	if !n.self.joined && !n.opts.Seeds && !n.opts.Beacons {
+	if !n.self.Joined && !n.opts.Seeds && !n.opts.Beacons {
 		n.stop(core.Faultf(core.CodeConfig, "this node belongs to no cluster, and has no member to ask").
 			WithHint("name one with --seed HOST:PORT"))
 	}
 }
 
 // discover tells discovery something and carries out what it wants.
-func (n *Node) discover(ev discover.Event) { n.discovers.do(n.now, ev) }
+func (n *Node) discover(ev discover.Event) { n.discovers.Do(n.now, ev) }
 
 // carryDiscover carries out one effect of discovery.
 func (n *Node) carryDiscover(f discover.Effect) {
@@ -66,35 +61,35 @@ func (n *Node) carryDiscover(f discover.Effect) {
 // askJoin asks a node to be let in, or to be known again. Whom a member hears
 // anyway cannot tell it of others.
 func (n *Node) askJoin(to netip.AddrPort) {
-	if row, known := n.rowAt(to); n.self.joined && known && row.Living() && !n.membership.Isolated() {
+	if row, known := n.rowAt(to); n.self.Joined && known && row.Living() && !n.membership.Isolated() {
 		n.discover(discover.Refused{Addr: to})
 		return
 	}
 	j := &wire.Join{
-		Name: n.opts.Name, Version: n.opts.Version, Detector: n.opts.Detector, Raft: uint64(n.self.raft), Features: uint32(n.opts.Features),
+		Name: n.self.Name, Version: n.self.Version, Detector: n.self.Detector, Raft: uint64(n.self.Raft), Features: uint32(n.self.Features),
 		Rows: []*wire.Row{member.ToWire(n.now, n.membership.Table().Self())},
 	}
-	if n.self.joined {
-		j.Cluster = n.self.cluster[:]
+	if n.self.Joined {
+		j.Cluster = n.self.Cluster[:]
 	}
-	n.sendFrame(to, &wire.Envelope{ReplyTo: n.opts.Addr.String(), Body: &wire.Envelope_Join{Join: j}})
+	n.sendFrame(to, &wire.Envelope{ReplyTo: n.self.Addr.String(), Body: &wire.Envelope_Join{Join: j}})
 }
 
 // joinAsked lets somebody in, or says why not.
 func (n *Node) joinAsked(e *wire.Envelope, j *wire.Join) {
 	to, err := netip.ParseAddrPort(e.ReplyTo)
-	if err != nil || core.NodeID(e.From) == n.self.id {
+	if err != nil || core.NodeID(e.From) == n.self.ID {
 		return
 	}
 	if refusal := n.whyNot(e, j); refusal != nil {
 		n.refuse(core.NodeID(e.From), to, refusal)
 		return
 	}
-	n.memberships.do(n.now, membership.Rows{From: core.NodeID(e.From), Addr: to, Rows: j.Rows})
+	n.memberships.Do(n.now, membership.Rows{From: core.NodeID(e.From), Addr: to, Rows: j.Rows})
 	leader := n.leader()
 	w := &wire.Welcome{
-		Cluster: n.self.cluster[:], ClusterName: n.self.clusterName, Rows: n.membership.Table().ToWire(n.now),
-		Leader: uint64(leader.id), Term: leader.term, Commit: n.replog.Commit(), Key: n.keyFor(core.NodeID(e.From)),
+		Cluster: n.self.Cluster[:], ClusterName: n.self.ClusterName, Rows: n.membership.Table().ToWire(n.now),
+		Leader: uint64(leader.ID), Term: leader.Term, Commit: n.replog.Commit(), Key: n.keyFor(core.NodeID(e.From)),
 	}
 	if len(j.Cluster) == 0 && n.has(core.NodeID(e.From), members) { // as for a pull
 		w.Log = n.replog.Beginning(core.NodeID(e.From))
@@ -112,30 +107,30 @@ func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 	from := core.NodeID(e.From)
 	t, was := n.ledger.Forgotten(from)
 	switch {
-	case was && string(j.Cluster) == string(n.self.cluster[:]):
+	case was && string(j.Cluster) == string(n.self.Cluster[:]):
 		return n.forgottenRefusal(t)
-	case !n.self.joined || n.life.leaving != nil || n.life.stopping:
-		return &wire.Refusal{Reason: fmt.Sprintf("%s is not in a cluster itself yet", n.opts.Name)}
+	case !n.self.Joined || n.life.leaving != nil || n.life.stopping:
+		return &wire.Refusal{Reason: fmt.Sprintf("%s is not in a cluster itself yet", n.self.Name)}
 	case n.unread() && len(j.Cluster) == 0:
-		return &wire.Refusal{Reason: fmt.Sprintf("%s has only just joined itself", n.opts.Name)}
-	case len(j.Cluster) != 0 && string(j.Cluster) != string(n.self.cluster[:]):
+		return &wire.Refusal{Reason: fmt.Sprintf("%s has only just joined itself", n.self.Name)}
+	case len(j.Cluster) != 0 && string(j.Cluster) != string(n.self.Cluster[:]):
 		return &wire.Refusal{Final: true,
-			Reason: fmt.Sprintf("%s belongs to cluster %s, but the data directory of the node that asks belongs to another", n.opts.Name, n.self.cluster),
+			Reason: fmt.Sprintf("%s belongs to cluster %s, but the data directory of the node that asks belongs to another", n.self.Name, n.self.Cluster),
 			Hint:   "join with an empty data directory, or name a node of that other cluster"}
-	case len(j.Cluster) != 0 && core.Epoch(e.Epoch) != n.self.epoch:
+	case len(j.Cluster) != 0 && core.Epoch(e.Epoch) != n.self.Epoch:
 		return n.epochRefusal()
 	case !n.mayBelong(from):
 		return &wire.Refusal{
-			Reason: fmt.Sprintf("according to the log of %s, %s", n.opts.Name, notAMember),
+			Reason: fmt.Sprintf("according to the log of %s, %s", n.self.Name, notAMember),
 			Hint:   "hb join TOKEN makes this machine a member"}
 	case j.Features < uint32(n.ledger.Features()):
 		return &wire.Refusal{Final: true,
 			Reason: fmt.Sprintf("the cluster's log is at feature level %d, but hb %s supports only %d", n.ledger.Features(), j.Version, j.Features),
-			Hint:   "install the version of hb that the cluster runs: " + n.opts.Version}
-	case j.Detector != n.opts.Detector:
+			Hint:   "install the version of hb that the cluster runs: " + n.self.Version}
+	case j.Detector != n.self.Detector:
 		return &wire.Refusal{Final: true,
-			Reason: fmt.Sprintf("the cluster uses the failure detector %s, but this node uses %s", n.opts.Detector, j.Detector),
-			Hint:   fmt.Sprintf("in this node's hb.toml, set kind = %q under [detector]", n.opts.Detector)}
+			Reason: fmt.Sprintf("the cluster uses the failure detector %s, but this node uses %s", n.self.Detector, j.Detector),
+			Hint:   fmt.Sprintf("in this node's hb.toml, set kind = %q under [detector]", n.self.Detector)}
 	}
 	if why, over := n.startOver(from, core.Instance(e.Instance)); over {
 		return startRefusal(why, core.Instance(e.Instance))
@@ -153,22 +148,22 @@ func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 // welcomed takes in the table of a cluster; a node without one becomes its
 // member once its disk says so.
 func (n *Node) welcomed(e *wire.Envelope, w *wire.Welcome) {
-	if len(w.Cluster) != len(n.self.cluster) {
+	if len(w.Cluster) != len(n.self.Cluster) {
 		return
 	}
 	switch {
-	case !n.self.joined && n.self.saving == nil:
-		n.self.saving, n.self.savingFrom, n.self.epoch = w, core.NodeID(e.From), core.Epoch(e.Epoch)
+	case !n.self.Joined && n.self.saving == nil:
+		n.self.saving, n.self.savingFrom, n.self.Epoch = w, core.NodeID(e.From), core.Epoch(e.Epoch)
 		n.saveIdentity(core.ClusterID(w.Cluster), w.ClusterName)
-	case n.self.joined && string(w.Cluster) == string(n.self.cluster[:]) && core.Epoch(e.Epoch) == n.self.epoch:
+	case n.self.Joined && string(w.Cluster) == string(n.self.Cluster[:]) && core.Epoch(e.Epoch) == n.self.Epoch:
 		n.knownAgain(core.NodeID(e.From), w)
 	}
 }
 
 func (n *Node) identity(cluster core.ClusterID, name string) *wire.Identity {
 	return &wire.Identity{
-		Format: 1, Cluster: cluster[:], ClusterName: name, Node: uint64(n.self.id), Raft: uint64(n.self.raft), Detector: n.opts.Detector,
-		Epoch: uint64(n.self.epoch), JournalSince: uint32(n.self.journalSince), Tags: n.tags.set, DroppedTags: n.tags.dropped,
+		Format: 1, Cluster: cluster[:], ClusterName: name, Node: uint64(n.self.ID), Raft: uint64(n.self.Raft), Detector: n.self.Detector,
+		Epoch: uint64(n.self.Epoch), JournalSince: uint32(n.self.journalSince), Tags: n.tags.set, DroppedTags: n.tags.dropped,
 	}
 }
 
@@ -181,11 +176,11 @@ func (n *Node) identitySaved() {
 		return
 	}
 	n.self.saving = nil
-	n.self.cluster, n.self.clusterName, n.self.joined = core.ClusterID(w.Cluster), w.ClusterName, true
-	n.ledger = ledger.New(n.self.cluster, n.self.clusterName)
-	n.membership.SetCluster(n.tag())
+	n.self.Cluster, n.self.ClusterName, n.self.Joined = core.ClusterID(w.Cluster), w.ClusterName, true
+	n.ledger = ledger.New(n.self.Cluster, n.self.ClusterName)
+	n.membership.SetCluster(n.self.Tag())
 	n.openRing()
-	n.log(false, fmt.Sprintf("joined cluster %s (%s)", n.self.clusterName, n.self.cluster))
+	n.log(false, fmt.Sprintf("joined cluster %s (%s)", n.self.ClusterName, n.self.Cluster))
 	n.knownAgain(n.self.savingFrom, w)
 }
 
@@ -193,15 +188,15 @@ func (n *Node) identitySaved() {
 // log: a newcomer does not know yet who votes, and could not wait there for news.
 func (n *Node) knownAgain(from core.NodeID, w *wire.Welcome) {
 	n.takeKey(from, w.Key, w.Commit)
-	n.memberships.do(n.now, membership.Rows{Rows: w.Rows})
+	n.memberships.Do(n.now, membership.Rows{Rows: w.Rows})
 	if w.Log != nil {
 		n.replogStep(replog.PageCame{From: from, Page: w.Log, Unasked: true})
 	}
 	n.replogStep(replog.Heard{Node: from, Commit: w.Commit})
-	n.discover(discover.Joined{Cluster: n.tag()})
+	n.discover(discover.Joined{Cluster: n.self.Tag()})
 	n.saidAlone, n.knownSince = false, n.now
-	if w.Leader != 0 && n.hint.id == 0 {
-		n.hint = leaderHint{id: core.NodeID(w.Leader), term: w.Term, heard: n.now}
+	if w.Leader != 0 && n.hint.ID == 0 {
+		n.hint = cluster.Leader{ID: core.NodeID(w.Leader), Term: w.Term, Heard: n.now}
 		n.leaderChanged()
 	}
 }
@@ -209,34 +204,34 @@ func (n *Node) knownAgain(from core.NodeID, w *wire.Welcome) {
 // refuse tells a node why it has no business here. Another may have its address by
 // now, and must not take that for itself.
 func (n *Node) refuse(id core.NodeID, to netip.AddrPort, r *wire.Refusal) {
-	n.answerFrame(to, &wire.Envelope{To: uint64(id), ReplyTo: n.opts.Addr.String(), Body: &wire.Envelope_Refusal{Refusal: r}})
+	n.answerFrame(to, &wire.Envelope{To: uint64(id), ReplyTo: n.self.Addr.String(), Body: &wire.Envelope_Refusal{Refusal: r}})
 }
 
 // refused is the answer to a join that failed, or to whatever else this node has no
 // business with. An older hb does not say to whom it speaks.
 func (n *Node) refused(e *wire.Envelope, r *wire.Refusal) {
 	from, err := netip.ParseAddrPort(e.ReplyTo)
-	if err != nil || e.To != 0 && core.NodeID(e.To) != n.self.id {
+	if err != nil || e.To != 0 && core.NodeID(e.To) != n.self.ID {
 		return
 	}
-	if r.Forgotten && n.self.joined && string(e.Cluster) == string(n.self.cluster[:]) {
+	if r.Forgotten && n.self.Joined && string(e.Cluster) == string(n.self.Cluster[:]) {
 		n.forgotten(r.Reason, r.Hint)
 		return
 	}
-	if r.Start != 0 && core.Instance(r.Start) != n.self.instance {
+	if r.Start != 0 && core.Instance(r.Start) != n.self.Instance {
 		return // it is for a process that ran here before
 	}
-	if r.Start != 0 && n.self.joined && string(e.Cluster) == string(n.self.cluster[:]) {
+	if r.Start != 0 && n.self.Joined && string(e.Cluster) == string(n.self.Cluster[:]) {
 		n.outrun(r)
 		return
 	}
-	if n.self.joined && string(e.Cluster) == string(n.self.cluster[:]) && core.Epoch(e.Epoch) != n.self.epoch {
+	if n.self.Joined && string(e.Cluster) == string(n.self.Cluster[:]) && core.Epoch(e.Epoch) != n.self.Epoch {
 		n.superseded(from, core.Epoch(e.Epoch))
-		if core.Epoch(e.Epoch).Number() < n.self.epoch.Number() {
+		if core.Epoch(e.Epoch).Number() < n.self.Epoch.Number() {
 			n.tellEpoch(core.NodeID(e.From), from) // it refuses, but has not heard
 		}
 	}
-	if l := n.life.leaving; l != nil && l.bound && strings.HasSuffix(r.Reason, notAMember) && slices.Contains(n.voterNodes(), core.NodeID(e.From)) {
+	if l := n.life.leaving; l != nil && l.bound && strings.HasSuffix(r.Reason, notAMember) && slices.Contains(n.view.Voters(), core.NodeID(e.From)) {
 		l.left = true // the answer to its leave was lost
 		return
 	}
@@ -246,12 +241,12 @@ func (n *Node) refused(e *wire.Envelope, r *wire.Refusal) {
 	}
 	// A member goes on without who refuses it, but a seed of another cluster is
 	// somebody's mistake.
-	if (!n.self.joined || r.Final) && n.refusal != text {
+	if (!n.self.Joined || r.Final) && n.refusal != text {
 		n.refusal = text
 		n.log(true, text)
 	}
 	n.discover(discover.Refused{Addr: from, Final: r.Final, Reason: r.Reason})
-	if r.Final && !n.self.joined {
+	if r.Final && !n.self.Joined {
 		n.stop(core.Faultf(core.CodeBadInput, "this node was not let in: %s", r.Reason).WithHint("%s", r.Hint))
 	}
 }

@@ -62,10 +62,10 @@ func (n *Node) askSomebody() {
 }
 
 func (n *Node) askKey(id core.NodeID) {
-	if id == n.self.id || n.now < n.keys.asked.Add(keyAgain) {
+	if id == n.self.ID || n.now < n.keys.asked.Add(keyAgain) {
 		return
 	}
-	if _, known := n.addrOf(id); !known {
+	if _, known := n.view.Addr(id); !known {
 		return
 	}
 	n.keys.asked, n.keys.askee = n.now, id
@@ -80,7 +80,7 @@ func (n *Node) keyAsked(from core.NodeID, m *wire.KeyAsk) {
 	if given := n.keyFor(from); given != nil {
 		n.keys.given[from] = n.now
 		n.sendTo(from, &wire.Envelope{Body: &wire.Envelope_KeyGiven{KeyGiven: given}})
-		if from == n.leader().id && n.ledger.WrappedFor(from) == nil && !n.keys.flying {
+		if from == n.leader().ID && n.ledger.WrappedFor(from) == nil && !n.keys.flying {
 			n.wrapMissing(n.ledger.DatagramKey()) // else a leader that has just come would have to make another
 		}
 	}
@@ -122,7 +122,7 @@ func (n *Node) takeKey(from core.NodeID, m *wire.KeyGiven, commit uint64) {
 		return
 	}
 	early := n.ledger.Applied() == 0
-	unread := seal.Generation(m.Generation) == n.newestKey() && n.ledger.WrappedFor(n.self.id) == nil
+	unread := seal.Generation(m.Generation) == n.newestKey() && n.ledger.WrappedFor(n.self.ID) == nil
 	if k.lent.generation != 0 && k.lent.generation >= n.newestKey() || !early && !unread {
 		return
 	}
@@ -150,7 +150,7 @@ func (n *Node) judgeLent() {
 // dropLent forgets a lent key, the newest in the ring.
 func (n *Node) dropLent(why string) {
 	l := n.keys.lent
-	n.log(true, fmt.Sprintf("this node dropped generation %d of the key for datagrams, which %s had sent: that key %s", l.generation, n.nameOf(l.by), why))
+	n.log(true, fmt.Sprintf("this node dropped generation %d of the key for datagrams, which %s had sent: that key %s", l.generation, n.view.Name(l.by), why))
 	n.keys.ring.Drop()
 	n.keys.lent = lentKey{}
 }

@@ -51,7 +51,7 @@ func newcomer(t *testing.T) *solo {
 func (s *solo) lend(by core.NodeID, g uint32, secret []byte, commit uint64) {
 	s.t.Helper()
 	sealed, _ := openVault{}.Seal(bytesOf(2), s.n.keyContext(g), secret)
-	cluster := s.n.self.cluster
+	cluster := s.n.self.Cluster
 	s.frame(&wire.Envelope{From: uint64(by), Instance: 1, Cluster: cluster[:], Body: &wire.Envelope_Welcome{Welcome: &wire.Welcome{
 		Cluster: cluster[:], ClusterName: "test", Commit: commit, Key: &wire.KeyGiven{Generation: g, Sealed: sealed, Commit: commit},
 	}}})
@@ -67,7 +67,7 @@ func (s *solo) logged(index uint64, g uint32, wrapped ...*wire.WrappedKey) {
 	if err := wire.UnmarshalLong(snap.Data, body); err != nil {
 		s.t.Fatal(err)
 	}
-	cluster := s.n.self.cluster
+	cluster := s.n.self.Cluster
 	body.Cluster, body.Applied = cluster[:], index
 	body.Credentials = append(body.Credentials, &wire.Credential{Node: 42, Name: "n2", SignKey: bytesOf(3), WrapKey: bytesOf(2)})
 	wraps := append([]*wire.WrappedKey{{Node: 7, WrapKey: bytesOf(9), Sealed: []byte("x")}}, wrapped...)

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/commit"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -66,22 +67,22 @@ const (
 
 // keyContext is what a generation's key is wrapped for.
 func (n *Node) keyContext(g uint32) string {
-	return fmt.Sprintf("datagrams of %s, generation %d", n.self.cluster, g)
+	return fmt.Sprintf("datagrams of %s, generation %d", n.self.Cluster, g)
 }
 
 // openRing begins to seal, for a member of a cluster with credentials. Datagrams
 // carry the tag of the first epoch: members of a later one must see who is left
 // behind in an earlier.
 func (n *Node) openRing() {
-	if n.opts.Vault == nil || !n.self.joined {
+	if n.opts.Vault == nil || !n.self.Joined {
 		return
 	}
 	n.keys.shared, n.keys.given = map[core.NodeID]sharedSecret{}, map[core.NodeID]core.Instant{}
 	n.keys.ring = seal.New(seal.Options{
-		Cluster: wire.TagOf(n.self.cluster, 0), Self: n.self.id, Instance: n.self.instance,
+		Cluster: wire.TagOf(n.self.Cluster, 0), Self: n.self.ID, Instance: n.self.Instance,
 		Start: n.opts.Rand.Uint32(), Shared: n.sharedWith,
 	})
-	n.keys.ring.Advance(n.wall())
+	n.keys.ring.Advance(n.view.Wall())
 	n.keys.changed, n.keys.asked = true, -core.Instant(keyAgain)
 	n.keys.sure, n.keys.lent = 0, lentKey{}
 }
@@ -173,7 +174,7 @@ func (n *Node) forgetShared() {
 // as the same generation yields to it.
 func (n *Node) learnKey() {
 	k := &n.keys
-	g, wrapped := n.newestKey(), n.ledger.WrappedFor(n.self.id)
+	g, wrapped := n.newestKey(), n.ledger.WrappedFor(n.self.ID)
 	if g <= k.sure || wrapped == nil || g < k.ring.Newest() { // the last: until judgeLent has judged
 		return
 	}
@@ -187,7 +188,7 @@ func (n *Node) learnKey() {
 	}
 	k.ring.Learn(n.now, g, secret)
 	k.sure, k.lent = g, lentKey{}
-	if age := time.Duration(n.wallAt(n.now) - n.ledger.DatagramKey().SinceNanos); age > seal.Settle {
+	if age := time.Duration(n.view.WallAt(n.now) - n.ledger.DatagramKey().SinceNanos); age > seal.Settle {
 		k.ring.Hurry(n.now)
 	}
 }
@@ -235,7 +236,7 @@ func (n *Node) rotateKey(id uint64, why string, done func(*core.Fault)) {
 	}
 	n.keys.flying = true
 	c := &wire.RotateKey{Generation: g, Wraps: wraps, Why: why, Earlier: n.takeSecretsAlong(seal.Generation(g), secret)}
-	n.propose(n.signed(id, &wire.Command{Body: &wire.Command_RotateKey{RotateKey: c}}), func(a answer) { done(answerFault(a)) })
+	n.commit.Propose(n.commit.WithUser(id, &wire.Command{Body: &wire.Command_RotateKey{RotateKey: c}}), func(a commit.Result) { done(a.Err()) })
 }
 
 // wrapMissing gives the newest key to those in the log who have not got it.
@@ -256,7 +257,7 @@ func (n *Node) wrapMissing(key *wire.DatagramKey) {
 	}
 	n.keys.flying = true
 	c := &wire.WrapKey{Generation: key.Generation, Wraps: wraps}
-	n.propose(&wire.Command{Body: &wire.Command_WrapKey{WrapKey: c}}, func(a answer) { n.keyProposed(answerFault(a)) })
+	n.commit.Propose(&wire.Command{Body: &wire.Command_WrapKey{WrapKey: c}}, func(a commit.Result) { n.keyProposed(a.Err()) })
 }
 
 // wrapFor wraps a key to members. Who has a key that is none gets nothing.

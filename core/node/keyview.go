@@ -2,6 +2,7 @@ package node
 
 import (
 	"hb/core"
+	"hb/core/node/commit"
 	"hb/core/trust/seal"
 )
 
@@ -34,16 +35,16 @@ type KeyView struct {
 // askKeys answers what this node knows.
 func (n *Node) askKeys(id uint64) {
 	if f := n.withoutKeys(); f != nil {
-		n.reply(id, f, true)
+		n.clients.Reply(id, f)
 		return
 	}
-	n.reply(id, n.keysView(), true)
+	n.clients.Reply(id, n.keysView())
 }
 
 // withoutKeys is why there are none; nil if there are.
 func (n *Node) withoutKeys() *core.Fault {
 	switch {
-	case !n.self.joined:
+	case !n.self.Joined:
 		return core.Faultf(core.CodeNo, "this node is not in a cluster yet")
 	case n.opts.Vault == nil:
 		return core.Faultf(core.CodeNo, "this cluster has no credentials, so its datagrams are not encrypted").
@@ -80,22 +81,22 @@ func (n *Node) keysView() (v KeysView) {
 // askRotation makes the next generation for a client.
 func (n *Node) askRotation(id uint64) {
 	f := n.withoutKeys()
-	if f == nil && n.leader().id == 0 {
+	if f == nil && n.leader().ID == 0 {
 		f = n.noQuorum()
 	}
 	if f == nil && n.wouldLoseSecrets() {
 		f = core.Faultf(core.CodeBusy, "this node does not have the cluster's newest key yet, without which secrets would be lost").WithHint("try again in a moment, or on another member")
 	}
 	if f != nil {
-		n.reply(id, f, true)
+		n.clients.Reply(id, f)
 		return
 	}
 	n.rotateKey(id, "asked for by hb keys rotate", func(f *core.Fault) {
 		n.keyProposed(f)
 		if f != nil {
-			n.reply(id, f, true)
+			n.clients.Reply(id, f)
 			return
 		}
-		n.readIndex(true, func(readResult) { n.reply(id, n.keysView(), true) })
+		n.commit.Read(func(commit.ReadIndex) { n.clients.Reply(id, n.keysView()) })
 	})
 }

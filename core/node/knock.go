@@ -2,6 +2,8 @@ package node
 
 import (
 	"hb/core"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -16,12 +18,12 @@ import (
 // time, which may lag, but not by this machine's clock: the leader's decides.
 func (n *Node) enroll(id uint64, q Enroll) {
 	if fault := n.turnedAway(q.Admit, q.Unread, n.ledger.Wall); fault != nil {
-		n.reply(id, fault, true)
+		n.clients.Reply(id, fault)
 		return
 	}
 	n.judgeKnock(q.Admit, n.ledger.Wall, func(refused *core.Fault) {
 		if refused != nil {
-			n.reply(id, refused, true)
+			n.clients.Reply(id, refused)
 			return
 		}
 		n.proposeAdmit(id, q.Admit)
@@ -30,30 +32,30 @@ func (n *Node) enroll(id uint64, q Enroll) {
 
 // proposeAdmit has the log let a machine in that nothing here speaks against.
 func (n *Node) proposeAdmit(id uint64, admit *wire.Admit) {
-	n.proposeFor(id, &wire.Command{Body: &wire.Command_Admit{Admit: admit}}, func(answer) {
-		n.wait(&enrolling{pending: pending{id}, admit: admit, limit: n.now.Add(certifyLimit)})
+	n.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Admit{Admit: admit}}, func(commit.Result) {
+		n.clients.Wait(&enrolling{Pending: requests.Pending{ID: id}, n: n, admit: admit, limit: n.now.Add(certifyLimit)})
 	})
 }
 
 // tryEnroll judges a machine by the newest that was agreed.
 func (n *Node) tryEnroll(id uint64, q TryEnroll) {
-	if fault := n.turnedAway(q.Admit, q.Unread, n.clusterWall); fault != nil {
-		n.reply(id, fault, true)
+	if fault := n.turnedAway(q.Admit, q.Unread, n.view.ClusterWall); fault != nil {
+		n.clients.Reply(id, fault)
 		return
 	}
-	n.confirmKnock(q.Admit, n.clusterWall, func(refused *core.Fault) {
+	n.confirmKnock(q.Admit, n.view.ClusterWall, func(refused *core.Fault) {
 		if refused != nil {
-			n.reply(id, refused, true)
+			n.clients.Reply(id, refused)
 			return
 		}
-		n.reply(id, nil, true)
+		n.clients.Reply(id, nil)
 	})
 }
 
 // turnedAway is why a machine is refused before anybody else is asked; nil: it is not.
 func (n *Node) turnedAway(a *wire.Admit, unread bool, clock func() int64) *core.Fault {
-	if !n.self.joined {
-		return core.Faultf(core.CodeBusy, "%s is not in a cluster itself yet", n.opts.Name).WithHint("try again in a moment")
+	if !n.self.Joined {
+		return core.Faultf(core.CodeBusy, "%s is not in a cluster itself yet", n.self.Name).WithHint("try again in a moment")
 	}
 	if v := n.ledger.WouldAdmit(a, clock()); v != nil && unread {
 		return asFarAsKnown(v)
@@ -74,8 +76,8 @@ func (n *Node) judgeKnock(a *wire.Admit, clock func() int64, done func(*core.Fau
 
 // confirmKnock judges a machine by what a majority has agreed on by now.
 func (n *Node) confirmKnock(a *wire.Admit, clock func() int64, done func(*core.Fault)) {
-	n.readIndex(true, func(res readResult) {
-		if !res.ok {
+	n.commit.Read(func(res commit.ReadIndex) {
+		if !res.OK {
 			done(n.noQuorum())
 			return
 		}
@@ -91,14 +93,14 @@ func asFarAsKnown(v *wire.Verdict) *core.Fault {
 
 // screenKnock is the leader's part.
 func (n *Node) screenKnock(c *wire.Command) {
-	n.judgeKnock(c.GetAdmit(), n.clusterWall, func(refused *core.Fault) {
+	n.judgeKnock(c.GetAdmit(), n.view.ClusterWall, func(refused *core.Fault) {
 		switch {
 		case !n.replog.Leading():
-			n.answerProposer(c, answer{verdict: notLeading()})
+			n.commit.Redirect(c)
 		case refused != nil:
-			n.answerProposer(c, answer{verdict: wire.VerdictOf(refused)})
+			n.commit.Reject(c, refused)
 		default:
-			n.enqueue(c)
+			n.commit.Enqueue(c)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -23,19 +24,19 @@ const (
 // forgetLapsed has the log forget the members whose time is over. A voter is kept: the others
 // may need it for a majority, and give its place to another member where there is one.
 func (n *Node) forgetLapsed() {
-	if n.clock == 0 || n.clockPending() || n.now < n.agreement.lapses {
+	if n.clock == 0 || n.view.ClockPending() || n.now < n.agreement.lapses {
 		return
 	}
 	n.agreement.lapses = n.now.Add(lapseEvery)
 	led := n.now.Sub(n.agreement.begun)
 	for _, m := range n.ledger.Members() {
 		at, ever := n.ledger.LapsesAt(m)
-		if !ever || n.clusterWall() < at || led < min(lapseGrace, time.Duration(at-m.SinceNanos)) || !n.mayLapse(m) {
+		if !ever || n.view.ClusterWall() < at || led < min(lapseGrace, time.Duration(at-m.SinceNanos)) || !n.mayLapse(m) {
 			continue
 		}
 		n.log(false, fmt.Sprintf("%s has been down for %v, so the cluster forgets it: its join token says so (--forget-after)", m.Row.Name, core.FormatDuration(time.Duration(at-m.SinceNanos))))
 		forget := &wire.Forget{Node: m.Row.Id, Instance: m.Row.Instance, Lapsed: true}
-		n.propose(&wire.Command{Body: &wire.Command_Forget{Forget: forget}}, func(answer) {})
+		n.commit.Propose(&wire.Command{Body: &wire.Command_Forget{Forget: forget}}, func(commit.Result) {})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/locks/lock"
+	"hb/core/node/commit"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
@@ -18,8 +19,8 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 	if !n.leading {
 		return
 	}
-	n.readIndex(true, func(res readResult) {
-		if !res.ok || !n.leading || res.leader != n.self.id {
+	n.commit.Read(func(res commit.ReadIndex) {
+		if !res.OK || !n.leading || res.Leader != n.self.ID {
 			return
 		}
 		given := &wire.LeaseGiven{Id: ask.Id}
@@ -37,7 +38,7 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 				}
 			}
 		}
-		if from == n.self.id {
+		if from == n.self.ID {
 			n.leaseGiven(given)
 			return
 		}
@@ -52,7 +53,7 @@ func (n *Node) leaseGiven(given *wire.LeaseGiven) {
 		n.lockStep(lock.Leased{ID: given.Id, Sessions: given.Locks, Fences: given.LockFences})
 		return
 	}
-	n.runners.do(n.now, runner.Leased{ID: given.Id, Fences: fencesOf(given.Fences)})
+	n.runners.Do(n.now, runner.Leased{ID: given.Id, Fences: fencesOf(given.Fences)})
 }
 
 func rawFences(fences []core.Fence) []uint64 {

@@ -5,6 +5,8 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/membership"
 	"hb/core/membership/member"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -12,7 +14,8 @@ import (
 // before it has said goodbye, it stays. So it asks the log for nothing unless a quorum
 // has just answered: what a leader that is gone had been asked might be done much later.
 type leaving struct {
-	pending
+	requests.Pending
+	n     *Node
 	phase leavePhase
 	asked core.Instant // when the phase last asked for what it waits for; 0: not yet
 	vote  ledger.Vote  // what the log said of its vote before
@@ -37,16 +40,16 @@ const (
 // leave begins to leave the cluster.
 func (n *Node) leave(id uint64) {
 	switch {
-	case !n.self.joined:
-		n.reply(id, core.Faultf(core.CodeNo, "this node is not in a cluster"), true)
+	case !n.self.Joined:
+		n.clients.Reply(id, core.Faultf(core.CodeNo, "this node is not in a cluster"))
 	case n.life.leaving != nil:
-		n.reply(id, core.Faultf(core.CodeBusy, "this node is already leaving"), true)
-	case n.votes() && n.alone() && !n.hasHeir():
-		n.reply(id, n.onlyMember(), true)
+		n.clients.Reply(id, core.Faultf(core.CodeBusy, "this node is already leaving"))
+	case n.view.Votes() && n.alone() && !n.hasHeir():
+		n.clients.Reply(id, n.onlyMember())
 	default:
-		m, _ := n.ledger.Member(n.self.id)
-		n.life.leaving = &leaving{pending: pending{id}, vote: ledger.Vote(m.GetVote())}
-		n.wait(n.life.leaving)
+		m, _ := n.ledger.Member(n.self.ID)
+		n.life.leaving = &leaving{Pending: requests.Pending{ID: id}, n: n, vote: ledger.Vote(m.GetVote())}
+		n.clients.Wait(n.life.leaving)
 		n.reportLoad(true)
 	}
 }
@@ -54,10 +57,10 @@ func (n *Node) leave(id uint64) {
 // hasHeir reports whether another member could vote in this node's place, now or as
 // soon as the log has it: whoever is alive and has just joined counts.
 func (n *Node) hasHeir() bool {
-	heir := n.couldVote(n.self.id) > 0
+	heir := n.view.EligibleVoters(n.self.ID) > 0
 	n.membership.Table().Each(func(row member.Row) bool {
 		m, known := n.ledger.Member(row.ID)
-		heir = heir || row.ID != n.self.id && row.Living() && (!known || m.State != ledger.Up)
+		heir = heir || row.ID != n.self.ID && row.Living() && (!known || m.State != ledger.Up)
 		return !heir
 	})
 	return heir
@@ -69,12 +72,13 @@ func (n *Node) onlyMember() *core.Fault {
 		WithHint("to keep the cluster, let another machine join first; to give it up, stop the node and move its data directory away")
 }
 
-// serve does nothing: a node that is bound to leave goes on without its client, so
+// Serve does nothing: a node that is bound to leave goes on without its client, so
 // advanceLife is what takes the next step.
-func (*leaving) serve(*Node) core.Instant { return core.Never }
+func (*leaving) Serve() core.Instant { return core.Never }
 
-// gone has the node stay, unless it is too late for that.
-func (l *leaving) gone(n *Node) {
+// Cancelled has the node stay, unless it is too late for that.
+func (l *leaving) Cancelled() {
+	n := l.n
 	if l.bound {
 		return
 	}
@@ -88,15 +92,15 @@ func (l *leaving) gone(n *Node) {
 // regainVote has the log say of this node's vote what it said before, however long
 // that takes.
 func (n *Node) regainVote(v ledger.Vote) {
-	n.proposeVote(v, func(a answer) {
-		if a.fault != nil {
+	n.proposeVote(v, func(a commit.Result) {
+		if a.Unanswered != nil {
 			n.regainVote(v)
 		}
 	})
 }
 
-func (n *Node) proposeVote(v ledger.Vote, done func(answer)) {
-	n.propose(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(n.self.id), Vote: uint32(v)}}}, done)
+func (n *Node) proposeVote(v ledger.Vote, done func(commit.Result)) {
+	n.commit.Propose(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(n.self.ID), Vote: uint32(v)}}}, done)
 }
 
 // advanceLeave takes the next step of leaving once the last one is done.
@@ -111,14 +115,14 @@ func (n *Node) advanceLeave() {
 	case l.asked != 0 && n.now < l.asked.Add(askAgain):
 	case phase == leaveTelling && l.asked == 0:
 		l.asked = n.now
-		n.memberships.do(n.now, membership.Leave{})
+		n.memberships.Do(n.now, membership.Leave{})
 	case l.bound:
 		l.asked = n.now
 		l.ask(n)
 	case phase > leaveDraining:
 		l.asked = n.now
-		n.readIndex(false, func(res readResult) {
-			if res.ok && n.life.leaving == l && l.phase == phase {
+		n.commit.Confirm(func(res commit.ReadIndex) {
+			if res.OK && n.life.leaving == l && l.phase == phase {
 				l.ask(n)
 			}
 		})
@@ -133,12 +137,12 @@ func (l *leaving) ask(n *Node) {
 		// not hear it, and where its vote counts for a majority, as of two or of three of
 		// which one is dead, nothing could be agreed again.
 		l.gave = true
-		n.proposeVote(ledger.VoteNever, func(answer) {})
+		n.proposeVote(ledger.VoteNever, func(commit.Result) {})
 	case leaveDeposing:
-		n.handOver(n.successor(n.self.id))
+		n.handOver(n.successor(n.self.ID))
 	case leaveAgreeing:
 		l.bound = true
-		n.proposeSelfDown(l.id, reasonLeft, func(a answer) { l.left = l.left || a.fault == nil && a.verdict == nil })
+		n.proposeSelfDown(l.ID, reasonLeft, func(a commit.Result) { l.left = l.left || a.Unanswered == nil && a.Verdict == nil })
 	}
 }
 
@@ -148,14 +152,14 @@ func (l *leaving) done(n *Node) bool {
 	case leaveDraining:
 		return len(n.runner.Fences()) == 0
 	case leaveYielding:
-		return !n.votes()
+		return !n.view.Votes()
 	case leaveDeposing:
 		return !n.replog.Leading()
 	case leaveAgreeing:
 		// The entry itself may never come: whoever has left gets no more of the log.
 		return l.left
 	case leaveShrinking:
-		return n.replog.Role(n.self.raft) == "member"
+		return n.replog.Role(n.self.Raft) == "member"
 	case leaveTelling:
 		return n.left
 	}
@@ -164,7 +168,7 @@ func (l *leaving) done(n *Node) bool {
 
 // finishLeave answers, puts the data directory aside and stops.
 func (n *Node) finishLeave() {
-	n.reply(n.life.leaving.id, nil, true)
+	n.clients.Reply(n.life.leaving.ID, nil)
 	n.put(SetAside{})
 	n.stop(nil)
 }

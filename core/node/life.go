@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/replog"
+	"hb/core/node/commit"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
@@ -53,20 +54,20 @@ func (n *Node) shutdown(restart bool) {
 	n.stepping = 0
 	n.stepAside()
 	if restart {
-		n.runners.do(n.now, runner.Parting{})
+		n.runners.Do(n.now, runner.Parting{})
 	} else {
 		if n.runner.Busy() {
 			n.life.until = n.now.Add(longest)
 		}
-		n.runners.do(n.now, runner.Stopping{})
+		n.runners.Do(n.now, runner.Stopping{})
 	}
 }
 
 // proposeSelfDown has the log say that this run of this node is no member any
 // more, so that nobody waits for its tasks; a client may have asked for that.
-func (n *Node) proposeSelfDown(client uint64, reason string, done func(answer)) {
-	n.propose(n.signed(client, &wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{
-		Ids: []uint64{uint64(n.self.id)}, Instances: []uint32{uint32(n.self.instance)}, Reason: reason,
+func (n *Node) proposeSelfDown(client uint64, reason string, done func(commit.Result)) {
+	n.commit.Propose(n.commit.WithUser(client, &wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{
+		Ids: []uint64{uint64(n.self.ID)}, Instances: []uint32{uint32(n.self.Instance)}, Reason: reason,
 	}}}), done)
 }
 
@@ -102,17 +103,17 @@ func (n *Node) sayGoodbye() {
 	if n.life.restart {
 		reason = reasonRestart
 	}
-	n.proposeSelfDown(0, reason, func(answer) { n.life.telling = false })
+	n.proposeSelfDown(0, reason, func(commit.Result) { n.life.telling = false })
 }
 
 // othersKnow says that nobody will miss this node: another leads and has it in
 // the log, or there is nobody to tell.
 func (n *Node) othersKnow() bool {
-	if !n.self.joined || n.alone() && n.votes() {
+	if !n.self.Joined || n.alone() && n.view.Votes() {
 		return true
 	}
-	lost := n.leader().id == 0 && n.now >= n.lastLeader.heard.Add(leaderlessLimit)
-	return lost || !n.replog.Leading() && !n.memberHere()
+	lost := n.leader().ID == 0 && n.now >= n.lastLeader.Heard.Add(leaderlessLimit)
+	return lost || !n.replog.Leading() && !n.view.IsUp()
 }
 
 // nextLife is when advanceLife has something to do.

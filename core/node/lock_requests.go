@@ -4,6 +4,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/locks/lock"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -11,6 +13,7 @@ type (
 	// RenewLock says that the client of a session is alive, and whether it is ready to
 	// take over. It is answered by a LockView.
 	RenewLock struct {
+		requests.Base
 		Session ledger.LockSession
 		Ready   bool
 	}
@@ -19,34 +22,32 @@ type (
 	// even if it is not ready. With Forget it drops what the log remembers of a lock that
 	// is not in use. It is answered by an empty Last once the log has that.
 	MoveLock struct {
+		requests.Base
 		Name, To      string
 		Force, Forget bool
 	}
 )
 
-func (RenewLock) request() {}
-func (MoveLock) request()  {}
-
 func (n *Node) renewLock(id uint64, q RenewLock) {
 	n.lockStep(lock.Heard{Session: q.Session, Ready: q.Ready})
 	until, open := n.locks.Lease(q.Session)
 	if !open {
-		n.reply(id, core.Faultf(core.CodeUnheard, "no client of this node has the session %x open", q.Session), true)
+		n.clients.Reply(id, core.Faultf(core.CodeUnheard, "no client of this node has the session %x open", q.Session))
 		return
 	}
 	v := LockView{Until: until, Left: until.Sub(n.now)}
 	if l, x, known := n.ledger.Lock(q.Session); known && n.locks.Told(q.Session) {
 		if v.Held, v.Fence = true, core.Fence(x.Fence); l.Move != nil {
-			v.Yield = "an administrator moves the lock to " + n.nameOf(core.NodeID(l.Move.Node))
+			v.Yield = "an administrator moves the lock to " + n.view.Name(core.NodeID(l.Move.Node))
 		}
 	}
-	n.reply(id, v, true)
+	n.clients.Reply(id, v)
 }
 
 func (n *Node) moveLock(id uint64, q MoveLock) {
-	n.readFor(id, func() {
+	n.commit.ReadFor(id, func() {
 		if n.ledger.Features() < core.FeaturesServices {
-			n.reply(id, olderMembers("moving a lock"), true)
+			n.clients.Reply(id, olderMembers("moving a lock"))
 			return
 		}
 		move := &wire.MoveLock{Name: q.Name, Force: q.Force, Forget: q.Forget}
@@ -56,15 +57,15 @@ func (n *Node) moveLock(id uint64, q MoveLock) {
 			}
 		}
 		if move.Node == 0 && !q.Forget {
-			n.reply(id, core.Faultf(core.CodeUnheard, "there is no member %q", q.To).WithHint("hb members lists them"), true)
+			n.clients.Reply(id, core.Faultf(core.CodeUnheard, "there is no member %q", q.To).WithHint("hb members lists them"))
 			return
 		}
-		n.propose(n.signed(id, &wire.Command{Body: &wire.Command_MoveLock{MoveLock: move}}), func(a answer) {
-			if f := answerFault(a); f != nil {
-				n.reply(id, f, true)
+		n.commit.Propose(n.commit.WithUser(id, &wire.Command{Body: &wire.Command_MoveLock{MoveLock: move}}), func(a commit.Result) {
+			if f := a.Err(); f != nil {
+				n.clients.Reply(id, f)
 				return
 			}
-			n.reply(id, nil, true)
+			n.clients.Reply(id, nil)
 		})
 	})
 }

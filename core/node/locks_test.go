@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hb/core/consensus/ledger"
+	"hb/core/wire"
 )
 
 func TestLocksCanBeAskedForFromAClustersFirstMoment(t *testing.T) {
@@ -13,7 +14,7 @@ func TestLocksCanBeAskedForFromAClustersFirstMoment(t *testing.T) {
 	s.until("leads and has its own features", func() bool {
 		asks++
 		s.tell(Asked{ID: asks, Body: HoldLock{Session: ledger.LockSession{byte(asks), byte(asks >> 8)}, Name: fmt.Sprint("l", asks), Wait: true}})
-		return s.n.leading && s.n.ledger.Features() == s.n.opts.Features
+		return s.n.leading && s.n.ledger.Features() == s.n.self.Features
 	})
 	s.until("gives every lock", func() bool {
 		for id := range asks {
@@ -40,11 +41,12 @@ func TestAClientThatComesBackKeepsItsLock(t *testing.T) {
 	s := newcomer(t) // knows no leader, so that nothing is answered
 	hold := HoldLock{Session: ledger.LockSession{1}, Name: "deploy", Wait: true}
 	wishes := func() (ends int) {
-		for _, pr := range s.n.proposals.open {
-			if pr.command.GetReleaseLock() != nil {
+		s.n.commit.Withdraw(func(c *wire.Command) bool { // only to see the open proposals
+			if c.GetReleaseLock() != nil {
 				ends++
 			}
-		}
+			return false
+		}, nil)
 		return ends
 	}
 	s.tell(Asked{ID: 1, Body: hold})

@@ -12,6 +12,8 @@ import (
 	"hb/core/links/health"
 	"hb/core/locks/lock"
 	"hb/core/membership/discover"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
 	"hb/core/tasks/dispatch"
 	"hb/core/tasks/rolling"
 	"hb/core/tasks/runner"
@@ -20,7 +22,7 @@ import (
 )
 
 // replogStep tells the log something and carries out what it wants.
-func (n *Node) replogStep(ev replog.Event) { n.replogs.do(n.now, ev) }
+func (n *Node) replogStep(ev replog.Event) { n.replogs.Do(n.now, ev) }
 
 // carryLog carries out one effect of the log.
 func (n *Node) carryLog(f replog.Effect) {
@@ -55,11 +57,11 @@ func (n *Node) carryLog(f replog.Effect) {
 func (n *Node) carryLogNews(f replog.Effect) {
 	switch f := f.(type) {
 	case replog.ReadOK:
-		n.readAnswered(f.Ticket, readResult{ok: true, index: f.Index, term: f.Term, leader: n.self.id})
+		n.commit.ReadAnswered(f.Ticket, commit.ReadIndex{OK: true, Index: f.Index, Term: f.Term, Leader: n.self.ID})
 	case replog.ReadFailed:
-		n.readAnswered(f.Ticket, readResult{})
+		n.commit.ReadAnswered(f.Ticket, commit.ReadIndex{})
 	case replog.Dropped:
-		n.dropped(f.Busy)
+		n.commit.Dropped(f.Busy)
 	case replog.Led:
 		n.led()
 	case replog.Deposed:
@@ -142,15 +144,15 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		for _, t := range o.Also {
 			n.countEnded(t)
 		}
-		n.applied(o)
+		n.commit.Applied(o)
 	}
-	n.dispatches.do(n.now, dispatch.Applied{Outcomes: list})
-	n.rollings.do(n.now, rolling.Applied{Outcomes: list})
+	n.dispatches.Do(n.now, dispatch.Applied{Outcomes: list})
+	n.rollings.Do(n.now, rolling.Applied{Outcomes: list})
 	if due, _ := n.ledger.NextDue(); due != n.nextDue {
 		n.nextDue, scheduling = due, true
 	}
 	if scheduling {
-		n.timetables.do(n.now, timetable.Changed{})
+		n.timetables.Do(n.now, timetable.Changed{})
 	}
 	if locking {
 		n.lockStep(lock.Changed{})
@@ -170,8 +172,8 @@ func (n *Node) finishApplied(o *ledger.Outcome) {
 		return
 	}
 	for _, a := range o.Task.Attempts {
-		if a.Fence == f.Finish.Fence && core.NodeID(a.Node) == n.self.id {
-			n.runners.do(n.now, runner.Acked{Fence: core.Fence(a.Fence)})
+		if a.Fence == f.Finish.Fence && core.NodeID(a.Node) == n.self.ID {
+			n.runners.Do(n.now, runner.Acked{Fence: core.Fence(a.Fence)})
 		}
 	}
 }
@@ -196,12 +198,12 @@ func (n *Node) led() {
 
 // startWork has this leader place tasks and fire schedules.
 func (n *Node) startWork() {
-	n.monitors.do(n.now, health.Led{Report: n.ledger.Health()})
+	n.monitors.Do(n.now, health.Led{Report: n.ledger.Health()})
 	n.condition.observed = 0
-	n.dispatches.do(n.now, dispatch.Led{})
-	n.timetables.do(n.now, timetable.Led{})
-	n.rollings.do(n.now, rolling.Led{})
-	n.peers[n.self.id] = peer{load: n.load, loaded: true}
+	n.dispatches.Do(n.now, dispatch.Led{})
+	n.timetables.Do(n.now, timetable.Led{})
+	n.rollings.Do(n.now, rolling.Led{})
+	n.peers[n.self.ID] = cluster.Peer{Load: n.load, HasLoad: true}
 	n.tellLoads(n.ledger.Members())
 }
 
@@ -209,16 +211,15 @@ func (n *Node) startWork() {
 func (n *Node) deposed() {
 	n.leading = false
 	clear(n.losing)
-	n.monitors.do(n.now, health.Deposed{})
+	n.monitors.Do(n.now, health.Deposed{})
 	n.routes.ExpectNothing(n.now)
 	n.peersChanged, n.condition.observed = n.now, 0
-	n.dispatches.do(n.now, dispatch.Deposed{})
-	n.timetables.do(n.now, timetable.Deposed{})
+	n.dispatches.Do(n.now, dispatch.Deposed{})
+	n.timetables.Do(n.now, timetable.Deposed{})
 	n.lockStep(lock.Deposed{})
-	n.rollings.do(n.now, rolling.Deposed{})
+	n.rollings.Do(n.now, rolling.Deposed{})
 	n.discover(discover.Leading{})
-	n.returnBatch()
-	clear(n.reads.remote)
+	n.commit.Deposed()
 }
 
 // confChanged hears of other voters.
@@ -238,7 +239,7 @@ func (n *Node) tellVoters() {
 		id, known := n.nodeOf(raft)
 		switch {
 		case known:
-			names = append(names, n.nameOf(id))
+			names = append(names, n.view.Name(id))
 		case n.ledger.Applied() < n.replog.Commit():
 			return
 		default:
@@ -249,6 +250,6 @@ func (n *Node) tellVoters() {
 	slices.Sort(names)
 	if text := fmt.Sprint(names); text != n.voterNames {
 		n.voterNames, n.notices.wanted = text, true
-		n.emitState(Record{Wall: n.wall(), Kind: "voters", Subject: n.opts.Name, Detail: text})
+		n.emitState(Record{Wall: n.view.Wall(), Kind: "voters", Subject: n.self.Name, Detail: text})
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/links/linkprobe"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -31,7 +32,8 @@ const (
 // members ping each other, in the second only those that had no answer, so that what was
 // lost because the machines were busy is not taken for a cut.
 type meshing struct {
-	pending
+	requests.Pending
+	n        *Node
 	whom     []core.NodeID
 	nonces   []uint64     // of the turns so far
 	limit    core.Instant // of the latest
@@ -59,22 +61,22 @@ type meshPart struct {
 func (n *Node) probeMesh(id uint64, q ProbeMesh) {
 	whom := n.meshMembers(q.Members)
 	if len(whom) > MaxMesh {
-		n.reply(id, core.Faultf(core.CodeUsage, "%d members are too many to test at once: at most %d", len(whom), MaxMesh).
-			WithHint("name those that you want to test: hb probe --mesh NAME..."), true)
+		n.clients.Reply(id, core.Faultf(core.CodeUsage, "%d members are too many to test at once: at most %d", len(whom), MaxMesh).
+			WithHint("name those that you want to test: hb probe --mesh NAME..."))
 		return
 	}
-	p := &meshing{pending: pending{id}, whom: whom, answered: map[core.NodeID]bool{}, seen: map[[2]core.NodeID]meshSight{}}
-	n.wait(p)
+	p := &meshing{Pending: requests.Pending{ID: id}, n: n, whom: whom, answered: map[core.NodeID]bool{}, seen: map[[2]core.NodeID]meshSight{}}
+	n.clients.Wait(p)
 	p.begin(n, func(core.NodeID) []core.NodeID { return whom })
 }
 
 // begin asks each member to ping those that it is to ping in this turn, if there are any.
 func (p *meshing) begin(n *Node, pings func(by core.NodeID) []core.NodeID) {
-	n.clients.tickets++
-	p.nonces = append(p.nonces, n.clients.tickets)
+	nonce := n.clients.Ticket()
+	p.nonces = append(p.nonces, nonce)
 	p.limit, p.awaited = n.now.Add(meshLimit), map[core.NodeID]bool{}
 	for _, m := range p.whom {
-		ask := &wire.MeshAsk{Nonce: n.clients.tickets, Asker: uint64(n.self.id), Member: uint64(m)}
+		ask := &wire.MeshAsk{Nonce: nonce, Asker: uint64(n.self.ID), Member: uint64(m)}
 		for _, id := range pings(m) {
 			ask.Whom = append(ask.Whom, uint64(id))
 		}
@@ -82,7 +84,7 @@ func (p *meshing) begin(n *Node, pings func(by core.NodeID) []core.NodeID) {
 			continue
 		}
 		p.awaited[m] = true
-		if m == n.self.id {
+		if m == n.self.ID {
 			defer n.meshAsked(m, ask) // it may answer at once
 			continue
 		}
@@ -98,7 +100,7 @@ func (p *meshing) begin(n *Node, pings func(by core.NodeID) []core.NodeID) {
 // relays are members that reach one which this node may not reach.
 func (p *meshing) relays(n *Node, to core.NodeID) (via []core.NodeID) {
 	for _, m := range p.whom {
-		if m != n.self.id && p.answered[m] && p.reaches(m, to) && len(via) < meshRelays {
+		if m != n.self.ID && p.answered[m] && p.reaches(m, to) && len(via) < meshRelays {
 			via = append(via, m)
 		}
 	}
@@ -126,7 +128,7 @@ func (n *Node) meshMembers(named []core.NodeID) (whom []core.NodeID) {
 		}
 	}
 	slices.SortFunc(whom, func(a, b core.NodeID) int {
-		return cmp.Or(cmp.Compare(n.nameOf(a), n.nameOf(b)), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(n.view.Name(a), n.view.Name(b)), cmp.Compare(a, b))
 	})
 	return whom
 }
@@ -138,7 +140,7 @@ func meshAskFrame(ask *wire.MeshAsk) *wire.Envelope {
 // meshAsked takes part in somebody's mesh, once however often it is asked, or
 // passes the question on.
 func (n *Node) meshAsked(from core.NodeID, ask *wire.MeshAsk) {
-	if member := core.NodeID(ask.Member); member != n.self.id {
+	if member := core.NodeID(ask.Member); member != n.self.ID {
 		if from == core.NodeID(ask.Asker) {
 			n.sendTo(member, meshAskFrame(ask))
 		}
@@ -147,7 +149,7 @@ func (n *Node) meshAsked(from core.NodeID, ask *wire.MeshAsk) {
 	if len(ask.Whom) > MaxMesh {
 		return
 	}
-	for _, part := range n.clients.taking {
+	for _, part := range n.meshParts {
 		if part.ask.Asker == ask.Asker && part.ask.Nonce == ask.Nonce {
 			if !slices.Contains(part.replyTo, from) {
 				part.replyTo = append(part.replyTo, from)
@@ -155,28 +157,27 @@ func (n *Node) meshAsked(from core.NodeID, ask *wire.MeshAsk) {
 			return
 		}
 	}
-	n.clients.tickets++
-	part := &meshPart{ask: ask, ticket: n.clients.tickets, replyTo: []core.NodeID{from}}
-	n.clients.taking = append(n.clients.taking, part)
+	part := &meshPart{ask: ask, ticket: n.clients.Ticket(), replyTo: []core.NodeID{from}}
+	n.meshParts = append(n.meshParts, part)
 	start := linkprobe.Start{Ticket: part.ticket, Helpers: n.linkHelpers()}
 	for _, id := range ask.Whom {
 		row, known := n.membership.Table().Get(core.NodeID(id))
-		if known && row.ID != n.self.id && len(n.clients.taking) <= maxMeshParts {
+		if known && row.ID != n.self.ID && len(n.meshParts) <= maxMeshParts {
 			start.Peers = append(start.Peers, n.linkPeer(row.ID, row.Addr))
 		}
 	}
-	n.prober.do(n.now, start)
+	n.prober.Do(n.now, start)
 }
 
 // meshProbed tells whoever asked what this node found out, if the results are of a mesh.
 func (n *Node) meshProbed(f linkprobe.Done) {
-	i := slices.IndexFunc(n.clients.taking, func(p *meshPart) bool { return p.ticket == f.Ticket })
+	i := slices.IndexFunc(n.meshParts, func(p *meshPart) bool { return p.ticket == f.Ticket })
 	if i < 0 {
 		return
 	}
-	part := n.clients.taking[i]
-	n.clients.taking = slices.Delete(n.clients.taking, i, i+1)
-	m := &wire.Mesh{Nonce: part.ask.Nonce, Asker: part.ask.Asker, Member: uint64(n.self.id)}
+	part := n.meshParts[i]
+	n.meshParts = slices.Delete(n.meshParts, i, i+1)
+	m := &wire.Mesh{Nonce: part.ask.Nonce, Asker: part.ask.Asker, Member: uint64(n.self.ID)}
 	for _, r := range f.Results {
 		micros := int64(-1)
 		if r.Mean >= 0 {
@@ -191,7 +192,7 @@ func (n *Node) meshProbed(f linkprobe.Done) {
 		})
 	}
 	for _, to := range part.replyTo {
-		if to == n.self.id {
+		if to == n.self.ID {
 			n.meshCame(m)
 			continue
 		}
@@ -209,11 +210,11 @@ func directionFromWire(d *wire.LinkDirection) linkprobe.Direction {
 
 // meshCame is a member's part of a mesh, to be kept or passed on.
 func (n *Node) meshCame(m *wire.Mesh) {
-	if asker := core.NodeID(m.Asker); asker != n.self.id {
+	if asker := core.NodeID(m.Asker); asker != n.self.ID {
 		n.sendTo(asker, &wire.Envelope{Body: &wire.Envelope_Mesh{Mesh: m}})
 		return
 	}
-	for p := range waitersOf[*meshing](n) {
+	for p := range requests.Waiting[*meshing](n.clients) {
 		by := core.NodeID(m.Member)
 		turn := slices.Index(p.nonces, m.Nonce)
 		if turn < 0 || !slices.Contains(p.whom, by) || len(m.Views) == 0 {
@@ -246,8 +247,9 @@ func (p *meshing) note(pair [2]core.NodeID, v *wire.MeshView) {
 	p.seen[pair] = sight
 }
 
-// serve ends a turn when it is whole, or had its time.
-func (p *meshing) serve(n *Node) core.Instant {
+// Serve ends a turn when it is whole, or had its time.
+func (p *meshing) Serve() core.Instant {
+	n := p.n
 	if n.now < p.limit && p.waits(n) {
 		return p.limit
 	}
@@ -255,7 +257,7 @@ func (p *meshing) serve(n *Node) core.Instant {
 		p.begin(n, func(by core.NodeID) []core.NodeID { return doubts[by] })
 		return p.limit
 	}
-	n.reply(p.id, n.meshView(p), true)
+	n.clients.Reply(p.ID, n.meshView(p))
 	return p.limit
 }
 
@@ -263,11 +265,11 @@ func (p *meshing) serve(n *Node) core.Instant {
 // node does not reach is asked in the second, through others; there, one that nobody has
 // heard is not waited for.
 func (p *meshing) waits(n *Node) bool {
-	if p.awaited[n.self.id] {
+	if p.awaited[n.self.ID] {
 		return true
 	}
 	for m := range p.awaited { // any of them will do, in any order
-		if len(p.nonces) == 1 && p.reaches(n.self.id, m) || len(p.nonces) > 1 && p.heard(m) {
+		if len(p.nonces) == 1 && p.reaches(n.self.ID, m) || len(p.nonces) > 1 && p.heard(m) {
 			return true
 		}
 	}
@@ -306,7 +308,7 @@ func (n *Node) meshView(p *meshing) MeshView {
 	for _, from := range p.whom {
 		row, _ := n.membership.Table().Get(from)
 		v.Members = append(v.Members, MeshMember{
-			ID: from, Name: n.nameOf(from), Self: from == n.self.id, Answered: p.answered[from], Old: !knowsProbes(row),
+			ID: from, Name: n.view.Name(from), Self: from == n.self.ID, Answered: p.answered[from], Old: !knowsProbes(row),
 		})
 		pinged := p.answered[from] || !p.heard(from)
 		for _, to := range p.whom {

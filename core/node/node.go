@@ -13,19 +13,7 @@
 //	                ▼
 //	             ledger → outcomes → clients, dispatch, timetable (leader), runner, events
 //
-// Each machine is driven by a stepper (stepper.go), so that what one machine's
-// effects ask of another, or of itself, waits until those effects are carried
-// out. What clients ask is in ask.go, what they get in request.go; a
-// request that cannot be answered at once is a waiter (waiting.go). Commands
-// reach the log by propose.go, wherever the leader is; linearizable reads by
-// read.go. view.go follows the weak view, agree.go turns it into the agreed
-// one, log.go carries the log's effects, engine.go its messages, work.go those
-// of the dispatcher and the runner, schedules.go those of the timetable, locks.go
-// those of the locks, output.go brings tasks' output to clients, archive.go old records. knock.go and
-// admission.go let machines in, join.go those among them that come; life.go lets
-// this one go. routes.go chooses the paths of frames, health.go judges who can work.
-// datagrams.go seals what leaves and judges what comes, with the keys
-// that keys.go and keyask.go care for; rights.go says who may send which frame.
+//	cluster, requests, commit, part   what the parts of a node share
 package node
 
 import (
@@ -46,6 +34,10 @@ import (
 	"hb/core/membership/discover"
 	"hb/core/membership/member"
 	"hb/core/membership/spread"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
+	"hb/core/node/part"
+	"hb/core/node/requests"
 	"hb/core/tasks/dispatch"
 	"hb/core/tasks/rolling"
 	"hb/core/tasks/runner"
@@ -57,8 +49,7 @@ import (
 type Node struct {
 	opts    Options
 	now     core.Instant
-	started core.Instant
-	out     []Effect
+	effects []Effect
 	clock   time.Duration // Unix time minus Instant
 
 	self   self
@@ -67,9 +58,14 @@ type Node struct {
 	parts
 	shared
 
-	proposals proposals
-	reads     reads
-	clients   clients
+	view    cluster.View
+	out     cluster.Out
+	clients *requests.Table
+	commit  *commit.Pipeline
+
+	events    *events.Journal
+	meshParts []*meshPart
+	recalls   map[uint64]func(Recalled)
 	pulls     pulls
 	questions questions
 	agreement agreement
@@ -100,16 +96,16 @@ type parts struct {
 	routes     *route.Machine
 	monitor    *health.Monitor
 
-	memberships stepper[membership.Event, membership.Effect]
-	discovers   stepper[discover.Event, discover.Effect]
-	replogs     stepper[replog.Event, replog.Effect]
-	dispatches  stepper[dispatch.Event, dispatch.Effect]
-	timetables  stepper[timetable.Event, timetable.Effect]
-	lockings    stepper[lock.Event, lock.Effect]
-	rollings    stepper[rolling.Event, rolling.Effect]
-	runners     stepper[runner.Event, runner.Effect]
-	routings    stepper[route.Event, route.Effect]
-	monitors    stepper[health.Event, health.Effect]
+	memberships part.Stepper[membership.Event, membership.Effect]
+	discovers   part.Stepper[discover.Event, discover.Effect]
+	replogs     part.Stepper[replog.Event, replog.Effect]
+	dispatches  part.Stepper[dispatch.Event, dispatch.Effect]
+	timetables  part.Stepper[timetable.Event, timetable.Effect]
+	lockings    part.Stepper[lock.Event, lock.Effect]
+	rollings    part.Stepper[rolling.Event, rolling.Effect]
+	runners     part.Stepper[runner.Event, runner.Effect]
+	routings    part.Stepper[route.Event, route.Effect]
+	monitors    part.Stepper[health.Event, health.Effect]
 }
 
 // shared is what the machines' news leave behind.
@@ -117,10 +113,10 @@ type shared struct {
 	leading      bool // between Led and Deposed
 	saving       saving
 	decoded      SnapshotDecoded // of a snapshot that is about to be installed
-	hint         leaderHint
-	lastLeader   leaderHint
+	hint         cluster.Leader
+	lastLeader   cluster.Leader
 	byRaft       map[core.RaftID]core.NodeID
-	peers        map[core.NodeID]peer
+	peers        map[core.NodeID]cluster.Peer
 	peersChanged core.Instant // when to tell the log of other peers; Never: nothing changed
 	sample, load core.Load    // as measured; as last reported
 	loadSent     core.Instant
@@ -153,23 +149,27 @@ type shared struct {
 func New(o Options, from Restored) *Node {
 	o = o.withDefaults()
 	n := &Node{opts: o}
+	n.self.Self = cluster.Self{
+		Instance: from.Instance, Name: o.Name, Addr: o.Addr, Version: o.Version, Features: o.Features,
+		Detector: o.Detector, Period: o.Period, Offer: o.Offer,
+	}
+	n.view, n.out = cluster.View{State: state{n}}, outlet{n}
+	n.clients = requests.New(n.view.Now, func(id uint64, body any, last bool) { n.put(Reply{ID: id, Body: body, Last: last}) })
+	n.commit = commit.New(n.view, n.out, n.clients, commitHost{n})
 	n.byRaft = map[core.RaftID]core.NodeID{}
 	n.unmet = map[core.NodeID]*unmet{}
-	n.peers = map[core.NodeID]peer{}
+	n.peers = map[core.NodeID]cluster.Peer{}
 	n.finishing = map[core.Fence]bool{}
 	n.counted = counted{ended: map[string]uint64{}, refused: map[string]uint64{}}
 	n.complaints = map[complaint]int{}
 	n.told = map[core.NodeID]core.Instant{}
 	n.doubted = map[core.NodeID]doubtful{}
 	n.losing = map[core.NodeID]bool{}
-	n.proposals = proposals{open: map[uint64]*proposal{}, look: core.Never}
 	n.peersChanged, n.headlines.due = core.Never, core.Never
-	// An answer to a question of an earlier start must match no ticket.
-	n.reads.remote, n.reads.next = map[uint64]remoteRead{}, uint64(from.Instance)<<instanceBits
 	n.pulls.remote, n.questions.by = map[uint64]outputAsk{}, map[core.NodeID]netip.AddrPort{}
 	n.refusals = refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}}
-	n.clients.open, n.clients.users = map[uint64]bool{}, map[uint64]string{}
-	n.clients.events = events.Open(o.Events, o.Name, from.Instance)
+	n.recalls = map[uint64]func(Recalled){}
+	n.events = events.Open(o.Events, o.Name, from.Instance)
 	n.identify(from)
 	n.makeParts(from)
 	n.checkWay()
@@ -190,94 +190,94 @@ func (n *Node) identify(from Restored) {
 			id.Node = uint64(from.Node)
 		}
 	}
-	n.self = self{id: core.NodeID(id.Node), raft: core.RaftID(id.Raft), instance: from.Instance, clusterName: id.ClusterName, epoch: core.Epoch(id.Epoch)}
+	n.self.ID, n.self.Raft, n.self.ClusterName, n.self.Epoch = core.NodeID(id.Node), core.RaftID(id.Raft), id.ClusterName, core.Epoch(id.Epoch)
 	n.restoreTags(id)
-	if len(id.Cluster) == len(n.self.cluster) {
-		n.self.cluster = core.ClusterID(id.Cluster)
-		n.self.joined = !n.self.cluster.IsZero()
+	if len(id.Cluster) == len(n.self.Cluster) {
+		n.self.Cluster = core.ClusterID(id.Cluster)
+		n.self.Joined = !n.self.Cluster.IsZero()
 	}
 	n.self.journalSince = core.Instance(id.JournalSince)
-	if n.self.joined {
+	if n.self.Joined {
 		n.checkDetector(id)
 	}
-	if n.self.joined && (from.JournalDamaged != nil || from.JournalTorn) {
+	if n.self.Joined && (from.JournalDamaged != nil || from.JournalTorn) {
 		n.self.journalSince = from.Instance
-		n.saveIdentity(n.self.cluster, n.self.clusterName)
+		n.saveIdentity(n.self.Cluster, n.self.ClusterName)
 	}
-	if n.self.joined && from.Damaged != nil {
+	if n.self.Joined && from.Damaged != nil {
 		// What was promised under the old raft ID may be forgotten.
-		n.self.raft = core.RaftID(nonzero(n.opts.Rand))
-		n.saveIdentity(n.self.cluster, n.self.clusterName)
-		n.log(true, fmt.Sprintf("this node's log is damaged: %v; copying it from the other members, as raft ID %s", from.Damaged, n.self.raft))
+		n.self.Raft = core.RaftID(nonzero(n.opts.Rand))
+		n.saveIdentity(n.self.Cluster, n.self.ClusterName)
+		n.log(true, fmt.Sprintf("this node's log is damaged: %v; copying it from the other members, as raft ID %s", from.Damaged, n.self.Raft))
 	}
 }
 
 // makeParts makes the machines.
 func (n *Node) makeParts(from Restored) {
-	factory, ok := kinds.Find(n.opts.Detector)
+	factory, ok := kinds.Find(n.self.Detector)
 	if !ok {
-		panic(fmt.Sprintf("node: no detector of kind %q", n.opts.Detector))
+		panic(fmt.Sprintf("node: no detector of kind %q", n.self.Detector))
 	}
 	mode, ok := spread.ParseMode(n.opts.Spread)
 	if !ok {
 		panic(fmt.Sprintf("node: no way to spread news by %q", n.opts.Spread))
 	}
-	n.ledger = ledger.New(n.self.cluster, n.self.clusterName)
+	n.ledger = ledger.New(n.self.Cluster, n.self.ClusterName)
 	var body replog.Body
 	if from.Snapshot != nil {
 		body = n.takeFirst(from.Snapshot)
 	}
 	row := member.Row{
-		ID: n.self.id, Name: n.opts.Name, Addr: n.opts.Addr, Version: n.opts.Version, Features: n.opts.Features, Tags: n.ownTags(),
-		Raft: n.self.raft, Instance: n.self.instance, Status: core.Alive,
+		ID: n.self.ID, Name: n.self.Name, Addr: n.self.Addr, Version: n.self.Version, Features: n.self.Features, Tags: n.ownTags(),
+		Raft: n.self.Raft, Instance: n.self.Instance, Status: core.Alive,
 	}
 	n.membership = membership.New(membership.Options{
-		Self: row, Cluster: n.tag(), NewDetector: factory, Period: n.opts.Period, Rand: n.fork(),
+		Self: row, Cluster: n.self.Tag(), NewDetector: factory, Period: n.self.Period, Rand: n.fork(),
 		Spread: mode, CanCast: n.opts.Beacons, Departed: n.departed(),
 	})
 	n.discovery = discover.New(discover.Options{
-		ID: n.self.id, Instance: n.self.instance, Name: n.opts.Name, Version: n.opts.Version, Addr: n.opts.Addr, Cluster: n.tag(),
+		ID: n.self.ID, Instance: n.self.Instance, Name: n.self.Name, Version: n.self.Version, Addr: n.self.Addr, Cluster: n.self.Tag(),
 		Seeds: n.opts.Seeds, Beacons: n.opts.Beacons, Rand: n.fork(),
 	})
 	n.replog = replog.New(replog.Options{
-		Self: n.self.raft, Node: n.self.id, Rand: n.fork(), Limits: n.opts.Log,
+		Self: n.self.Raft, Node: n.self.ID, Rand: n.fork(), Limits: n.opts.Log,
 	}, replog.Restored{
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,
 		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex, Damaged: from.Damaged != nil,
 	})
 	n.routes, n.monitor = n.newRoutes(), health.New(n.linkMatters)
-	n.routings = stepper[route.Event, route.Effect]{step: n.routes.Step, carry: n.carryRoute}
-	n.monitors = stepper[health.Event, health.Effect]{step: n.monitor.Step, carry: n.carryHealth}
+	n.routings = part.NewStepper(n.routes.Step, n.carryRoute)
+	n.monitors = part.NewStepper(n.monitor.Step, n.carryHealth)
 	n.dispatcher = dispatch.New(dispatch.Options{
-		Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Rand: n.fork(),
-		Finishing: func(f core.Fence) bool { return n.finishing[f] }, Wall: n.clusterWall,
+		Self: n.self.ID, Ledger: func() *ledger.State { return n.ledger }, Rand: n.fork(),
+		Finishing: func(f core.Fence) bool { return n.finishing[f] }, Wall: n.view.ClusterWall,
 	})
 	n.timetable = timetable.New(timetable.Options{Ledger: func() *ledger.State { return n.ledger }})
-	n.clocks = clocks.New(n.self.id)
-	n.locks = lock.New(lock.Options{Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }})
+	n.clocks = clocks.New(n.self.ID)
+	n.locks = lock.New(lock.Options{Self: n.self.ID, Ledger: func() *ledger.State { return n.ledger }})
 	n.rolling = rolling.New(rolling.Options{
-		Self: n.self.id, Ledger: func() *ledger.State { return n.ledger }, Voters: n.voterNodes, Quorum: n.quorumWithout,
-		Heir: func() bool { return n.successor(n.self.id) != 0 }, Wall: n.wall,
+		Self: n.self.ID, Ledger: func() *ledger.State { return n.ledger }, Voters: n.view.Voters, Quorum: n.quorumWithout,
+		Heir: func() bool { return n.successor(n.self.ID) != 0 }, Wall: n.view.Wall,
 	})
 	n.runner = runner.New(runner.Options{
-		Boot: n.opts.Boot, Node: n.self.id, Instance: n.self.instance, Slots: n.opts.Slots, Has: n.opts.Offer.GetHas(), Doubtful: n.journalTrusted(from),
+		Boot: n.opts.Boot, Node: n.self.ID, Instance: n.self.Instance, Slots: n.opts.Slots, Has: n.self.Offer.GetHas(), Doubtful: n.journalTrusted(from),
 	}, from.Journal)
 	n.makeProber()
-	n.memberships = stepper[membership.Event, membership.Effect]{step: n.membership.Step, carry: n.carryView}
-	n.discovers = stepper[discover.Event, discover.Effect]{step: n.discovery.Step, carry: n.carryDiscover}
-	n.replogs = stepper[replog.Event, replog.Effect]{step: n.replog.Step, carry: n.carryLog}
-	n.dispatches = stepper[dispatch.Event, dispatch.Effect]{step: n.dispatcher.Step, carry: n.carryDispatch}
-	n.timetables = stepper[timetable.Event, timetable.Effect]{step: n.timetable.Step, carry: n.carryTimetable}
-	n.lockings = stepper[lock.Event, lock.Effect]{step: n.locks.Step, carry: n.carryLock}
-	n.rollings = stepper[rolling.Event, rolling.Effect]{step: n.rolling.Step, carry: n.carryRolling}
-	n.runners = stepper[runner.Event, runner.Effect]{step: n.runner.Step, carry: n.carryRunner}
+	n.memberships = part.NewStepper(n.membership.Step, n.carryView)
+	n.discovers = part.NewStepper(n.discovery.Step, n.carryDiscover)
+	n.replogs = part.NewStepper(n.replog.Step, n.carryLog)
+	n.dispatches = part.NewStepper(n.dispatcher.Step, n.carryDispatch)
+	n.timetables = part.NewStepper(n.timetable.Step, n.carryTimetable)
+	n.lockings = part.NewStepper(n.locks.Step, n.carryLock)
+	n.rollings = part.NewStepper(n.rolling.Step, n.carryRolling)
+	n.runners = part.NewStepper(n.runner.Step, n.carryRunner)
 }
 
 // ID is the node's identity.
-func (n *Node) ID() core.NodeID { return n.self.id }
+func (n *Node) ID() core.NodeID { return n.self.ID }
 
 // put adds an effect.
-func (n *Node) put(f Effect) { n.out = append(n.out, f) }
+func (n *Node) put(f Effect) { n.effects = append(n.effects, f) }
 
 // log adds a line for the operator.
 func (n *Node) log(warn bool, text string) { n.put(LogLine{Warn: warn, Text: text}) }

@@ -14,12 +14,13 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/membership/member"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
 func TestAFounderLeadsAtOnceAndConfirmsIt(t *testing.T) {
 	s := found(t)
-	v := s.one(GetLeader{}).(LeaderView)
+	v := s.one(GetLeader{}).(cluster.LeaderView)
 	if !v.Confirmed || !v.Self || v.Name != "n1" || v.Term == 0 {
 		t.Errorf("leader %+v", v)
 	}
@@ -36,7 +37,7 @@ func TestEachNoteHasAnIndexOfItsOwn(t *testing.T) {
 	var ids []uint64
 	for i := range 5 {
 		ids = append(ids, uint64(100+i))
-		s.n.clients.open[ids[i]] = true
+		s.n.clients.Open(ids[i], "")
 		s.n.appendNote(ids[i], []byte{byte(i)})
 	}
 	s.tell(Tick{})
@@ -49,37 +50,6 @@ func TestEachNoteHasAnIndexOfItsOwn(t *testing.T) {
 		seen[a.Index] = true
 	}
 	s.fault(AppendNote{Text: make([]byte, noteMost+1)}, core.CodeBadInput)
-}
-
-func TestCommandsShareAnEntryButNotesStandAlone(t *testing.T) {
-	note := &wire.Command{Body: &wire.Command_Note{Note: &wire.Note{Text: []byte("x")}}}
-	other := &wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{}}}
-	big := &wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: make([]byte, batchBytes)}}}
-	set := func(key string) *wire.Command {
-		return &wire.Command{Body: &wire.Command_SetValue{SetValue: &wire.SetValue{Key: key}}}
-	}
-	for _, c := range []struct {
-		batch []*wire.Command
-		want  int
-	}{
-		{[]*wire.Command{set("a"), other, set("b"), set("a")}, 3},
-		{[]*wire.Command{note, note}, 1},
-		{[]*wire.Command{other, other, note}, 2},
-		{[]*wire.Command{other, big}, 1},
-		{[]*wire.Command{big, other}, 1},
-		{[]*wire.Command{other}, 1},
-	} {
-		if got := entryLength(c.batch); got != c.want {
-			t.Errorf("%d commands: the first entry takes %d, not %d", len(c.batch), got, c.want)
-		}
-	}
-	many := make([]*wire.Command, batchMost+5)
-	for i := range many {
-		many[i] = other
-	}
-	if got := entryLength(many); got != batchMost {
-		t.Errorf("an entry takes %d commands", got)
-	}
 }
 
 func submitOne(s *solo, n byte) core.TaskID {
@@ -141,7 +111,7 @@ func TestOutputIsFollowedToTheEndOfTheTask(t *testing.T) {
 	out := append(spoolRecord(1, "one"), spoolRecord(2, "two")...)
 	half := spoolRecord(1, "three")
 	s.spool(append(out, half[:5]...), false) // a torn record waits for its rest
-	if at := s.n.clients.waiting[0].(*follower).from; at != uint64(len(out)) {
+	if at := s.waiters()[0].(*follower).from; at != uint64(len(out)) {
 		t.Errorf("reads on from byte %d, not %d", at, len(out))
 	}
 	s.spool(half, true)
@@ -227,7 +197,7 @@ func TestWhatBeginsHasTheTimeAtWhichItBegan(t *testing.T) {
 
 func TestANodeSaysWhichClusterItIsOf(t *testing.T) {
 	s := found(t)
-	if want := "founded cluster test (" + s.n.self.cluster.String() + ")"; len(s.lines) == 0 || s.lines[0] != want {
+	if want := "founded cluster test (" + s.n.self.Cluster.String() + ")"; len(s.lines) == 0 || s.lines[0] != want {
 		t.Errorf("%q, want %q", s.lines, want)
 	}
 	refusal := &wire.Refusal{Final: true, Reason: "it is another's"}
@@ -247,7 +217,7 @@ func TestANodeSaysWhichClusterItIsOf(t *testing.T) {
 
 func join(s *solo, name, detector string, features uint32, cluster []byte) {
 	s.t.Helper()
-	row := member.Row{ID: 42, Name: name, Addr: s.n.opts.Addr, Instance: 1, Status: core.Alive}
+	row := member.Row{ID: 42, Name: name, Addr: s.n.self.Addr, Instance: 1, Status: core.Alive}
 	s.frame(&wire.Envelope{From: 42, Instance: 1, ReplyTo: "10.0.0.2:7117", Body: &wire.Envelope_Join{Join: &wire.Join{
 		Name: name, Detector: detector, Features: features, Cluster: cluster, Raft: 43, Rows: []*wire.Row{member.ToWire(s.now, row)},
 	}}})
@@ -286,7 +256,7 @@ func TestAJoinerIsWelcomedOrToldWhyNot(t *testing.T) {
 
 func TestRubbishIsDroppedAndToldOncePerSource(t *testing.T) {
 	s := found(t)
-	from := s.n.opts.Addr
+	from := s.n.self.Addr
 	for i := range 20 {
 		s.tell(Frame{From: from, Data: bytes.Repeat([]byte{byte(i)}, i)})
 		s.tell(Datagram{From: from, Data: bytes.Repeat([]byte{byte(i)}, i)})

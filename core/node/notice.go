@@ -52,13 +52,13 @@ func (n *Node) giveNotice() {
 	if n.now < n.nextNotice() {
 		return
 	}
-	if n.notices.wanted = false; !n.memberHere() {
+	if n.notices.wanted = false; !n.view.IsUp() {
 		return // it reads what happened before its start
 	}
 	n.notices.next = max(n.notices.next, n.now.Add(-noticeBurst)).Add(noticeEvery)
 	for _, m := range n.readers() {
-		if addr, ok := n.addrOf(core.NodeID(m.Row.Id)); ok {
-			n.memberships.do(n.now, membership.Notice{ID: core.NodeID(m.Row.Id), To: addr})
+		if addr, ok := n.view.Addr(core.NodeID(m.Row.Id)); ok {
+			n.memberships.Do(n.now, membership.Notice{ID: core.NodeID(m.Row.Id), To: addr})
 		}
 	}
 }
@@ -74,7 +74,7 @@ func (n *Node) readers() []*wire.Agreed {
 	slices.SortStableFunc(all, func(a, b *wire.Agreed) int { return cmp.Compare(a.SinceNanos, b.SinceNanos) })
 	first := 0
 	if !n.replog.Leading() {
-		at := slices.IndexFunc(all, func(m *wire.Agreed) bool { return core.NodeID(m.Row.Id) == n.self.id })
+		at := slices.IndexFunc(all, func(m *wire.Agreed) bool { return core.NodeID(m.Row.Id) == n.self.ID })
 		if at < 0 {
 			return nil
 		}

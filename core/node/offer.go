@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/commit"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
@@ -36,14 +37,14 @@ func (n *Node) offer() {
 	}
 	n.offering.flying = true
 	n.offering.again = n.now.Add(offerAgain)
-	o := n.ledger.Offerable(n.opts.Offer)
-	o.Node = uint64(n.self.id)
-	n.propose(&wire.Command{Body: &wire.Command_Offer{Offer: o}}, func(a answer) {
+	o := n.ledger.Offerable(n.self.Offer)
+	o.Node = uint64(n.self.ID)
+	n.commit.Propose(&wire.Command{Body: &wire.Command_Offer{Offer: o}}, func(a commit.Result) {
 		n.offering.flying = false
-		if !ledger.SameOffer(o, n.ledger.Offerable(n.opts.Offer)) {
+		if !ledger.SameOffer(o, n.ledger.Offerable(n.self.Offer)) {
 			n.offering.again = n.now // reconfigured meanwhile
 		}
-		if f := answerFault(a); f != nil && f.Code != core.CodeNoQuorum && f.Code != core.CodeTimeout {
+		if f := a.Err(); f != nil && f.Code != core.CodeNoQuorum && f.Code != core.CodeTimeout {
 			n.log(true, "the cluster refuses the tasks that this node's hb.toml defines: "+f.Message)
 		}
 	})
@@ -52,8 +53,8 @@ func (n *Node) offer() {
 // reconfigured takes over other options. The log hears of the offer with the same
 // step.
 func (n *Node) reconfigured(ev Reconfigured) {
-	n.opts.Slots, n.opts.Offer, n.offering.again = max(1, ev.Slots), ev.Offer, n.now
-	n.runners.do(n.now, runner.Resized{Slots: n.opts.Slots, Has: n.opts.Offer.GetHas()})
+	n.opts.Slots, n.self.Offer, n.offering.again = max(1, ev.Slots), ev.Offer, n.now
+	n.runners.Do(n.now, runner.Resized{Slots: n.opts.Slots, Has: n.self.Offer.GetHas()})
 	n.reportLoad(true)
 }
 
@@ -103,19 +104,19 @@ func (n *Node) offered() bool {
 	if level < core.FeaturesNamedTasks {
 		return true
 	}
-	m, known := n.ledger.Member(n.self.id)
+	m, known := n.ledger.Member(n.self.ID)
 	if !known {
 		return false
 	}
-	if now := (offerSeen{m.Offer, n.opts.Offer, level}); now != n.offering.seen {
-		n.offering.seen, n.offering.same = now, ledger.SameOffer(m.Offer, n.ledger.Offerable(n.opts.Offer))
+	if now := (offerSeen{m.Offer, n.self.Offer, level}); now != n.offering.seen {
+		n.offering.seen, n.offering.same = now, ledger.SameOffer(m.Offer, n.ledger.Offerable(n.self.Offer))
 	}
 	return n.offering.same
 }
 
 // offerDue says whether that is to be mended.
 func (n *Node) offerDue() bool {
-	m, known := n.ledger.Member(n.self.id)
+	m, known := n.ledger.Member(n.self.ID)
 	return known && m.State == ledger.Up && !n.offering.flying && n.life.leaving == nil && !n.offered()
 }
 

@@ -12,11 +12,11 @@ func (n *Node) notInVain(id uint64, spec *wire.Spec, then func()) {
 		then()
 		return
 	}
-	n.readFor(id, func() {
+	n.commit.ReadFor(id, func() {
 		c := &wire.Submit{Task: make([]byte, len(core.TaskID{})), Spec: spec}
 		judge := func(*wire.Task) {
 			if f := n.ledger.InVain(spec, c.Met...).Fault(); f != nil {
-				n.reply(id, f, true)
+				n.clients.Reply(id, f)
 				return
 			}
 			then()

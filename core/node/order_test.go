@@ -19,7 +19,7 @@ func TestTasksWaitForOthersAndForTheirTime(t *testing.T) {
 	next.After = [][]byte{first[:]}
 	second := s.one(SubmitTask{Task: core.TaskID{2}, Spec: next}).(Submitted).Task
 	timed := spec()
-	timed.AtNanos = s.n.wall() + int64(time.Hour)
+	timed.AtNanos = s.n.view.Wall() + int64(time.Hour)
 	s.one(SubmitTask{Task: core.TaskID{3}, Spec: timed})
 	s.pass(time.Minute)
 	if len(s.execs) != 1 {
@@ -43,6 +43,6 @@ func TestTasksWaitForOthersAndForTheirTime(t *testing.T) {
 
 func TestNothingWaitsWhileMembersDoNotKnowHow(t *testing.T) {
 	s := older(t, core.FeaturesOrder-1, nil, nil)
-	spec := &wire.Spec{Name: "true", Argv: []string{"true"}, AtNanos: s.n.wall() + int64(time.Hour)}
+	spec := &wire.Spec{Name: "true", Argv: []string{"true"}, AtNanos: s.n.view.Wall() + int64(time.Hour)}
 	s.fault(SubmitTask{Task: core.TaskID{1}, Spec: spec}, core.CodeBusy)
 }

@@ -6,6 +6,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -44,7 +46,8 @@ func (o Output) Weight() int { return len(o.Data) + outputEach }
 
 // follower reads one task's output for one client, attempt by attempt.
 type follower struct {
-	pending
+	requests.Pending
+	n         *Node
 	last      *wire.Task // see record
 	recalling bool
 	follow    bool
@@ -72,13 +75,13 @@ func (f *follower) record(n *Node) *wire.Task {
 		f.last = t
 	} else if !f.recalling {
 		f.recalling = true
-		n.findTask(f.id, core.TaskID(f.last.Id), func(t *wire.Task) { f.last = t })
+		n.findTask(f.ID, core.TaskID(f.last.Id), func(t *wire.Task) { f.last = t })
 	}
 	return f.last
 }
 
-func newFollower(id uint64, q FollowOutput, t *wire.Task) *follower {
-	return &follower{pending: pending{id}, last: t, follow: q.Follow, paced: q.Paced}
+func (n *Node) newFollower(id uint64, q FollowOutput, t *wire.Task) *follower {
+	return &follower{Pending: requests.Pending{ID: id}, n: n, last: t, follow: q.Follow, paced: q.Paced}
 }
 
 // pulls are the output questions under way: of this node's clients, and of
@@ -95,9 +98,10 @@ type outputAsk struct {
 	local bool
 }
 
-// serve repeats what went unanswered, and gives up on a runner that is gone once the
+// Serve repeats what went unanswered, and gives up on a runner that is gone once the
 // log says that its attempt is over.
-func (f *follower) serve(n *Node) core.Instant {
+func (f *follower) Serve() core.Instant {
+	n := f.n
 	if f.pull != 0 && (n.now >= f.again || f.repeats >= outputRepeats) {
 		switch t := f.record(n); {
 		case f.pull == pausedPull || f.attempt >= len(t.Attempts):
@@ -135,7 +139,7 @@ func (n *Node) advanceOutput(f *follower) {
 		return
 	}
 	if ended(t) || !f.follow {
-		n.reply(f.id, t, true)
+		n.clients.Reply(f.ID, t)
 	}
 }
 
@@ -146,7 +150,7 @@ func (n *Node) holdOutput(f *follower, t *wire.Task) {
 		return
 	}
 	f.again = n.now.Add(outputAgain)
-	n.askOutput(t.Attempts[f.attempt], &wire.OutputPull{Task: f.last.Id, From: f.from, Reader: f.id, Later: true})
+	n.askOutput(t.Attempts[f.attempt], &wire.OutputPull{Task: f.last.Id, From: f.from, Reader: f.ID, Later: true})
 }
 
 // pullOutput asks the attempt's runner for the next piece of its spool.
@@ -162,8 +166,8 @@ const pausedPull = ^uint64(0)
 // sendPull sends the pull under way. Repeats slow down, or a link that is slower than they
 // are would fill with copies of one piece.
 func (n *Node) sendPull(f *follower, a *wire.Attempt) {
-	f.again = n.now.Add(outputAgain<<min(f.repeats/3, 2) + timeoutTrips*n.routes.RTT(core.NodeID(a.Node)))
-	pull := &wire.OutputPull{Id: f.pull, Task: f.last.Id, From: f.from, MaxBytes: outputChunk, Reader: f.id}
+	f.again = n.now.Add(outputAgain<<min(f.repeats/3, 2) + cluster.TimeoutTrips*n.routes.RTT(core.NodeID(a.Node)))
+	pull := &wire.OutputPull{Id: f.pull, Task: f.last.Id, From: f.from, MaxBytes: outputChunk, Reader: f.ID}
 	if f.paced {
 		pull.MaxBytes = pacedChunk
 	}
@@ -172,7 +176,7 @@ func (n *Node) sendPull(f *follower, a *wire.Attempt) {
 
 // repeatPulls has the pulls from a member repeated at once, on a new path.
 func (n *Node) repeatPulls(from core.NodeID) {
-	for f := range waitersOf[*follower](n) {
+	for f := range requests.Waiting[*follower](n.clients) {
 		if t := f.record(n); f.pull != 0 && f.attempt < len(t.Attempts) && core.NodeID(t.Attempts[f.attempt].Node) == from {
 			f.again, f.repeats = n.now, 0
 		}
@@ -182,7 +186,7 @@ func (n *Node) repeatPulls(from core.NodeID) {
 // askOutput gives a question to the runner of an attempt.
 func (n *Node) askOutput(a *wire.Attempt, pull *wire.OutputPull) {
 	pull.Fence = a.Fence
-	if runner := core.NodeID(a.Node); runner != n.self.id {
+	if runner := core.NodeID(a.Node); runner != n.self.ID {
 		n.sendTo(runner, &wire.Envelope{Body: &wire.Envelope_OutputPull{OutputPull: pull}})
 		return
 	}
@@ -225,7 +229,7 @@ func (n *Node) outputRead(o *wire.RunnerOutput) {
 
 // outputCame gives a piece of output to the client that waits for it.
 func (n *Node) outputCame(c *wire.OutputChunk) {
-	for f := range waitersOf[*follower](n) {
+	for f := range requests.Waiting[*follower](n.clients) {
 		if f.pull != 0 && f.pull == c.Id {
 			f.pull = 0
 			n.outputPiece(f, c)
@@ -248,7 +252,7 @@ func (n *Node) outputPiece(f *follower, c *wire.OutputChunk) {
 		}
 		out := Output{Attempt: a.N, Stream: int(rest[0]), Data: rest[spoolHeader : spoolHeader+size], At: at}
 		f.unread += out.Weight()
-		n.reply(f.id, out, false)
+		n.clients.Stream(f.ID, out)
 		rest, at = rest[spoolHeader+size:], 0
 	}
 	f.from += c.Skipped + uint64(len(c.Data)-len(rest))
@@ -266,8 +270,8 @@ func (n *Node) outputPiece(f *follower, c *wire.OutputChunk) {
 
 // outputTaken goes on with a client that has read what waited for it.
 func (n *Node) outputTaken(ev Taken) {
-	for f := range waitersOf[*follower](n) {
-		if f.id == ev.ID {
+	for f := range requests.Waiting[*follower](n.clients) {
+		if f.ID == ev.ID {
 			f.unread -= ev.Weight
 			n.advanceOutput(f)
 			return
@@ -288,8 +292,8 @@ func (n *Node) unreachableRunner(a *wire.Attempt) bool {
 // attempt: it was taken back without a result, or its member cannot run anything.
 func (n *Node) stuckRunner(a *wire.Attempt) bool {
 	p := n.peers[core.NodeID(a.Node)]
-	if core.NodeID(a.Node) == n.self.id {
-		p = peer{load: n.load, loaded: true}
+	if core.NodeID(a.Node) == n.self.ID {
+		p = cluster.Peer{Load: n.load, HasLoad: true}
 	}
-	return a.Outcome != "" && (a.Result == nil || p.loaded && p.load.Slots == 0)
+	return a.Outcome != "" && (a.Result == nil || p.NoSlots())
 }

@@ -28,7 +28,7 @@ func (n *Node) Part() Part {
 	}
 	return Part{
 		Key:  key,
-		Raft: n.self.raft, Voters: n.replog.Voters(), Joint: n.replog.Joint(), Doubt: n.replog.Doubts(),
+		Raft: n.self.Raft, Voters: n.replog.Voters(), Joint: n.replog.Joint(), Doubt: n.replog.Doubts(),
 		Applied: n.ledger.Applied(), Last: n.replog.LastIndex(), Term: n.replog.Term(),
 	}
 }

@@ -2,25 +2,25 @@ package node
 
 import (
 	"hb/core"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
 // ResumeCluster ends the pause of a cluster that was restored paused. It is answered by nil,
 // also if there is no pause.
-type ResumeCluster struct{}
-
-func (ResumeCluster) request() {}
+type ResumeCluster struct{ requests.Base }
 
 func (n *Node) resumeCluster(id uint64, _ ResumeCluster) {
-	n.readFor(id, func() {
+	n.commit.ReadFor(id, func() {
 		if n.ledger.Features() < core.FeaturesPause || !n.ledger.Paused() {
-			n.reply(id, nil, true)
+			n.clients.Reply(id, nil)
 			return
 		}
-		n.proposeFor(id, &wire.Command{Body: &wire.Command_Unpause{Unpause: &wire.Unpause{}}}, func(a answer) {
-			n.whenApplied(a.fence.Index(), func() {
-				if n.asks(id) {
-					n.reply(id, nil, true)
+		n.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Unpause{Unpause: &wire.Unpause{}}}, func(a commit.Result) {
+			n.commit.WhenApplied(a.Fence.Index(), func() {
+				if n.clients.IsOpen(id) {
+					n.clients.Reply(id, nil)
 				}
 			})
 		})

@@ -20,7 +20,7 @@ const plightAfter = 5 * time.Second
 // one, or nothing is known that stands in the way of one.
 func (n *Node) plight() (why, hint string) {
 	voters := n.replog.Voters()
-	if !n.self.joined || n.leader().id != 0 || len(voters) == 0 {
+	if !n.self.Joined || n.leader().ID != 0 || len(voters) == 0 {
 		return "", ""
 	}
 	if why, hint = n.certificateEnd(); why != "" {
@@ -48,21 +48,11 @@ const recoverHint = "stop the node on a surviving machine and run hb recover --d
 // silent are those who do not answer, without those who have nothing to say.
 func (n *Node) silent(ids, void []core.RaftID) (some []core.RaftID) {
 	for _, id := range ids {
-		if !slices.Contains(void, id) && !n.answers(id) {
+		if !slices.Contains(void, id) && !n.view.Responsive(id) {
 			some = append(some, id)
 		}
 	}
 	return some
-}
-
-// answers says whether a voter is believed to live.
-func (n *Node) answers(raft core.RaftID) bool {
-	id, ok := n.nodeOf(raft)
-	if !ok {
-		return false
-	}
-	row, known := n.membership.Table().Get(id)
-	return id == n.self.id || known && row.Living() && n.routes.Unreachable(n.now, id) < time.Second
 }
 
 // those is a clause about some voters; nothing about none.
@@ -81,7 +71,7 @@ func (n *Node) namesOf(ids []core.RaftID) string {
 	for _, raft := range ids {
 		name := raft.String()
 		if id, ok := n.nodeOf(raft); ok {
-			name = n.nameOf(id)
+			name = n.view.Name(id)
 		}
 		names = append(names, name)
 	}
@@ -94,14 +84,14 @@ func (n *Node) namesOf(ids []core.RaftID) string {
 
 // tellPlight logs why there has been no leader for so long, once.
 func (n *Node) tellPlight() {
-	if leader := n.leader(); leader.id != 0 {
+	if leader := n.leader(); leader.ID != 0 {
 		if n.saidPlight != "" {
 			n.headline(n.leaderRecord(leader))
 		}
 		n.saidPlight = ""
 		return
 	}
-	if n.leaderless() < plightAfter {
+	if n.view.Leaderless() < plightAfter {
 		return
 	}
 	if why, hint := n.plight(); why != n.saidPlight {

@@ -11,9 +11,9 @@ import (
 
 // askPositions asks every living member how far its log is.
 func (n *Node) askPositions(id uint64) {
-	whom := []core.NodeID{n.self.id}
+	whom := []core.NodeID{n.self.ID}
 	for _, row := range n.membership.Table().Rows() {
-		if row.Living() && row.ID != n.self.id {
+		if row.Living() && row.ID != n.self.ID {
 			whom = append(whom, row.ID)
 		}
 	}
@@ -30,11 +30,11 @@ func (n *Node) positionsView(answers map[core.NodeID]*wire.Position) PositionsVi
 			match[core.RaftID(s.Raft)] = max(match[core.RaftID(s.Raft)], s.Match)
 		}
 	}
-	for _, m := range n.membersView(n.called("")).Members {
+	for _, m := range n.membersView(n.view.Lookup("")).Members {
 		if m.Agreed == ledger.Left || m.Status == core.Left {
 			continue
 		}
-		raft, _ := n.raftOf(m.ID)
+		raft, _ := n.view.RaftOf(m.ID)
 		p := PositionView{ID: m.ID, Name: m.Name, Role: m.Role, Status: m.Status, Self: m.Self, Applied: m.Applied, Match: match[raft]}
 		if a := answers[m.ID]; a != nil {
 			p.OK, p.Term, p.Commit, p.Applied = true, a.Term, a.Commit, a.Applied

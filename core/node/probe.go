@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/links/linkprobe"
 	"hb/core/membership"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -24,7 +25,8 @@ const (
 
 // probing is one client's probe under way.
 type probing struct {
-	pending
+	requests.Pending
+	n       *Node
 	ticket  uint64
 	target  core.NodeID // zero: whoever is at addr
 	addr    netip.AddrPort
@@ -39,24 +41,23 @@ func (n *Node) probe(id uint64, q Probe) {
 	addr := q.Addr
 	if q.Node != 0 {
 		var ok bool
-		if addr, ok = n.addrOf(q.Node); !ok {
-			n.reply(id, core.Faultf(core.CodeUnheard, "there is no member %s", q.Node), true)
+		if addr, ok = n.view.Addr(q.Node); !ok {
+			n.clients.Reply(id, core.Faultf(core.CodeUnheard, "there is no member %s", q.Node))
 			return
 		}
 	}
-	n.clients.tickets++
-	p := &probing{pending: pending{id}, ticket: n.clients.tickets, target: q.Node, addr: addr, sent: n.now, waiting: 2, stream: true}
+	p := &probing{Pending: requests.Pending{ID: id}, n: n, ticket: n.clients.Ticket(), target: q.Node, addr: addr, sent: n.now, waiting: 2, stream: true}
 	p.view.Target = addr.String()
 	if q.Node != 0 {
-		p.view.Target = n.nameOf(q.Node)
+		p.view.Target = n.view.Name(q.Node)
 		p.waiting += n.helpersFor(q.Node)
 	}
-	n.wait(p)
-	n.envelope(SendFrame{To: addr, Stranger: true}, &wire.Envelope{ReplyTo: n.opts.Addr.String(), Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: p.ticket}}})
-	n.memberships.do(n.now, membership.Reach{Ticket: p.ticket, Target: q.Node, Addr: addr, Helpers: probeHelpers, Wait: probeLimit})
+	n.clients.Wait(p)
+	n.envelope(SendFrame{To: addr, Stranger: true}, &wire.Envelope{ReplyTo: n.self.Addr.String(), Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: p.ticket}}})
+	n.memberships.Do(n.now, membership.Reach{Ticket: p.ticket, Target: q.Node, Addr: addr, Helpers: probeHelpers, Wait: probeLimit})
 	peer := n.linkPeer(q.Node, addr)
 	p.view.Mode = peer.Mode
-	n.prober.do(n.now, linkprobe.Start{Ticket: p.ticket, Peers: []linkprobe.Peer{peer}, Helpers: n.linkHelpers(), Links: q.Among})
+	n.prober.Do(n.now, linkprobe.Start{Ticket: p.ticket, Peers: []linkprobe.Peer{peer}, Helpers: n.linkHelpers(), Links: q.Among})
 }
 
 // measured takes the result of the direct datagrams.
@@ -70,12 +71,12 @@ func (p *probing) measured(n *Node, r linkprobe.Result) {
 
 // helpersFor counts the members that can probe another one for this node.
 func (n *Node) helpersFor(target core.NodeID) int {
-	if target == n.self.id {
+	if target == n.self.ID {
 		return 0
 	}
 	count := 0
 	for _, row := range n.membership.Table().Rows() {
-		if row.ID != n.self.id && row.ID != target && row.Living() {
+		if row.ID != n.self.ID && row.ID != target && row.Living() {
 			count++
 		}
 	}
@@ -91,7 +92,7 @@ func (n *Node) reached(f membership.Reached) {
 	if p == nil || f.Via == 0 {
 		return
 	}
-	r := Reach{OK: f.OK, RTT: f.RTT, Node: n.nameOf(f.Via)}
+	r := Reach{OK: f.OK, RTT: f.RTT, Node: n.view.Name(f.Via)}
 	if !f.OK {
 		r.Error = "no answer"
 	}
@@ -112,7 +113,7 @@ func (n *Node) echo(e *wire.Envelope, m *wire.Echo) {
 	switch {
 	case p == nil || !p.stream:
 	case p.target != 0 && from != p.target:
-		p.view.AnsweredBy = n.nameOf(from)
+		p.view.AnsweredBy = n.view.Name(from)
 		n.streamFailed(p, p.view.AnsweredBy+" answers at its address")
 	default:
 		p.stream = false
@@ -127,7 +128,7 @@ func (n *Node) probeLost(ev StreamLost) {
 	if ev.Refused {
 		why = "connection refused"
 	}
-	for p := range waitersOf[*probing](n) {
+	for p := range requests.Waiting[*probing](n.clients) {
 		if p.stream && p.addr == ev.To {
 			n.streamFailed(p, why)
 		}
@@ -140,9 +141,10 @@ func (n *Node) streamFailed(p *probing, why string) {
 	n.probeWay(p)
 }
 
-// serve ends the stream's part when it takes too long. The datagrams' have a limit of
+// Serve ends the stream's part when it takes too long. The datagrams' have a limit of
 // their own.
-func (p *probing) serve(n *Node) core.Instant {
+func (p *probing) Serve() core.Instant {
+	n := p.n
 	if !p.stream || p.waiting > 1 { // the datagrams tell what the stream may take
 		return core.Never
 	}
@@ -172,12 +174,12 @@ func (p *probing) streamLimit() time.Duration {
 // probeWay counts one way as answered; the last one answers the client.
 func (n *Node) probeWay(p *probing) {
 	if p.waiting--; p.waiting == 0 {
-		n.reply(p.id, p.view, true)
+		n.clients.Reply(p.ID, p.view)
 	}
 }
 
 func (n *Node) probing(ticket uint64) *probing {
-	for p := range waitersOf[*probing](n) {
+	for p := range requests.Waiting[*probing](n.clients) {
 		if p.ticket == ticket {
 			return p
 		}

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/links/linkprobe"
 	"hb/core/membership/member"
+	"hb/core/node/part"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -15,16 +16,16 @@ import (
 // prober is the machine that measures links, and the stepper that drives it.
 type prober struct {
 	*linkprobe.Machine
-	stepper[linkprobe.Event, linkprobe.Effect]
+	part.Stepper[linkprobe.Event, linkprobe.Effect]
 }
 
 func (n *Node) makeProber() {
-	o := linkprobe.Options{Self: n.self.id, Instance: n.self.instance}
+	o := linkprobe.Options{Self: n.self.ID, Instance: n.self.Instance}
 	if n.opts.Vault != nil {
 		o.Overhead = seal.Overhead
 	}
 	n.prober.Machine = linkprobe.New(o)
-	n.prober.step, n.prober.carry = n.prober.Step, n.carryProber
+	n.prober.Stepper = part.NewStepper(n.prober.Step, n.carryProber)
 }
 
 // carryProber carries out one effect of the link prober.
@@ -32,15 +33,15 @@ func (n *Node) carryProber(f linkprobe.Effect) {
 	switch f := f.(type) {
 	case linkprobe.Send:
 		if !f.Addr.IsValid() {
-			f.Addr, _ = n.addrOf(f.To)
+			f.Addr, _ = n.view.Addr(f.To)
 		}
 		if !f.Addr.IsValid() {
 			return
 		}
 		p := &f.Packet
-		p.From, p.Instance = n.self.id, n.self.instance
-		if n.self.joined {
-			p.Cluster = n.tag()
+		p.From, p.Instance = n.self.ID, n.self.Instance
+		if n.self.Joined {
+			p.Cluster = n.self.Tag()
 		}
 		n.sendDatagram(f.Addr, f.To, false, wire.AppendPacket(nil, p))
 	case linkprobe.Done:
@@ -57,7 +58,7 @@ func (n *Node) carryProber(f linkprobe.Effect) {
 func (n *Node) linkPacket(p *wire.Packet) bool {
 	probe := p.Kind == wire.KindProbe || p.Kind == wire.KindProbeReply
 	_, known := n.membership.Table().Get(p.From)
-	known = known && n.self.joined && p.Cluster == n.tag()
+	known = known && n.self.Joined && p.Cluster == n.self.Tag()
 	if known {
 		n.prober.Contacts.Heard(n.now, p.From)
 	}
@@ -66,7 +67,7 @@ func (n *Node) linkPacket(p *wire.Packet) bool {
 		n.prober.Contacts.Acked(n.now, p.From, p.Nonce)
 	}
 	if known && probe || (ack || p.Kind == wire.KindEchoReply) && n.prober.Next() != core.Never {
-		n.prober.do(n.now, linkprobe.Received{Packet: p})
+		n.prober.Do(n.now, linkprobe.Received{Packet: p})
 	}
 	return probe
 }
@@ -82,7 +83,7 @@ func (n *Node) notePing(to core.NodeID, data []byte) {
 func (n *Node) linkPeer(id core.NodeID, addr netip.AddrPort) linkprobe.Peer {
 	row, known := n.membership.Table().Get(id)
 	switch {
-	case id == 0 || id == n.self.id || !n.self.joined:
+	case id == 0 || id == n.self.ID || !n.self.Joined:
 		return linkprobe.Peer{Addr: addr, Mode: linkprobe.Echoes}
 	case known && knowsProbes(row):
 		return linkprobe.Peer{ID: id, Addr: addr, Mode: linkprobe.Probes}
@@ -97,7 +98,7 @@ func knowsProbes(row member.Row) bool { return row.Features >= core.FeaturesLink
 func (n *Node) linkHelpers() (ids []core.NodeID) {
 	const most = 8
 	n.membership.Table().Each(func(r member.Row) bool {
-		if r.ID != n.self.id && r.Status == core.Alive && knowsProbes(r) {
+		if r.ID != n.self.ID && r.Status == core.Alive && knowsProbes(r) {
 			ids = append(ids, r.ID)
 		}
 		return len(ids) < most
@@ -113,7 +114,7 @@ func (n *Node) currentRTT(row member.Row) time.Duration {
 	}
 	// SWIM pings each member at least once in two rounds, which take longer under stress.
 	const stressed = 16
-	since := n.now.Add(-stressed * n.opts.Period * time.Duration(n.membership.Table().Living()))
+	since := n.now.Add(-stressed * n.self.Period * time.Duration(n.membership.Table().Living()))
 	if rtt, watched := n.prober.Contacts.RTT(n.now, since, row.ID); watched {
 		return rtt
 	}
@@ -125,6 +126,6 @@ func (n *Node) currentRTT(row member.Row) time.Duration {
 
 func (n *Node) tickProber() {
 	if n.now >= n.prober.Next() {
-		n.prober.do(n.now, linkprobe.Tick{})
+		n.prober.Do(n.now, linkprobe.Tick{})
 	}
 }

@@ -6,12 +6,14 @@ import (
 
 	"hb/core"
 	"hb/core/links/linkprobe"
+	"hb/core/node/requests"
 )
 
 // Probe and ProbeMesh, and their answers.
 type (
 	// Probe is answered by a ProbeView. A zero Node probes the bare address.
 	Probe struct {
+		requests.Base
 		Node core.NodeID
 		Addr netip.AddrPort
 		// Among is how many targets the client probes at the same time.
@@ -20,7 +22,10 @@ type (
 
 	// ProbeMesh is answered by a MeshView: all of the members named (none: all
 	// that are neither dead nor gone) ping each other at once.
-	ProbeMesh struct{ Members []core.NodeID }
+	ProbeMesh struct {
+		requests.Base
+		Members []core.NodeID
+	}
 
 	// ProbeView is how a node could be reached.
 	ProbeView struct {

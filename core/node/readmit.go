@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"hb/core"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -20,40 +22,39 @@ import (
 // Readmit is the request of such a member. Of Admit only Node and SignKey count; the
 // driver has seen a proof that the member holds the private key.
 type Readmit struct {
+	requests.Base
 	Admit *wire.Admit
 	// Unread is that of Enroll.
 	Unread bool
 }
 
-func (Readmit) request() {}
-
 // readmit makes a certificate, if this node can and the member is one.
 func (n *Node) readmit(id uint64, q Readmit) {
 	refused := n.whyNotReadmit(q.Admit)
 	switch {
-	case !n.self.joined || len(n.admission.opened) == 0:
-		n.reply(id, core.Faultf(core.CodeBusy, "%s does not hold the key of the cluster's certificate authority", n.opts.Name).WithHint("ask another member"), true)
+	case !n.self.Joined || len(n.admission.opened) == 0:
+		n.clients.Reply(id, core.Faultf(core.CodeBusy, "%s does not hold the key of the cluster's certificate authority", n.self.Name).WithHint("ask another member"))
 		return
 	case refused != nil && q.Unread:
-		n.reply(id, asFarAsKnown(wire.VerdictOf(refused)), true)
+		n.clients.Reply(id, asFarAsKnown(wire.VerdictOf(refused)))
 		return
 	}
-	n.readIndex(true, func(res readResult) {
-		if !res.ok {
-			n.reply(id, n.noQuorum(), true)
+	n.commit.Read(func(res commit.ReadIndex) {
+		if !res.OK {
+			n.clients.Reply(id, n.noQuorum())
 			return
 		}
 		if refused := n.whyNotReadmit(q.Admit); refused != nil {
-			n.reply(id, refused, true)
+			n.clients.Reply(id, refused)
 			return
 		}
 		c, _ := n.ledger.Credential(core.NodeID(q.Admit.Node))
-		certificate, _, err := n.opts.Notary.Certify(c, n.clusterWall())
+		certificate, _, err := n.opts.Notary.Certify(c, n.view.ClusterWall())
 		if err != nil {
-			n.reply(id, core.Faultf(core.CodeBusy, "this member cannot make a certificate: %v", err), true)
+			n.clients.Reply(id, core.Faultf(core.CodeBusy, "this member cannot make a certificate: %v", err))
 			return
 		}
-		n.reply(id, EnrolledView{Certificate: certificate, Cluster: n.clusterView(), Detector: n.opts.Detector}, true)
+		n.clients.Reply(id, EnrolledView{Certificate: certificate, Cluster: n.self.Info(), Detector: n.self.Detector})
 	})
 }
 
@@ -73,15 +74,17 @@ func (n *Node) whyNotReadmit(a *wire.Admit) *core.Fault {
 
 // Certified is the driver's request to go by a further certificate that it has got this
 // node, and that ends at that Unix time.
-type Certified struct{ Until int64 }
-
-func (Certified) request() {}
+type Certified struct {
+	requests.Base
+	Until int64
+}
 
 // Forgotten is the driver's word that the cluster has forgotten this node, as a member has
 // told it at the door. It is answered by nothing: the node ends.
-type Forgotten struct{ Why *core.Fault }
-
-func (Forgotten) request() {}
+type Forgotten struct {
+	requests.Base
+	Why *core.Fault
+}
 
 // certified takes note of it, and asks for the next by way of the log at once.
 func (n *Node) certified(until int64) {
@@ -96,7 +99,7 @@ func (n *Node) certifyItself(c *wire.Credential) bool {
 	if len(n.admission.opened) == 0 {
 		return false
 	}
-	certificate, until, err := n.opts.Notary.Certify(c, n.clusterWall())
+	certificate, until, err := n.opts.Notary.Certify(c, n.view.ClusterWall())
 	if err != nil {
 		n.complainOfNotary("no certificate for this node", err)
 		return false

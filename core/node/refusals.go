@@ -37,10 +37,10 @@ const (
 // datagramRefused takes an ICMP message.
 func (n *Node) datagramRefused(to netip.AddrPort) {
 	if n.opts.Vault == nil {
-		n.memberships.do(n.now, membership.Refused{Addr: to})
+		n.memberships.Do(n.now, membership.Refused{Addr: to})
 		return
 	}
-	if row, known := n.rowAt(to); known && row.Living() && row.ID != n.self.id {
+	if row, known := n.rowAt(to); known && row.Living() && row.ID != n.self.ID {
 		n.tryConnection(row.ID)
 	}
 }
@@ -61,7 +61,7 @@ func (n *Node) refusedBy(row member.Row) bool {
 	if row.Why != wire.ReasonRefused || n.opts.Vault == nil {
 		return row.Why == wire.ReasonRefused
 	}
-	if at, seen := n.refusals.seen[row.ID]; seen && n.now < at.Add(refusedLately*n.opts.Period) {
+	if at, seen := n.refusals.seen[row.ID]; seen && n.now < at.Add(refusedLately*n.self.Period) {
 		return true
 	}
 	n.tryConnection(row.ID)
@@ -85,11 +85,11 @@ func (n *Node) departed() func(core.NodeID, core.Instance) bool {
 func (n *Node) sayLeft(m *wire.Agreed) {
 	id := core.NodeID(m.Row.Id)
 	row, known := n.membership.Table().Get(id)
-	if n.opts.Vault == nil || m.State != ledger.Left || id == n.self.id || !known || row.Status == core.Left || row.Instance > core.Instance(m.Row.Instance) {
+	if n.opts.Vault == nil || m.State != ledger.Left || id == n.self.ID || !known || row.Status == core.Left || row.Instance > core.Instance(m.Row.Instance) {
 		return
 	}
 	left := wire.Row{}
 	copyRow(&left, m.Row)
 	left.Status, left.Incarnation = uint32(core.Left), uint32(row.Incarnation)
-	n.memberships.do(n.now, membership.Rows{Rows: []*wire.Row{&left}})
+	n.memberships.Do(n.now, membership.Rows{Rows: []*wire.Row{&left}})
 }

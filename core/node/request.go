@@ -8,83 +8,113 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
-// Request is what a local client may ask. The comment of each names the answer
-// it gets in Reply.Body; every one may be answered by a *core.Fault instead.
-type Request interface{ request() }
+// A Request is something that a local client asks.
+type Request = requests.Request
 
 type (
 	// GetMembers is answered by a MembersView: at once, or (Agreed) when this
 	// node has applied all that a quorum had agreed on when asked. It has only those
 	// members that Of names, or that go by the name or ID Called, if one is given.
 	GetMembers struct {
+		requests.Base
 		Agreed bool
 		Of     []core.NodeID
 		Called string
 	}
 
 	// GetStatus is answered by a StatusView.
-	GetStatus struct{}
+	GetStatus struct{ requests.Base }
 
 	// GetFigures is answered by a FiguresView.
-	GetFigures struct{}
+	GetFigures struct{ requests.Base }
 
 	// GetLeader is answered by a LeaderView: confirmed by a quorum between the
 	// question and the answer, or (Stale) what this node last knew. Without a
 	// quorum it is refused with CodeNoQuorum after two seconds.
-	GetLeader struct{ Stale bool }
+	GetLeader struct {
+		requests.Base
+		Stale bool
+	}
 
 	// SubmitTask is answered by a Submitted once the task is durable. The same
 	// ID again is answered as the first time.
 	SubmitTask struct {
+		requests.Base
 		Task core.TaskID
 		Spec *wire.Spec
 	}
 
 	// GetTask is answered by a *wire.Task, read linearizably.
-	GetTask struct{ Task core.TaskID }
+	GetTask struct {
+		requests.Base
+		Task core.TaskID
+	}
 
 	// WaitTask is answered by a *wire.Task when the task has ended.
-	WaitTask struct{ Task core.TaskID }
+	WaitTask struct {
+		requests.Base
+		Task core.TaskID
+	}
 
 	// ListTasks is answered by a TasksView of what this node has applied.
-	ListTasks struct{ ledger.Query }
+	ListTasks struct {
+		requests.Base
+		ledger.Query
+	}
 
 	// ListElements is answered by a TasksView of a task's elements, as this
 	// node has applied them: those after the first After, and at most Limit unless that is 0.
 	ListElements struct {
+		requests.Base
 		Task         core.TaskID
 		After, Limit int
 	}
 
 	// CancelTask is answered by a *wire.Task once the wish is in the log.
-	CancelTask struct{ Task core.TaskID }
+	CancelTask struct {
+		requests.Base
+		Task core.TaskID
+	}
 
 	// RetryTask is answered by a Submitted: the content of a task that has
 	// ended is submitted anew, under another ID and without its key.
-	RetryTask struct{ Task, As core.TaskID }
+	RetryTask struct {
+		requests.Base
+		Task, As core.TaskID
+	}
 
 	// AskRuns is answered by a RunsView: which of these tasks run, as the leader has
 	// heard. Where nobody says so in time, it is empty.
-	AskRuns struct{ Tasks []core.TaskID }
+	AskRuns struct {
+		requests.Base
+		Tasks []core.TaskID
+	}
 
 	// ExplainTask is answered by a *wire.Explained: how the leader would place
 	// the task now, and of a Task that waits (zero: none), why.
 	ExplainTask struct {
+		requests.Base
 		Spec *wire.Spec
 		Task core.TaskID
 	}
 
 	// ListSchedules is answered by a SchedulesView of what this node has applied,
 	// or, with a Name, of that one schedule, read linearizably.
-	ListSchedules struct{ Name string }
+	ListSchedules struct {
+		requests.Base
+		Name string
+	}
 
 	// ChangeSchedule proposes a command about a schedule. It is answered by an
 	// empty Last once the log has it, a Fire by the Submitted of its task. With Dry a
 	// SetSchedule is only judged: the answer is a ScheduleChange.
 	ChangeSchedule struct {
+		requests.Base
 		Command *wire.Command
 		Dry     bool
 	}
@@ -94,6 +124,7 @@ type (
 	// another leads; else once it is let in again. What still runs after
 	// KillAfter is ended; below zero: never.
 	DrainNode struct {
+		requests.Base
 		Node      core.NodeID
 		On, Wait  bool
 		KillAfter time.Duration
@@ -102,61 +133,80 @@ type (
 	// FollowOutput is answered by any number of Output and, Last, by the
 	// *wire.Task. With Follow it goes on, over attempts, until the task ends.
 	FollowOutput struct {
+		requests.Base
 		Task   core.TaskID
 		Follow bool
 		Paced  bool // a small chunk at a time, each after the one before is Taken
 	}
 
 	// AppendNote is answered by an Appended once the note is durable.
-	AppendNote struct{ Text []byte }
+	AppendNote struct {
+		requests.Base
+		Text []byte
+	}
 
 	// FollowEvents is answered by Records after a cursor, then by an empty
 	// Last; with Follow it does not end. FromNow skips what was before, and is
 	// answered by a Position first.
 	FollowEvents struct {
+		requests.Base
 		Since   uint64
 		FromNow bool
 		Follow  bool
 	}
 
 	// Await is answered by an empty Last once all conditions hold at once.
-	Await struct{ Conditions []Condition }
+	Await struct {
+		requests.Base
+		Conditions []Condition
+	}
 
 	// TransferLeader is answered by a LeaderView of the new leader. A zero
 	// node lets the leader choose.
-	TransferLeader struct{ To core.NodeID }
+	TransferLeader struct {
+		requests.Base
+		To core.NodeID
+	}
 
 	// GetVoters is answered by a VotersView.
-	GetVoters struct{}
+	GetVoters struct{ requests.Base }
 
 	// SetVoters says how many members shall vote; answered by a VotersView once
 	// the log has it. The change itself may still be under way.
-	SetVoters struct{ Target int }
+	SetVoters struct {
+		requests.Base
+		Target int
+	}
 
 	// SetVote says whether a member shall vote; answered like SetVoters.
 	SetVote struct {
+		requests.Base
 		Node core.NodeID
 		Vote ledger.Vote
 	}
 
 	// GetPositions is answered by a PositionsView: each living member is asked.
-	GetPositions struct{}
+	GetPositions struct{ requests.Base }
 
 	// GetKeys is answered by a KeysView: of the keys that datagrams are sealed
 	// with, as this node has applied the log.
-	GetKeys struct{}
+	GetKeys struct{ requests.Base }
 
 	// RotateKeys makes another such key; answered by a KeysView once the log has
 	// it.
-	RotateKeys struct{}
+	RotateKeys struct{ requests.Base }
 
 	// GetSnapshot is answered by a SnapshotView: of everything that was agreed
 	// when asked, or (Stale) of what this node has applied.
-	GetSnapshot struct{ Stale bool }
+	GetSnapshot struct {
+		requests.Base
+		Stale bool
+	}
 
 	// Forget takes a member out for good; answered by an empty Last once the
 	// log has it. Force takes out even one that lives.
 	Forget struct {
+		requests.Base
 		Node  core.NodeID
 		Force bool
 	}
@@ -169,6 +219,7 @@ type (
 	// how long the lock outlives this machine; 0: core.Lease.
 	// A Remote client must send RenewLock. Service is nil for a plain command.
 	HoldLock struct {
+		requests.Base
 		Service *wire.LockService
 		Remote  bool
 		Lease   time.Duration
@@ -180,81 +231,45 @@ type (
 
 	// EndLock is answered by an empty Last once the session has ended for all.
 	EndLock struct {
+		requests.Base
 		Session ledger.LockSession
 		Reason  string // for the events
 	}
 
 	// ListLocks is answered by a LocksView of what this node has applied.
-	ListLocks struct{}
+	ListLocks struct{ requests.Base }
 
 	// SetTags changes this node's own labels over those it was started with, for
 	// good; answered by a TagsView once the log has them. Set wins over Drop.
 	SetTags struct {
+		requests.Base
 		Set  map[string]string
 		Drop []string
 	}
 
 	// GetBlobs is answered by a BlobsView, read linearizably: after a restart this node may
 	// not know the last tasks yet.
-	GetBlobs struct{}
+	GetBlobs struct{ requests.Base }
 
 	// Leave is answered by an empty Last when the node has left; Stop follows.
-	Leave struct{}
+	Leave struct{ requests.Base }
 
 	// Enroll lets a machine in whose keys were proven; answered by an EnrolledView
 	// when its certificate is made. If Unread, a refusal by what this node knows is
 	// not confirmed by a majority first: whoever asks has been refused too often.
 	Enroll struct {
+		requests.Base
 		Admit  *wire.Admit
 		Unread bool
 	}
 	// GetTokens is answered by a TokensView, read linearizably.
-	GetTokens struct{}
+	GetTokens struct{ requests.Base }
 	// ChangeToken proposes a command about a join token; answered by a TokensView.
-	ChangeToken struct{ Command *wire.Command }
+	ChangeToken struct {
+		requests.Base
+		Command *wire.Command
+	}
 )
-
-func (GetMembers) request()     {}
-func (GetStatus) request()      {}
-func (GetFigures) request()     {}
-func (GetLeader) request()      {}
-func (SubmitTask) request()     {}
-func (GetTask) request()        {}
-func (WaitTask) request()       {}
-func (ListElements) request()   {}
-func (ListTasks) request()      {}
-func (CancelTask) request()     {}
-func (RetryTask) request()      {}
-func (AskRuns) request()        {}
-func (ExplainTask) request()    {}
-func (ListSchedules) request()  {}
-func (ChangeSchedule) request() {}
-func (DrainNode) request()      {}
-func (GetBlobs) request()       {}
-func (FollowOutput) request()   {}
-func (AppendNote) request()     {}
-func (FollowLog) request()      {}
-func (FollowEvents) request()   {}
-func (Await) request()          {}
-func (Probe) request()          {}
-func (ProbeMesh) request()      {}
-func (TransferLeader) request() {}
-func (GetVoters) request()      {}
-func (SetVoters) request()      {}
-func (SetVote) request()        {}
-func (GetPositions) request()   {}
-func (GetSnapshot) request()    {}
-func (Forget) request()         {}
-func (GetKeys) request()        {}
-func (RotateKeys) request()     {}
-func (HoldLock) request()       {}
-func (EndLock) request()        {}
-func (ListLocks) request()      {}
-func (SetTags) request()        {}
-func (Leave) request()          {}
-func (Enroll) request()         {}
-func (GetTokens) request()      {}
-func (ChangeToken) request()    {}
 
 // TokensView is the join tokens, in the order of their making.
 type TokensView struct {
@@ -310,33 +325,14 @@ type (
 	// BlobsView has the IDs of all that open tasks and schedules bring along.
 	BlobsView struct{ Wanted map[string]bool }
 
-	// ClusterView names the cluster; ID is zero before the node joined one.
-	ClusterView struct {
-		ID    core.ClusterID
-		Name  string
-		Epoch core.Epoch
-	}
-
-	// LeaderView says who leads. Age is how long ago this was last known to be
-	// true, for a stale answer.
-	LeaderView struct {
-		ID        core.NodeID
-		Name      string
-		Addr      netip.AddrPort
-		Term      uint64
-		Confirmed bool
-		Age       time.Duration
-		Self      bool
-	}
-
 	// StatusView is this node in one page.
 	StatusView struct {
 		ID              core.NodeID
 		Name, Version   string
-		Cluster         ClusterView
+		Cluster         cluster.Info
 		Features        FeaturesView
 		Detector        string
-		Leader          LeaderView // zero ID: none known
+		Leader          cluster.LeaderView // zero ID: none known
 		Term            uint64
 		Commit, Applied uint64
 		Voters          []core.NodeID

@@ -184,17 +184,17 @@ type doubtful struct {
 // one that has not yet come in the log to where it was let in itself does not know
 // whom to ask, and believes certificates.
 func (n *Node) mayBelong(id core.NodeID) bool {
-	if len(n.ledger.Authority()) == 0 || id == n.self.id {
+	if len(n.ledger.Authority()) == 0 || id == n.self.ID {
 		return true // there are no credentials, or nothing is known yet
 	}
 	_, letIn := n.ledger.Credential(id)
-	_, own := n.ledger.Credential(n.self.id)
+	_, own := n.ledger.Credential(n.self.ID)
 	return letIn || !own
 }
 
 // mayLead says whether somebody may be a voter, for all that is known here.
 func (n *Node) mayLead(id core.NodeID) bool {
-	raft, known := n.raftOf(id)
+	raft, known := n.view.RaftOf(id)
 	if known && (slices.Contains(n.replog.Conf().GetLearners(), uint64(raft)) || // on its way
 		slices.Contains(n.replog.Voters(), raft)) {
 		return true
@@ -239,9 +239,4 @@ func kindOf(e *wire.Envelope) protoreflect.Name {
 		return field.Name()
 	}
 	return "empty frame"
-}
-
-// refusedCommand is the answer to a command that its proposer may not propose.
-func refusedCommand() *wire.Verdict {
-	return &wire.Verdict{Code: uint32(core.CodeDenied), Message: "only the leader itself proposes this"}
 }

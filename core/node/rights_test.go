@@ -237,7 +237,7 @@ func TestAMemberThatDoesNotVoteCannotSpeakAsTheLeader(t *testing.T) {
 		if from == aMember {
 			s.tell(Datagram{From: netip.MustParseAddrPort("10.0.0.2:7117"), Data: beat(s, from, 52)})
 		}
-		if led := s.n.leader().id == from; led != obeyed {
+		if led := s.n.leader().ID == from; led != obeyed {
 			t.Errorf("%s says that it leads: believed is %t", everybody[from], led)
 		}
 	}
@@ -245,18 +245,18 @@ func TestAMemberThatDoesNotVoteCannotSpeakAsTheLeader(t *testing.T) {
 
 func (s *solo) hearRaft(from core.NodeID, raft uint64, kind raftpb.MessageType, term uint64) {
 	s.t.Helper()
-	to := uint64(s.n.self.raft)
+	to := uint64(s.n.self.Raft)
 	b, err := proto.Marshal(&raftpb.Message{Type: &kind, From: &raft, To: &to, Term: &term})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.frame(&wire.Envelope{From: uint64(from), Instance: 1, Cluster: s.n.self.cluster[:], Body: &wire.Envelope_Raft{Raft: b}})
+	s.frame(&wire.Envelope{From: uint64(from), Instance: 1, Cluster: s.n.self.Cluster[:], Body: &wire.Envelope_Raft{Raft: b}})
 }
 
 // beat is the engine's heartbeat as a datagram.
 func beat(s *solo, from core.NodeID, term uint64) []byte {
-	p := wire.Packet{Kind: wire.KindEngineBeat, Cluster: s.n.tag(), From: from, Instance: 1,
-		Engine: wire.EngineBeat{From: core.RaftID(raftOf(from)), To: s.n.self.raft, Term: term}}
+	p := wire.Packet{Kind: wire.KindEngineBeat, Cluster: s.n.self.Tag(), From: from, Instance: 1,
+		Engine: wire.EngineBeat{From: core.RaftID(raftOf(from)), To: s.n.self.Raft, Term: term}}
 	return wire.AppendPacket(nil, &p)
 }
 
@@ -269,7 +269,7 @@ func TestWhoHasNoRightChangesNothing(t *testing.T) {
 	before, complaints := s.n.ledger.Encode(), 0
 	for _, id := range []core.NodeID{0, aForgotten} {
 		for kind, e := range bodies(t, &wire.Envelope{}) {
-			e.From, e.Instance, e.Cluster, e.ReplyTo = uint64(id), 1, s.n.self.cluster[:], "10.0.0.66:7117"
+			e.From, e.Instance, e.Cluster, e.ReplyTo = uint64(id), 1, s.n.self.Cluster[:], "10.0.0.66:7117"
 			s.frames = nil
 			s.frame(e)
 			for _, f := range s.frames {
@@ -321,7 +321,7 @@ func TestANodeThatLagsHearsVotersWhomItDoesNotKnow(t *testing.T) {
 
 func TestARaftIDOfTheLogIsNobodyElses(t *testing.T) {
 	s := crowded(t)
-	s.frame(&wire.Envelope{From: uint64(aMember), Instance: 1, Cluster: s.n.self.cluster[:], Body: &wire.Envelope_Rows{Rows: &wire.Rows{Rows: []*wire.Row{
+	s.frame(&wire.Envelope{From: uint64(aMember), Instance: 1, Cluster: s.n.self.Cluster[:], Body: &wire.Envelope_Rows{Rows: &wire.Rows{Rows: []*wire.Row{
 		{Id: uint64(aMember), Raft: raftOf(aVoter), Name: "m", Addr: "10.0.0.2:7117", Instance: 2, Status: uint32(core.Alive)},
 	}}}})
 	if owner, _ := s.n.nodeOf(core.RaftID(raftOf(aVoter))); owner != aVoter {
@@ -348,9 +348,9 @@ func TestAFrameForAMemberIsForTheKeyThatTheLogHasOfIt(t *testing.T) {
 	c, _ := s.n.ledger.Credential(aMember)
 	c.SignKey = bytes.Repeat([]byte{7}, 32)
 	s.n.sendTo(aMember, &wire.Envelope{Body: &wire.Envelope_Watch{Watch: &wire.Watch{}}})
-	f, is := s.n.out[len(s.n.out)-1].(SendFrame)
+	f, is := s.n.effects[len(s.n.effects)-1].(SendFrame)
 	if !is || !bytes.Equal(f.Key[:], c.SignKey) {
-		t.Errorf("%+v", s.n.out)
+		t.Errorf("%+v", s.n.effects)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -19,7 +20,7 @@ import (
 // be the only one with changes that were acknowledged.
 func (n *Node) stopDiverged(leader core.NodeID, index uint64) {
 	n.stop(core.Faultf(core.CodeBadInput, "this node's log differs from that of the leader %s at entry %d or before: a voter's data directory was put back "+
-		"to an earlier copy, and the cluster has lost changes that this node has", n.nameOf(leader), index).
+		"to an earlier copy, and the cluster has lost changes that this node has", n.view.Name(leader), index).
 		WithHint("hb recover --rejoin moves this log aside, without deleting it, and lets the node join again"))
 }
 
@@ -51,10 +52,10 @@ func (n *Node) continuesOwnLog(from core.NodeID, p *wire.Page) bool {
 	if !n.differs(p.Digest) {
 		return true
 	}
-	if leader := n.leader().id; leader != 0 && leader != n.self.id {
+	if leader := n.leader().ID; leader != 0 && leader != n.self.ID {
 		n.askPosition(leader, 0)
 	}
-	if addr, known := n.addrOf(from); known {
+	if addr, known := n.view.Addr(from); known {
 		n.complainOnce(addr.Addr(), errOtherHistory)
 	}
 	return false
@@ -66,7 +67,7 @@ var errOtherHistory = errors.New("log entries of another history than this node'
 // leader has committed less than the member, which would then pull nothing from anybody.
 func (n *Node) heardLeader(leader core.NodeID, term, commit uint64) {
 	own, _ := n.replog.TermAt(n.replog.Commit())
-	if term > own && commit < n.replog.Commit() && !n.votes() && n.clocks.Ask(n.now) {
+	if term > own && commit < n.replog.Commit() && !n.view.Votes() && n.clocks.Ask(n.now) {
 		n.askPosition(leader, 0)
 	}
 }
@@ -77,13 +78,6 @@ func (n *Node) askPosition(id core.NodeID, nonce uint64) {
 	n.sendTo(id, &wire.Envelope{Body: &wire.Envelope_PositionAsk{PositionAsk: ask}})
 }
 
-// hasLog reports whether this node has read the log as far as its own joining. Before that,
-// as after hb recover --rejoin, its ledger passes through states that are long gone.
-func (n *Node) hasLog() bool {
-	m, known := n.ledger.Member(n.self.id)
-	return known && core.RaftID(m.Row.Raft) == n.self.raft
-}
-
 // goodbyeWithin is how many entries from the end of its log a node looks for its goodbye.
 const goodbyeWithin = 256
 
@@ -92,8 +86,8 @@ const goodbyeWithin = 256
 // grants that came later. Only that start's goodbye in the log proves otherwise.
 func (n *Node) journalTrusted(from Restored) core.Instance {
 	previous := uint32(from.Instance) - 1
-	m, known := n.ledger.Member(n.self.id)
-	ended := known && m.Row.Instance == previous && m.State == ledger.Down && saidItself(m.Reason)
+	m, known := n.ledger.Member(n.self.ID)
+	ended := known && m.Row.Instance == previous && m.State == ledger.Down && cluster.Graceful(m.Reason)
 	for _, raw := range from.Entries[max(0, len(from.Entries)-goodbyeWithin):] {
 		ended = ended || n.isGoodbye(raw, previous)
 	}
@@ -111,7 +105,7 @@ func (n *Node) isGoodbye(raw *raftpb.Entry, start uint32) bool {
 	e, err := wire.DecodeEntry(raw.Data)
 	return err == nil && slices.ContainsFunc(e.GetCommands(), func(c *wire.Command) bool {
 		down := c.GetMemberDown()
-		return core.NodeID(c.Proposer) == n.self.id && saidItself(down.GetReason()) &&
-			slices.Equal(down.Ids, []uint64{uint64(n.self.id)}) && slices.Equal(down.Instances, []uint32{start})
+		return core.NodeID(c.Proposer) == n.self.ID && cluster.Graceful(down.GetReason()) &&
+			slices.Equal(down.Ids, []uint64{uint64(n.self.ID)}) && slices.Equal(down.Instances, []uint32{start})
 	})
 }

@@ -23,9 +23,6 @@ const (
 	probePadding = 1300
 	// pathNonce marks a PositionAsk that stands in for a probe of an older member.
 	pathNonce = 1 << 63
-	// timeoutTrips is how many round trips a timeout grows by: a question, and
-	// the handshakes of a stream in each direction.
-	timeoutTrips = 8
 )
 
 func (n *Node) newRoutes() *route.Machine {
@@ -37,7 +34,7 @@ func (n *Node) newRoutes() *route.Machine {
 		},
 		Needed: func(id core.NodeID) bool {
 			m, ok := n.ledger.Member(id)
-			return n.leader().id == id || n.leading && ok && m.State == ledger.Up
+			return n.leader().ID == id || n.leading && ok && m.State == ledger.Up
 		},
 		RTT: func(id core.NodeID) time.Duration {
 			row, _ := n.membership.Table().Get(id)
@@ -49,7 +46,7 @@ func (n *Node) newRoutes() *route.Machine {
 // probes reports whether this node and a member both know path probes and relays.
 func (n *Node) probes(id core.NodeID) bool {
 	row, ok := n.membership.Table().Get(id)
-	return ok && min(row.Features, n.opts.Features) >= core.FeaturesRelay
+	return ok && min(row.Features, n.self.Features) >= core.FeaturesRelay
 }
 
 // relaysTo returns the members that may relay to a peer. Those that this node
@@ -61,7 +58,7 @@ func (n *Node) relaysTo(peer core.NodeID) []core.NodeID {
 	}
 	var ids []core.NodeID
 	n.membership.Table().Each(func(r member.Row) bool {
-		if r.ID != peer && r.ID != n.self.id && r.Status != core.Left && r.Features >= core.FeaturesRelay && n.routes.Via(r.ID) == 0 && n.has(r.ID, members) {
+		if r.ID != peer && r.ID != n.self.ID && r.Status != core.Left && r.Features >= core.FeaturesRelay && n.routes.Via(r.ID) == 0 && n.has(r.ID, members) {
 			ids = append(ids, r.ID)
 		}
 		return true
@@ -74,7 +71,7 @@ func (n *Node) relaysTo(peer core.NodeID) []core.NodeID {
 		return int(row.Status)
 	}
 	slices.SortFunc(ids, func(a, b core.NodeID) int {
-		return cmp.Or(cmp.Compare(doubt(a), doubt(b)), cmp.Compare(a^peer^n.self.id, b^peer^n.self.id))
+		return cmp.Or(cmp.Compare(doubt(a), doubt(b)), cmp.Compare(a^peer^n.self.ID, b^peer^n.self.ID))
 	})
 	return ids
 }
@@ -89,8 +86,8 @@ func (n *Node) carryRoute(f route.Effect) {
 		}
 		n.sendProbe(f.Peer, &wire.PathProbe{Nonce: f.Nonce, Via: uint64(f.Via)}, f.Large)
 	case route.DialBack:
-		if to, ok := n.addrOf(f.Peer); ok && n.ledger.Features() >= core.FeaturesConnect {
-			p := wire.Packet{Kind: wire.KindConnect, Cluster: n.tag(), From: n.self.id, Instance: n.self.instance, Nonce: f.Call}
+		if to, ok := n.view.Addr(f.Peer); ok && n.ledger.Features() >= core.FeaturesConnect {
+			p := wire.Packet{Kind: wire.KindConnect, Cluster: n.self.Tag(), From: n.self.ID, Instance: n.self.Instance, Nonce: f.Call}
 			n.sendDatagram(to, f.Peer, false, wire.AppendPacket(make([]byte, 0, p.Size()), &p))
 		}
 	case route.Switched:
@@ -108,8 +105,8 @@ func (n *Node) sendProbe(to core.NodeID, p *wire.PathProbe, large bool) {
 	if large {
 		p.Padding = make([]byte, probePadding)
 	}
-	if to == n.leader().id {
-		report := wire.Packet{Kind: wire.KindLoadReport, From: n.self.id, Load: n.load, Applied: n.ledger.Applied()}
+	if to == n.leader().ID {
+		report := wire.Packet{Kind: wire.KindLoadReport, From: n.self.ID, Load: n.load, Applied: n.ledger.Applied()}
 		p.Links, p.Load = n.ownLinks(), wire.AppendPacket(nil, &report)
 	}
 	n.sendVia(netip.AddrPort{}, to, core.NodeID(p.Via), &wire.Envelope{Body: &wire.Envelope_PathProbe{PathProbe: p}})
@@ -126,26 +123,26 @@ func (n *Node) probeCame(from core.NodeID, p *wire.PathProbe) {
 		if row, known := n.membership.Table().Get(from); known {
 			n.met(from, row.Instance)
 		}
-		n.routings.do(n.now, route.Answered{Peer: from, Nonce: p.Nonce})
+		n.routings.Do(n.now, route.Answered{Peer: from, Nonce: p.Nonce})
 		return
 	}
-	if via := core.NodeID(p.Via); via != from && via != n.self.id {
+	if via := core.NodeID(p.Via); via != from && via != n.self.ID {
 		n.sendProbe(from, &wire.PathProbe{Nonce: p.Nonce, Reply: true, Via: p.Via}, len(p.Padding) > 0)
-		n.routings.do(n.now, route.Asked{Peer: from, Via: via})
+		n.routings.Do(n.now, route.Asked{Peer: from, Via: via})
 	}
 }
 
 // switched tells the driver of a new path, and repeats what may have been lost
 // on the old one.
 func (n *Node) switched(f route.Switched) {
-	if to, ok := n.addrOf(f.Peer); ok {
-		via, _ := n.addrOf(f.Via)
+	if to, ok := n.view.Addr(f.Peer); ok {
+		via, _ := n.view.Addr(f.Via)
 		n.put(SetRoute{To: to, Via: via})
 	}
-	if raft, ok := n.raftOf(f.Peer); ok && (n.leading || !n.votes()) {
+	if raft, ok := n.view.RaftOf(f.Peer); ok && (n.leading || !n.view.Votes()) {
 		n.replogStep(replog.Lost{Raft: raft})
 	}
-	if f.Peer == n.leader().id {
+	if f.Peer == n.leader().ID {
 		n.repeatToLeader()
 	}
 	n.repeatPulls(f.Peer)
@@ -162,14 +159,14 @@ func (n *Node) pathTrouble(to, via netip.AddrPort, failed bool) {
 		}
 	}
 	if row, ok := n.livingAt(to); ok {
-		n.routings.do(n.now, route.Trouble{Peer: row.ID, Via: relay.ID, Failed: failed})
+		n.routings.Do(n.now, route.Trouble{Peer: row.ID, Via: relay.ID, Failed: failed})
 	}
 }
 
 // undialled takes the driver's word that a dial is not answered.
 func (n *Node) undialled(ev Undialled) {
 	if row, ok := n.livingAt(ev.To); ok {
-		n.routings.do(n.now, route.Undialled{Peer: row.ID, Call: ev.Call})
+		n.routings.Do(n.now, route.Undialled{Peer: row.ID, Call: ev.Call})
 	}
 }
 
@@ -177,7 +174,7 @@ func (n *Node) undialled(ev Undialled) {
 // most likely there.
 func (n *Node) livingAt(addr netip.AddrPort) (found member.Row, ok bool) {
 	n.membership.Table().Each(func(r member.Row) bool {
-		if r.Addr == addr && r.ID != n.self.id && r.Status != core.Left && (!ok || r.Status < found.Status) {
+		if r.Addr == addr && r.ID != n.self.ID && r.Status != core.Left && (!ok || r.Status < found.Status) {
 			found, ok = r, true
 		}
 		return true
@@ -187,16 +184,16 @@ func (n *Node) livingAt(addr netip.AddrPort) (found member.Row, ok bool) {
 
 // dialBack opens a stream to a member that cannot open one itself.
 func (n *Node) dialBack(p *wire.Packet) {
-	if !n.self.joined || p.Cluster != n.tag() {
+	if !n.self.Joined || p.Cluster != n.self.Tag() {
 		return
 	}
 	if p.Nonce != 0 {
-		if to, known := n.addrOf(p.From); known {
+		if to, known := n.view.Addr(p.From); known {
 			n.put(ReturnCall{To: to, Call: p.Nonce})
 		}
 		return
 	}
-	n.routings.do(n.now, route.DialledBack{Peer: p.From})
+	n.routings.Do(n.now, route.DialledBack{Peer: p.From})
 	n.sendWatch(p.From)
 }
 
@@ -211,28 +208,22 @@ func (n *Node) routeRowChanged(before, after member.Row) {
 	case after.Status == core.Left && n.routes.Via(after.ID) != 0:
 		// The answer to its leave still needs the relay, which ends when it is not used.
 	case after.Status == core.Left:
-		n.routings.do(n.now, route.Forget{Peer: after.ID})
+		n.routings.Do(n.now, route.Forget{Peer: after.ID})
 	case before.Addr.IsValid() && before.Addr != after.Addr:
 		n.put(SetRoute{To: before.Addr})
-		n.routings.do(n.now, route.Forget{Peer: after.ID})
+		n.routings.Do(n.now, route.Forget{Peer: after.ID})
 		n.condition.watched = nil
 	case before.Instance != after.Instance || before.Status == core.Dead && after.Living():
-		n.routings.do(n.now, route.Restarted{Peer: after.ID})
+		n.routings.Do(n.now, route.Restarted{Peer: after.ID})
 	}
-}
-
-// timeout returns a limit that suits a local network, extended for the round
-// trips to the leader and from there to a quorum.
-func (n *Node) timeout(local time.Duration) time.Duration {
-	return local + timeoutTrips*n.condition.roundTrip
 }
 
 // quorumRTT returns the round trip within which this node reaches a majority of
 // the voters.
 func (n *Node) quorumRTT() time.Duration {
 	var all []time.Duration
-	for _, id := range n.voterNodes() {
-		if id == n.self.id {
+	for _, id := range n.view.Voters() {
+		if id == n.self.ID {
 			all = append(all, 0)
 		} else if rtt := n.routes.RTT(id); rtt > 0 && n.routes.Unreachable(n.now, id) == 0 {
 			all = append(all, rtt)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -18,19 +19,19 @@ const (
 // askRuns answers a client which of some tasks run. That is no entry of the log: the
 // runners tell the leader.
 func (n *Node) askRuns(client uint64, q AskRuns) {
-	ask := &wire.RunsAsk{Id: n.nextQuestion()}
+	ask := &wire.RunsAsk{Id: n.clients.Ticket()}
 	for _, task := range q.Tasks[:min(len(q.Tasks), runsMost)] {
 		ask.Tasks = append(ask.Tasks, task[:])
 	}
-	limit := n.now.Add(n.timeout(runsLimit))
-	if n.leader().id == 0 {
+	limit := n.view.Deadline(runsLimit)
+	if n.leader().ID == 0 {
 		limit = n.now // there is nobody to wait for
 	}
-	n.wait(&question{
-		pending: pending{client}, ticket: ask.Id, limit: limit,
-		frame: &wire.Envelope{Body: &wire.Envelope_RunsAsk{RunsAsk: ask}},
-		here:  func() any { return runsView(n.runs(ask)) },
-		alone: func() any { return RunsView{} },
+	n.clients.AskLeader(n.view, n.out, requests.Question{
+		Client: client, Ticket: ask.Id, Deadline: limit,
+		Frame:    &wire.Envelope{Body: &wire.Envelope_RunsAsk{RunsAsk: ask}},
+		Local:    func() any { return runsView(n.runs(ask)) },
+		Fallback: func() any { return RunsView{} },
 	})
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
 	"hb/core/tasks/timetable"
 	"hb/core/text/cron"
 	"hb/core/wire"
@@ -18,7 +20,7 @@ func (n *Node) carryTimetable(f timetable.Effect) {
 		n.log(true, f.Note)
 	}
 	if f.Propose != nil && n.leading {
-		n.enqueue(f.Propose)
+		n.commit.Enqueue(f.Propose)
 	}
 }
 
@@ -58,27 +60,27 @@ func scheduleText(c *wire.Command) string {
 // listSchedules answers with all, or with one.
 func (n *Node) listSchedules(id uint64, q ListSchedules) {
 	if q.Name == "" {
-		n.reply(id, SchedulesView{Schedules: n.ledger.Schedules()}, true)
+		n.clients.Reply(id, SchedulesView{Schedules: n.ledger.Schedules()})
 		return
 	}
-	n.readFor(id, func() {
+	n.commit.ReadFor(id, func() {
 		if sc, known := n.ledger.Schedule(q.Name); known {
-			n.reply(id, SchedulesView{Schedules: []*wire.Schedule{sc}}, true)
+			n.clients.Reply(id, SchedulesView{Schedules: []*wire.Schedule{sc}})
 			return
 		}
-		n.reply(id, core.Faultf(core.CodeUnheard, "there is no schedule %q", q.Name).WithHint("hb schedule list lists them"), true)
+		n.clients.Reply(id, core.Faultf(core.CodeUnheard, "there is no schedule %q", q.Name).WithHint("hb schedule list lists them"))
 	})
 }
 
 // changeSchedule puts a command in the log.
 func (n *Node) changeSchedule(id uint64, q ChangeSchedule) {
 	if err := wire.CheckText(q.Command); err != nil || !isScheduling(q.Command) {
-		n.reply(id, core.Faultf(core.CodeBadInput, "the schedule's %v", err), true)
+		n.clients.Reply(id, core.Faultf(core.CodeBadInput, "the schedule's %v", err))
 		return
 	}
 	if set := q.Command.GetSetSchedule(); set.GetSchedule().GetSpec() != nil {
 		if f := cmp.Or(n.unknownSchedule(set.Schedule), n.readable(set.Schedule)); f != nil {
-			n.reply(id, f, true)
+			n.clients.Reply(id, f)
 			return
 		}
 		n.runnable(id, set.Schedule.Spec, func(spec *wire.Spec) {
@@ -105,23 +107,23 @@ type ScheduleChange struct {
 func (n *Node) replyChange(id uint64, set *wire.SetSchedule) {
 	what, refused := n.ledger.Changes(set)
 	if refused != nil {
-		n.reply(id, refused.Fault(), true)
+		n.clients.Reply(id, refused.Fault())
 		return
 	}
-	n.reply(id, ScheduleChange{What: what, Schedule: set.Schedule}, true)
+	n.clients.Reply(id, ScheduleChange{What: what, Schedule: set.Schedule})
 }
 
 // unknownSchedule refuses a schedule with something that members of an older hb would leave out.
 func (n *Node) unknownSchedule(sc *wire.Schedule) *core.Fault {
 	switch level := n.ledger.Features(); {
 	case strings.Contains(sc.Event, ":") && level < core.FeaturesDownDetails:
-		return unknownYet("how to tell events by their details")
+		return cluster.Unsupported("how to tell events by their details")
 	case sc.WithinNanos != 0 && level < core.FeaturesWithin:
-		return unknownYet("how late a schedule is made good")
+		return cluster.Unsupported("how late a schedule is made good")
 	case ledger.NeedsJobState(sc) && level < core.FeaturesJobState:
-		return unknownYet("overdue and recovered schedules, and events for any job")
+		return cluster.Unsupported("overdue and recovered schedules, and events for any job")
 	case sc.Group != "" && level < core.FeaturesGroups:
-		return unknownYet("groups of schedules")
+		return cluster.Unsupported("groups of schedules")
 	}
 	return nil
 }
@@ -135,21 +137,21 @@ func (n *Node) readable(sc *wire.Schedule) *core.Fault {
 	}
 	sc.Reading = uint32(cron.First)
 	if _, err := cron.Parse(sc.Cron, sc.Zone, cron.First); err != nil {
-		return unknownYet(fmt.Sprintf("how to read the cron line %q", sc.Cron))
+		return cluster.Unsupported(fmt.Sprintf("how to read the cron line %q", sc.Cron))
 	}
 	return nil
 }
 
 func (n *Node) proposeSchedule(id uint64, q ChangeSchedule) {
 	if q.Dry {
-		n.readFor(id, func() { n.replyChange(id, q.Command.GetSetSchedule()) })
+		n.commit.ReadFor(id, func() { n.replyChange(id, q.Command.GetSetSchedule()) })
 		return
 	}
-	n.proposeFor(id, q.Command, func(a answer) {
-		if len(a.task) != len(core.TaskID{}) {
-			n.reply(id, nil, true)
+	n.commit.ProposeFor(id, q.Command, func(a commit.Result) {
+		if len(a.Task) != len(core.TaskID{}) {
+			n.clients.Reply(id, nil)
 			return
 		}
-		n.reply(id, Submitted{Task: core.TaskID(a.task), Index: a.fence.Index(), Node: a.node, Name: n.nameOf(a.node)}, true)
+		n.clients.Reply(id, Submitted{Task: core.TaskID(a.Task), Index: a.Fence.Index(), Node: a.Node, Name: n.view.Name(a.Node)})
 	})
 }

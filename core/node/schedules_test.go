@@ -23,7 +23,7 @@ func older(t *testing.T, level core.Features, tags, kept map[string]string) *sol
 		Name: "n1", Version: "v", Addr: netip.MustParseAddrPort("10.0.0.1:7117"), Slots: 2, Rand: r, Features: level, Tags: tags,
 	}, Restored{Identity: id, Snapshot: snap, Instance: 1})
 	s.tell(Clock{Offset: 1_000_000 * time.Hour})
-	s.until("leads and is agreed up", func() bool { return s.n.leading && s.n.memberHere() })
+	s.until("leads and is agreed up", func() bool { return s.n.leading && s.n.view.IsUp() })
 	return s
 }
 

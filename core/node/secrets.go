@@ -144,7 +144,7 @@ func (n *Node) awaitSecrets(g *wire.Grant) bool {
 		return false
 	}
 	n.keys.early = append(n.keys.early, g)
-	n.replogStep(replog.Heard{Node: n.leader().id, Commit: core.Fence(g.Fence).Index()})
+	n.replogStep(replog.Heard{Node: n.leader().ID, Commit: core.Fence(g.Fence).Index()})
 	return true
 }
 
@@ -158,6 +158,6 @@ func (n *Node) grantEarly() {
 }
 
 func (n *Node) asksForSecrets(spec *wire.Spec) bool {
-	i := slices.IndexFunc(n.opts.Offer.GetTasks(), func(d *wire.Definition) bool { return d.Name == spec.GetName() })
-	return i >= 0 && len(spec.GetArgv()) == 0 && len(n.opts.Offer.Tasks[i].Secrets) > 0
+	i := slices.IndexFunc(n.self.Offer.GetTasks(), func(d *wire.Definition) bool { return d.Name == spec.GetName() })
+	return i >= 0 && len(spec.GetArgv()) == 0 && len(n.self.Offer.Tasks[i].Secrets) > 0
 }

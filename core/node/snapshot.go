@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/locks/lock"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -67,7 +68,7 @@ func (n *Node) snapshotDecoded(ev SnapshotDecoded) {
 		return
 	} else if ev.Err != nil {
 		why = ev.Err.Error()
-	} else if ev.Ledger.Cluster() != n.self.cluster || ev.Ledger.Epoch() != n.self.epoch {
+	} else if ev.Ledger.Cluster() != n.self.Cluster || ev.Ledger.Epoch() != n.self.Epoch {
 		why = fmt.Sprintf("it belongs to epoch %v of cluster %s, not to this node's log", ev.Ledger.Cluster(), ev.Ledger.Epoch())
 	} else if applied := ev.Ledger.Applied(); applied > ev.Index {
 		why = fmt.Sprintf("it should end at log entry %d, but ends at entry %d", ev.Index, applied)
@@ -103,7 +104,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 func (n *Node) makeSnapshot(f replog.WantSnapshot) {
 	meta := &raftpb.SnapshotMetadata{Index: &f.Index, Term: &f.Term, ConfState: f.Conf}
 	n.archive()
-	n.clients.events.Reached(f.Index, n.ledger.Wall())
+	n.events.Reached(f.Index, n.ledger.Wall())
 	n.saving = saving{meta, n.ledger.Version()}
 	n.put(SaveSnapshot{Index: f.Index, Term: f.Term, Meta: encodeMeta(meta), Ledger: n.saving.ledger, Keep: f.Keep})
 }
@@ -124,22 +125,22 @@ func (n *Node) askSnapshot(id uint64, q GetSnapshot) {
 		index := n.ledger.Applied()
 		term, ok := n.replog.TermAt(index)
 		if !ok {
-			n.reply(id, core.Faultf(core.CodeBusy, "this node has received nothing from the log yet"), true)
+			n.clients.Reply(id, core.Faultf(core.CodeBusy, "this node has received nothing from the log yet"))
 			return
 		}
 		history := n.archived()
-		n.reply(id, SnapshotView{
+		n.clients.Reply(id, SnapshotView{
 			Meta:   &raftpb.SnapshotMetadata{Index: &index, Term: &term, ConfState: n.replog.Conf()},
 			Ledger: n.ledger.Version(), History: history,
-		}, true)
+		})
 	}
 	if q.Stale {
 		give()
 		return
 	}
-	n.readIndex(true, func(res readResult) {
-		if !res.ok {
-			n.reply(id, n.noQuorum().WithHint("hb snapshot save --stale saves what this node has"), true)
+	n.commit.Read(func(res commit.ReadIndex) {
+		if !res.OK {
+			n.clients.Reply(id, n.noQuorum().WithHint("hb snapshot save --stale saves what this node has"))
 			return
 		}
 		give()

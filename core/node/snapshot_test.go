@@ -12,7 +12,7 @@ import (
 func TestASnapshotOfANewerHbStopsTheNodeInWords(t *testing.T) {
 	s := found(t)
 	var l wire.Ledger
-	if err := wire.Unmarshal(ledger.New(s.n.self.cluster, "test").Encode(), &l); err != nil {
+	if err := wire.Unmarshal(ledger.New(s.n.self.Cluster, "test").Encode(), &l); err != nil {
 		t.Fatal(err)
 	}
 	l.Format = ledger.Format + 1

@@ -34,7 +34,7 @@ type solo struct {
 func found(t *testing.T) *solo {
 	t.Helper()
 	s := begin(t, false)
-	s.until("leads and is agreed up", func() bool { return s.n.leading && s.n.memberHere() })
+	s.until("leads and is agreed up", func() bool { return s.n.leading && s.n.view.IsUp() })
 	return s
 }
 

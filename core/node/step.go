@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"hb/core"
@@ -22,19 +21,19 @@ import (
 // After Stop nothing follows any more.
 func (n *Node) Step(now core.Instant, ev Event) []Effect {
 	switch {
-	case n.started != 0:
-		n.out = n.out[:0]
+	case n.self.Started != 0:
+		n.effects = n.effects[:0]
 	case n.life.stopped: // what its disk holds is nothing to begin with
-		n.started = now
+		n.self.Started = now
 	default:
 		if n.waking.until != 0 {
-			n.out = n.out[:0]
+			n.effects = n.effects[:0]
 		}
 		if at, is := ev.(Clock); is { // what begins has a time already
 			n.setClock(at.Offset)
 		}
 		if n.waking.old.IsValid() && !n.wake(now, ev) {
-			return n.out
+			return n.effects
 		}
 		n.begin(now)
 		for _, held := range n.waking.held {
@@ -46,27 +45,27 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 		}
 	}
 	if n.life.stopped {
-		return n.out
+		return n.effects
 	}
 	n.now = max(n.now, now)
 	n.outer(ev)
 	n.settle()
-	return n.out
+	return n.effects
 }
 
 // begin is the first step: every machine sees the time, and the log hands over
 // what was committed.
 func (n *Node) begin(now core.Instant) {
-	n.now, n.started = now, now
+	n.now, n.self.Started = now, now
 	if n.keys.ring != nil {
-		n.keys.ring.Advance(n.wall())
+		n.keys.ring.Advance(n.view.Wall())
 	}
-	if n.self.joined { // whoever meant another cluster should see it at once
+	if n.self.Joined { // whoever meant another cluster should see it at once
 		what := "member of"
-		if n.self.instance == 1 {
+		if n.self.Instance == 1 {
 			what = "founded"
 		}
-		n.log(false, fmt.Sprintf("%s cluster %s (%s)", what, n.self.clusterName, n.self.cluster))
+		n.log(false, fmt.Sprintf("%s cluster %s (%s)", what, n.self.ClusterName, n.self.Cluster))
 	}
 	n.beginEvents()
 	n.replogStep(replog.Tick{})
@@ -74,9 +73,9 @@ func (n *Node) begin(now core.Instant) {
 	for _, m := range n.ledger.Members() {
 		n.agreedChanged(m)
 	}
-	n.memberships.do(now, membership.Tick{})
+	n.memberships.Do(now, membership.Tick{})
 	n.discover(discover.Tick{})
-	n.runners.do(now, runner.Tick{})
+	n.runners.Do(now, runner.Tick{})
 }
 
 // outer hands an event on to the machine it concerns.
@@ -88,13 +87,13 @@ func (n *Node) outer(ev Event) {
 	case Frame:
 		n.frame(ev)
 	case Knocked:
-		to, _ := n.addrOf(ev.Peer)
+		to, _ := n.view.Addr(ev.Peer)
 		n.fromTheGrave(ev.Peer, to)
 	case StreamLost:
 		n.streamLost(ev)
 	case Dialled:
 		if row, ok := n.livingAt(ev.To); ok {
-			n.routings.do(n.now, route.Dialled{Peer: row.ID})
+			n.routings.Do(n.now, route.Dialled{Peer: row.ID})
 		}
 	case Undialled:
 		n.undialled(ev)
@@ -115,7 +114,7 @@ func (n *Node) outer(ev Event) {
 	case Asked:
 		n.asked(ev)
 	case Gone:
-		n.clientGone(ev.ID)
+		n.clients.Cancel(ev.ID)
 	case Taken:
 		n.outputTaken(ev)
 		n.logTaken(ev)
@@ -147,13 +146,13 @@ func (n *Node) outerDisk(ev Event) {
 	case DiskFailed:
 		n.stop(core.Faultf(core.CodeIO, "this node cannot write to its disk: %v", ev.Err))
 	case Journaled:
-		n.runners.do(n.now, runner.Journaled{Seq: ev.Seq})
+		n.runners.Do(n.now, runner.Journaled{Seq: ev.Seq})
 	case RunnerAnswer:
 		n.answered(ev)
 	case FilesFetched:
-		n.runners.do(n.now, runner.Fetched(ev))
+		n.runners.Do(n.now, runner.Fetched(ev))
 	case Orphaned:
-		n.runners.do(n.now, runner.Orphaned{})
+		n.runners.Do(n.now, runner.Orphaned{})
 	default:
 		panic(fmt.Sprintf("node: no way to take %T", ev))
 	}
@@ -176,17 +175,16 @@ func (n *Node) settle() {
 	n.keepWards()
 	n.reportLoad(false)
 	n.remember()
-	n.serveReads()
-	n.retryProposals()
-	n.serveWaiting()
+	n.commit.Advance()
+	n.clients.Advance()
 	n.keepAdmission()
 	n.stepAside()
 	n.keepKeys()
 	n.advanceLife()
 	n.follow()
 	n.keepClocks() // it may have come to lead meanwhile
-	n.flush()
-	n.membership.SetLog(wire.LogHint{Commit: n.replog.Commit(), Leader: n.leader().id, Term: n.hintTerm()})
+	n.commit.Flush()
+	n.membership.SetLog(wire.LogHint{Commit: n.replog.Commit(), Leader: n.leader().ID, Term: n.hintTerm()})
 	n.membership.SetLoad(n.load, n.ledger.Applied())
 	n.giveNotice()
 	n.archive()
@@ -195,32 +193,32 @@ func (n *Node) settle() {
 // tickParts ticks the machines that are due.
 func (n *Node) tickParts() {
 	if n.now >= n.membership.Next() {
-		n.memberships.do(n.now, membership.Tick{})
+		n.memberships.Do(n.now, membership.Tick{})
 	}
 	n.tickProber()
 	if n.now >= n.discovery.Next() {
 		n.discover(discover.Tick{})
 	}
 	if n.now >= n.routes.Next() {
-		n.routings.do(n.now, route.Tick{})
+		n.routings.Do(n.now, route.Tick{})
 	}
 	if n.now >= n.replog.Next() {
 		n.replogStep(replog.Tick{})
 	}
 	if n.now >= n.dispatcher.Next() {
-		n.dispatches.do(n.now, dispatch.Tick{})
+		n.dispatches.Do(n.now, dispatch.Tick{})
 	}
 	if n.now >= n.timetable.Next() {
-		n.timetables.do(n.now, timetable.Tick{})
+		n.timetables.Do(n.now, timetable.Tick{})
 	}
 	if n.now >= n.locks.Next() {
 		n.lockStep(lock.Tick{})
 	}
 	if n.now >= n.rolling.Next() {
-		n.rollings.do(n.now, rolling.Tick{})
+		n.rollings.Do(n.now, rolling.Tick{})
 	}
 	if n.now >= n.runner.Next() {
-		n.runners.do(n.now, runner.Tick{})
+		n.runners.Do(n.now, runner.Tick{})
 	}
 }
 
@@ -232,7 +230,7 @@ func (n *Node) Next() core.Instant {
 	next := core.Never
 	for _, t := range [...]core.Instant{
 		n.membership.Next(), n.prober.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
-		n.nextRead(), n.proposals.look, n.clients.due, n.nextLife(), n.nextAgree(), n.nextLoad(),
+		n.commit.Next(), n.clients.Next(), n.nextLife(), n.nextAgree(), n.nextLoad(),
 		n.nextStepAside(), n.nextOffer(), n.nextWards(), n.nextKeys(), n.nextClocks(), n.nextAdmission(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
 	} {
 		next = core.Earlier(next, t)
@@ -254,7 +252,7 @@ func (n *Node) nextLoad() core.Instant { return n.loadSent.Add(loadIdle) }
 // noteAlone tells discovery when this node, a member, hears nobody.
 func (n *Node) noteAlone() {
 	deaf := n.membership.Isolated() || n.knowsNobody()
-	alone := n.self.joined && (deaf || min(n.leaderless(), n.now.Sub(n.knownSince)) >= lostAfter)
+	alone := n.self.Joined && (deaf || min(n.view.Leaderless(), n.now.Sub(n.knownSince)) >= lostAfter)
 	among := 0
 	if alone && !deaf {
 		among = n.membership.Table().Living()
@@ -280,8 +278,7 @@ func (n *Node) knowsNobody() bool {
 // follow has a member that is no voter keep up closely while somebody waits, or
 // while the log may say any moment that somebody is up who has not been heard.
 func (n *Node) follow() {
-	want := len(n.proposals.order) > 0 || len(n.reads.lagging) > 0 || len(n.unmet) > 0 || n.life.leaving != nil ||
-		slices.ContainsFunc(n.clients.waiting, func(w waiter) bool { return w.follows(n) })
+	want := n.commit.NeedsLog() || len(n.unmet) > 0 || n.life.leaving != nil || n.clients.NeedsLog()
 	if want != n.following {
 		n.following = want
 		n.replogStep(replog.Follow{On: want})
@@ -290,8 +287,8 @@ func (n *Node) follow() {
 
 // hintTerm is the term in which the leader that heartbeats name leads.
 func (n *Node) hintTerm() uint64 {
-	if leader := n.leader(); leader.id != 0 {
-		return leader.term
+	if leader := n.leader(); leader.ID != 0 {
+		return leader.Term
 	}
 	return 0
 }

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/links/route"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -14,7 +15,8 @@ const surveyLimit = time.Second
 
 // surveying is one client that waits for what members say of their logs.
 type surveying struct {
-	pending
+	requests.Pending
+	n       *Node
 	nonce   uint64
 	limit   core.Instant
 	waiting []core.NodeID
@@ -25,10 +27,9 @@ type surveying struct {
 // survey asks members how far their logs are, for a client: it gets a view of the
 // answers of those who gave one in time.
 func (n *Node) survey(id uint64, whom []core.NodeID, view func(map[core.NodeID]*wire.Position) any) {
-	n.clients.tickets++
-	s := &surveying{pending: pending{id}, nonce: n.clients.tickets, limit: n.now.Add(n.timeout(surveyLimit)), answers: map[core.NodeID]*wire.Position{}, view: view}
+	s := &surveying{Pending: requests.Pending{ID: id}, n: n, nonce: n.clients.Ticket(), limit: n.view.Deadline(surveyLimit), answers: map[core.NodeID]*wire.Position{}, view: view}
 	for _, id := range whom {
-		if id == n.self.id {
+		if id == n.self.ID {
 			s.answers[id] = n.position(0)
 			continue
 		}
@@ -37,7 +38,7 @@ func (n *Node) survey(id uint64, whom []core.NodeID, view func(map[core.NodeID]*
 	for _, id := range s.waiting {
 		n.askPosition(id, s.nonce)
 	}
-	n.wait(s)
+	n.clients.Wait(s)
 }
 
 // position says how far this node's log is.
@@ -45,7 +46,7 @@ func (n *Node) position(nonce uint64) *wire.Position {
 	p := &wire.Position{
 		Nonce: nonce, Term: n.replog.Term(), Commit: n.replog.Commit(), Applied: n.ledger.Applied(),
 		First: n.replog.FirstIndex(), Last: n.replog.LastIndex(), Snapshot: n.replog.SnapshotIndex(),
-		Role: n.roleOf(n.self.id), Settled: n.replog.Settled(),
+		Role: n.view.Role(n.self.ID), Settled: n.replog.Settled(),
 	}
 	for _, s := range n.replog.Standings() {
 		p.Standings = append(p.Standings, &wire.Standing{Raft: uint64(s.Raft), Match: s.Match, Why: s.Why})
@@ -61,11 +62,11 @@ func (n *Node) positionAsked(from core.NodeID, m *wire.PositionAsk) {
 // positionCame is a member's answer.
 func (n *Node) positionCame(from core.NodeID, m *wire.Position) {
 	if m.Nonce&pathNonce != 0 {
-		n.routings.do(n.now, route.Answered{Peer: from, Nonce: m.Nonce &^ pathNonce})
+		n.routings.Do(n.now, route.Answered{Peer: from, Nonce: m.Nonce &^ pathNonce})
 		return
 	}
 	n.compareWith(from, m)
-	for s := range waitersOf[*surveying](n) {
+	for s := range requests.Waiting[*surveying](n.clients) {
 		if at := slices.Index(s.waiting, from); s.nonce == m.Nonce && at >= 0 {
 			s.waiting = slices.Delete(s.waiting, at, at+1)
 			s.answers[from] = m
@@ -73,10 +74,11 @@ func (n *Node) positionCame(from core.NodeID, m *wire.Position) {
 	}
 }
 
-// serve answers when all have, or had their time.
-func (s *surveying) serve(n *Node) core.Instant {
+// Serve answers when all have, or had their time.
+func (s *surveying) Serve() core.Instant {
+	n := s.n
 	if len(s.waiting) == 0 || n.now >= s.limit {
-		n.reply(s.id, s.view(s.answers), true)
+		n.clients.Reply(s.ID, s.view(s.answers))
 	}
 	return s.limit
 }

@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/membership"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -24,7 +25,8 @@ type tags struct {
 
 // retagging is one client that waits for its change.
 type retagging struct {
-	pending
+	requests.Pending
+	n     *Node
 	save  uint64 // the identity that has it
 	limit core.Instant
 }
@@ -38,7 +40,7 @@ func (n *Node) restoreTags(id *wire.Identity) {
 	n.tags.set, n.tags.dropped = maps.Clone(id.GetTags()), slices.Clone(id.GetDroppedTags())
 	var out []string
 	for _, k := range slices.Backward(slices.Sorted(maps.Keys(n.tags.set))) {
-		if wire.CheckLabels(n.opts.Name, n.opts.Version, n.ownTags()) == nil {
+		if wire.CheckLabels(n.self.Name, n.self.Version, n.ownTags()) == nil {
 			break
 		}
 		delete(n.tags.set, k)
@@ -64,20 +66,20 @@ func (n *Node) ownTags() map[string]string {
 
 // setTags changes them.
 func (n *Node) setTags(id uint64, q SetTags) {
-	if !n.self.joined {
-		n.reply(id, core.Faultf(core.CodeBusy, "%s is not in a cluster yet", n.opts.Name).WithHint("hb wait ready waits until it is"), true)
+	if !n.self.Joined {
+		n.clients.Reply(id, core.Faultf(core.CodeBusy, "%s is not in a cluster yet", n.self.Name).WithHint("hb wait ready waits until it is"))
 		return
 	}
 	before := n.tags
 	n.changeTags(q)
-	if err := wire.CheckLabels(n.opts.Name, n.opts.Version, n.ownTags()); err != nil {
+	if err := wire.CheckLabels(n.self.Name, n.self.Version, n.ownTags()); err != nil {
 		n.tags = before
-		n.reply(id, core.Faultf(core.CodeBadInput, "these tags cannot be sent to the other members: %v", err), true)
+		n.clients.Reply(id, core.Faultf(core.CodeBadInput, "these tags cannot be sent to the other members: %v", err))
 		return
 	}
-	n.saveIdentity(n.self.cluster, n.self.clusterName)
-	n.record(id, n.opts.Name, tagsText(q))
-	n.wait(&retagging{pending: pending{id}, save: n.self.saves, limit: n.now.Add(tagsLimit)})
+	n.saveIdentity(n.self.Cluster, n.self.ClusterName)
+	n.commit.Audit(id, n.self.Name, tagsText(q))
+	n.clients.Wait(&retagging{Pending: requests.Pending{ID: id}, n: n, save: n.self.saves, limit: n.now.Add(tagsLimit)})
 }
 
 // tagsText says in a few words what was asked for; names of tags may be long.
@@ -123,20 +125,21 @@ func (n *Node) changeTags(q SetTags) {
 // tagsSaved tells everybody of the tags once all that was asked for is on disk.
 func (n *Node) tagsSaved() {
 	if n.self.saved == n.self.saves && !maps.Equal(n.membership.Table().Self().Tags, n.ownTags()) {
-		n.memberships.do(n.now, membership.Retag{Tags: n.ownTags()})
+		n.memberships.Do(n.now, membership.Retag{Tags: n.ownTags()})
 		n.agreement.look = n.now
 	}
 }
 
-// serve answers when the log has the change.
-func (w *retagging) serve(n *Node) core.Instant {
-	m, known := n.ledger.Member(n.self.id)
+// Serve answers when the log has the change.
+func (w *retagging) Serve() core.Instant {
+	n := w.n
+	m, known := n.ledger.Member(n.self.ID)
 	switch {
 	case w.save <= n.self.saved && known && m.State == ledger.Up && maps.Equal(m.Row.Tags, n.ownTags()):
-		n.reply(w.id, TagsView{Tags: n.ownTags()}, true)
+		n.clients.Reply(w.ID, TagsView{Tags: n.ownTags()})
 	case n.now >= w.limit:
-		n.reply(w.id, core.Faultf(core.CodeNoQuorum, "the tags are set, but not in the log yet, so the leader does not use them yet to place tasks").
-			WithHint("the node writes them there once there is a leader; hb leader shows whether there is one"), true)
+		n.clients.Reply(w.ID, core.Faultf(core.CodeNoQuorum, "the tags are set, but not in the log yet, so the leader does not use them yet to place tasks").
+			WithHint("the node writes them there once there is a leader; hb leader shows whether there is one"))
 	}
 	return w.limit
 }

@@ -9,13 +9,16 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
 // submit puts a task in the log and answers once it is durable.
 func (n *Node) submit(id uint64, q SubmitTask) {
 	if err := wire.CheckText(q.Spec); err != nil {
-		n.reply(id, core.Faultf(core.CodeBadInput, "task: %v", err), true)
+		n.clients.Reply(id, core.Faultf(core.CodeBadInput, "task: %v", err))
 		return
 	}
 	n.runnable(id, q.Spec, func(spec *wire.Spec) {
@@ -27,11 +30,11 @@ func (n *Node) submit(id uint64, q SubmitTask) {
 // would wait for ever. Where that seems so, what the log says by now counts.
 func (n *Node) runnable(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 	if f := n.unknown(spec); f != nil {
-		n.reply(id, f, true)
+		n.clients.Reply(id, f)
 		return
 	}
 	if f := n.placeable(spec); f != nil {
-		n.reply(id, f, true)
+		n.clients.Reply(id, f)
 		return
 	}
 	if spec.GetRerun() && n.ledger.Features() < core.FeaturesRunOnce { // nothing there says otherwise
@@ -53,9 +56,9 @@ func (n *Node) runnable(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 		then(spec)
 		return
 	}
-	n.readFor(id, func() {
+	n.commit.ReadFor(id, func() {
 		if f := judge(); f != nil {
-			n.reply(id, f, true)
+			n.clients.Reply(id, f)
 			return
 		}
 		then(spec)
@@ -85,7 +88,7 @@ func (n *Node) unknown(spec *wire.Spec) *core.Fault {
 	default:
 		return nil
 	}
-	return unknownYet(what)
+	return cluster.Unsupported(what)
 }
 
 // placeable refuses a task that --on and --where let run on no member, alive or down.
@@ -96,7 +99,7 @@ func (n *Node) placeable(spec *wire.Spec) *core.Fault {
 		return nil
 	}
 	if spec.On != "" && spec.On != ledger.OnLeader {
-		view := n.membersView(n.called(spec.On))
+		view := n.membersView(n.view.Lookup(spec.On))
 		if _, f := view.Find(spec.On); f != nil {
 			return f
 		}
@@ -105,7 +108,7 @@ func (n *Node) placeable(spec *wire.Spec) *core.Fault {
 		m, ok := n.viewOf(id)
 		return ok && m.Status != core.Left && ledger.MeantFor(spec, &wire.Row{Id: uint64(m.ID), Name: m.Name, Tags: m.Tags})
 	}
-	if len(spec.Where) == 0 || slices.ContainsFunc(n.called(""), meant) {
+	if len(spec.Where) == 0 || slices.ContainsFunc(n.view.Lookup(""), meant) {
 		return nil
 	}
 	return core.Faultf(core.CodeDenied, "no member may run it: no member matches --where %s", strings.Join(spec.Where, " ")).
@@ -115,33 +118,30 @@ func (n *Node) placeable(spec *wire.Spec) *core.Fault {
 // submitRunnable puts it there.
 func (n *Node) submitRunnable(id uint64, q SubmitTask) {
 	c := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: q.Task[:], Spec: q.Spec}}}
-	if n.ledger.Features() < core.FeaturesBlobs {
-		unsign(c)
-	}
-	n.proposeAs(id, n.signed(id, c), func(a answer) {
-		switch refusal := answerFault(a); {
+	n.commit.ProposeAs(id, c, func(a commit.Result) {
+		switch refusal := a.Err(); {
 		case refusal == nil:
 			n.submitted(id, q.Task, a)
 		case n.needsHistory(q, refusal):
-			n.readFor(id, func() { n.submitVouched(id, q, refusal) })
+			n.commit.ReadFor(id, func() { n.submitVouched(id, q, refusal) })
 		default:
-			n.reply(id, refusal, true)
+			n.clients.Reply(id, refusal)
 		}
 	})
 }
 
 // submitted tells a client which task its submit has made or found.
-func (n *Node) submitted(id uint64, task core.TaskID, a answer) {
-	if len(a.task) == len(task) {
-		copy(task[:], a.task)
+func (n *Node) submitted(id uint64, task core.TaskID, a commit.Result) {
+	if len(a.Task) == len(task) {
+		copy(task[:], a.Task)
 	}
-	n.reply(id, Submitted{Task: task, Index: a.fence.Index(), Node: a.node, Name: n.nameOf(a.node)}, true)
+	n.clients.Reply(id, Submitted{Task: task, Index: a.Fence.Index(), Node: a.Node, Name: n.view.Name(a.Node)})
 }
 
 // withTask reads a task linearizably, so that "never heard of it" is true
 // everywhere.
 func (n *Node) withTask(id uint64, task core.TaskID, then func(*wire.Task)) {
-	n.readFor(id, func() { n.findTask(id, task, then) })
+	n.commit.ReadFor(id, func() { n.findTask(id, task, then) })
 }
 
 // noRecord says why there is no record of a task: it was dropped, or never was.
@@ -161,27 +161,29 @@ func ended(t *wire.Task) bool { return t.Final != 0 }
 
 // taskWait is one client that waits for the end of a task.
 type taskWait struct {
-	pending
+	requests.Pending
+	n    *Node
 	task core.TaskID
 	seen uint64 // how far the log was when this was last looked at
 }
 
 func (n *Node) waitTask(id uint64, t *wire.Task) {
 	if ended(t) {
-		n.reply(id, t, true)
+		n.clients.Reply(id, t)
 		return
 	}
-	n.wait(&taskWait{pending: pending{id}, task: core.TaskID(t.Id)})
+	n.clients.Wait(&taskWait{Pending: requests.Pending{ID: id}, n: n, task: core.TaskID(t.Id)})
 }
 
-func (w *taskWait) serve(n *Node) core.Instant {
+func (w *taskWait) Serve() core.Instant {
+	n := w.n
 	if w.seen >= n.ledger.Applied() {
 		return core.Never
 	}
 	w.seen = math.MaxUint64 // until the record is found
-	n.findTask(w.id, w.task, func(t *wire.Task) {
+	n.findTask(w.ID, w.task, func(t *wire.Task) {
 		if w.seen = n.ledger.Applied(); ended(t) {
-			n.reply(w.id, t, true)
+			n.clients.Reply(w.ID, t)
 		}
 	})
 	return core.Never
@@ -190,7 +192,7 @@ func (w *taskWait) serve(n *Node) core.Instant {
 // countEnded counts a task that has ended, and not one that the log tells again at a
 // start.
 func (n *Node) countEnded(t *wire.Task) {
-	if ended(t) && t.EndedNanos >= n.wallAt(n.started) {
+	if ended(t) && t.EndedNanos >= n.view.WallAt(n.self.Started) {
 		n.counted.ended[t.Status]++
 	}
 }
@@ -199,17 +201,17 @@ func (n *Node) countEnded(t *wire.Task) {
 func (n *Node) cancel(id uint64, t *wire.Task) {
 	if _, recent := n.ledger.Task(core.TaskID(t.Id)); !recent {
 		if t.Status == ledger.Cancelled {
-			n.reply(id, t, true)
+			n.clients.Reply(id, t)
 			return
 		}
-		n.reply(id, core.Faultf(core.CodeNo, "task %v has already ended: %s", core.TaskID(t.Id), t.Status), true)
+		n.clients.Reply(id, core.Faultf(core.CodeNo, "task %v has already ended: %s", core.TaskID(t.Id), t.Status))
 		return
 	}
-	c := &wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: t.Id, By: n.opts.Name}}}
-	n.proposeFor(id, c, func(answer) {
+	c := &wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: t.Id, By: n.self.Name}}}
+	n.commit.ProposeFor(id, c, func(commit.Result) {
 		var task core.TaskID
 		copy(task[:], t.Id)
-		n.withTask(id, task, func(now *wire.Task) { n.reply(id, now, true) })
+		n.withTask(id, task, func(now *wire.Task) { n.clients.Reply(id, now) })
 	})
 }
 
@@ -218,12 +220,12 @@ func (n *Node) cancel(id uint64, t *wire.Task) {
 func (n *Node) retry(id uint64, q RetryTask, t *wire.Task) {
 	spec, fault := Anew(t)
 	if fault != nil {
-		n.reply(id, fault, true)
+		n.clients.Reply(id, fault)
 		return
 	}
 	if spec.Turns != nil {
 		f := core.Faultf(core.CodeNo, "task %s went over the members one after the other, and cannot start again with all of them", ledger.Name(t))
-		n.reply(id, f.WithHint("hb task retry --failed %s continues with the remaining members", ledger.Name(t)), true)
+		n.clients.Reply(id, f.WithHint("hb task retry --failed %s continues with the remaining members", ledger.Name(t)))
 		return
 	}
 	n.submit(id, SubmitTask{Task: q.As, Spec: spec})

@@ -27,7 +27,7 @@ func (n *Node) commandText(c *wire.Command) string {
 	case *wire.Command_MemberDown:
 		names := make([]string, len(b.MemberDown.Ids))
 		for i, id := range b.MemberDown.Ids {
-			names[i] = n.nameOf(core.NodeID(id))
+			names[i] = n.view.Name(core.NodeID(id))
 		}
 		return fmt.Sprintf("down (%s): %s", b.MemberDown.Reason, strings.Join(names, " "))
 	case *wire.Command_Drain:
@@ -38,7 +38,7 @@ func (n *Node) commandText(c *wire.Command) string {
 		if b.Drain.Evict {
 			verb += "and empty "
 		}
-		return verb + n.nameOf(core.NodeID(b.Drain.Node))
+		return verb + n.view.Name(core.NodeID(b.Drain.Node))
 	case *wire.Command_SetHealth:
 		return fmt.Sprintf("health: %d broken links, %d impaired members", len(b.SetHealth.GetLinks()), len(b.SetHealth.GetMembers()))
 	case *wire.Command_Unpause:
@@ -50,13 +50,13 @@ func (n *Node) commandText(c *wire.Command) string {
 	case *wire.Command_SetVoters:
 		return fmt.Sprintf("voters: %d shall vote", b.SetVoters.Target)
 	case *wire.Command_SetVote:
-		return fmt.Sprintf("voters: %s is %s", n.nameOf(core.NodeID(b.SetVote.Node)), ledger.Vote(b.SetVote.Vote))
+		return fmt.Sprintf("voters: %s is %s", n.view.Name(core.NodeID(b.SetVote.Node)), ledger.Vote(b.SetVote.Vote))
 	case *wire.Command_RaiseFeatures:
 		return fmt.Sprintf("features: every member has level %d", b.RaiseFeatures.To)
 	case *wire.Command_Offer:
-		return n.nameOf(core.NodeID(b.Offer.Node)) + " runs " + OfferText(b.Offer)
+		return n.view.Name(core.NodeID(b.Offer.Node)) + " runs " + OfferText(b.Offer)
 	case *wire.Command_Forget:
-		return "forget " + n.nameOf(core.NodeID(b.Forget.Node))
+		return "forget " + n.view.Name(core.NodeID(b.Forget.Node))
 	}
 	if text := keyText(c) + scheduleText(c) + valueText(c) + n.lockText(c); text != "" {
 		return text
@@ -72,7 +72,7 @@ func (n *Node) taskText(c *wire.Command) string {
 	case *wire.Command_Submit:
 		return fmt.Sprintf("submit %s: %s", taskText(b.Submit.Task), commandText(b.Submit.Spec))
 	case *wire.Command_Assign:
-		return fmt.Sprintf("assign %s attempt %d to %s", taskText(b.Assign.Task), b.Assign.Attempt, n.nameOf(core.NodeID(b.Assign.Node)))
+		return fmt.Sprintf("assign %s attempt %d to %s", taskText(b.Assign.Task), b.Assign.Attempt, n.view.Name(core.NodeID(b.Assign.Node)))
 	case *wire.Command_Finish:
 		return fmt.Sprintf("finish %s: exit %d", taskText(b.Finish.Task), b.Finish.Result.GetExit())
 	case *wire.Command_Requeue:
@@ -126,7 +126,7 @@ func (n *Node) confText(e *raftpb.Entry) string {
 	for i, c := range v2.Changes {
 		who := core.RaftID(c.GetNodeId()).String()
 		if id, ok := n.nodeOf(core.RaftID(c.GetNodeId())); ok {
-			who = n.nameOf(id)
+			who = n.view.Name(id)
 		}
 		parts[i] = confVerb(c.GetType()) + " " + who
 	}

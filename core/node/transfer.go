@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -12,7 +13,8 @@ const transferLimit = 5 * time.Second
 
 // transferring is one client that waits for another leader.
 type transferring struct {
-	pending
+	requests.Pending
+	n     *Node
 	from  core.NodeID
 	limit core.Instant
 }
@@ -20,29 +22,29 @@ type transferring struct {
 // transfer asks the leader to hand over to a member; zero: to the best.
 func (n *Node) transfer(id uint64, to core.NodeID) {
 	leader := n.leader()
-	if leader.id == 0 {
-		n.reply(id, n.noQuorum(), true)
+	if leader.ID == 0 {
+		n.clients.Reply(id, n.noQuorum())
 		return
 	}
-	if to == leader.id {
-		n.reply(id, n.leaderView(), true)
+	if to == leader.ID {
+		n.clients.Reply(id, n.view.LastLeaderView())
 		return
 	}
-	if why := n.noHeir(leader.id, to); why != nil {
-		n.reply(id, why, true)
+	if why := n.noHeir(leader.ID, to); why != nil {
+		n.clients.Reply(id, why)
 		return
 	}
 	if to == 0 {
-		n.record(id, n.nameOf(leader.id), "asked to have another lead")
+		n.commit.Audit(id, n.view.Name(leader.ID), "asked to have another lead")
 	} else {
-		n.record(id, n.nameOf(to), "asked to lead")
+		n.commit.Audit(id, n.view.Name(to), "asked to lead")
 	}
-	n.wait(&transferring{pending: pending{id}, from: leader.id, limit: n.now.Add(n.timeout(transferLimit))})
+	n.clients.Wait(&transferring{Pending: requests.Pending{ID: id}, n: n, from: leader.ID, limit: n.view.Deadline(transferLimit)})
 	if n.replog.Leading() {
 		n.transferAsked(to)
 		return
 	}
-	n.sendTo(leader.id, &wire.Envelope{Body: &wire.Envelope_Transfer{Transfer: &wire.Transfer{To: uint64(to)}}})
+	n.sendTo(leader.ID, &wire.Envelope{Body: &wire.Envelope_Transfer{Transfer: &wire.Transfer{To: uint64(to)}}})
 }
 
 // noHeir is why a member cannot take over from the leader, or nobody if it is zero; nil:
@@ -50,7 +52,7 @@ func (n *Node) transfer(id uint64, to core.NodeID) {
 func (n *Node) noHeir(leader, to core.NodeID) *core.Fault {
 	if to != 0 {
 		if why := n.unableToLead(to); why != "" {
-			return core.Faultf(core.CodeNo, "%s %s, so it cannot lead", n.nameOf(to), why)
+			return core.Faultf(core.CodeNo, "%s %s, so it cannot lead", n.view.Name(to), why)
 		}
 		return nil
 	}
@@ -61,7 +63,7 @@ func (n *Node) noHeir(leader, to core.NodeID) *core.Fault {
 		}
 	}
 	if len(voters) == 1 {
-		return core.Faultf(core.CodeNo, "no other member can lead: %s is the only voter", n.nameOf(leader)).
+		return core.Faultf(core.CodeNo, "no other member can lead: %s is the only voter", n.view.Name(leader)).
 			WithHint("a cluster of three members or more has three voters; hb voters lists them")
 	}
 	return core.Faultf(core.CodeNo, "no other member can lead: the other voters are down or drained").WithHint("hb voters lists them")
@@ -70,12 +72,12 @@ func (n *Node) noHeir(leader, to core.NodeID) *core.Fault {
 // unableToLead is what keeps a member from taking over; empty: nothing. One that is drained
 // would hand over again at once.
 func (n *Node) unableToLead(id core.NodeID) string {
-	raft, ok := n.raftOf(id)
+	raft, ok := n.view.RaftOf(id)
 	m, _ := n.ledger.Member(id)
 	switch {
 	case !ok || n.replog.Role(raft) != "voter":
 		return "is not a voter"
-	case !n.answers(raft):
+	case !n.view.Responsive(raft):
 		return "does not answer"
 	case m.GetDrained():
 		return "is drained"
@@ -85,19 +87,20 @@ func (n *Node) unableToLead(id core.NodeID) string {
 
 // transferAsked hands leadership over, to the given node or to the best.
 func (n *Node) transferAsked(to core.NodeID) {
-	raft, _ := n.raftOf(to)
+	raft, _ := n.view.RaftOf(to)
 	if to == 0 {
-		raft = n.successor(n.self.id)
+		raft = n.successor(n.self.ID)
 	}
 	n.handOver(raft)
 }
 
-// serve answers once another member leads.
-func (t *transferring) serve(n *Node) core.Instant {
-	if leader := n.leader(); leader.id != 0 && leader.id != t.from {
-		n.reply(t.id, n.leaderView(), true)
+// Serve answers once another member leads.
+func (t *transferring) Serve() core.Instant {
+	n := t.n
+	if leader := n.leader(); leader.ID != 0 && leader.ID != t.from {
+		n.clients.Reply(t.ID, n.view.LastLeaderView())
 	} else if n.now >= t.limit {
-		n.reply(t.id, core.Faultf(core.CodeTimeout, "the leader did not change within %v", transferLimit), true)
+		n.clients.Reply(t.ID, core.Faultf(core.CodeTimeout, "the leader did not change within %v", transferLimit))
 	}
 	return t.limit
 }

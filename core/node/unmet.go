@@ -52,16 +52,15 @@ func (n *Node) met(id core.NodeID, instance core.Instance) {
 // like any packet of it, is all that is wanted.
 func (n *Node) greet(row member.Row) {
 	u := n.unmet[row.ID]
-	if u.greeted == 0 || n.now.Sub(u.greeted) >= n.opts.Period {
+	if u.greeted == 0 || n.now.Sub(u.greeted) >= n.self.Period {
 		u.greeted, u.first = n.now, cmp.Or(u.first, n.now)
-		n.clients.tickets++
-		n.memberships.do(n.now, membership.Reach{Ticket: n.clients.tickets, Target: row.ID, Addr: row.Addr})
+		n.memberships.Do(n.now, membership.Reach{Ticket: n.clients.Ticket(), Target: row.ID, Addr: row.Addr})
 	}
 }
 
 // firstHand meets whoever a packet of this cluster comes from.
 func (n *Node) firstHand(p *wire.Packet) {
-	if len(n.unmet) > 0 && p.Cluster == n.tag() {
+	if len(n.unmet) > 0 && p.Cluster == n.self.Tag() {
 		n.met(p.From, p.Instance)
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -16,6 +19,7 @@ type (
 	// GetValues is answered by a ValuesView: of what this node has applied or, Agreed, of
 	// all that a quorum had agreed on when asked. Without keys it is of all values.
 	GetValues struct {
+		requests.Base
 		Keys   []string
 		Agreed bool
 	}
@@ -23,6 +27,7 @@ type (
 	// SetValue is answered by a ValuesView of that value once the log has it; one that was
 	// unset is not in it. A Secret is sealed before it goes into the log.
 	SetValue struct {
+		requests.Base
 		Command *wire.SetValue
 		Secret  bool
 		// Admin and OwnersOnly are as in wire.Command.
@@ -32,6 +37,7 @@ type (
 	// WatchValues is answered by a ValuesView at once and, with Follow, by another each time
 	// that one of the keys is set or unset, until the client goes.
 	WatchValues struct {
+		requests.Base
 		Keys   []string
 		Follow bool
 	}
@@ -47,12 +53,8 @@ type (
 	}
 )
 
-func (GetValues) request()   {}
-func (SetValue) request()    {}
-func (WatchValues) request() {}
-
 func (n *Node) valuesView(keys []string) ValuesView {
-	v := ValuesView{Age: n.leaderView().Age, Applied: n.ledger.Applied(), Cluster: n.self.cluster}
+	v := ValuesView{Age: n.view.LastLeaderView().Age, Applied: n.ledger.Applied(), Cluster: n.self.Cluster}
 	if len(keys) == 0 {
 		v.Values = veiled(n.ledger.Values())
 		return v
@@ -67,32 +69,32 @@ func (n *Node) valuesView(keys []string) ValuesView {
 }
 
 func (n *Node) getValues(id uint64, q GetValues) {
-	if !q.Agreed && n.hasLog() {
-		n.reply(id, n.valuesView(q.Keys), true)
+	if !q.Agreed && n.view.HasLog() {
+		n.clients.Reply(id, n.valuesView(q.Keys))
 		return
 	}
-	n.readFor(id, func() { n.reply(id, n.valuesView(q.Keys), true) })
+	n.commit.ReadFor(id, func() { n.clients.Reply(id, n.valuesView(q.Keys)) })
 }
 
 func (n *Node) setValue(id uint64, q SetValue) {
 	if n.ledger.Features() < core.FeaturesValues {
-		n.reply(id, unknownYet("shared values"), true)
+		n.clients.Reply(id, cluster.Unsupported("shared values"))
 		return
 	}
 	set := q.Command
 	if q.Secret {
 		var f *core.Fault
 		if set, f = n.sealValue(set); f != nil {
-			n.reply(id, f, true)
+			n.clients.Reply(id, f)
 			return
 		}
 	}
 	c := &wire.Command{Admin: q.Admin, OwnersOnly: q.OwnersOnly, Body: &wire.Command_SetValue{SetValue: set}}
-	n.proposeFor(id, c, func(a answer) {
+	n.commit.ProposeFor(id, c, func(a commit.Result) {
 		// Whoever sets a value and then asks for it here shall get that one.
-		n.whenApplied(a.fence.Index(), func() {
-			if n.asks(id) {
-				n.reply(id, n.valuesView([]string{q.Command.Key}), true)
+		n.commit.WhenApplied(a.Fence.Index(), func() {
+			if n.clients.IsOpen(id) {
+				n.clients.Reply(id, n.valuesView([]string{q.Command.Key}))
 			}
 		})
 	})
@@ -100,7 +102,8 @@ func (n *Node) setValue(id uint64, q SetValue) {
 
 // valueWatch is a client that is told of changes.
 type valueWatch struct {
-	pending
+	requests.Pending
+	n    *Node
 	keys []string
 	seen map[string]uint64 // the index of each that it was told of
 	at   uint64            // up to where it has seen the changes
@@ -111,11 +114,12 @@ func (n *Node) watchValues(id uint64, q WatchValues) {
 		n.getValues(id, GetValues{Keys: q.Keys})
 		return
 	}
-	n.wait(&valueWatch{pending: pending{id}, keys: q.Keys})
+	n.clients.Wait(&valueWatch{Pending: requests.Pending{ID: id}, n: n, keys: q.Keys})
 }
 
-func (w *valueWatch) serve(n *Node) core.Instant {
-	if w.seen == nil && !n.hasLog() || w.seen != nil && w.at == n.ledger.ValuesChanged() {
+func (w *valueWatch) Serve() core.Instant {
+	n := w.n
+	if w.seen == nil && !n.view.HasLog() || w.seen != nil && w.at == n.ledger.ValuesChanged() {
 		return core.Never
 	}
 	w.at = n.ledger.ValuesChanged()
@@ -124,7 +128,7 @@ func (w *valueWatch) serve(n *Node) core.Instant {
 		now[v.Key] = v.Index
 	}
 	if w.seen == nil || !maps.Equal(w.seen, now) {
-		n.reply(w.id, view, false)
+		n.clients.Stream(w.ID, view)
 	}
 	w.seen = now
 	return core.Never

@@ -11,6 +11,7 @@ import (
 	"hb/core/membership"
 	"hb/core/membership/discover"
 	"hb/core/membership/member"
+	"hb/core/node/cluster"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
@@ -37,10 +38,10 @@ func (n *Node) datagram(ev Datagram) {
 	case wire.KindBeacon, wire.KindBeaconAnswer, wire.KindCensus:
 		n.discover(discover.Heard{From: ev.From, P: p, Members: n.membership.Table().Living(), Unable: n.unread()})
 	default:
-		if n.self.joined && p.Cluster == n.tag() && n.fromTheGrave(p.From, ev.From) || n.fromAnotherEpoch(p.Cluster, p.From, ev.From) {
+		if n.self.Joined && p.Cluster == n.self.Tag() && n.fromTheGrave(p.From, ev.From) || n.fromAnotherEpoch(p.Cluster, p.From, ev.From) {
 			return
 		}
-		if n.self.joined && p.Cluster == n.tag() && n.fromEarlierStart(p.From, p.Instance, ev.From) {
+		if n.self.Joined && p.Cluster == n.self.Tag() && n.fromEarlierStart(p.From, p.Instance, ev.From) {
 			return
 		}
 		if n.linkPacket(p) {
@@ -54,7 +55,7 @@ func (n *Node) datagram(ev Datagram) {
 			n.dialBack(p)
 			return
 		}
-		n.memberships.do(n.now, membership.Packet{From: ev.From, P: p, Cast: ev.Beacon})
+		n.memberships.Do(n.now, membership.Packet{From: ev.From, P: p, Cast: ev.Beacon})
 		n.firstHand(p)
 	}
 }
@@ -101,8 +102,8 @@ func (n *Node) carryView(f membership.Effect) {
 
 // rowsCame is another member's table, or a part of it.
 func (n *Node) rowsCame(from core.NodeID, m *wire.Rows) {
-	addr, _ := n.addrOf(from) // an unknown sender's is among the rows
-	n.memberships.do(n.now, membership.RowsFrom(from, addr, m))
+	addr, _ := n.view.Addr(from) // an unknown sender's is among the rows
+	n.memberships.Do(n.now, membership.RowsFrom(from, addr, m))
 	if row, known := n.membership.Table().Get(from); known {
 		n.met(from, row.Instance)
 	}
@@ -113,7 +114,7 @@ func (n *Node) rowsCame(from core.NodeID, m *wire.Rows) {
 // know of a later start than anybody who is left has heard of: unless that is
 // told, nobody finds out that it, too, has ended.
 func (n *Node) hearsay(m *wire.Agreed) {
-	if core.NodeID(m.Row.Id) == n.self.id {
+	if core.NodeID(m.Row.Id) == n.self.ID {
 		return
 	}
 	known, is := n.membership.Table().Get(core.NodeID(m.Row.Id))
@@ -123,7 +124,7 @@ func (n *Node) hearsay(m *wire.Agreed) {
 	row := wire.Row{}
 	copyRow(&row, m.Row)
 	row.Status = uint32(core.Alive)
-	n.memberships.do(n.now, membership.Rows{Rows: []*wire.Row{&row}})
+	n.memberships.Do(n.now, membership.Rows{Rows: []*wire.Row{&row}})
 }
 
 // copyRow copies what a row says of a member, not what is believed of it.
@@ -142,7 +143,7 @@ func (n *Node) rowChanged(f membership.Changed) {
 	n.condition.look = true
 	n.agreement.look = n.now
 	n.wardsChanged()
-	if row.ID == n.self.id {
+	if row.ID == n.self.ID {
 		return
 	}
 	n.routeRowChanged(f.Before, row)
@@ -163,7 +164,7 @@ func (n *Node) rowChanged(f membership.Changed) {
 		n.emit("member-"+row.Status.String(), row.Name, f.Why)
 	}
 	if !row.Living() || row.Status == core.Suspect {
-		n.dispatches.do(n.now, dispatch.Lost{Node: row.ID})
+		n.dispatches.Do(n.now, dispatch.Lost{Node: row.ID})
 	}
 }
 
@@ -175,15 +176,15 @@ func (n *Node) unreachable(f membership.Unreachable) {
 		kind = "member-" + f.Row.Status.String()
 	}
 	n.emit(kind, f.Row.Name, f.Why)
-	n.headline(Record{Wall: n.wall(), Kind: kind, Subject: f.Row.Name, Detail: f.Why})
+	n.headline(Record{Wall: n.view.Wall(), Kind: kind, Subject: f.Row.Name, Detail: f.Why})
 }
 
 // heard follows what a heartbeat says of the log. The log asks those who have more for it:
 // whoever is not in it yet as far as it is read here would answer in vain (mayBelong).
 func (n *Node) heard(f membership.Heard) {
-	if f.Leader != 0 && f.Term >= n.hint.term {
-		fresh := f.Leader != n.hint.id || f.Term != n.hint.term
-		n.hint = leaderHint{id: f.Leader, term: f.Term, heard: n.now}
+	if f.Leader != 0 && f.Term >= n.hint.Term {
+		fresh := f.Leader != n.hint.ID || f.Term != n.hint.Term
+		n.hint = cluster.Leader{ID: f.Leader, Term: f.Term, Heard: n.now}
 		if fresh {
 			n.leaderChanged()
 		}
@@ -198,7 +199,7 @@ func (n *Node) heard(f membership.Heard) {
 
 func (n *Node) loaded(f membership.Loaded) {
 	p := n.peers[f.Node]
-	p.applied, p.heard = f.Applied, n.now
+	p.Applied, p.Heard = f.Applied, n.now
 	n.peers[f.Node] = p
 	n.heardLoad(f.Node, f.Load)
 }
@@ -207,9 +208,9 @@ func (n *Node) loaded(f membership.Loaded) {
 // only the answers to heartbeats count, which show both directions.
 func (n *Node) loadDatagramCame(id core.NodeID) {
 	p := n.peers[id]
-	p.datagram = n.now
+	p.Datagram = n.now
 	n.peers[id] = p
-	if !n.leading || n.roleOf(id) == "member" {
+	if !n.leading || n.view.Role(id) == "member" {
 		n.routes.GotDatagram(n.now, id)
 	}
 }
@@ -219,7 +220,7 @@ func (n *Node) streamLost(ev StreamLost) {
 	n.pathTrouble(ev.To, ev.Via, true)
 	if row, ok := n.livingAt(ev.To); ev.Via.IsValid() || ok && n.routes.Via(row.ID) != 0 {
 		// A relay's refusal says nothing of the peer, nor does the direct link while it is bypassed.
-		if via, _ := n.addrOf(n.routes.Via(row.ID)); ok && via == ev.Via && row.Raft != 0 {
+		if via, _ := n.view.Addr(n.routes.Via(row.ID)); ok && via == ev.Via && row.Raft != 0 {
 			n.replogStep(replog.Lost{Raft: row.Raft})
 		}
 		if !ev.Via.IsValid() {
@@ -228,7 +229,7 @@ func (n *Node) streamLost(ev StreamLost) {
 		return
 	}
 	if ev.Refused {
-		n.memberships.do(n.now, membership.Refused{Addr: ev.To})
+		n.memberships.Do(n.now, membership.Refused{Addr: ev.To})
 	}
 	n.discover(discover.Refused{Addr: ev.To, Reason: "no answer from there"})
 	if row, ok := n.rowAt(ev.To); ok && row.Raft != 0 {
@@ -253,44 +254,6 @@ func (n *Node) rowAt(addr netip.AddrPort) (member.Row, bool) {
 	return found, found.ID != 0
 }
 
-// addrOf is where a member is reached: as the weak view knows, else the log.
-func (n *Node) addrOf(id core.NodeID) (netip.AddrPort, bool) {
-	if row, ok := n.membership.Table().Get(id); ok {
-		return row.Addr, true
-	}
-	if m, ok := n.ledger.Member(id); ok {
-		addr, err := netip.ParseAddrPort(m.Row.Addr)
-		return addr, err == nil
-	}
-	return netip.AddrPort{}, false
-}
-
-// nameOf is what people call a member; its ID when nobody knows.
-func (n *Node) nameOf(id core.NodeID) string {
-	if id == 0 {
-		return ""
-	}
-	if id == n.self.id {
-		return n.opts.Name
-	}
-	if row, ok := n.membership.Table().Get(id); ok && row.Name != "" {
-		return row.Name
-	}
-	if m, ok := n.ledger.Member(id); ok {
-		return m.Row.Name
-	}
-	return id.String()
-}
-
-// nodeOf finds the node that owns a raft ID.
-func (n *Node) nodeOf(raft core.RaftID) (core.NodeID, bool) {
-	if raft == n.self.raft {
-		return n.self.id, true
-	}
-	id, ok := n.byRaft[raft]
-	return id, ok
-}
-
 // raftTaken says whether a raft ID is another member's, as the log knows: what a
 // row says of itself does not change that.
 func (n *Node) raftTaken(raft core.RaftID, by core.NodeID) bool {
@@ -300,18 +263,6 @@ func (n *Node) raftTaken(raft core.RaftID, by core.NodeID) bool {
 	}
 	m, agreed := n.ledger.Member(owner)
 	return agreed && core.RaftID(m.Row.Raft) == raft
-}
-
-// raftOf finds a node's present raft ID.
-func (n *Node) raftOf(id core.NodeID) (core.RaftID, bool) {
-	if id == n.self.id {
-		return n.self.raft, true
-	}
-	if m, ok := n.ledger.Member(id); ok && m.Row.Raft != 0 {
-		return core.RaftID(m.Row.Raft), true
-	}
-	row, ok := n.membership.Table().Get(id)
-	return row.Raft, ok && row.Raft != 0
 }
 
 // aliveCount is how many members this node believes alive, itself included.
@@ -337,21 +288,21 @@ func (n *Node) counts() (all, alive int) {
 }
 
 // leaderRecord tells who leads.
-func (n *Node) leaderRecord(leader leaderHint) Record {
-	return Record{Wall: n.wall(), Kind: "leader", Subject: n.nameOf(leader.id), Detail: fmt.Sprintf("term %d", leader.term)}
+func (n *Node) leaderRecord(leader cluster.Leader) Record {
+	return Record{Wall: n.view.Wall(), Kind: "leader", Subject: n.view.Name(leader.ID), Detail: fmt.Sprintf("term %d", leader.Term)}
 }
 
 // leaderChanged follows a new leader: whatever waits for one goes on.
 func (n *Node) leaderChanged() {
 	leader := n.leader()
-	if leader.id != 0 && (leader.id != n.lastLeader.id || leader.term != n.lastLeader.term) {
+	if leader.ID != 0 && (leader.ID != n.lastLeader.ID || leader.Term != n.lastLeader.Term) {
 		n.emitState(n.leaderRecord(leader))
 		n.notices.wanted = true
 		n.counted.leaders++
 		n.condition.look, n.condition.observed = true, 0 // other members may be watched now
 		n.repeatToLeader()
 	}
-	if leader.id != 0 {
+	if leader.ID != 0 {
 		n.lastLeader = leader
 	}
 }
@@ -360,12 +311,5 @@ func (n *Node) leaderChanged() {
 func (n *Node) repeatToLeader() {
 	n.runnersNewLeader()
 	n.reportLoad(true)
-	for _, pr := range n.proposals.order {
-		if n.proposals.open[pr.command.Id] != nil && (pr.sent == 0 || pr.again) {
-			n.dispatchProposal(pr)
-		}
-	}
-	if n.reads.ticket != 0 {
-		n.askRound()
-	}
+	n.commit.Resend()
 }

@@ -6,6 +6,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -19,7 +21,7 @@ func (n *Node) askVoters(id uint64) {
 func (n *Node) engines() (ids []core.NodeID) {
 	for _, m := range n.ledger.Members() {
 		id := core.NodeID(m.Row.Id)
-		if row, ok := n.membership.Table().Get(id); n.roleOf(id) != "member" && (id == n.self.id || ok && row.Living()) {
+		if row, ok := n.membership.Table().Get(id); n.view.Role(id) != "member" && (id == n.self.ID || ok && row.Living()) {
 			ids = append(ids, id)
 		}
 	}
@@ -30,16 +32,16 @@ func (n *Node) engines() (ids []core.NodeID) {
 func (n *Node) votersView(answers map[core.NodeID]*wire.Position) VotersView {
 	v := VotersView{Target: n.ledger.Voters(), Clocks: n.wrongClocks(), Changing: n.replog.Joint(), Faults: n.faultsView()}
 	standings := map[core.RaftID]*wire.Standing{}
-	if leader := n.leader(); leader.id != 0 {
-		v.Leader, v.Known = leader.id, answers[leader.id] != nil
-		v.Settled = answers[leader.id].GetSettled()
-		for _, s := range answers[leader.id].GetStandings() {
+	if leader := n.leader(); leader.ID != 0 {
+		v.Leader, v.Known = leader.ID, answers[leader.ID] != nil
+		v.Settled = answers[leader.ID].GetSettled()
+		for _, s := range answers[leader.ID].GetStandings() {
 			standings[core.RaftID(s.Raft)] = s
 		}
 	}
 	seen := map[core.RaftID]bool{}
 	for _, m := range n.ledger.Members() {
-		if raft := core.RaftID(m.Row.Raft); m.State != ledger.Left || isVoter(n.replog.Role(raft)) {
+		if raft := core.RaftID(m.Row.Raft); m.State != ledger.Left || cluster.IsVoter(n.replog.Role(raft)) {
 			seen[raft] = true
 			v.Members = append(v.Members, n.voterView(m, standings[raft], answers[core.NodeID(m.Row.Id)]))
 		}
@@ -47,11 +49,11 @@ func (n *Node) votersView(answers map[core.NodeID]*wire.Position) VotersView {
 	for _, raft := range n.replog.Voters() {
 		if !seen[raft] { // its row is not in the log yet, or not any more
 			id, _ := n.nodeOf(raft)
-			v.Members = append(v.Members, n.voterView(&wire.Agreed{Row: &wire.Row{Id: uint64(id), Raft: uint64(raft), Name: n.nameOf(id)}}, standings[raft], answers[id]))
+			v.Members = append(v.Members, n.voterView(&wire.Agreed{Row: &wire.Row{Id: uint64(id), Raft: uint64(raft), Name: n.view.Name(id)}}, standings[raft], answers[id]))
 		}
 	}
 	for i := range v.Members {
-		if isVoter(v.Members[i].Role) {
+		if cluster.IsVoter(v.Members[i].Role) {
 			v.Voting++
 		}
 	}
@@ -60,8 +62,6 @@ func (n *Node) votersView(answers map[core.NodeID]*wire.Position) VotersView {
 	})
 	return v
 }
-
-func isVoter(role string) bool { return role == "leader" || role == "voter" }
 
 // rank orders roles: who leads, votes, learns, and everybody else.
 func rank(role string) int {
@@ -75,7 +75,7 @@ func rank(role string) int {
 func (n *Node) voterView(m *wire.Agreed, s *wire.Standing, p *wire.Position) VoterView {
 	id := core.NodeID(m.Row.Id)
 	v := VoterView{
-		ID: id, Name: m.Row.Name, Role: n.roleOf(id), State: m.State, Vote: ledger.Vote(m.Vote).String(),
+		ID: id, Name: m.Row.Name, Role: n.view.Role(id), State: m.State, Vote: ledger.Vote(m.Vote).String(),
 		Match: s.GetMatch(), Applied: n.appliedBy(id), Zone: m.Row.Tags["zone"], Since: m.SinceNanos, Why: s.GetWhy(),
 	}
 	if row, ok := n.membership.Table().Get(id); ok {
@@ -84,7 +84,7 @@ func (n *Node) voterView(m *wire.Agreed, s *wire.Standing, p *wire.Position) Vot
 	v.Applied = max(v.Applied, p.GetApplied())
 	switch {
 	case v.Why != "":
-	case isVoter(v.Role):
+	case cluster.IsVoter(v.Role):
 		v.Why = "votes"
 	case v.Role == "member" && len(n.replog.Voters()) >= n.ledger.Voters():
 		v.Why = "stands by: all places are taken"
@@ -96,10 +96,10 @@ func (n *Node) voterView(m *wire.Agreed, s *wire.Standing, p *wire.Position) Vot
 
 // appliedBy is how far a member has applied the log, as its heartbeats say.
 func (n *Node) appliedBy(id core.NodeID) uint64 {
-	if id == n.self.id {
+	if id == n.self.ID {
 		return n.ledger.Applied()
 	}
-	return n.peers[id].applied
+	return n.peers[id].Applied
 }
 
 // setVoters puts in the log how many shall vote.
@@ -110,7 +110,7 @@ func (n *Node) setVoters(id uint64, q SetVoters) {
 // setVote puts in the log who shall vote.
 func (n *Node) setVote(id uint64, q SetVote) {
 	if f := n.whyNotVote(q); f != nil {
-		n.reply(id, f, true)
+		n.clients.Reply(id, f)
 		return
 	}
 	n.wish(id, &wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(q.Node), Vote: uint32(q.Vote)}}})
@@ -119,8 +119,8 @@ func (n *Node) setVote(id uint64, q SetVote) {
 // wish proposes something about the voters, and answers with what follows from
 // it once it is applied here.
 func (n *Node) wish(id uint64, c *wire.Command) {
-	n.proposeFor(id, c, func(answer) {
-		n.readFor(id, func() { n.askVoters(id) })
+	n.commit.ProposeFor(id, c, func(commit.Result) {
+		n.commit.ReadFor(id, func() { n.askVoters(id) })
 	})
 }
 
@@ -128,35 +128,23 @@ func (n *Node) wish(id uint64, c *wire.Command) {
 func (n *Node) whyNotVote(q SetVote) *core.Fault {
 	m, known := n.ledger.Member(q.Node)
 	if !known || m.State == ledger.Left {
-		return core.Faultf(core.CodeUnheard, "the replicated log has no member %s", n.nameOf(q.Node)).WithHint("hb voters list shows the members")
+		return core.Faultf(core.CodeUnheard, "the replicated log has no member %s", n.view.Name(q.Node)).WithHint("hb voters list shows the members")
 	}
 	voters := n.replog.Voters()
-	votes := isVoter(n.replog.Role(core.RaftID(m.Row.Raft)))
+	votes := cluster.IsVoter(n.replog.Role(core.RaftID(m.Row.Raft)))
 	switch {
 	case q.Vote == ledger.VoteWanted && m.State != ledger.Up:
 		return core.Faultf(core.CodeNo, "%s is down, so it cannot vote", m.Row.Name)
-	case q.Vote < ledger.VoteUnwanted || !votes || n.couldVote(q.Node) >= len(voters):
+	case q.Vote < ledger.VoteUnwanted || !votes || n.view.EligibleVoters(q.Node) >= len(voters):
 		return nil
-	case len(voters) == 1 && n.couldVote(q.Node) == 0:
+	case len(voters) == 1 && n.view.EligibleVoters(q.Node) == 0:
 		return core.Faultf(core.CodeNo, "%s is the only member that can vote", m.Row.Name).
 			WithHint("a cluster needs at least one voter: let another member join first")
 	case q.Vote == ledger.VoteUnwanted:
-		left := n.couldVote(q.Node)
+		left := n.view.EligibleVoters(q.Node)
 		left -= (left + 1) % 2
 		return core.Faultf(core.CodeNo, "no other member can take the vote of %s: of %d voters only %d would be left", m.Row.Name, len(voters), max(left, 1)).
 			WithHint("let another member join first, or use --force")
 	}
 	return nil
-}
-
-// couldVote counts the members that could vote if it were not for one of them.
-func (n *Node) couldVote(without core.NodeID) (count int) {
-	for _, m := range n.ledger.Members() {
-		raft := core.RaftID(m.Row.Raft)
-		able := m.State == ledger.Up && ledger.Vote(m.Vote) < ledger.VoteUnwanted
-		if id := core.NodeID(m.Row.Id); id != without && m.State != ledger.Left && (able || isVoter(n.replog.Role(raft))) {
-			count++
-		}
-	}
-	return count
 }

@@ -5,12 +5,15 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
 // awaiting is one client that waits for conditions.
 type awaiting struct {
-	pending
+	requests.Pending
+	n          *Node
 	conditions []Condition
 	// quorum is set by a confirmed read; asking says that one is under way.
 	quorum, asking bool
@@ -19,12 +22,13 @@ type awaiting struct {
 	target uint64
 }
 
-// serve answers when all conditions hold at once.
-func (a *awaiting) serve(n *Node) core.Instant {
+// Serve answers when all conditions hold at once.
+func (a *awaiting) Serve() core.Instant {
+	n := a.n
 	if fault := n.vain(a); fault != nil {
-		n.reply(a.id, fault, true)
+		n.clients.Reply(a.ID, fault)
 	} else if n.holdAll(a) {
-		n.reply(a.id, nil, true)
+		n.clients.Reply(a.ID, nil)
 	}
 	return core.Never
 }
@@ -41,9 +45,9 @@ func (n *Node) holdAll(a *awaiting) bool {
 func (n *Node) holds(a *awaiting, c Condition) bool {
 	switch c.Kind {
 	case "ready":
-		return n.confirmQuorum(a) && n.memberHere() && n.ledger.Applied() >= a.target && n.offered()
+		return n.confirmQuorum(a) && n.view.IsUp() && n.ledger.Applied() >= a.target && n.offered()
 	case "leader":
-		return n.confirmQuorum(a) && n.leader().id != 0
+		return n.confirmQuorum(a) && n.leader().ID != 0
 	case "quorum":
 		return n.confirmQuorum(a)
 	case "members":
@@ -63,15 +67,9 @@ func (n *Node) holds(a *awaiting, c Condition) bool {
 func (n *Node) confirmQuorum(a *awaiting) bool {
 	if !a.quorum && !a.asking {
 		a.asking = true
-		n.readIndex(false, func(res readResult) { a.asking, a.quorum, a.target = false, res.ok, res.index })
+		n.commit.Confirm(func(res commit.ReadIndex) { a.asking, a.quorum, a.target = false, res.OK, res.Index })
 	}
 	return a.quorum
-}
-
-// memberHere says whether the agreed directory has this run of this node.
-func (n *Node) memberHere() bool {
-	m, ok := n.ledger.Member(n.self.id)
-	return ok && m.State == "up" && core.Instance(m.Row.Instance) == n.self.instance
 }
 
 // vain says why a client waits in vain: for the end of somebody of whom nobody
@@ -88,7 +86,7 @@ func (n *Node) vain(a *awaiting) *core.Fault {
 
 // everHeardOf reports whether somebody of this name or ID is a member, or was.
 func (n *Node) everHeardOf(who string) bool {
-	return len(n.called(who)) > 0 || slices.ContainsFunc(n.ledger.Tombstones(), func(t *wire.Tombstone) bool {
+	return len(n.view.Lookup(who)) > 0 || slices.ContainsFunc(n.ledger.Tombstones(), func(t *wire.Tombstone) bool {
 		return t.Name == who || core.NodeID(t.Node).String() == who
 	})
 }
@@ -97,7 +95,7 @@ func (n *Node) everHeardOf(who string) bool {
 // forgotten. One that was never agreed up is judged by this node alone. Of whom
 // nobody knows yet, nothing holds.
 func (n *Node) gone(who string) bool {
-	return !slices.ContainsFunc(n.called(who), func(id core.NodeID) bool {
+	return !slices.ContainsFunc(n.view.Lookup(who), func(id core.NodeID) bool {
 		if m, agreed := n.ledger.Member(id); agreed {
 			return m.State == ledger.Up
 		}

@@ -14,17 +14,20 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"errors"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
 // someTask runs on the node of every leading world, and never ends.
 var someTask = core.MintTaskID(1, [10]byte{1})
 
-// requests is one of each kind, as hard to answer as possible: what it asks for does
+// allRequests is one of each kind, as hard to answer as possible: what it asks for does
 // not happen.
-func requests(self core.NodeID) []Request {
+func allRequests(self core.NodeID) []Request {
 	spec := &wire.Spec{Name: "true", Argv: []string{"true"}}
 	schedule := &wire.Schedule{Name: "nightly", Cron: "0 3 * * *", Spec: spec}
 	return []Request{
@@ -71,19 +74,30 @@ func leadsBusy(t *testing.T) *solo {
 }
 
 // open are the requests that a node has not given a last answer.
-func (s *solo) open() int { return len(s.n.clients.open) }
+func (s *solo) open() int { return s.n.clients.Len() }
+
+// waiters returns the requests that wait.
+func (s *solo) waiters() []requests.Waiter {
+	return slices.Collect(requests.Waiting[requests.Waiter](s.n.clients))
+}
+
+// proposals returns the number of open proposals.
+func (s *solo) proposals() int {
+	count, _ := s.n.commit.Pending()
+	return count
+}
 
 func TestEveryRequestEndsWithItsTimeOrItsClientOrItsNode(t *testing.T) {
 	waited := map[string]bool{}
 	for world, begin := range worlds {
-		for i, q := range requests(0) {
+		for i, q := range allRequests(0) {
 			kind := reflect.TypeOf(q)
 			endless := slices.ContainsFunc(patient, func(p Request) bool { return reflect.TypeOf(p) == kind })
 			name := fmt.Sprintf("%s, %T", world, q)
 			ask := func() *solo {
 				s := begin(t)
-				s.tell(Asked{ID: 9999, Body: requests(s.n.self.id)[i]})
-				for _, w := range s.n.clients.waiting {
+				s.tell(Asked{ID: 9999, Body: allRequests(s.n.self.ID)[i]})
+				for _, w := range s.waiters() {
 					waited[reflect.TypeOf(w).Elem().Name()] = true
 				}
 				return s
@@ -91,7 +105,7 @@ func TestEveryRequestEndsWithItsTimeOrItsClientOrItsNode(t *testing.T) {
 
 			s := ask()
 			s.pass(12 * time.Second)
-			if s.open() > 0 && !(endless && len(s.n.clients.waiting) == 1) {
+			if s.open() > 0 && !(endless && len(s.waiters()) == 1) {
 				t.Errorf("%s: no last answer after 12 seconds", name)
 			}
 			if got := s.replies[9999]; s.open() == 0 && (len(got) == 0 || !got[len(got)-1].Last) {
@@ -101,8 +115,8 @@ func TestEveryRequestEndsWithItsTimeOrItsClientOrItsNode(t *testing.T) {
 			s = ask()
 			s.tell(Gone{ID: 9999})
 			s.pass(12 * time.Second)
-			if s.open() > 0 || len(s.n.clients.waiting) > 0 || len(s.n.proposals.open) > 0 || s.n.following && !strings.HasSuffix(world, "leader") && s.stopped == nil {
-				t.Errorf("%s: of a client that has gone there is still %v, and %d proposals", name, s.n.clients.waiting, len(s.n.proposals.open))
+			if s.open() > 0 || len(s.waiters()) > 0 || s.proposals() > 0 || s.n.following && !strings.HasSuffix(world, "leader") && s.stopped == nil {
+				t.Errorf("%s: of a client that has gone there is still %v, and %d proposals", name, s.waiters(), s.proposals())
 			}
 
 			s = ask()
@@ -110,23 +124,25 @@ func TestEveryRequestEndsWithItsTimeOrItsClientOrItsNode(t *testing.T) {
 			s.until("stopped: "+name, func() bool { return s.stopped != nil })
 		}
 	}
-	for _, kind := range methods(t, "serve") {
+	for _, kind := range typesIn(t, `func \((?:\w+ )?\*?(\w+)\) Serve\(`) {
 		if !waited[kind] {
 			t.Errorf("no request that is tried waits as a %s", kind)
 		}
 	}
-	for _, kind := range methods(t, "request") {
-		if !slices.ContainsFunc(requests(0), func(q Request) bool { return reflect.TypeOf(q).Name() == kind }) {
+	for _, kind := range typesIn(t, `(?:type |\t)([A-Z]\w+) struct ?\{\s+(?:request|requests\.Base)\s`) {
+		if !slices.ContainsFunc(allRequests(0), func(q Request) bool { return reflect.TypeOf(q).Name() == kind }) {
 			t.Errorf("no %s is among the requests that are tried", kind)
 		}
 	}
 }
 
-// methods are the types of this package that have a method.
-func methods(t *testing.T, name string) (types []string) {
+// typesIn returns the names that pattern captures at the start of a line, in this package and its parts.
+func typesIn(t *testing.T, pattern string) (types []string) {
 	t.Helper()
 	files, err := filepath.Glob("*.go")
-	if err != nil {
+	below, belowErr := filepath.Glob("*/*.go")
+	files = slices.DeleteFunc(append(files, below...), func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+	if err = errors.Join(err, belowErr); err != nil {
 		t.Fatal(err)
 	}
 	for _, file := range files {
@@ -134,12 +150,12 @@ func methods(t *testing.T, name string) (types []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range regexp.MustCompile(`(?m)^func \((?:\w+ )?\*?(\w+)\) `+name+`\(`).FindAllSubmatch(text, -1) {
+		for _, m := range regexp.MustCompile(`(?m)^`+pattern).FindAllSubmatch(text, -1) {
 			types = append(types, string(m[1]))
 		}
 	}
 	if len(types) < 10 {
-		t.Fatalf("with a method %s there are only %v", name, types)
+		t.Fatalf("%s matches only %v", pattern, types)
 	}
 	return types
 }

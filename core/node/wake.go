@@ -36,26 +36,26 @@ type waking struct {
 // wakesElsewhere says where the log last had this voter, if that is elsewhere.
 func (n *Node) wakesElsewhere(from Restored) netip.AddrPort {
 	none := netip.AddrPort{}
-	if !n.self.joined || from.Snapshot == nil || from.Damaged != nil {
+	if !n.self.Joined || from.Snapshot == nil || from.Damaged != nil {
 		return none
 	}
 	conf, err := replog.ConfAfter(from.Snapshot, from.Entries)
-	votes := func(ids []uint64) bool { return slices.Contains(ids, uint64(n.self.raft)) }
+	votes := func(ids []uint64) bool { return slices.Contains(ids, uint64(n.self.Raft)) }
 	if err != nil || !votes(conf.GetVoters()) && !votes(conf.GetVotersOutgoing()) || len(conf.GetVoters()) < 2 {
 		return none
 	}
 	at := ""
-	if m, ok := n.ledger.Member(n.self.id); ok {
+	if m, ok := n.ledger.Member(n.self.ID); ok {
 		at = m.Row.Addr
 	}
-	if at == n.opts.Addr.String() {
+	if at == n.self.Addr.String() {
 		return none
 	}
 	for _, raw := range from.Entries {
 		at = n.addrIn(raw, at)
 	}
 	old, err := netip.ParseAddrPort(at)
-	if err != nil || old == n.opts.Addr {
+	if err != nil || old == n.self.Addr {
 		return none
 	}
 	return old
@@ -72,7 +72,7 @@ func (n *Node) addrIn(raw *raftpb.Entry, before string) string {
 	}
 	for _, c := range e.GetCommands() {
 		for _, row := range c.GetMemberUp().GetRows() {
-			if core.NodeID(row.Id) == n.self.id {
+			if core.NodeID(row.Id) == n.self.ID {
 				before = row.Addr
 			}
 		}
@@ -86,16 +86,16 @@ func (n *Node) wake(now core.Instant, ev Event) bool {
 	n.now = now
 	if w.until == 0 {
 		w.until, w.nonce = now.Add(wakeLimit), nonzero(n.opts.Rand)
-		n.log(false, fmt.Sprintf("the log gives another address for this voter, %v instead of %v: this node asks there first, in case its data directory is a copy", w.old, n.opts.Addr))
-		n.sendFrame(w.old, &wire.Envelope{ReplyTo: n.opts.Addr.String(), Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: w.nonce}}})
+		n.log(false, fmt.Sprintf("the log gives another address for this voter, %v instead of %v: this node asks there first, in case its data directory is a copy", w.old, n.self.Addr))
+		n.sendFrame(w.old, &wire.Envelope{ReplyTo: n.self.Addr.String(), Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: w.nonce}}})
 	}
 	moved := now >= w.until
 	switch ev := ev.(type) {
 	case Frame:
 		answered, twin := n.answeredBy(ev)
 		if twin {
-			n.started = now
-			n.stop(core.Faultf(core.CodeBadInput, "%s (%v) already runs at %v: this data directory is a copy of that node's directory", n.opts.Name, n.self.id, w.old).
+			n.self.Started = now
+			n.stop(core.Faultf(core.CodeBadInput, "%s (%v) already runs at %v: this data directory is a copy of that node's directory", n.self.Name, n.self.ID, w.old).
 				WithHint("stop one of the two nodes; to become a separate member, this machine needs an empty data directory"))
 			return false
 		}
@@ -115,5 +115,5 @@ func (n *Node) answeredBy(ev Frame) (answered, twin bool) {
 	if err != nil || !e.GetEcho().GetReply() || e.GetEcho().GetNonce() != n.waking.nonce {
 		return false, false
 	}
-	return true, core.NodeID(e.From) == n.self.id && string(e.Cluster) == string(n.self.cluster[:])
+	return true, core.NodeID(e.From) == n.self.ID && string(e.Cluster) == string(n.self.Cluster[:])
 }

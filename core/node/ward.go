@@ -69,7 +69,7 @@ func (n *Node) keepWards() {
 		return
 	}
 	if n.wards.deferred(n.now, n.membership.Table().Living()) {
-		n.wards.look = n.now.Add(n.opts.Period)
+		n.wards.look = n.now.Add(n.self.Period)
 		return
 	}
 	n.wards.look, n.wards.patience = n.now.Add(wardEvery), 0
@@ -91,7 +91,7 @@ func (n *Node) keepWards() {
 // nothing of a refusal, and not before a newcomer has read the log, for which many may
 // wait at the same member.
 func (n *Node) nextWards() core.Instant {
-	if !n.self.joined || n.unread() || !n.membership.Uses(detect.Refusal) {
+	if !n.self.Joined || n.unread() || !n.membership.Uses(detect.Refusal) {
 		return core.Never
 	}
 	return n.wards.look
@@ -100,9 +100,9 @@ func (n *Node) nextWards() core.Instant {
 // wardsChanged has them found out anew once the table is quiet.
 func (n *Node) wardsChanged() {
 	if n.wards.patience == 0 {
-		n.wards.patience = n.now.Add(wardPeriods * n.opts.Period)
+		n.wards.patience = n.now.Add(wardPeriods * n.self.Period)
 	}
-	n.wards.look = core.Earlier(n.wards.patience, n.now.Add(n.opts.Period))
+	n.wards.look = core.Earlier(n.wards.patience, n.now.Add(n.self.Period))
 }
 
 func (n *Node) watch(id core.NodeID, w *ward) {
@@ -113,7 +113,7 @@ func (n *Node) watch(id core.NodeID, w *ward) {
 // wardLost opens a stream again that ended. If nobody listens there any more, that
 // is refused, too: a second sign, also where datagrams are not answered so.
 func (n *Node) wardLost(id core.NodeID) {
-	if w := n.wards.kept[id]; w != nil && (w.redial == 0 || n.now.Sub(w.redial) >= n.opts.Period) {
+	if w := n.wards.kept[id]; w != nil && (w.redial == 0 || n.now.Sub(w.redial) >= n.self.Period) {
 		w.redial = n.now
 		n.watch(id, w)
 	}

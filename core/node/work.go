@@ -9,6 +9,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/links/health"
 	"hb/core/membership"
+	"hb/core/node/commit"
 	"hb/core/tasks/dispatch"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
@@ -34,22 +35,22 @@ func (n *Node) carryDispatch(f dispatch.Effect) {
 	switch f := f.(type) {
 	case dispatch.Propose:
 		if n.leading {
-			n.enqueue(f.Command)
+			n.commit.Enqueue(f.Command)
 		}
 	case dispatch.Grant:
-		if f.Node == n.self.id {
+		if f.Node == n.self.ID {
 			n.granted(f.Grant)
 			return
 		}
 		n.sendTo(f.Node, &wire.Envelope{Body: &wire.Envelope_Grant{Grant: f.Grant}})
 	case dispatch.Kill:
-		if f.Node == n.self.id {
+		if f.Node == n.self.ID {
 			n.killed(f.Kill)
 			return
 		}
 		n.sendTo(f.Node, &wire.Envelope{Body: &wire.Envelope_Kill{Kill: f.Kill}})
 	case dispatch.Start:
-		n.monitors.do(n.now, health.Start(f))
+		n.monitors.Do(n.now, health.Start(f))
 	default:
 		panic(fmt.Sprintf("node: no way to carry out %T", f))
 	}
@@ -66,24 +67,24 @@ func (n *Node) carryRunner(f runner.Effect) {
 		n.put(FetchFiles(f))
 	case runner.AskLease:
 		ask := &wire.LeaseAsk{Id: f.ID, Fences: rawFences(f.Fences)}
-		n.toLeader(&wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}}, func() { n.leaseAsked(n.self.id, ask) })
+		n.toLeader(&wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}}, func() { n.leaseAsked(n.self.ID, ask) })
 	case runner.Note:
 		n.log(f.Warn, f.Text)
 	case runner.Report:
 		done := &wire.Done{Task: f.Done.Task, Fence: f.Done.Fence, Result: n.ledger.Tellable(f.Done.Result)}
-		n.toLeader(&wire.Envelope{Body: &wire.Envelope_Done{Done: done}}, func() { n.doneCame(n.self.id, done) })
+		n.toLeader(&wire.Envelope{Body: &wire.Envelope_Done{Done: done}}, func() { n.doneCame(n.self.ID, done) })
 	case runner.Refuse:
-		n.toLeader(&wire.Envelope{Body: &wire.Envelope_Refused{Refused: f.Refused}}, func() { n.grantRefused(n.self.id, f.Refused) })
+		n.toLeader(&wire.Envelope{Body: &wire.Envelope_Refused{Refused: f.Refused}}, func() { n.grantRefused(n.self.ID, f.Refused) })
 	case runner.Held:
 		r := &wire.Running{Fences: rawFences(f.Fences), Waiting: rawFences(f.Waiting)}
 		for _, b := range f.Begun {
 			since := b.Nanos
 			if since == 0 && b.At != core.Never {
-				since = n.wallAt(b.At)
+				since = n.view.WallAt(b.At)
 			}
 			r.Begun, r.BegunNanos = append(r.Begun, uint64(b.Fence)), append(r.BegunNanos, since)
 		}
-		n.toLeader(&wire.Envelope{Body: &wire.Envelope_Running{Running: r}}, func() { n.runningCame(n.self.id, n.self.instance, r) })
+		n.toLeader(&wire.Envelope{Body: &wire.Envelope_Running{Running: r}}, func() { n.runningCame(n.self.ID, n.self.Instance, r) })
 	default:
 		panic(fmt.Sprintf("node: no way to carry out %T", f))
 	}
@@ -95,7 +96,7 @@ func (n *Node) answered(ev RunnerAnswer) {
 		n.outputRead(o.Output)
 		return
 	}
-	n.runners.do(n.now, runner.Answer(ev))
+	n.runners.Do(n.now, runner.Answer(ev))
 }
 
 // toLeader sends a frame to whoever leads, or does it here. Without a leader
@@ -104,8 +105,8 @@ func (n *Node) toLeader(e *wire.Envelope, here func()) {
 	switch leader := n.leader(); {
 	case n.leading:
 		here()
-	case leader.id != 0 && leader.id != n.self.id:
-		n.sendTo(leader.id, e)
+	case leader.ID != 0 && leader.ID != n.self.ID:
+		n.sendTo(leader.ID, e)
 	}
 }
 
@@ -113,12 +114,12 @@ func (n *Node) granted(g *wire.Grant) {
 	if n.life.leaving != nil || n.life.stopping {
 		return // the leader asks again elsewhere once this node is down
 	}
-	n.runners.do(n.now, runner.Granted{Grant: g, Uptime: n.now.Sub(n.started)})
+	n.runners.Do(n.now, runner.Granted{Grant: g, Uptime: n.now.Sub(n.self.Started)})
 }
 
-func (n *Node) killed(k *wire.Kill) { n.runners.do(n.now, runner.Killed{Kill: k}) }
+func (n *Node) killed(k *wire.Kill) { n.runners.Do(n.now, runner.Killed{Kill: k}) }
 
-func (n *Node) doneAcked(f core.Fence) { n.runners.do(n.now, runner.Acked{Fence: f}) }
+func (n *Node) doneAcked(f core.Fence) { n.runners.Do(n.now, runner.Acked{Fence: f}) }
 
 // doneCame is a runner's report to the leader: it goes into the log once, and
 // is acknowledged when it is there or does not matter any more.
@@ -136,9 +137,9 @@ func (n *Node) doneCame(from core.NodeID, d *wire.Done) {
 	}
 	n.finishing[fence] = true
 	c := &wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: d.Task, Fence: d.Fence, Result: n.ledger.Brief(core.TaskID(d.Task), d.Result)}}}
-	n.propose(c, func(a answer) {
+	n.commit.Propose(c, func(a commit.Result) {
 		delete(n.finishing, fence)
-		if a.fault == nil && a.fence != 0 {
+		if a.Unanswered == nil && a.Fence != 0 {
 			n.ackDone(from, fence)
 		}
 	})
@@ -171,7 +172,7 @@ func (n *Node) ranBy(id core.NodeID, task core.TaskID, fence core.Fence) bool {
 }
 
 func (n *Node) ackDone(to core.NodeID, fence core.Fence) {
-	if to == n.self.id {
+	if to == n.self.ID {
 		n.doneAcked(fence)
 		return
 	}
@@ -182,7 +183,7 @@ func (n *Node) grantRefused(from core.NodeID, r *wire.Refused) {
 	if len(r.Task) != len(core.TaskID{}) {
 		return
 	}
-	n.dispatches.do(n.now, dispatch.Refused{Node: from, Task: core.TaskID(r.Task), Fence: core.Fence(r.Fence), Reason: r.Reason})
+	n.dispatches.Do(n.now, dispatch.Refused{Node: from, Task: core.TaskID(r.Task), Fence: core.Fence(r.Fence), Reason: r.Reason})
 }
 
 func (n *Node) runningCame(from core.NodeID, instance core.Instance, r *wire.Running) {
@@ -190,26 +191,17 @@ func (n *Node) runningCame(from core.NodeID, instance core.Instance, r *wire.Run
 	for i, f := range r.Begun {
 		begun[core.Fence(f)] = at(r.BegunNanos, i)
 	}
-	n.dispatches.do(n.now, dispatch.Held{Node: from, Instance: instance, Fences: fencesOf(r.Fences), Waiting: fencesOf(r.Waiting), Begun: begun})
-}
-
-// peer is what a member said of itself.
-type peer struct {
-	load    core.Load
-	loaded  bool
-	applied uint64
-	// heard is when it said so, and datagram when it last did by datagram.
-	heard, datagram core.Instant
+	n.dispatches.Do(n.now, dispatch.Held{Node: from, Instance: instance, Fences: fencesOf(r.Fences), Waiting: fencesOf(r.Waiting), Begun: begun})
 }
 
 // heardLoad takes a load report, a member's or this node's own.
 func (n *Node) heardLoad(id core.NodeID, load core.Load) {
 	p := n.peers[id]
-	n.condition.look = n.condition.look || (load.Slots == 0) != (p.loaded && p.load.Slots == 0)
-	p.load, p.loaded = load, true
+	n.condition.look = n.condition.look || (load.Slots == 0) != (p.NoSlots())
+	p.Load, p.HasLoad = load, true
 	n.peers[id] = p
 	n.history.heard(id, load)
-	n.dispatches.do(n.now, dispatch.Heard{Node: id, Load: load, Known: true})
+	n.dispatches.Do(n.now, dispatch.Heard{Node: id, Load: load, Known: true})
 }
 
 // tellLoads gives the dispatcher what members said of their load before the
@@ -217,8 +209,8 @@ func (n *Node) heardLoad(id core.NodeID, load core.Load) {
 func (n *Node) tellLoads(members []*wire.Agreed) {
 	for _, m := range members {
 		id := core.NodeID(m.Row.Id)
-		if p := n.peers[id]; p.loaded && m.State == ledger.Up {
-			n.dispatches.do(n.now, dispatch.Heard{Node: id, Load: p.load, Known: true})
+		if p := n.peers[id]; p.HasLoad && m.State == ledger.Up {
+			n.dispatches.Do(n.now, dispatch.Heard{Node: id, Load: p.Load, Known: true})
 		}
 	}
 }
@@ -226,7 +218,7 @@ func (n *Node) tellLoads(members []*wire.Agreed) {
 // measured takes the driver's sample and completes it with the runner's part.
 func (n *Node) measured(load core.Load) {
 	n.sample = load
-	n.history.heard(n.self.id, load)
+	n.history.heard(n.self.ID, load)
 	n.reportLoad(false)
 }
 
@@ -257,25 +249,25 @@ func (n *Node) reportLoad(now bool) {
 	}
 	n.load, n.loadSent = load, n.now
 	if n.leading {
-		n.heardLoad(n.self.id, load)
+		n.heardLoad(n.self.ID, load)
 		return
 	}
-	if leader := n.leader(); leader.id != 0 {
-		n.sendLoad(leader.id, load)
+	if leader := n.leader(); leader.ID != 0 {
+		n.sendLoad(leader.ID, load)
 	}
 }
 
 // sendLoad reports to a remote leader.
 func (n *Node) sendLoad(to core.NodeID, load core.Load) {
-	addr, ok := n.addrOf(to)
+	addr, ok := n.view.Addr(to)
 	if !ok {
 		return
 	}
 	n.membership.SetLoad(load, n.ledger.Applied())
-	n.memberships.do(n.now, membership.Report{ID: to, To: addr})
+	n.memberships.Do(n.now, membership.Report{ID: to, To: addr})
 }
 
 // runnersNewLeader has the runner repeat what the new leader must know.
-func (n *Node) runnersNewLeader() { n.runners.do(n.now, runner.NewLeader{}) }
+func (n *Node) runnersNewLeader() { n.runners.Do(n.now, runner.NewLeader{}) }
 
 func diff(a, b uint16) uint16 { return max(a, b) - min(a, b) }

@@ -37,7 +37,7 @@ func TestALeaderAcknowledgesNoEndOfWhatItHasNotHeardOf(t *testing.T) {
 		join(s, "n2", "swim", uint32(core.FeaturesNow), nil)
 		s.hangs = true // it can agree on nothing any more
 		fence := core.NewFence(s.n.ledger.Applied()+behind, 0)
-		s.frame(&wire.Envelope{From: 42, Instance: 1, Cluster: s.n.self.cluster[:], To: uint64(s.n.self.id), Body: &wire.Envelope_Done{Done: &wire.Done{
+		s.frame(&wire.Envelope{From: 42, Instance: 1, Cluster: s.n.self.Cluster[:], To: uint64(s.n.self.ID), Body: &wire.Envelope_Done{Done: &wire.Done{
 			Task: someTask[:], Fence: uint64(fence), Result: &wire.Result{},
 		}}})
 		if got := sent[*wire.Envelope_DoneAck](s); len(got) != acks {

@@ -10,7 +10,7 @@ import (
 
 // A leader that has started since a member died knows no accusers, and has to ask others.
 func TestADeadMemberGoesDownOnLongLinksWithoutAccusers(t *testing.T) {
-	w := cluster(t, 320, 5)
+	w := startCluster(t, 320, 5)
 	pass(t, w, 2*time.Second)
 	var voters, others []int
 	for i := range w.hosts {

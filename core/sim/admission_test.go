@@ -12,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -299,7 +300,7 @@ func TestWhoSleptWhileAStrangerTookTheLeadFollowsIt(t *testing.T) {
 	vote(stranger, ledger.VoteWanted)
 	vote(1, ledger.VoteUnwanted)
 	settle(t, w, 0, func(v node.VotersView) bool { return voting(v, c.id(stranger)) && voting(v, c.id(voter)) })
-	answer[node.LeaderView](t, w, w.Ask(0, node.TransferLeader{To: c.id(stranger)}))
+	answer[cluster.LeaderView](t, w, w.Ask(0, node.TransferLeader{To: c.id(stranger)}))
 	w.Restart(voter)
 	w.Restart(member)
 	from := w.Now()

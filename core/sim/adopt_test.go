@@ -27,7 +27,7 @@ func attempts(w *World, id core.TaskID) int { return len(w.Task(id).GetAttempts(
 
 func TestAnAnnouncedRestartCostsNoTaskAnything(t *testing.T) {
 	for _, once := range []bool{true, false} {
-		w := cluster(t, 61, 3)
+		w := startCluster(t, 61, 3)
 		host := others(w, w.Leader())[0]
 		id := onHost(t, w, w.Leader(), host, once, "8s", "exit=4")
 		w.ShutdownToRestart(host)
@@ -42,7 +42,7 @@ func TestAnAnnouncedRestartCostsNoTaskAnything(t *testing.T) {
 
 func TestWhatMayRunOnlyOnceOutlivesACrashOfItsDaemon(t *testing.T) {
 	for _, away := range []time.Duration{time.Second, 6 * time.Second} { // back before and after its end
-		w := cluster(t, 62, 3)
+		w := startCluster(t, 62, 3)
 		host := others(w, w.Leader())[0]
 		id := onHost(t, w, w.Leader(), host, true, "3s", "exit=4")
 		w.Kill(host)
@@ -56,7 +56,7 @@ func TestWhatMayRunOnlyOnceOutlivesACrashOfItsDaemon(t *testing.T) {
 }
 
 func TestWhatMayRunOnlyOnceIsUnknownWhenItsMemberStaysAway(t *testing.T) {
-	w := cluster(t, 63, 3)
+	w := startCluster(t, 63, 3)
 	host := others(w, w.Leader())[0]
 	id := onHost(t, w, w.Leader(), host, true, "1h")
 	w.PowerCut(host)
@@ -64,7 +64,7 @@ func TestWhatMayRunOnlyOnceIsUnknownWhenItsMemberStaysAway(t *testing.T) {
 }
 
 func TestOtherTasksOfACrashedMemberRunAgainAtOnce(t *testing.T) {
-	w := cluster(t, 64, 3)
+	w := startCluster(t, 64, 3)
 	// More than the leader has slots: one is elsewhere. The leader's loss is another
 	// matter.
 	var ids []core.TaskID
@@ -87,7 +87,7 @@ func TestOtherTasksOfACrashedMemberRunAgainAtOnce(t *testing.T) {
 
 func TestARunnerProcessThatDiesCostsOneAttempt(t *testing.T) {
 	for _, both := range []bool{false, true} {
-		w := cluster(t, 65, 1)
+		w := startCluster(t, 65, 1)
 		id, c := w.Submit(0, Work, "2s")
 		answer[node.Submitted](t, w, c)
 		until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })

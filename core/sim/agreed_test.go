@@ -76,7 +76,7 @@ func TestTenKilledAtOnceAreOneEntryWithinEightSeconds(t *testing.T) {
 		{"without power", func(w *World, hosts []int) { w.PowerCut(hosts...) }},
 	} {
 		for seed := range uint64(3) {
-			w := cluster(t, 100+seed, 50)
+			w := startCluster(t, 100+seed, 50)
 			pass(t, w, 5*time.Second)
 			before := w.Now()
 			c.kill(w, spared(t, w, 10))
@@ -119,7 +119,7 @@ func TestAHalfDetachedNodeGetsNobodyAgreedDown(t *testing.T) {
 // The worst that one member can do, be it half-detached or mad: it says again and
 // again, at ever higher incarnations, that all others are dead.
 func TestOneMembersWordGetsNobodyAgreedDown(t *testing.T) {
-	w := cluster(t, 300, 7)
+	w := startCluster(t, 300, 7)
 	pass(t, w, 5*time.Second)
 	leader := w.Leader()
 	liar := (leader + 1) % 7
@@ -163,7 +163,7 @@ func TestOneMembersWordGetsNobodyAgreedDown(t *testing.T) {
 func TestAMemberThatLosesMostPacketsIsAgreedDownAndComesBack(t *testing.T) {
 	skipIfShort(t)
 	for seed := range uint64(2) {
-		w := cluster(t, 400+seed, 12)
+		w := startCluster(t, 400+seed, 12)
 		pass(t, w, 5*time.Second)
 		bad := spared(t, w, 1)[0]
 		before := w.Now()

@@ -17,7 +17,7 @@ func brief(t *testing.T, w *World, name string) {
 }
 
 func TestShortTasksThatTurnOutLongGoWhereThereIsRoom(t *testing.T) {
-	w := cluster(t, 51, 3)
+	w := startCluster(t, 51, 3)
 	brief(t, w, "x")
 	long := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "5s"}, Array: 24})
 	most := 0
@@ -51,7 +51,7 @@ func TestWhatHasNotStartedIsNotLostWithItsMember(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := cluster(t, 52, 3)
+			w := startCluster(t, 52, 3)
 			brief(t, w, "x")
 			id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "20ms"}, Array: 200})
 			victim := (w.Leader() + 1) % 3
@@ -64,7 +64,7 @@ func TestWhatHasNotStartedIsNotLostWithItsMember(t *testing.T) {
 }
 
 func TestWhatRunsOnceIsNeverGivenAheadOfTime(t *testing.T) {
-	w := cluster(t, 53, 3)
+	w := startCluster(t, 53, 3)
 	brief(t, w, "x")
 	id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "3ms"}, Array: 60, Once: true})
 	until(t, w, time.Minute, func() bool {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTasksThatLeftTheLedgerAreStillKnownEverywhere(t *testing.T) {
-	w := cluster(t, 36, 3)
+	w := startCluster(t, 36, 3)
 	ask := func(host int, q node.Request) any {
 		t.Helper()
 		c := w.Ask(host, q)

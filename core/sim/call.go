@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/requests"
 )
 
 // Call is a client's request to one node and what came of it.
@@ -105,7 +106,7 @@ func (h *host) reply(e node.Reply) {
 	if c == nil {
 		return // gone
 	}
-	if later, is := e.Body.(node.Later); is {
+	if later, is := e.Body.(requests.Later); is {
 		e.Body = later()
 		h.w.trace.effect(h, e)
 	}

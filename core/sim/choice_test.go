@@ -24,7 +24,7 @@ func runsOn(w *World, id core.TaskID) int {
 }
 
 func TestATaskRunsAgainASecondAfterItsMemberIsFoundDeadHoweverOften(t *testing.T) {
-	w := cluster(t, 11, 7)
+	w := startCluster(t, 11, 7)
 	id, c := w.Submit(0, Work, "1h")
 	answer[node.Submitted](t, w, c)
 	for range 3 {
@@ -47,7 +47,7 @@ func TestATaskRunsAgainASecondAfterItsMemberIsFoundDeadHoweverOften(t *testing.T
 }
 
 func TestADrainHandsTheLeadOverAndReturnsWhenNothingRuns(t *testing.T) {
-	w := cluster(t, 12, 3)
+	w := startCluster(t, 12, 3)
 	old := w.Leader()
 	who := w.referee.who[old]
 	var ids []core.TaskID
@@ -72,7 +72,7 @@ func TestADrainHandsTheLeadOverAndReturnsWhenNothingRuns(t *testing.T) {
 }
 
 func TestADrainMayEndWhatStillRunsWhichRunsElsewhere(t *testing.T) {
-	w := cluster(t, 13, 3)
+	w := startCluster(t, 13, 3)
 	id, c := w.Submit(0, Work, "5s")
 	answer[node.Submitted](t, w, c)
 	until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })
@@ -87,7 +87,7 @@ func TestADrainMayEndWhatStillRunsWhichRunsElsewhere(t *testing.T) {
 }
 
 func TestAnyNodeExplainsWhatTheLeaderWouldDo(t *testing.T) {
-	w := cluster(t, 14, 3)
+	w := startCluster(t, 14, 3)
 	pass(t, w, 2*time.Second)
 	for i := range 3 {
 		x := answer[*wire.Explained](t, w, w.Ask(i, node.ExplainTask{Spec: &wire.Spec{Name: "x", Argv: []string{Work}}}))
@@ -98,7 +98,7 @@ func TestAnyNodeExplainsWhatTheLeaderWouldDo(t *testing.T) {
 }
 
 func TestATaskIsTriedAgainUnderAnotherID(t *testing.T) {
-	w := cluster(t, 15, 3)
+	w := startCluster(t, 15, 3)
 	id, c := w.Submit(0, Work, "50ms", "exit=3")
 	answer[node.Submitted](t, w, c)
 	early := w.Ask(1, node.RetryTask{Task: id, As: w.mintTask()})

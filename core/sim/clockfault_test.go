@@ -24,7 +24,7 @@ type timed struct {
 }
 
 func newTimed(t *testing.T, seed uint64) *timed {
-	c := &timed{World: cluster(t, seed, 3), t: t}
+	c := &timed{World: startCluster(t, seed, 3), t: t}
 	sc := tick("tick", "@every 2s")
 	sc.CatchUp = ledger.CatchUpOnce
 	everyFewSeconds(t, c.World, sc)
@@ -163,7 +163,7 @@ func TestAScheduleWhoseLastRunLiesInTheFutureRecovers(t *testing.T) {
 }
 
 func TestAClockThatWasBehindMakesNoTimeRunTwice(t *testing.T) {
-	w := cluster(t, 912, 2) // of which one votes
+	w := startCluster(t, 912, 2) // of which one votes
 	sc := tick("tick", "@every 2s")
 	sc.CatchUp = ledger.CatchUpAll
 	set := &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: sc}}}
@@ -197,7 +197,7 @@ func TestVotersOfAnOlderReleaseHoldUpNoLeader(t *testing.T) {
 }
 
 func TestTheRefereeObjectsToAnEntryOfAWrongClock(t *testing.T) {
-	w := cluster(t, 914, 3)
+	w := startCluster(t, 914, 3)
 	w.SetClock(1, day)
 	for off, objects := range map[time.Duration]bool{0: false, day: true, -day: true} {
 		if err := w.referee.clocks.see(w, int64(epoch+w.now+off)); (err != nil) != objects {

@@ -25,7 +25,7 @@ func busy(t *testing.T, w *World, host, n int) (ids []core.TaskID) {
 func TestANodeWhoseDiskFailsStopsAndTheOthersGoOn(t *testing.T) {
 	for seed := range uint64(10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := cluster(t, 20+seed, 5)
+			w := startCluster(t, 20+seed, 5)
 			ids := busy(t, w, 0, 5)
 			ill := w.Leader()
 			w.hosts[ill].storage.disk.FailSync()
@@ -47,7 +47,7 @@ func TestAVoterWhoseLogIsDamagedLosesNothingForTheOthers(t *testing.T) {
 	damaged := 0
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := cluster(t, 40+seed, 5)
+			w := startCluster(t, 40+seed, 5)
 			ids := busy(t, w, 0, 5)
 			ill := w.Leader()
 			w.PowerCut(ill)

@@ -13,7 +13,7 @@ import (
 // each line ends once, well, and none is opened before its turn.
 func TestManyLinesOutliveLeadersAndMembers(t *testing.T) {
 	skipIfShort(t)
-	w := cluster(t, 35, 5)
+	w := startCluster(t, 35, 5)
 	const lines, window = 3000, 5 * 512
 	id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "10ms"}, Array: lines, Items: &wire.Blob{Id: make([]byte, 32), Size: 9}, MaxFailures: -1, Retries: 9})
 	dead, leaders := -1, 0

@@ -19,7 +19,7 @@ func submitSpec(t *testing.T, w *World, host int, s *wire.Spec) core.TaskID {
 }
 
 func TestAnArrayOutlivesItsLeaderAndRunsNoMoreAtOnceThanItMay(t *testing.T) {
-	w := cluster(t, 31, 5)
+	w := startCluster(t, 31, 5)
 	id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "300ms"}, Array: 20, Parallel: 3})
 	most := 0
 	dead := -1
@@ -37,7 +37,7 @@ func TestAnArrayOutlivesItsLeaderAndRunsNoMoreAtOnceThanItMay(t *testing.T) {
 }
 
 func TestATaskForAllRunsOnceOnEachAndNamesWhoIsMissing(t *testing.T) {
-	w := cluster(t, 32, 5)
+	w := startCluster(t, 32, 5)
 	dead := (w.Leader() + 1) % 5
 	who := w.referee.who[dead]
 	w.PowerCut(dead)
@@ -60,7 +60,7 @@ func TestATaskForAllRunsOnceOnEachAndNamesWhoIsMissing(t *testing.T) {
 }
 
 func TestAMemberThatDiesUnderATaskForAllKeepsNobodyWaiting(t *testing.T) {
-	w := cluster(t, 33, 5)
+	w := startCluster(t, 33, 5)
 	id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "2s"}, All: true, Once: true})
 	pass(t, w, time.Second)
 	w.PowerCut((w.Leader() + 1) % 5)
@@ -68,7 +68,7 @@ func TestAMemberThatDiesUnderATaskForAllKeepsNobodyWaiting(t *testing.T) {
 }
 
 func TestAFailureMakesOneTaskHoweverOftenTheLeaderChanges(t *testing.T) {
-	w := cluster(t, 34, 5)
+	w := startCluster(t, 34, 5)
 	id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "400ms", "exit=3"}, OnFailure: Work})
 	pass(t, w, 300*time.Millisecond)
 	w.Kill(w.Leader())

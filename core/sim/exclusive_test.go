@@ -20,7 +20,7 @@ func (w *World) exclusively(host int, long time.Duration, key string) (core.Task
 }
 
 func TestExclusiveTasksRunOneAfterTheOther(t *testing.T) {
-	w := cluster(t, 21, 3)
+	w := startCluster(t, 21, 3)
 	var ids []core.TaskID
 	for range 5 {
 		id, c := w.exclusively(0, 400*time.Millisecond, "k")
@@ -31,7 +31,7 @@ func TestExclusiveTasksRunOneAfterTheOther(t *testing.T) {
 }
 
 func TestALongExclusiveTaskOutlivesManyLeasesAndAChangeOfLeader(t *testing.T) {
-	w := cluster(t, 22, 5)
+	w := startCluster(t, 22, 5)
 	id, c := w.exclusively(0, time.Minute, "k")
 	answer[node.Submitted](t, w, c)
 	until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })
@@ -63,7 +63,7 @@ func TestWhateverBecomesOfTheHolderNobodyElseRunsBesideIt(t *testing.T) {
 		"a minority has a leader": minority,
 	} {
 		t.Run(strings.ReplaceAll(what, " ", "-"), func(t *testing.T) {
-			w := cluster(t, 23, 5)
+			w := startCluster(t, 23, 5)
 			first, c := w.exclusively(0, 3*time.Minute, "k")
 			answer[node.Submitted](t, w, c)
 			until(t, w, 5*time.Second, func() bool { return runsOn(w, first) >= 0 })

@@ -92,7 +92,7 @@ func TestNothingStarvesBehindALongList(t *testing.T) {
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			luck := rand.New(rand.NewPCG(seed, 0))
-			w := cluster(t, 340+seed, 3)
+			w := startCluster(t, 340+seed, 3)
 			whole := &wire.Amount{Name: wire.Processors, Amount: 1000 * uint64(w.options.Slots)}
 			for i := range w.hosts {
 				w.equip(i, []*wire.Amount{whole})

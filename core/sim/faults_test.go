@@ -49,7 +49,7 @@ func TestFaultsEndWithTheRightTableAndNobodyWronglyDead(t *testing.T) {
 		{"cut off", true, func(w *World, at int) { w.Partition([]int{at}, others(w, at)) }, 20 * time.Second},
 	} {
 		for seed := range uint64(3) {
-			w := cluster(t, 430+seed, 5)
+			w := startCluster(t, 430+seed, 5)
 			pass(t, w, 5*time.Second)
 			var stories []*Call
 			for i := range w.hosts {

@@ -29,7 +29,7 @@ func TestAMemberThatCannotBeginTasksGetsNoneAndWhatWaitsForItSaysSo(t *testing.T
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := cluster(t, 870, 3)
+			w := startCluster(t, 870, 3)
 			ill := (w.Leader() + 1) % 3
 			trouble(w, ill, true)
 			busy(t, w, w.Leader(), 1) // it has something to write

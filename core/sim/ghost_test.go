@@ -80,7 +80,7 @@ func TestAnInventedMemberIsNeverAlive(t *testing.T) {
 // subject raises an incarnation, so whoever knows the subject at a far lower one
 // takes it for what it is.
 func TestAnAccusationAtTheHighestIncarnationKillsNobody(t *testing.T) {
-	w := cluster(t, 501, 5)
+	w := startCluster(t, 501, 5)
 	pass(t, w, 3*time.Second)
 	victim := w.hosts[3].name
 	view := answer[node.MembersView](t, w, w.Ask(3, node.GetMembers{}))

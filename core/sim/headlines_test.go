@@ -12,7 +12,7 @@ import (
 // each line tells of some seconds.
 func TestARackThatFailsIsAFewLinesInEachLog(t *testing.T) {
 	const all, rack, few = 60, 25, 4
-	w := cluster(t, 4711, all)
+	w := startCluster(t, 4711, all)
 	var dark []int
 	for i := all - rack; i < all; i++ {
 		dark = append(dark, i)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core/node"
+	"hb/core/node/cluster"
 )
 
 // healths are the words that a host has told of its health, in order.
@@ -27,7 +28,7 @@ func healths(t *testing.T, w *World, host int) string {
 
 func TestHealthIsToldWhenItHasBecomeAnotherAndStaysSo(t *testing.T) {
 	for seed := range uint64(4) {
-		w := cluster(t, 900+seed, 3)
+		w := startCluster(t, 900+seed, 3)
 		tells := func(host int, want string) {
 			t.Helper()
 			until(t, w, 40*time.Second, func() bool { return strings.HasSuffix(healths(t, w, host), want) })
@@ -39,7 +40,7 @@ func TestHealthIsToldWhenItHasBecomeAnotherAndStaysSo(t *testing.T) {
 			tells(i, "healthy")
 		}
 		first := w.Leader()
-		answer[node.LeaderView](t, w, w.Ask(first, node.TransferLeader{}))
+		answer[cluster.LeaderView](t, w, w.Ask(first, node.TransferLeader{}))
 		pass(t, w, 10*time.Second)
 		for i := range 3 { // a change of leader is none of health
 			tells(i, "healthy")

@@ -108,7 +108,7 @@ func TestMembersWithAnotherHistoryStop(t *testing.T) {
 }
 
 func TestAOnceTaskDoesNotRunAgainOnADiskThatWasPutBack(t *testing.T) {
-	w := cluster(t, 922, 4)
+	w := startCluster(t, 922, 4)
 	i := nonvoter(t, w, w.Leader())
 	backup, id := w.Backup(i), w.mintTask()
 	w.Ask(i, node.SubmitTask{Task: id, Spec: &wire.Spec{Name: "pay", Argv: []string{Work, "1m"}, Once: true, On: w.hosts[i].name}})
@@ -152,7 +152,7 @@ func TestANodeThatJoinsAgainShowsNoOldValues(t *testing.T) {
 func TestARestoredClusterRepeatsNoOnceTaskAndNoValue(t *testing.T) {
 	for _, paused := range []bool{false, true} {
 		t.Run(fmt.Sprint("paused=", paused), func(t *testing.T) {
-			w := cluster(t, 924, 3)
+			w := startCluster(t, 924, 3)
 			v := w.WatchValues(0, "x")
 			setValue(t, w, 0, "1")
 			sc := tick("pay", "@every 2s")

@@ -90,7 +90,7 @@ func allWell(members int) string {
 // everybody knows it there, and nobody else is called dead meanwhile.
 func TestAMemberThatMovedIsTheSameMemberElsewhere(t *testing.T) {
 	for seed := uint64(470); seed < 475; seed++ {
-		w := cluster(t, seed, 5)
+		w := startCluster(t, seed, 5)
 		pass(t, w, 3*time.Second)
 		moved := (w.Leader() + int(seed)) % 5
 		var stories []*Call

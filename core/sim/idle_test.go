@@ -78,7 +78,7 @@ func TestAnIdleClusterSendsHeartbeatsAsDatagramsAndLittleElse(t *testing.T) {
 // must not have closed them: without them, an election timeout is the least.
 func TestALeaderKilledAfterALongSilenceIsReplacedAtOnce(t *testing.T) {
 	skipIfShort(t)
-	w := cluster(t, 6, 3)
+	w := startCluster(t, 6, 3)
 	pass(t, w, time.Hour)
 	old := w.Leader()
 	w.Kill(old)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -34,7 +35,7 @@ func TestAMemberCannotTakeTheLeadByTalking(t *testing.T) {
 	reach(t, w, 30*time.Second, node.Condition{Kind: "members", N: 5}, node.Condition{Kind: "voters", N: 3}, node.Condition{Kind: "leader"})
 	pass(t, w, 3*time.Second)
 	leader := w.Leader()
-	before := answer[node.LeaderView](t, w, w.Ask(leader, node.GetLeader{}))
+	before := answer[cluster.LeaderView](t, w, w.Ask(leader, node.GetLeader{}))
 	liar := -1
 	for i := range w.hosts {
 		voter := false
@@ -45,7 +46,7 @@ func TestAMemberCannotTakeTheLeadByTalking(t *testing.T) {
 			liar = i
 		}
 	}
-	cluster := answer[node.MembersView](t, w, w.Ask(leader, node.GetMembers{})).Cluster.ID
+	clusterID := answer[node.MembersView](t, w, w.Ask(leader, node.GetMembers{})).Cluster.ID
 	lead := func(raft uint64, kind raftpb.MessageType) *wire.Envelope_Raft {
 		term := before.Term + 100
 		b, err := proto.Marshal(&raftpb.Message{Type: &kind, From: &raft, Term: &term})
@@ -62,14 +63,14 @@ func TestAMemberCannotTakeTheLeadByTalking(t *testing.T) {
 		for _, name := range []*node.Node{own, theirs} {
 			from := uint64(name.Part().Raft)
 			for _, kind := range []raftpb.MessageType{raftpb.MsgHeartbeat, raftpb.MsgApp, raftpb.MsgVote, raftpb.MsgTimeoutNow, raftpb.MsgHup} {
-				e := &wire.Envelope{From: uint64(name.ID()), Instance: 1, Cluster: cluster[:]}
+				e := &wire.Envelope{From: uint64(name.ID()), Instance: 1, Cluster: clusterID[:]}
 				e.Body = lead(from, kind)
 				w.utter(liar, i, e)
 			}
 		}
 	}
 	pass(t, w, 5*time.Second)
-	after := answer[node.LeaderView](t, w, w.Ask(leader, node.GetLeader{}))
+	after := answer[cluster.LeaderView](t, w, w.Ask(leader, node.GetLeader{}))
 	if after.ID != before.ID || after.Term != before.Term || !after.Confirmed {
 		t.Errorf("%s led in term %d, and now %s in term %d", before.Name, before.Term, after.Name, after.Term)
 	}

@@ -35,7 +35,7 @@ func TestManyThatComeAtOnceKnowEachOtherSoon(t *testing.T) {
 // of each: that would take a second for each time that those who know it double.
 func TestAllKnowWhoLeadsSoonAfterAllWereKilled(t *testing.T) {
 	const nodes = 60
-	w := cluster(t, 1, nodes)
+	w := startCluster(t, 1, nodes)
 	t.Cleanup(w.Close)
 	for i := range nodes {
 		w.Kill(i)

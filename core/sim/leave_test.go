@@ -44,7 +44,7 @@ func TestAVoterLeavesAndTheClusterGoesOn(t *testing.T) {
 }
 
 func TestTheOnlyMemberDoesNotLeave(t *testing.T) {
-	w := cluster(t, 904, 2)
+	w := startCluster(t, 904, 2)
 	leave(t, w, 0)
 	c := w.Ask(1, node.Leave{})
 	until(t, w, 10*time.Second, func() bool { return c.Done })

@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -204,7 +205,7 @@ func TestEverythingWorksOnLongLinks(t *testing.T) {
 			passes(t, w, 30*time.Second)
 			w.CheckLiveness()
 			for _, answer := range w.askAll(node.GetLeader{}) {
-				if v, _ := answer.(node.LeaderView); !v.Confirmed {
+				if v, _ := answer.(cluster.LeaderView); !v.Confirmed {
 					t.Errorf("hb leader gets %v", answer)
 				}
 			}

@@ -57,7 +57,7 @@ func marked(t *testing.T, got [][]string, but map[[2]int]string) {
 }
 
 func TestAMeshShowsWhichDirectionIsCutWhoeverAsks(t *testing.T) {
-	w := cluster(t, 410, 5)
+	w := startCluster(t, 410, 5)
 	marked(t, meshOf(t, w, 0), nil)
 	w.Cut(1, 3)
 	for asker := range 5 { // also those whose own streams the cut breaks
@@ -73,7 +73,7 @@ func TestAMeshShowsWhichDirectionIsCutWhoeverAsks(t *testing.T) {
 }
 
 func TestAMeshSurvivesLossAndTheLossOfItsAsker(t *testing.T) {
-	w := cluster(t, 411, 7)
+	w := startCluster(t, 411, 7)
 	w.SetNetwork(Network{Delay: w.network.is.Delay, Jitter: w.network.is.Jitter, Loss: 0.2, Duplicate: 0.2, Reorder: 0.3})
 	arrive := 0
 	for _, row := range meshOf(t, w, 3) {
@@ -94,7 +94,7 @@ func TestAMeshSurvivesLossAndTheLossOfItsAsker(t *testing.T) {
 }
 
 func TestAMeshOfBusyMachinesFindsNoCutButOneThatIsThere(t *testing.T) {
-	w := cluster(t, 412, 12)
+	w := startCluster(t, 412, 12)
 	ordinary := w.network.is
 	w.SetNetwork(Network{Delay: 600 * time.Millisecond, Jitter: 50 * time.Millisecond})
 	marked(t, meshOf(t, w, 0), nil)
@@ -114,7 +114,7 @@ func TestAMeshOfBusyMachinesFindsNoCutButOneThatIsThere(t *testing.T) {
 }
 
 func TestMembersShowsNoStaleRoundTripTime(t *testing.T) {
-	w := cluster(t, 413, 3)
+	w := startCluster(t, 413, 3)
 	other := func() node.MemberView {
 		for _, m := range answer[node.MembersView](t, w, w.Ask(0, node.GetMembers{})).Members {
 			if m.Name == w.hosts[1].name {
@@ -152,7 +152,7 @@ func TestMembersShowsNoStaleRoundTripTime(t *testing.T) {
 }
 
 func TestALargeMeshReportsOnlyLossThatLasts(t *testing.T) {
-	w := cluster(t, 414, 10)
+	w := startCluster(t, 414, 10)
 	ordinary, lossy := w.network.is, w.network.is
 	lossy.Loss = 0.1
 	lost := func(c *Call) (n int) {

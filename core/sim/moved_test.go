@@ -19,7 +19,7 @@ func (w *World) readdress(i int) {
 // find it there, the log has it there, and nobody is called dead for it.
 func TestAMemberThatMovesWhileItRunsIsFoundAtItsNewAddress(t *testing.T) {
 	for seed := range uint64(4) {
-		w := cluster(t, 70+seed, 4)
+		w := startCluster(t, 70+seed, 4)
 		starts := map[int]int{}
 		for i := range w.hosts {
 			starts[i] = w.hosts[i].life

@@ -40,7 +40,7 @@ func votes(w *World, host int) bool {
 // Heartbeats alone tell the last of sixty that the log has grown after some seconds.
 func TestAllMembersTellOfAnEventAtTheSameTime(t *testing.T) {
 	const all = 60
-	w := cluster(t, 1, all)
+	w := startCluster(t, 1, all)
 	pass(t, w, 20*time.Second)
 	told := listen(w)
 	pass(t, w, 20*time.Second)
@@ -72,7 +72,7 @@ func TestAllMembersTellOfAnEventAtTheSameTime(t *testing.T) {
 
 // Also after a start, when a node reads in its log of a vote before it reads whose that is.
 func TestTheVotersAreToldByTheirNamesAndNotInTheMidstOfAChange(t *testing.T) {
-	w := cluster(t, 3, 4)
+	w := startCluster(t, 3, 4)
 	pass(t, w, 20*time.Second)
 	for i := range w.hosts {
 		w.Kill(i)

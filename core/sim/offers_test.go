@@ -14,7 +14,7 @@ import (
 // die meanwhile: tasks go to who runs them, wait while nobody does who is up, and
 // are refused when nobody ever will.
 func TestTasksGoToMembersThatSayTheyRunThem(t *testing.T) {
-	w := cluster(t, 31, 4)
+	w := startCluster(t, 31, 4)
 	until(t, w, 10*time.Second, func() bool { return level(t, w, 0).Cluster >= core.FeaturesNamedTasks })
 	configure := func(i int, offer *wire.Offer) {
 		t.Helper()

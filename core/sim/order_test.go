@@ -35,7 +35,7 @@ func TestATaskThatBeginsTooEarlyIsSeen(t *testing.T) {
 
 // Each of these waits for the one before, and some for a time; leaders die under them.
 func TestWhatWaitsOutlivesItsLeaders(t *testing.T) {
-	w := cluster(t, 41, 5)
+	w := startCluster(t, 41, 5)
 	var ids []core.TaskID
 	for i := range 12 {
 		s := &wire.Spec{Name: "x", Argv: []string{Work, "300ms"}}

@@ -12,7 +12,7 @@ import (
 // the news that the task has ended.
 func TestWhoFollowsAShortTaskSeesAllThatItPrinted(t *testing.T) {
 	for seed := range uint64(4) {
-		w := cluster(t, seed, 3)
+		w := startCluster(t, seed, 3)
 		var followers []*Call
 		for i := range 100 {
 			id, c := w.Submit(i%3, Work, "1ms", "out=hello")

@@ -14,7 +14,7 @@ import (
 // the log of a second lost its last write to a power cut, and the third is gone;
 // false where this seed's power cut tore nothing.
 func torn(t *testing.T, seed uint64) (w *World, late, ill, gone int, ids []core.TaskID, ok bool) {
-	w = cluster(t, seed, 3)
+	w = startCluster(t, seed, 3)
 	ids = busy(t, w, 0, 5)
 	gone = w.Leader()
 	ill, late = (gone+1)%3, (gone+2)%3
@@ -81,7 +81,7 @@ func TestATornLogBesideAVoterLostForGoodSaysWhatIsMissingAndIsRecovered(t *testi
 }
 
 func TestAMinoritySaysWhoIsMissing(t *testing.T) {
-	w := cluster(t, 861, 3)
+	w := startCluster(t, 861, 3)
 	left := w.Leader()
 	a, b := (left+1)%3, (left+2)%3
 	w.Kill(a)

@@ -63,7 +63,7 @@ func agreedDown(t *testing.T, w *World, at int, id core.NodeID) {
 }
 
 func TestAnyMemberMaySayHowManyVoteAndWho(t *testing.T) {
-	w := cluster(t, 21, 7)
+	w := startCluster(t, 21, 7)
 	pass(t, w, 12*time.Second)
 	for _, n := range []int{5, 7, 1, 3} {
 		answer[node.VotersView](t, w, w.Ask(n%4, node.SetVoters{Target: n}))
@@ -83,7 +83,7 @@ func TestAnyMemberMaySayHowManyVoteAndWho(t *testing.T) {
 }
 
 func TestADemotionWithoutAnHeirIsRefusedUnlessForced(t *testing.T) {
-	w := cluster(t, 22, 3)
+	w := startCluster(t, 22, 3)
 	id := w.Node((w.Leader() + 1) % 3).ID()
 	f := answer[*core.Fault](t, w, w.Ask(0, node.SetVote{Node: id, Vote: ledger.VoteUnwanted}))
 	if f.Code != core.CodeNo || !strings.Contains(f.Message, "of 3 voters only 1 would be left") {
@@ -94,7 +94,7 @@ func TestADemotionWithoutAnHeirIsRefusedUnlessForced(t *testing.T) {
 }
 
 func TestAForgottenNodeThatComesBackIsToldAndStops(t *testing.T) {
-	w := cluster(t, 23, 5)
+	w := startCluster(t, 23, 5)
 	pass(t, w, 11*time.Second)
 	gone := (w.Leader() + 1) % 5
 	at := others(w, gone)[0]
@@ -122,7 +122,7 @@ func TestAForgottenNodeThatComesBackIsToldAndStops(t *testing.T) {
 }
 
 func TestALiveMemberForgottenByForceStops(t *testing.T) {
-	w := cluster(t, 24, 5)
+	w := startCluster(t, 24, 5)
 	gone := nonvoter(t, w, w.Leader())
 	w.Foresee(gone, core.CodeBadInput)
 	answerNothing(t, w, w.Ask(w.Leader(), node.Forget{Node: w.Node(gone).ID(), Force: true}))
@@ -133,7 +133,7 @@ func TestALiveMemberForgottenByForceStops(t *testing.T) {
 }
 
 func TestAVoterWithoutWhichThereIsNoMajorityIsNotForgotten(t *testing.T) {
-	w := cluster(t, 25, 3)
+	w := startCluster(t, 25, 3)
 	leader := w.Leader()
 	a, b := (leader+1)%3, (leader+2)%3
 	ids := []core.NodeID{w.Node(a).ID(), w.Node(b).ID()}
@@ -153,7 +153,7 @@ func TestAVoterWithoutWhichThereIsNoMajorityIsNotForgotten(t *testing.T) {
 
 // Each of two who ask sees two voters of three that would be left.
 func TestOfTwoVotersThatAreForgottenAtOnceOneStays(t *testing.T) {
-	w := cluster(t, 27, 5)
+	w := startCluster(t, 27, 5)
 	pass(t, w, 11*time.Second)
 	leader := w.Leader()
 	var voters, askers []int
@@ -184,7 +184,7 @@ func TestOfTwoVotersThatAreForgottenAtOnceOneStays(t *testing.T) {
 // A machine was forgotten and begins anew. Then its old files, of a backup perhaps, run
 // somewhere else: they are told to stop, and not the machine that was theirs.
 func TestWhoHasTheAddressOfAForgottenNodeIsNotTakenForIt(t *testing.T) {
-	w := cluster(t, 28, 5)
+	w := startCluster(t, 28, 5)
 	at := w.Leader()
 	gone := nonvoter(t, w, at)
 	old := w.Node(gone).ID()
@@ -205,7 +205,7 @@ func TestWhoHasTheAddressOfAForgottenNodeIsNotTakenForIt(t *testing.T) {
 }
 
 func TestEveryMemberTellsHowFarItsLogIs(t *testing.T) {
-	w := cluster(t, 26, 5)
+	w := startCluster(t, 26, 5)
 	answer[node.Appended](t, w, w.Ask(1, node.AppendNote{Text: []byte("x")}))
 	pass(t, w, 5*time.Second)
 	asked := (w.Leader() + 1) % 5

@@ -34,7 +34,7 @@ func halt(t *testing.T, w *World, i int) {
 func TestOneSurvivingVoterGoesOnWithWhatAnySurvivorHolds(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := cluster(t, 40+seed, 7)
+			w := startCluster(t, 40+seed, 7)
 			var ids []core.TaskID
 			for i := range 10 {
 				id, c := w.Submit(i%7, Work, "2s")
@@ -85,7 +85,7 @@ func TestOneSurvivingVoterGoesOnWithWhatAnySurvivorHolds(t *testing.T) {
 }
 
 func TestAVoterOfTheOldEpochIsRefusedAndStops(t *testing.T) {
-	w := cluster(t, 50, 5)
+	w := startCluster(t, 50, 5)
 	vs := voters(t, w, 0)
 	w.Kill(vs[0])
 	w.Kill(vs[1])
@@ -128,7 +128,7 @@ func TestAVoterOfTheOldEpochIsRefusedAndStops(t *testing.T) {
 }
 
 func TestANodeOnAHalfFinishedRecoveryDoesNotStart(t *testing.T) {
-	w := cluster(t, 51, 3)
+	w := startCluster(t, 51, 3)
 	vs := voters(t, w, 0)
 	w.Kill(vs[0])
 	w.Kill(vs[1])

@@ -9,6 +9,7 @@ import (
 	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -227,7 +228,7 @@ func (r *referee) answered(c *Call) {
 	case node.Appended:
 		r.check("what is written comes after what was there", r.reads.written(c.seen, a.Index))
 		r.check("an index has one note", r.promises.keep(promise{index: a.Index, note: string(c.Body.(node.AppendNote).Text)}))
-	case node.LeaderView:
+	case cluster.LeaderView:
 		if a.Confirmed {
 			r.check("a confirmed leader leads", r.reads.leader(c.seen, a.Term))
 		}

@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -132,7 +133,7 @@ func settledOn(applied, term uint64, tasks ...*wire.Task) func(node.Request) any
 		case node.GetStatus:
 			return node.StatusView{Applied: applied}
 		case node.GetLeader:
-			return node.LeaderView{ID: 5, Term: term, Confirmed: true}
+			return cluster.LeaderView{ID: 5, Term: term, Confirmed: true}
 		case node.ListTasks:
 			return node.TasksView{Tasks: tasks}
 		}

@@ -10,7 +10,7 @@ import (
 // An upgrade starts each node again, one after the other: that is no death that
 // somebody waits for. One that does not come back is.
 func TestAnUpgradePagesNobodyAndAMemberThatStaysAwayDoes(t *testing.T) {
-	w := cluster(t, 62, 4)
+	w := startCluster(t, 62, 4)
 	sc := tick("page", "")
 	sc.Event = "agreed-down"
 	everyFewSeconds(t, w, sc)
@@ -50,7 +50,7 @@ func TestAnUpgradePagesNobodyAndAMemberThatStaysAwayDoes(t *testing.T) {
 // A member that is started again under the name of another stays out of the directory until
 // its name is its own again. Meanwhile the log does not grow by that every second.
 func TestAMemberUnderTheNameOfAnotherWaitsWithoutFillingTheLog(t *testing.T) {
-	w := cluster(t, 63, 4)
+	w := startCluster(t, 63, 4)
 	own, i := w.hosts[3].name, 3
 	up := func() bool {
 		m, _ := w.referee.ledger.Member(w.referee.who[i])

@@ -24,7 +24,7 @@ func TestANewEpochWaitsForTheLeasesOfTheOldOne(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := cluster(t, 925, 3)
+			w := startCluster(t, 925, 3)
 			file := w.Snapshot()
 			w.PowerCut(0, 1, 2)
 			if err := begin(w, file); err != nil {

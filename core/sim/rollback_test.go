@@ -23,7 +23,7 @@ func stopsAsSuperseded(t *testing.T, w *World, i int) {
 
 func TestANodeWhoseDiskWasPutBackStopsAndSaysWhy(t *testing.T) {
 	for name, later := range map[string]int{"as many starts as the last one, which ended in order": 1, "fewer starts": 2} {
-		w := cluster(t, 420, 5)
+		w := startCluster(t, 420, 5)
 		i := nonvoter(t, w, w.Leader())
 		stop := func() {
 			w.Shutdown(i)
@@ -137,7 +137,7 @@ func TestAVoterThatMovedVotesAgain(t *testing.T) {
 		"its old machine has lost power": func(w *World, i int) { w.PowerCut(i) },
 	} {
 		t.Log(name)
-		w := cluster(t, 440, 3)
+		w := startCluster(t, 440, 3)
 		moved := (w.Leader() + 1) % 3
 		gone(w, moved)
 		w.Move(moved)

@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
@@ -184,9 +185,9 @@ func (w *World) agree() {
 	}
 	agreed := w.referee.allTasks()
 	want := digestTasks(agreed)
-	first, _ := leaders[0].(node.LeaderView)
+	first, _ := leaders[0].(cluster.LeaderView)
 	for i, h := range w.hosts {
-		view, ok := leaders[i].(node.LeaderView)
+		view, ok := leaders[i].(cluster.LeaderView)
 		if !ok || view.ID != first.ID || view.Term != first.Term || !view.Confirmed {
 			w.fail("one leader in quiet times", "%s says %+v, %s says %+v", w.hosts[0].name, leaders[0], h.name, leaders[i])
 		}

@@ -19,7 +19,7 @@ func saidToRun(t *testing.T, w *World, i int, id core.TaskID) (since int64, ok b
 }
 
 func TestAnyNodeSaysWhichTasksRun(t *testing.T) {
-	w := cluster(t, 16, 3)
+	w := startCluster(t, 16, 3)
 	id := onHost(t, w, 0, 2, false, "5s")
 	pass(t, w, time.Second)
 	for i := range 3 {
@@ -37,7 +37,7 @@ func TestAnyNodeSaysWhichTasksRun(t *testing.T) {
 }
 
 func TestTheNextLeaderKnowsToo(t *testing.T) {
-	w := cluster(t, 17, 3)
+	w := startCluster(t, 17, 3)
 	old := w.Leader()
 	other := (old + 1) % 3
 	id := onHost(t, w, other, other, false, "60s")
@@ -50,7 +50,7 @@ func TestTheNextLeaderKnowsToo(t *testing.T) {
 }
 
 func TestWithoutALeaderNothingIsSaidToRun(t *testing.T) {
-	w := cluster(t, 18, 3)
+	w := startCluster(t, 18, 3)
 	id := onHost(t, w, 0, 0, false, "60s")
 	w.PowerCut(1)
 	w.PowerCut(2)

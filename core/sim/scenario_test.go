@@ -7,12 +7,13 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
-// cluster starts n whole nodes and waits until they are one cluster with three
+// startCluster starts n whole nodes and waits until they are one cluster with three
 // voters (or all of fewer).
-func cluster(t *testing.T, seed uint64, n int) *World {
+func startCluster(t *testing.T, seed uint64, n int) *World {
 	t.Helper()
 	w := New(Options{Seed: seed, Nodes: n})
 	t.Cleanup(w.Close)
@@ -91,7 +92,7 @@ func ends(t *testing.T, w *World, limit time.Duration, status string, ids ...cor
 }
 
 func TestNodesFindEachOtherAndRunATask(t *testing.T) {
-	w := cluster(t, 1, 5)
+	w := startCluster(t, 1, 5)
 	id, c := w.Submit(3, Work, "200ms", "out=hello")
 	if s := answer[node.Submitted](t, w, c); s.Task != id {
 		t.Fatalf("%+v", s)
@@ -107,7 +108,7 @@ func TestNodesFindEachOtherAndRunATask(t *testing.T) {
 }
 
 func TestTheNextLeaderGoesOnWhereTheLastOneDied(t *testing.T) {
-	w := cluster(t, 2, 5)
+	w := startCluster(t, 2, 5)
 	var ids []core.TaskID
 	for range 20 {
 		id, c := w.Submit(0, Work, "500ms")
@@ -121,7 +122,7 @@ func TestTheNextLeaderGoesOnWhereTheLastOneDied(t *testing.T) {
 }
 
 func TestAPowerCutOfAllLosesNothing(t *testing.T) {
-	w := cluster(t, 3, 3)
+	w := startCluster(t, 3, 3)
 	note := answer[node.Appended](t, w, w.Ask(1, node.AppendNote{Text: []byte("kept")}))
 	id, c := w.Submit(2, Work, "1s")
 	answer[node.Submitted](t, w, c)
@@ -135,7 +136,7 @@ func TestAPowerCutOfAllLosesNothing(t *testing.T) {
 }
 
 func TestAMinorityConfirmsNoLeaderAndCommitsNothing(t *testing.T) {
-	w := cluster(t, 4, 5)
+	w := startCluster(t, 4, 5)
 	lonely := w.Leader()
 	w.Partition([]int{lonely}, others(w, lonely))
 	until(t, w, 10*time.Second, func() bool { return w.Leader() >= 0 && w.Leader() != lonely })
@@ -152,14 +153,14 @@ func TestAMinorityConfirmsNoLeaderAndCommitsNothing(t *testing.T) {
 	}
 	w.Heal()
 	pass(t, w, 3*time.Second)
-	view := answer[node.LeaderView](t, w, w.Ask(lonely, node.GetLeader{}))
+	view := answer[cluster.LeaderView](t, w, w.Ask(lonely, node.GetLeader{}))
 	if !view.Confirmed || view.Self {
 		t.Fatalf("%+v", view)
 	}
 }
 
 func TestAnOrderlyStopHandsTheLeadOver(t *testing.T) {
-	w := cluster(t, 5, 3)
+	w := startCluster(t, 5, 3)
 	old := w.Leader()
 	w.Shutdown(old)
 	until(t, w, time.Second, func() bool { return w.Leader() >= 0 && w.Leader() != old })
@@ -169,7 +170,7 @@ func TestAnOrderlyStopHandsTheLeadOver(t *testing.T) {
 }
 
 func TestTasksOfADeadNodeRunElsewhere(t *testing.T) {
-	w := cluster(t, 6, 5)
+	w := startCluster(t, 6, 5)
 	var ids []core.TaskID
 	for range 10 {
 		id, c := w.Submit(0, Work, "3s")

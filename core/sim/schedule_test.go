@@ -59,7 +59,7 @@ func firedOnce(t *testing.T, w *World, sc *wire.Schedule, every time.Duration) i
 func TestLeadersThatDieAsTheyFireFireOnce(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			w := cluster(t, 50+seed, 3)
+			w := startCluster(t, 50+seed, 3)
 			for i := range 3 {
 				w.JumpClock(i, time.Duration(i-1)*time.Duration(seed)*700*time.Millisecond)
 			}
@@ -92,7 +92,7 @@ func TestLeadersThatDieAsTheyFireFireOnce(t *testing.T) {
 }
 
 func TestWhatIsDueWithoutAQuorumIsMadeGoodOnce(t *testing.T) {
-	w := cluster(t, 60, 3)
+	w := startCluster(t, 60, 3)
 	all := everyFewSeconds(t, w, tick("all", "@every 5s"))
 	last := tick("once", "@every 5s")
 	last.CatchUp = ledger.CatchUpOnce
@@ -111,7 +111,7 @@ func TestWhatIsDueWithoutAQuorumIsMadeGoodOnce(t *testing.T) {
 }
 
 func TestADeathMakesItsTaskOnceWhoeverLeads(t *testing.T) {
-	w := cluster(t, 61, 5)
+	w := startCluster(t, 61, 5)
 	sc := tick("page", "")
 	sc.Event = "agreed-down"
 	everyFewSeconds(t, w, sc)

@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -51,7 +52,7 @@ func (w *World) tables(t *testing.T) string {
 		for _, m := range answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members {
 			fmt.Fprintf(&b, "%s holds %s to be %s, start %d\n", h.name, m.Name, m.Status, m.Instance)
 		}
-		l := answer[node.LeaderView](t, w, w.Ask(i, node.GetLeader{Stale: true}))
+		l := answer[cluster.LeaderView](t, w, w.Ask(i, node.GetLeader{Stale: true}))
 		fmt.Fprintf(&b, "%s follows %s, term %d\n", h.name, l.Name, l.Term)
 	}
 	return b.String()

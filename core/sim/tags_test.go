@@ -13,7 +13,7 @@ import (
 // A member is told other tags while it runs: tasks are placed by them as soon as it
 // says so, whoever leads, and after it was started again, too.
 func TestTagsAreToldAndKept(t *testing.T) {
-	w := cluster(t, 41, 3)
+	w := startCluster(t, 41, 3)
 	big := func(host int) *Call {
 		return w.Ask(host, node.SubmitTask{Task: w.mintTask(), Spec: &wire.Spec{Argv: []string{Work, "100ms"}, Where: []string{"disk=big"}}})
 	}
@@ -76,7 +76,7 @@ func TestTagsAreToldAndKept(t *testing.T) {
 // or of after, and all agree which.
 func TestACrashLeavesOneOfTwoTags(t *testing.T) {
 	for seed := range uint64(8) {
-		w := cluster(t, 50+seed, 3)
+		w := startCluster(t, 50+seed, 3)
 		w.Ask(1, node.SetTags{Set: map[string]string{"disk": "big"}})
 		pass(t, w, time.Duration(seed)*2*time.Millisecond)
 		w.Kill(1)

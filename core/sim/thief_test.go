@@ -12,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -85,7 +86,7 @@ func (f *thief) persist(to int, during time.Duration) {
 		case len(h.children.byFence) > runs:
 			f.t.Fatalf("%s runs what the thief said", h.name)
 		}
-		if l := answer[node.LeaderView](f.t, f.w, f.w.Ask(to, node.GetLeader{Stale: true})); l.ID == thiefID || l.Term >= 1000 {
+		if l := answer[cluster.LeaderView](f.t, f.w, f.w.Ask(to, node.GetLeader{Stale: true})); l.ID == thiefID || l.Term >= 1000 {
 			f.t.Fatalf("%s follows %v in term %d", h.name, l.ID, l.Term)
 		}
 		if n := f.w.network.strayed[f.addr]; n > 0 {

@@ -7,10 +7,11 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/cluster"
 )
 
 func TestTheLeadGoesToNobodyWhoIsDrainedOrDown(t *testing.T) {
-	w := cluster(t, 815, 3)
+	w := startCluster(t, 815, 3)
 	lead := w.Leader()
 	drained, other := (lead+1)%3, (lead+2)%3
 	refused := func(to core.NodeID, why string) {
@@ -25,7 +26,7 @@ func TestTheLeadGoesToNobodyWhoIsDrainedOrDown(t *testing.T) {
 	refused(w.referee.who[drained], "is drained")
 	for range 4 { // to and fro
 		pass(t, w, time.Second)
-		if v := answer[node.LeaderView](t, w, w.Ask(lead, node.TransferLeader{})); v.ID == w.referee.who[drained] {
+		if v := answer[cluster.LeaderView](t, w, w.Ask(lead, node.TransferLeader{})); v.ID == w.referee.who[drained] {
 			t.Error("a drained member leads")
 		}
 	}
@@ -43,7 +44,7 @@ func TestTheLeadGoesToNobodyWhoIsDrainedOrDown(t *testing.T) {
 func TestALeaderStopsAtOnceBesideMembersThatAreDrained(t *testing.T) {
 	for _, drained := range []int{1, 2} {
 		for seed := range uint64(8) {
-			w := cluster(t, 900+seed, 3)
+			w := startCluster(t, 900+seed, 3)
 			lead := w.Leader()
 			for i := range drained {
 				answerNothing(t, w, w.Ask(lead, node.DrainNode{Node: w.referee.who[(lead+1+i)%3], On: true}))

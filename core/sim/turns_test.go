@@ -42,7 +42,7 @@ func rollingReboot(parallel uint32) *wire.Spec {
 func TestARollingRebootOutlivesItsLeaders(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			w := cluster(t, 300+seed, 5)
+			w := startCluster(t, 300+seed, 5)
 			letReboot(t, w)
 			asked := int(seed) % 5 // who reboots on the way, too
 			rafts := map[core.RaftID]*host{}
@@ -97,7 +97,7 @@ func TestARollingRebootOutlivesItsLeaders(t *testing.T) {
 }
 
 func TestAHostThatDoesNotComeBackStopsARollingReboot(t *testing.T) {
-	w := cluster(t, 310, 4)
+	w := startCluster(t, 310, 4)
 	letReboot(t, w)
 	spec := rollingReboot(1)
 	spec.TimeLimitNanos = int64(2 * time.Minute)
@@ -131,7 +131,7 @@ func TestAHostThatDoesNotComeBackStopsARollingReboot(t *testing.T) {
 }
 
 func TestAFailingCheckIsRepeatedEveryTwoSecondsForAMinute(t *testing.T) {
-	w := cluster(t, 310, 1)
+	w := startCluster(t, 310, 1)
 	began := w.now
 	id := submitSpec(t, w, 0, &wire.Spec{Name: Work, Argv: []string{Work}, All: true, Parallel: 1, Turns: &wire.Turns{Check: []string{Work, "1ms", "exit=1"}}})
 	until(t, w, 5*time.Minute, func() bool { return ledger.IsFinal(w.Task(id).GetStatus()) })

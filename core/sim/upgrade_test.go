@@ -28,7 +28,7 @@ func upgrade(t *testing.T, w *World, i int, to core.Features) {
 }
 
 func TestARollingUpgradeRaisesTheLevelWithItsLastMember(t *testing.T) {
-	w := cluster(t, 5, 5)
+	w := startCluster(t, 5, 5)
 	old, next := core.FeaturesNow, core.FeaturesNow+1
 	until(t, w, 10*time.Second, func() bool { return level(t, w, 4).Cluster == old })
 	var tasks []core.TaskID
@@ -48,7 +48,7 @@ func TestARollingUpgradeRaisesTheLevelWithItsLastMember(t *testing.T) {
 }
 
 func TestWhoHoldsAnUpgradeBackIsNamed(t *testing.T) {
-	w := cluster(t, 6, 3)
+	w := startCluster(t, 6, 3)
 	upgrade(t, w, 0, core.FeaturesNow+1)
 	upgrade(t, w, 1, core.FeaturesNow+1)
 	until(t, w, 10*time.Second, func() bool {
@@ -62,7 +62,7 @@ func TestWhoHoldsAnUpgradeBackIsNamed(t *testing.T) {
 
 // A member that is down may be on its way back with the program it had.
 func TestTheLevelWaitsForWhoIsDown(t *testing.T) {
-	w := cluster(t, 7, 4)
+	w := startCluster(t, 7, 4)
 	w.Kill(3)
 	for i := range 3 {
 		w.Shutdown(i)
@@ -85,7 +85,7 @@ func TestTheLevelWaitsForWhoIsDown(t *testing.T) {
 
 // Whoever gets an older program back must not carry out half of what it reads.
 func TestAnOlderProgramStopsWithAWord(t *testing.T) {
-	w := cluster(t, 8, 4)
+	w := startCluster(t, 8, 4)
 	for i := range w.hosts {
 		upgrade(t, w, i, core.FeaturesNow+1)
 	}

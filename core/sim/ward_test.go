@@ -36,7 +36,7 @@ func (w *World) holds(t *testing.T, at int, name string, status core.Status) boo
 // silent ends none, and takes its time.
 func TestAKilledProcessIsDeadEverywhereInHalfASecond(t *testing.T) {
 	for _, n := range []int{5, 40} {
-		w := cluster(t, 600, n)
+		w := startCluster(t, 600, n)
 		pass(t, w, 5*time.Second)
 		for _, victim := range spared(t, w, 2) {
 			pass(t, w, 700*time.Millisecond)

@@ -16,7 +16,7 @@ import (
 func TestTheSuccessorOfAWipedNodeRunsNothingThatWasItsPredecessors(t *testing.T) {
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := cluster(t, 700+seed, 5)
+			w := startCluster(t, 700+seed, 5)
 			var ids []core.TaskID
 			for i := range 20 {
 				id, c := w.Submit(i%5, Work, "1s")
@@ -35,7 +35,7 @@ func TestTheSuccessorOfAWipedNodeRunsNothingThatWasItsPredecessors(t *testing.T)
 }
 
 func TestWhoLostItsLogFindsTheOthersThoughAllHaveMoved(t *testing.T) {
-	w := cluster(t, 710, 5)
+	w := startCluster(t, 710, 5)
 	busy(t, w, 0, 10)
 	ill := nonvoter(t, w, w.Leader())
 	for i := range w.hosts {
@@ -55,7 +55,7 @@ func TestWhoLostItsLogFindsTheOthersThoughAllHaveMoved(t *testing.T) {
 
 func TestGroupsThatMovedApartFindEachOther(t *testing.T) {
 	for seed := range uint64(3) {
-		w := cluster(t, 720+seed, 5)
+		w := startCluster(t, 720+seed, 5)
 		for i := range w.hosts {
 			w.Kill(i)
 			w.Move(i)

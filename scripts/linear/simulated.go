@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/cluster"
 	"hb/core/sim"
 	"hb/core/wire"
 )
@@ -48,7 +49,7 @@ func (r *Recorder) Watch(s sim.Seen) {
 			r.add(s, Operation{Object: "the log", Do: Append, Number: a.Index})
 		}
 	case node.GetLeader:
-		if v, ok := s.Answer.(node.LeaderView); ok && v.Confirmed {
+		if v, ok := s.Answer.(cluster.LeaderView); ok && v.Confirmed {
 			r.add(s, Operation{Object: "the leader", Do: Lead, Number: v.Term})
 		}
 	case node.SetValue:

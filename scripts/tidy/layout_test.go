@@ -29,6 +29,7 @@ func allowedSideways() []sideways {
 		detect    = "membership/detect"
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
+		base      = "node/cluster node/requests node/commit"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
@@ -42,6 +43,11 @@ func allowedSideways() []sideways {
 		{detect + "/kinds", detect + " " + detect + "/swim " + detectors, "it lists them"},
 		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
 		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger", "they read the ledger"},
+
+		{"node/requests", "node/cluster", "a question goes to the leader"},
+		{"node/commit", "node/cluster node/requests", "it answers the clients whose commands fail"},
+		{"node/part", base, "it puts the base packages together"},
+		{"node/part/parttest", base + " node/part", "it provides them to tests"},
 
 		{"tasks/runnerd", "proc", "it ends what tasks have started"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},

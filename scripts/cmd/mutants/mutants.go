@@ -98,14 +98,14 @@ var mutants = []mutant{
 		"	return node != 0 || ",
 	}}},
 	{"a read is answered without a quorum", []change{{
-		"core/node/read.go",
-		"		n.replogStep(replog.Read{Ticket: r.ticket})\n",
-		"		n.readAnswered(r.ticket, readResult{ok: true, index: n.replog.Commit(), term: n.replog.Term(), leader: n.self.id})\n",
+		"core/node/commit/read.go",
+		"		p.host.StepLog(replog.Read{Ticket: r.ticket})\n",
+		"		p.ReadAnswered(r.ticket, ReadIndex{OK: true, Index: p.view.Log().Commit(), Term: p.view.Log().Term(), Leader: p.view.ID()})\n",
 	}}},
 	{"a read without a quorum, seen by clients alone", []change{{
-		"core/node/read.go",
-		"		n.replogStep(replog.Read{Ticket: r.ticket})\n",
-		"		n.readAnswered(r.ticket, readResult{ok: true, index: n.replog.Commit(), term: n.replog.Term(), leader: n.self.id})\n",
+		"core/node/commit/read.go",
+		"		p.host.StepLog(replog.Read{Ticket: r.ticket})\n",
+		"		p.ReadAnswered(r.ticket, ReadIndex{OK: true, Index: p.view.Log().Commit(), Term: p.view.Log().Term(), Leader: p.view.ID()})\n",
 	}, {
 		// The referee, who knows the log, is sent off: the history must do.
 		"core/sim/referee.go",

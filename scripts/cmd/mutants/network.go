@@ -8,11 +8,11 @@ var networkMutants = []mutant{
 		"	if alive && p.rounds < 0 {\n",
 	}}},
 	{"timeouts ignore the round trip", []change{{
-		"core/node/read.go",
-		"n.now.Add(readAgain+2*n.condition.roundTrip)",
-		"n.now.Add(readAgain)",
+		"core/node/commit/read.go",
+		"Add(readRetry+2*p.view.RoundTrip())",
+		"Add(readRetry)",
 	}, {
-		"core/node/read.go",
+		"core/node/commit/read.go",
 		"ticket < r.first || ticket > r.ticket",
 		"ticket != r.ticket",
 	}}},

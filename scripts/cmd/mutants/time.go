@@ -54,8 +54,8 @@ var scriptedBugs = []bug{
 		" && false\n",
 	}}}, "TestMembersWithAnotherHistoryStop"},
 	{mutant{"a node shows values while it copies the log", []change{{
-		"core/node/rollback.go",
-		"	return known && core.RaftID(m.Row.Raft) == n.self.raft\n",
+		"core/node/cluster/view.go",
+		"	return known && core.RaftID(m.Row.Raft) == v.Self().Raft\n",
 		"	return known && m != nil\n",
 	}}}, "TestANodeThatJoinsAgainShowsNoOldValues"},
 	{mutant{"a schedule in the future is not rewound", []change{{

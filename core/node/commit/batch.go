@@ -1,0 +1,147 @@
+package commit
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/consensus/replog"
+	"hb/core/links/clocks"
+	"hb/core/wire"
+)
+
+const (
+	// batchBytes bounds what the leader gathers while its disk is busy.
+	batchBytes = 256 << 10
+	// maxEntryCommands bounds the commands of one entry; a fence has 20 bits for them.
+	maxEntryCommands = 1024
+)
+
+// A batch is what the leader has accepted and not yet passed to the log.
+type batch struct {
+	commands []*wire.Command
+	bytes    int
+	// offered holds the commands of a replog.Propose while the log decides on it.
+	offered []*wire.Command
+}
+
+// take empties the batch and returns its commands.
+func (b *batch) take() []*wire.Command {
+	commands := b.commands
+	b.commands, b.bytes = nil, 0
+	return commands
+}
+
+// HandlePropose takes another member's proposal.
+func (p *Pipeline) HandlePropose(from core.NodeID, m *wire.Propose) {
+	switch c := m.Command; {
+	case c == nil || c.Body == nil || c.Id != m.Id || core.NodeID(c.Proposer) != from:
+	case !p.view.Log().Leading():
+		p.Redirect(c)
+	case !p.host.MayPropose(from, c):
+		p.Reject(c, core.Faultf(core.CodeDenied, "only the leader itself proposes this"))
+	default:
+		p.host.Screen(c)
+	}
+}
+
+// Reject tells the proposer of c that it does not go into the log.
+func (p *Pipeline) Reject(c *wire.Command, why *core.Fault) {
+	p.Answer(c, Result{Verdict: wire.VerdictOf(why)})
+}
+
+// Redirect tells the proposer of c that this node does not lead.
+func (p *Pipeline) Redirect(c *wire.Command) {
+	p.Reject(c, core.Faultf(core.CodeNoQuorum, "this node does not lead"))
+}
+
+// Enqueue adds c to the leader's batch.
+func (p *Pipeline) Enqueue(c *wire.Command) {
+	if p.expiresTooEarly(c) {
+		return
+	}
+	p.batch.commands = append(p.batch.commands, c)
+	p.batch.bytes += proto.Size(c)
+}
+
+// expiresTooEarly reports whether c would drop records by a time that is in doubt.
+// Records expire by the time of the last entry, and keeping them longer does no harm.
+func (p *Pipeline) expiresTooEarly(c *wire.Command) bool {
+	return c.GetExpire() != nil &&
+		(p.view.ClocksDisputed() || p.view.Ledger().Wall() > p.view.ClusterWall()+int64(clocks.Tolerance))
+}
+
+// Flush passes the batch to the log. It waits while an append is on its way to the
+// disk, so that more commands share the next one, and while leadership is transferred.
+func (p *Pipeline) Flush() {
+	if len(p.batch.commands) == 0 {
+		return
+	}
+	switch log := p.view.Log(); {
+	case !log.Leading():
+		p.returnBatch()
+	case log.Unsynced() && p.batch.bytes < batchBytes, log.HandsOver(), p.view.ClockPending():
+	default:
+		p.offer(p.batch.take())
+	}
+}
+
+func (p *Pipeline) returnBatch() {
+	for _, c := range p.batch.take() {
+		if c.Id != 0 {
+			p.Redirect(c)
+		}
+	}
+}
+
+// offer splits commands into entries, of which the log takes all or none.
+func (p *Pipeline) offer(commands []*wire.Command) {
+	var data [][]byte
+	var offered []*wire.Command
+	for len(commands) > 0 {
+		k := entryLength(commands)
+		e := &wire.Entry{WallNanos: p.view.ClusterWall(), Commands: p.host.WithGrants(commands[:k])}
+		data, offered, commands = append(data, wire.EncodeEntry(e)), append(offered, e.Commands...), commands[k:]
+	}
+	p.batch.offered = offered
+	p.host.StepLog(replog.Propose{Data: data})
+	p.batch.offered = nil
+}
+
+// entryLength returns how many commands go into the next entry. A note has an entry to
+// itself, because its index identifies it. Two changes of one value never share an
+// entry, because a compare-and-set could not tell their indexes apart.
+func entryLength(commands []*wire.Command) int {
+	size, keys := 0, []string(nil)
+	for i, c := range commands {
+		_, note := c.Body.(*wire.Command_Note)
+		if note && i == 0 {
+			return 1
+		}
+		key := c.GetSetValue().GetKey()
+		if size += proto.Size(c); note || i > 0 && size > batchBytes || i == maxEntryCommands || slices.Contains(keys, key) {
+			return i
+		}
+		if key != "" {
+			keys = append(keys, key)
+		}
+	}
+	return len(commands)
+}
+
+// Dropped answers the commands that the log has just refused, because it is busy or
+// this node does not lead.
+func (p *Pipeline) Dropped(busy bool) {
+	commands := p.batch.offered
+	for _, c := range commands {
+		switch {
+		case c.Id == 0:
+		case busy:
+			p.Reject(c, core.Faultf(core.CodeBusy, "the leader has too many unfinished writes to the log").WithHint("try again"))
+		default:
+			p.Redirect(c)
+		}
+	}
+	p.host.Dropped(commands)
+}

@@ -1,0 +1,217 @@
+package commit
+
+import (
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+const (
+	// proposeRetry is how long an unanswered command waits before it is sent again:
+	// frames are lost when their stream breaks.
+	proposeRetry = time.Second
+	// ProposeLimit is how long a command waits for its result on a local network.
+	ProposeLimit = 5 * time.Second
+	// proposeTick is how often open proposals are checked.
+	proposeTick = 100 * time.Millisecond
+)
+
+// A Result is the outcome of a proposal.
+type Result struct {
+	// Fence is the position of the command in the log.
+	Fence core.Fence
+	// Verdict is why the leader or the ledger refused the command, or nil.
+	Verdict *wire.Verdict
+	// Task is the task that a submit made or found, and Node the member that runs it
+	// if that was decided at once.
+	Task []byte
+	Node core.NodeID
+	// Unanswered is set if no leader answered in time.
+	Unanswered *core.Fault
+}
+
+// Err returns the error for a client, or nil if the command took effect.
+func (r Result) Err() *core.Fault {
+	if r.Unanswered != nil {
+		return r.Unanswered
+	}
+	return r.Verdict.Fault()
+}
+
+// A proposal is a command of this node that waits for its result.
+type proposal struct {
+	command    *wire.Command
+	done       func(Result)
+	client     uint64       // the request that it is for, or 0
+	sent       core.Instant // when a leader last got it, or 0
+	deadline   core.Instant
+	copies     int  // how many that were sent may be in the log
+	repeatable bool // applying it twice does no harm
+}
+
+type proposals struct {
+	open  map[uint64]*proposal // by Command.Id
+	order []*proposal          // oldest first; may include settled ones until due
+	due   core.Instant         // when to check them, or Never
+	last  uint64
+}
+
+// Propose sends c to the log. It calls done when c was applied or refused, or its time is over.
+func (p *Pipeline) Propose(c *wire.Command, done func(Result)) { p.propose(0, c, done) }
+
+// ProposeAs is like Propose for a client's request. The command names the client's user.
+// Once the client has gone away, the command is not sent again and done may never run.
+func (p *Pipeline) ProposeAs(client uint64, c *wire.Command, done func(Result)) {
+	if p.view.Ledger().Features() < core.FeaturesBlobs {
+		stripSubmitter(c)
+	}
+	p.propose(client, p.WithUser(client, c), done)
+}
+
+// ProposeFor is like ProposeAs, but answers the client if c fails. It calls done only if
+// c took effect and the client still waits.
+func (p *Pipeline) ProposeFor(client uint64, c *wire.Command, done func(Result)) {
+	p.ProposeAs(client, c, func(r Result) {
+		if f := r.Err(); f != nil {
+			p.clients.Reply(client, f)
+		} else if p.clients.IsOpen(client) {
+			done(r)
+		}
+	})
+}
+
+func (p *Pipeline) propose(client uint64, c *wire.Command, done func(Result)) {
+	all, self := &p.proposals, p.view.Self()
+	all.last++
+	c.Proposer, c.Id = uint64(self.ID), uint64(self.Instance)<<40|all.last
+	_, note := c.Body.(*wire.Command_Note)
+	pr := &proposal{command: c, done: done, deadline: p.view.Deadline(ProposeLimit), client: client, repeatable: !note}
+	all.open[c.Id] = pr
+	all.order = append(all.order, pr)
+	all.due = core.Earlier(all.due, p.view.Now().Add(proposeTick))
+	p.send(pr)
+}
+
+// send passes a proposal to the leader, if there is one.
+func (p *Pipeline) send(pr *proposal) {
+	switch leader := p.view.Leader().ID; {
+	case leader == 0:
+		return
+	case p.view.Log().Leading():
+		p.host.Screen(pr.command)
+	case leader == p.view.ID():
+		return
+	default:
+		p.out.Send(leader, &wire.Envelope{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: pr.command.Id, Command: pr.command}}})
+	}
+	pr.sent = p.view.Now()
+	pr.copies++
+}
+
+// Withdraw stops repeating the open proposals that match, and fails them with why.
+// A copy that was already sent may still reach the log.
+func (p *Pipeline) Withdraw(match func(*wire.Command) bool, why *core.Fault) {
+	for _, pr := range p.proposals.order {
+		if p.proposals.open[pr.command.Id] != nil && match(pr.command) {
+			delete(p.proposals.open, pr.command.Id)
+			pr.done(Result{Verdict: wire.VerdictOf(why)})
+		}
+	}
+}
+
+// Applied answers the proposer of a command that the ledger has applied.
+func (p *Pipeline) Applied(o *ledger.Outcome) {
+	c := o.Command
+	if c.Id == 0 || c.Proposer == 0 || o.Repeated {
+		return
+	}
+	r := Result{Fence: o.Fence, Verdict: o.Verdict}
+	if (c.GetSubmit() != nil || c.GetFire() != nil) && o.Task != nil {
+		// A repeated submit, or one whose key is taken, gets the answer of the first.
+		r.Task, r.Fence = o.Task.Id, core.Fence(o.Task.Order)
+		if t, ok := p.view.Ledger().Task(core.TaskID(o.Task.Id)); ok && ledger.OpenAttempt(t) != nil {
+			r.Node = core.NodeID(ledger.OpenAttempt(t).Node)
+		}
+	}
+	if o.Earlier != nil {
+		r.Task, r.Fence = o.Earlier.Task, core.Fence(o.Earlier.Order)
+	}
+	if core.NodeID(c.Proposer) == p.view.ID() || p.view.Log().Leading() {
+		p.Answer(c, r)
+	}
+}
+
+// Answer delivers r to the proposer of c, on this node or another.
+func (p *Pipeline) Answer(c *wire.Command, r Result) {
+	if id := core.NodeID(c.Proposer); id != p.view.ID() {
+		p.out.Answer(id, &wire.Envelope{Body: &wire.Envelope_Proposed{Proposed: &wire.Proposed{
+			Id: c.Id, Index: r.Fence.Index(), Position: uint32(r.Fence) & (1<<20 - 1), Verdict: r.Verdict,
+			Node: uint64(r.Node), Task: r.Task,
+		}}})
+		return
+	}
+	p.settle(c.Id, r)
+}
+
+// HandleProposed takes the leader's answer to a proposal of this node.
+func (p *Pipeline) HandleProposed(m *wire.Proposed) {
+	p.settle(m.Id, Result{Fence: core.NewFence(m.Index, int(m.Position)), Verdict: m.Verdict, Node: core.NodeID(m.Node), Task: m.Task})
+}
+
+// settle completes a proposal. One that was redirected keeps waiting for the next leader.
+func (p *Pipeline) settle(id uint64, r Result) {
+	pr, ok := p.proposals.open[id]
+	switch {
+	case !ok:
+	case r.Fence == 0 && r.Verdict.GetCode() == uint32(core.CodeNoQuorum):
+		pr.sent = 0
+		pr.copies--
+	default:
+		delete(p.proposals.open, id)
+		pr.done(r)
+	}
+}
+
+// advanceProposals repeats what may be repeated, and fails what has waited too long.
+func (p *Pipeline) advanceProposals() {
+	all, now := &p.proposals, p.view.Now()
+	if now < all.due {
+		return
+	}
+	var late, open []*proposal
+	for _, pr := range all.order {
+		switch {
+		case all.open[pr.command.Id] == nil:
+		case pr.client != 0 && !p.clients.IsOpen(pr.client):
+			delete(all.open, pr.command.Id)
+		case now >= pr.deadline:
+			late = append(late, pr)
+			delete(all.open, pr.command.Id)
+		default:
+			open = append(open, pr)
+		}
+	}
+	all.order, all.due = open, core.Never
+	if len(open) > 0 {
+		all.due = now.Add(proposeTick)
+	}
+	for _, pr := range open {
+		if pr.sent == 0 || pr.repeatable && now >= pr.sent.Add(proposeRetry+2*p.view.RoundTrip()) {
+			p.send(pr)
+		}
+	}
+	for _, pr := range late {
+		pr.done(Result{Unanswered: p.timeout(pr)})
+	}
+}
+
+// timeout returns the error for a proposal that no leader has answered.
+func (p *Pipeline) timeout(pr *proposal) *core.Fault {
+	if pr.copies == 0 {
+		return p.NothingWritten()
+	}
+	return core.Faultf(core.CodeTimeout, "the leader did not answer, so this change may or may not be in the log").
+		WithHint("hb log shows the latest entries")
+}

@@ -1,0 +1,65 @@
+package requests
+
+import (
+	"time"
+
+	"hb/core"
+	"hb/core/node/cluster"
+	"hb/core/wire"
+)
+
+// questionRetry is how long an unanswered question waits before it is sent again.
+const questionRetry = 300 * time.Millisecond
+
+// A Question is a request that only the leader can answer, because it is about state
+// that is not in the log.
+type Question struct {
+	Client   uint64
+	Ticket   uint64         // identifies the answer
+	Frame    *wire.Envelope // asks a remote leader
+	Local    func() any     // returns the answer if this node leads
+	Deadline core.Instant
+	Fallback func() any // returns the answer if none has come by the deadline
+}
+
+// question is the waiter of a Question.
+type question struct {
+	Pending
+	q     Question
+	table *Table
+	view  cluster.View
+	out   cluster.Out
+	retry core.Instant
+}
+
+// AskLeader puts q to whichever member leads, until it is answered or its deadline passes.
+func (t *Table) AskLeader(view cluster.View, out cluster.Out, q Question) {
+	t.Wait(&question{Pending: Pending{q.Client}, q: q, table: t, view: view, out: out})
+}
+
+// Serve sends the question when that is due.
+func (w *question) Serve() core.Instant {
+	switch now := w.view.Now(); {
+	case now >= w.q.Deadline:
+		w.table.Reply(w.ID, w.q.Fallback())
+	case now < w.retry:
+	case w.view.Leading():
+		w.table.Reply(w.ID, w.q.Local())
+	default:
+		w.retry = now.Add(questionRetry)
+		if leader := w.view.Leader().ID; leader != 0 && leader != w.view.ID() {
+			w.out.Send(leader, w.q.Frame)
+		}
+	}
+	return core.Earlier(w.retry, w.q.Deadline)
+}
+
+// Answered passes a member's answer to the client of a question. It ignores the
+// answer of a member that does not lead.
+func (t *Table) Answered(ticket uint64, leading bool, answer any) {
+	for w := range Waiting[*question](t) {
+		if w.q.Ticket == ticket && leading {
+			t.Reply(w.ID, answer)
+		}
+	}
+}

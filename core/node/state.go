@@ -1,0 +1,77 @@
+package node
+
+import (
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/links/clocks"
+	"hb/core/node/cluster"
+	"hb/core/wire"
+)
+
+// state implements [cluster.State].
+type state struct{ n *Node }
+
+func (s state) Now() core.Instant                           { return s.n.now }
+func (s state) WallOffset() time.Duration                   { return s.n.clock }
+func (s state) Clock() clocks.Judgement                     { return s.n.clocks.Last() }
+func (s state) Self() *cluster.Self                         { return &s.n.self.Self }
+func (s state) Leader() cluster.Leader                      { return s.n.leader() }
+func (s state) LastLeader() cluster.Leader                  { return s.n.lastLeader }
+func (s state) Leading() bool                               { return s.n.leading }
+func (s state) Log() cluster.Log                            { return s.n.replog }
+func (s state) Ledger() *ledger.State                       { return s.n.ledger }
+func (s state) Members() cluster.Members                    { return s.n.membership }
+func (s state) Status(id core.NodeID) core.Status           { return s.n.believed(id) }
+func (s state) Peer(id core.NodeID) cluster.Peer            { return s.n.peers[id] }
+func (s state) NodeOf(raft core.RaftID) (core.NodeID, bool) { return s.n.nodeOf(raft) }
+func (s state) PathDown(id core.NodeID) time.Duration       { return s.n.routes.Unreachable(s.n.now, id) }
+func (s state) RoundTrip() time.Duration                    { return s.n.condition.roundTrip }
+
+// outlet implements [cluster.Out].
+type outlet struct{ n *Node }
+
+func (o outlet) Send(to core.NodeID, e *wire.Envelope)   { o.n.sendTo(to, e) }
+func (o outlet) Answer(to core.NodeID, e *wire.Envelope) { o.n.answerTo(to, e) }
+func (o outlet) Log(warn bool, text string)              { o.n.log(warn, text) }
+
+// leader is whoever this node takes for the leader; zero when nobody. A voter
+// asks its engine, everybody else goes by what heartbeats say.
+func (n *Node) leader() cluster.Leader {
+	if raft, term := n.replog.Leader(); raft != 0 {
+		if id, ok := n.nodeOf(raft); ok {
+			return cluster.Leader{ID: id, Term: term, Heard: n.now}
+		}
+	}
+	if n.view.Votes() {
+		return cluster.Leader{}
+	}
+	if row, ok := n.membership.Table().Get(n.hint.ID); !ok || !row.Living() && !n.routes.Bypassed(n.now, n.hint.ID) {
+		return cluster.Leader{}
+	}
+	return n.hint
+}
+
+// believed is what people are shown of a member's status; 0: unknown.
+func (n *Node) believed(id core.NodeID) core.Status {
+	row, known := n.membership.Table().Get(id)
+	switch {
+	case !known:
+		return 0
+	case row.Living() && n.membership.Unreachable(id):
+		return core.Unreachable
+	case row.Status == core.Alive && n.unmet[id] != nil:
+		return core.Suspect
+	}
+	return row.Status
+}
+
+// nodeOf finds the node that owns a raft ID.
+func (n *Node) nodeOf(raft core.RaftID) (core.NodeID, bool) {
+	if raft == n.self.Raft {
+		return n.self.ID, true
+	}
+	id, ok := n.byRaft[raft]
+	return id, ok
+}

@@ -1,0 +1,9 @@
+// Package tasks has no code. The packages below it decide what runs where and when, and run it.
+//
+//	dispatch   which member gets which task
+//	timetable  which schedules are due
+//	rolling    whose turn is next in a run over all members
+//	runner     the life of the tasks on one machine
+//	supervise  how long their processes may run, with or without a daemon
+//	runnerd    the process that starts tasks, keeps their output and outlives the daemon
+package tasks

@@ -1,0 +1,5 @@
+// Package trust has no code. The packages below it decide who may speak in a cluster.
+//
+//	pki   the cluster's authority, the credentials of nodes, join tokens
+//	seal  datagrams and secrets that only members can read or make
+package trust
