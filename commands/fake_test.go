@@ -17,6 +17,7 @@ import (
 	"hb/core/control"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/probe"
 	"hb/core/wire"
 )
 
@@ -244,9 +245,9 @@ func (f *fake) answer(r node.Request) any {
 		return f.list(q.Query)
 	case node.AppendNote:
 		return node.Appended{Index: uint64(len(q.Text))}
-	case node.Probe:
+	case probe.Target:
 		return f.probe(q)
-	case node.ProbeMesh:
+	case probe.Mesh:
 		return f.mesh(q)
 	}
 	return f.quorum(r)

@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/probe"
 	"hb/core/wire"
 )
 
@@ -64,23 +65,23 @@ func crowdStatus(s node.StatusView, count int) node.StatusView {
 }
 
 // crowdProbe has all answer but the dead.
-func crowdProbe(count int, id core.NodeID) node.ProbeView {
-	way, link := node.Reach{OK: true, RTT: time.Millisecond}, fakeLink(0)
+func crowdProbe(count int, id core.NodeID) probe.View {
+	way, link := probe.Reach{OK: true, RTT: time.Millisecond}, fakeLink(0)
 	if int(id) == count-9 || int(id) == count-8 { // as above
-		way, link = node.Reach{Error: "no answer"}, fakeLink(20)
+		way, link = probe.Reach{Error: "no answer"}, fakeLink(20)
 	}
-	return node.ProbeView{UDP: way, TCP: way, Link: link}
+	return probe.View{UDP: way, TCP: way, Link: link}
 }
 
 // crowdMesh has all hear each other but the dead.
-func crowdMesh(count int, whom []core.NodeID) (v node.MeshView) {
+func crowdMesh(count int, whom []core.NodeID) (v probe.MeshView) {
 	all := crowdMembers(count).Members
 	slices.Sort(whom) // the IDs are in the order of the names
 	for _, from := range whom {
 		answers := all[from-1].Status != core.Dead
-		v.Members = append(v.Members, node.MeshMember{ID: from, Name: all[from-1].Name, Self: from == 1, Answered: answers})
+		v.Members = append(v.Members, probe.MeshMember{ID: from, Name: all[from-1].Name, Self: from == 1, Answered: answers})
 		for _, to := range whom {
-			p := node.MeshPair{From: from, To: to, Known: all[to-1].Status != core.Dead, RTT: -1, Status: all[to-1].Status}
+			p := probe.MeshPair{From: from, To: to, Known: all[to-1].Status != core.Dead, RTT: -1, Status: all[to-1].Status}
 			if p.Arrives = answers && p.Known; p.Arrives {
 				p.RTT, p.Sent, p.Answered = time.Millisecond, 20, 20
 			}

@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/links/linkprobe"
-	"hb/core/node"
+	"hb/core/node/probe"
 )
 
 // fakeLink is the result of 20 probes, of which some are lost on the way out.
@@ -23,15 +23,15 @@ func fakeLink(lost int) linkprobe.Result {
 
 // probe has b answer. At port 7003 is a link that loses packets on the way out, and large ones on
 // the way back; at port 7004 an old member.
-func (f *fake) probe(q node.Probe) any {
+func (f *fake) probe(q probe.Target) any {
 	if n := f.crowd(); n > 0 {
 		return crowdProbe(n, q.Node)
 	}
 	if port := q.Addr.Port(); q.Node == 2 || port >= 7002 && port <= 7004 {
-		ok := node.Reach{OK: true, RTT: 1250 * time.Microsecond}
+		ok := probe.Reach{OK: true, RTT: 1250 * time.Microsecond}
 		via := ok
 		via.Node = "d"
-		v := node.ProbeView{UDP: ok, TCP: ok, Via: []node.Reach{via}, Link: fakeLink(0)}
+		v := probe.View{UDP: ok, TCP: ok, Via: []probe.Reach{via}, Link: fakeLink(0)}
 		switch port {
 		case 7003:
 			v.Link = fakeLink(6)
@@ -41,16 +41,16 @@ func (f *fake) probe(q node.Probe) any {
 		}
 		return v
 	}
-	return node.ProbeView{Link: fakeLink(20), UDP: node.Reach{Error: "no answer"}, TCP: node.Reach{Error: "connection refused"}, Via: []node.Reach{{Node: "b", Error: "no answer"}}}
+	return probe.View{Link: fakeLink(20), UDP: probe.Reach{Error: "no answer"}, TCP: probe.Reach{Error: "connection refused"}, Via: []probe.Reach{{Node: "b", Error: "no answer"}}}
 }
 
 // mesh is one of a (1), b (2), c (3) and d (4), of which c does not answer and d
 // hears a but is not heard, and loses some of what b sends; alone there are a and c, many have more members, of which all is well.
-func (f *fake) mesh(q node.ProbeMesh) any {
+func (f *fake) mesh(q probe.Mesh) any {
 	if n := f.crowd(); n > 0 {
 		return crowdMesh(n, q.Members)
 	}
-	v := node.MeshView{Members: []node.MeshMember{
+	v := probe.MeshView{Members: []probe.MeshMember{
 		{ID: 1, Name: "a", Self: true, Answered: true}, {ID: 2, Name: "b", Answered: true}, {ID: 3, Name: "c"}, {ID: 4, Name: "d", Answered: true},
 	}}
 	if len(q.Members) > 0 {
@@ -58,15 +58,15 @@ func (f *fake) mesh(q node.ProbeMesh) any {
 	}
 	if f.mode == "many" {
 		for i := range 20 {
-			v.Members = append(v.Members, node.MeshMember{ID: core.NodeID(5 + i), Name: "m" + strconv.Itoa(5+i), Answered: true})
+			v.Members = append(v.Members, probe.MeshMember{ID: core.NodeID(5 + i), Name: "m" + strconv.Itoa(5+i), Answered: true})
 		}
 	}
 	if f.mode == "alone" {
-		v.Members = []node.MeshMember{{ID: 1, Name: "a", Self: true, Answered: true}, {ID: 3, Name: "c"}}
+		v.Members = []probe.MeshMember{{ID: 1, Name: "a", Self: true, Answered: true}, {ID: 3, Name: "c"}}
 	}
 	for _, from := range v.Members {
 		for _, to := range v.Members {
-			p := node.MeshPair{From: from.ID, To: to.ID, Known: true, Arrives: true, RTT: 1250 * time.Microsecond, Status: core.Alive}
+			p := probe.MeshPair{From: from.ID, To: to.ID, Known: true, Arrives: true, RTT: 1250 * time.Microsecond, Status: core.Alive}
 			switch {
 			case from.ID == to.ID:
 				continue

@@ -6,6 +6,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/admission"
+	"hb/core/node/keys"
 	"hb/core/wire"
 )
 
@@ -29,13 +31,13 @@ func (f *fake) quorum(r node.Request) any {
 		if q.Node == 2 && !q.Force {
 			return core.Faultf(core.CodeNo, "b is alive").WithHint("to remove a member that runs, type hb leave on its machine")
 		}
-	case node.GetKeys, node.RotateKeys:
+	case keys.Get, keys.Rotate:
 		return f.keys(q)
 	case node.GetPositions:
 		return f.positions()
-	case node.GetTokens:
+	case admission.GetTokens:
 		return f.tokens(nil)
-	case node.ChangeToken:
+	case admission.ChangeToken:
 		return f.tokens(q.Command)
 	}
 	return nil
@@ -47,14 +49,14 @@ func (f *fake) keys(r node.Request) any {
 	if f.mode == "bare" {
 		return core.Faultf(core.CodeNo, "this cluster has no credentials, so its datagrams are not encrypted").WithHint("hb init creates a cluster with credentials")
 	}
-	first := node.KeyView{Generation: 1, State: "accepted", Index: 2, SinceNanos: instant, Why: "the cluster begins"}
-	second := node.KeyView{Generation: 2, State: "current", Index: 40, SinceNanos: instant, Members: 3, Why: "a member was forgotten"}
-	if _, rotate := r.(node.RotateKeys); !rotate {
-		return node.KeysView{Keys: []node.KeyView{second, first}, Missing: []node.Name{{ID: 4, Name: "d"}}}
+	first := keys.Key{Generation: 1, State: "accepted", Index: 2, SinceNanos: instant, Why: "the cluster begins"}
+	second := keys.Key{Generation: 2, State: "current", Index: 40, SinceNanos: instant, Members: 3, Why: "a member was forgotten"}
+	if _, rotate := r.(keys.Rotate); !rotate {
+		return keys.View{Keys: []keys.Key{second, first}, Missing: []keys.Member{{ID: 4, Name: "d"}}}
 	}
 	first.State, second.State, second.Members = "retired", "accepted", 0
-	third := node.KeyView{Generation: 3, State: "current", Index: 41, SinceNanos: instant, Members: 4, Why: "asked for by hb keys rotate"}
-	return node.KeysView{Keys: []node.KeyView{third, second, first}}
+	third := keys.Key{Generation: 3, State: "current", Index: 41, SinceNanos: instant, Members: 4, Why: "asked for by hb keys rotate"}
+	return keys.View{Keys: []keys.Key{third, second, first}}
 }
 
 func (f *fake) voters() node.VotersView {
@@ -116,7 +118,7 @@ func (f *fake) tokens(c *wire.Command) any {
 			return fault
 		}
 	}
-	return node.TokensView{Authority: f.door.Authority(), Tokens: f.door.Tokens(), Wall: instant}
+	return admission.TokensView{Authority: f.door.Authority(), Tokens: f.door.Tokens(), Wall: instant}
 }
 
 // unledNow counts a request, and says whether there is no leader for it: there is one for the

@@ -168,14 +168,14 @@ func pickMembers(c *call, list *api.Members) {
 
 func hasTags(tags map[string]string, wanted []string) bool {
 	for _, w := range wanted {
-		if !slices.ContainsFunc(keys(tags), func(k string) bool { return k+"="+tags[k] == w }) {
+		if !slices.ContainsFunc(sortedKeys(tags), func(k string) bool { return k+"="+tags[k] == w }) {
 			return false
 		}
 	}
 	return true
 }
 
-func keys(m map[string]string) []string {
+func sortedKeys(m map[string]string) []string {
 	var out []string
 	for k := range m {
 		out = append(out, k)

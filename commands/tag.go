@@ -84,7 +84,7 @@ func runTag(c *call) error {
 	if c.isJSON() {
 		return render.JSON(c.stdout, tags)
 	}
-	for _, k := range keys(tags.Tags) {
+	for _, k := range sortedKeys(tags.Tags) {
 		if _, err := fmt.Fprintln(c.stdout, render.Safe(k+"="+tags.Tags[k])); err != nil {
 			return err
 		}

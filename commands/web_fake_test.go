@@ -20,6 +20,7 @@ import (
 	"hb/core/control"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/probe"
 	"hb/core/wire"
 )
 
@@ -190,7 +191,7 @@ func (s *scene) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 		last(node.SchedulesView{Schedules: s.schedules()})
 	case node.ListLocks:
 		last(s.locks())
-	case node.ProbeMesh:
+	case probe.Mesh:
 		last(s.mesh())
 	default:
 		last(core.Faultf(core.CodeInternal, "the page asked %T", r))
@@ -324,10 +325,10 @@ func (s *scene) locks() node.LocksView {
 	}}}}
 }
 
-func (s *scene) mesh() node.MeshView {
-	var v node.MeshView
+func (s *scene) mesh() probe.MeshView {
+	var v probe.MeshView
 	for _, m := range s.view.Members {
-		v.Members = append(v.Members, node.MeshMember{ID: m.ID, Name: m.Name, Self: m.Self, Answered: m.Status == core.Alive})
+		v.Members = append(v.Members, probe.MeshMember{ID: m.ID, Name: m.Name, Self: m.Self, Answered: m.Status == core.Alive})
 	}
 	random := rand.New(rand.NewPCG(5, 6))
 	for _, from := range s.view.Members {
@@ -335,7 +336,7 @@ func (s *scene) mesh() node.MeshView {
 			if from.ID == to.ID {
 				continue
 			}
-			p := node.MeshPair{From: from.ID, To: to.ID, Known: true, Arrives: from.Status == core.Alive && to.Status == core.Alive, RTT: -1, Status: to.Status}
+			p := probe.MeshPair{From: from.ID, To: to.ID, Known: true, Arrives: from.Status == core.Alive && to.Status == core.Alive, RTT: -1, Status: to.Status}
 			if p.Arrives {
 				p.RTT = time.Duration(150+random.IntN(2500)) * time.Microsecond
 			}

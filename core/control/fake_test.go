@@ -15,6 +15,8 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/keys"
+	"hb/core/node/probe"
 	"hb/core/wire"
 )
 
@@ -161,12 +163,12 @@ func example(r node.Request) []node.Reply {
 		return last(node.TasksView{Tasks: []*wire.Task{exampleTask(), {Id: queued[:], Status: "queued", Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}, SubmittedNanos: noon}}})
 	case node.AppendNote:
 		return last(node.Appended{Index: 41})
-	case node.Probe:
-		return last(node.ProbeView{UDP: node.Reach{OK: true, RTT: time.Millisecond}, TCP: node.Reach{Error: "refused"}, Via: []node.Reach{{Node: "b", OK: true, RTT: time.Second}, {Node: "c"}}})
-	case node.ProbeMesh:
-		return last(node.MeshView{
-			Members: []node.MeshMember{{ID: 1, Name: "a", Self: true, Answered: true}, {ID: 2, Name: "b"}},
-			Pairs:   []node.MeshPair{{From: 1, To: 2, Known: true, Arrives: true, RTT: time.Millisecond, Status: core.Alive}, {From: 2, To: 1, RTT: -1}},
+	case probe.Target:
+		return last(probe.View{UDP: probe.Reach{OK: true, RTT: time.Millisecond}, TCP: probe.Reach{Error: "refused"}, Via: []probe.Reach{{Node: "b", OK: true, RTT: time.Second}, {Node: "c"}}})
+	case probe.Mesh:
+		return last(probe.MeshView{
+			Members: []probe.MeshMember{{ID: 1, Name: "a", Self: true, Answered: true}, {ID: 2, Name: "b"}},
+			Pairs:   []probe.MeshPair{{From: 1, To: 2, Known: true, Arrives: true, RTT: time.Millisecond, Status: core.Alive}, {From: 2, To: 1, RTT: -1}},
 		})
 	case node.Await, node.Leave, node.Forget:
 		return last(nil)
@@ -176,16 +178,16 @@ func example(r node.Request) []node.Reply {
 		return last(node.VotersView{Target: 5, Voting: 2, Leader: 2, Known: true, Settled: true, Members: []node.VoterView{
 			{ID: 2, Name: "b", Role: "leader", State: "up", Status: core.Alive, Vote: "promoted", Match: 20, Applied: 19, Zone: "x", Since: noon, Why: "promoted"},
 		}})
-	case node.GetKeys:
-		return last(node.KeysView{
-			Keys: []node.KeyView{
+	case keys.Get:
+		return last(keys.View{
+			Keys: []keys.Key{
 				{Generation: 2, State: "current", Index: 40, SinceNanos: noon, Members: 2, Why: "a member was forgotten"},
 				{Generation: 1, State: "accepted", Index: 2, SinceNanos: noon - 1e9, Why: "the cluster begins"},
 			},
-			Missing: []node.Name{{ID: 3, Name: "c"}},
+			Missing: []keys.Member{{ID: 3, Name: "c"}},
 		})
-	case node.RotateKeys:
-		return last(node.KeysView{Keys: []node.KeyView{{Generation: 3, State: "current", Index: 41, SinceNanos: noon, Members: 3, Why: "asked for"}}})
+	case keys.Rotate:
+		return last(keys.View{Keys: []keys.Key{{Generation: 3, State: "current", Index: 41, SinceNanos: noon, Members: 3, Why: "asked for"}}})
 	case node.GetLoad:
 		return last(node.LoadView{Minutes: []node.MinuteView{
 			{Wall: noon - 60e9, Queued: 3, Members: []node.MinuteLoad{{ID: 1, Stress: 900, Running: 4}}},

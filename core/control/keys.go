@@ -4,24 +4,25 @@ import (
 	"net/http"
 
 	"hb/core/node"
+	"hb/core/node/keys"
 )
 
 // This file is the part of the API about the keys that datagrams are sealed with:
 // both halves of it.
 
-func (s server) keys(r *http.Request) (any, error) { return s.aboutKeys(r, node.GetKeys{}) }
+func (s server) keys(r *http.Request) (any, error) { return s.aboutKeys(r, keys.Get{}) }
 
-func (s server) rotateKeys(r *http.Request) (any, error) { return s.aboutKeys(r, node.RotateKeys{}) }
+func (s server) rotateKeys(r *http.Request) (any, error) { return s.aboutKeys(r, keys.Rotate{}) }
 
 func (s server) aboutKeys(r *http.Request, q node.Request) (any, error) {
-	v, err := one[node.KeysView](r.Context(), s, q)
+	v, err := one[keys.View](r.Context(), s, q)
 	if err != nil {
 		return nil, err
 	}
 	return keysOf(v), nil
 }
 
-func keysOf(v node.KeysView) Keys {
+func keysOf(v keys.View) Keys {
 	out := Keys{Schema: "hb.keys/1", Keys: []Key{}, Missing: []string{}}
 	for i, k := range v.Keys {
 		newest := i == 0

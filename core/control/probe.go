@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/node"
+	"hb/core/node/probe"
 	"hb/netutil"
 )
 
@@ -49,26 +50,26 @@ func (s server) probeOne(ctx context.Context, members *node.MembersView, target 
 		return Probe{}, fault
 	}
 	ask.Among = among
-	v, err := one[node.ProbeView](ctx, s, ask)
+	v, err := one[probe.View](ctx, s, ask)
 	return probeOf(v, target), err
 }
 
 // probeTarget tells a member from a bare HOST:PORT.
-func probeTarget(ctx context.Context, members *node.MembersView, target string) (node.Probe, *core.Fault) {
+func probeTarget(ctx context.Context, members *node.MembersView, target string) (probe.Target, *core.Fault) {
 	host, port, err := net.SplitHostPort(target)
 	if err != nil {
 		id, fault := members.Find(target)
-		return node.Probe{Node: id}, fault
+		return probe.Target{Node: id}, fault
 	}
 	n, err := net.DefaultResolver.LookupPort(ctx, "udp", port)
 	if err != nil || n == 0 {
-		return node.Probe{}, core.Faultf(core.CodeUsage, "%.80q is not a port", port)
+		return probe.Target{}, core.Faultf(core.CodeUsage, "%.80q is not a port", port)
 	}
 	addrs, err := netutil.FindHost(ctx, host)
 	if err != nil || len(addrs) == 0 {
-		return node.Probe{}, core.Faultf(core.CodeUnheard, "the host name %.80q cannot be resolved: %v", host, err)
+		return probe.Target{}, core.Faultf(core.CodeUnheard, "the host name %.80q cannot be resolved: %v", host, err)
 	}
-	return node.Probe{Addr: netip.AddrPortFrom(addrs[0], uint16(n))}, nil
+	return probe.Target{Addr: netip.AddrPortFrom(addrs[0], uint16(n))}, nil
 }
 
 // probeMesh has members ping each other: those named, or all.
@@ -81,7 +82,7 @@ func (s server) probeMesh(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var ask node.ProbeMesh
+	var ask probe.Mesh
 	for _, word := range want.Targets {
 		id, fault := members.Find(word)
 		if fault != nil {
@@ -89,11 +90,11 @@ func (s server) probeMesh(r *http.Request) (any, error) {
 		}
 		ask.Members = append(ask.Members, id)
 	}
-	v, err := one[node.MeshView](r.Context(), s, ask)
+	v, err := one[probe.MeshView](r.Context(), s, ask)
 	return meshOf(v), err
 }
 
-func probeOf(v node.ProbeView, target string) Probe {
+func probeOf(v probe.View, target string) Probe {
 	out := Probe{Target: target, UDP: reachOf(v.UDP), TCP: reachOf(v.TCP), Via: []Via{}}
 	out.Pings = pingsOf(v.Link.Sent, v.Link.Answered, v.Link.Best, v.Link.Worst, v.UDP.OK)
 	out.Out, out.Back, out.Heard = directionOf(v.Link.Out), directionOf(v.Link.Back), v.Link.Heard
@@ -104,11 +105,11 @@ func probeOf(v node.ProbeView, target string) Probe {
 	return out
 }
 
-func reachOf(v node.Reach) Reach {
+func reachOf(v probe.Reach) Reach {
 	return Reach{OK: v.OK, RTT: known(v.RTT.Seconds(), v.OK), Error: known(v.Error, !v.OK)}
 }
 
-func meshOf(v node.MeshView) Mesh {
+func meshOf(v probe.MeshView) Mesh {
 	out := Mesh{Schema: "hb.mesh/1", Members: []MeshMember{}, Pairs: []MeshPair{}}
 	who := names{}
 	for _, m := range v.Members {

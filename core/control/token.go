@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/admission"
 	"hb/core/wire"
 )
 
@@ -15,12 +15,12 @@ import (
 // secret never comes here: whoever makes one keeps it, and says its hash.
 
 func (s server) tokens(r *http.Request) (any, error) {
-	v, err := one[node.TokensView](r.Context(), s, node.GetTokens{})
+	v, err := one[admission.TokensView](r.Context(), s, admission.GetTokens{})
 	return shownTokens(v), err
 }
 
 func (s server) changeToken(r *http.Request, c *wire.Command) (any, error) {
-	v, err := one[node.TokensView](r.Context(), s, node.ChangeToken{Command: c})
+	v, err := one[admission.TokensView](r.Context(), s, admission.ChangeToken{Command: c})
 	return shownTokens(v), err
 }
 
@@ -57,7 +57,7 @@ func (s server) revokeToken(r *http.Request) (any, error) {
 	return s.changeToken(r, &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: id}}})
 }
 
-func shownTokens(v node.TokensView) Tokens {
+func shownTokens(v admission.TokensView) Tokens {
 	out := Tokens{Schema: "hb.tokens/1", Authority: v.Authority, Tokens: []Token{}}
 	for _, t := range v.Tokens {
 		shown := Token{

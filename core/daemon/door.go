@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/enroll"
 	"hb/core/node"
+	"hb/core/node/admission"
 	"hb/core/wire"
 )
 
@@ -18,7 +19,7 @@ import (
 func (d *daemon) stranger(ctx context.Context, from netip.AddrPort, conn *tls.Conn) error {
 	desk := enroll.Desk{Program: d.options.Version}
 	desk.Try = func(ctx context.Context, a *wire.Admit) error {
-		f, is := d.door(ctx, node.TryEnroll{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(*core.Fault)
+		f, is := d.door(ctx, admission.TryEnroll{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(*core.Fault)
 		if !is {
 			return nil
 		}
@@ -26,11 +27,11 @@ func (d *daemon) stranger(ctx context.Context, from netip.AddrPort, conn *tls.Co
 		return f
 	}
 	desk.Admit = func(ctx context.Context, a *wire.Admit) (*wire.Enrolled, error) {
-		switch v := d.door(ctx, node.Enroll{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(type) {
+		switch v := d.door(ctx, admission.Enroll{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(type) {
 		case *core.Fault:
 			d.turnAway(from.Addr(), fmt.Sprintf("refused to let the machine at %v join as %.63q: %v", from.Addr(), a.Name, v))
 			return nil, v
-		case node.EnrolledView:
+		case admission.Enrolled:
 			d.logger.line(false, fmt.Sprintf("let %s (%v) join, from %v", a.Name, core.NodeID(a.Node), from.Addr()))
 			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Detector: v.Detector, ForgetAfterNanos: int64(v.ForgetAfter)}, nil
 		default:
@@ -38,11 +39,11 @@ func (d *daemon) stranger(ctx context.Context, from netip.AddrPort, conn *tls.Co
 		}
 	}
 	desk.Readmit = func(ctx context.Context, a *wire.Admit) (*wire.Enrolled, error) {
-		switch v := d.door(ctx, node.Readmit{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(type) {
+		switch v := d.door(ctx, admission.Readmit{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(type) {
 		case *core.Fault:
 			d.turnAway(from.Addr(), fmt.Sprintf("refused to renew the certificate of the machine at %v, which calls itself %.63q: %v", from.Addr(), a.Name, v))
 			return nil, v
-		case node.EnrolledView:
+		case admission.Enrolled:
 			d.logger.line(false, fmt.Sprintf("gave %s (%v) another certificate: the one before had expired, or its node had long heard of no member", a.Name, core.NodeID(a.Node)))
 			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Detector: v.Detector}, nil
 		default:

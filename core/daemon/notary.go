@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/admission"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 )
 
-// notary is the node.Notary of a node with credentials. The loop alone uses it.
+// notary is the admission.Notary of a node with credentials. The loop alone uses it.
 type notary struct {
 	keys      *pki.Keys
 	cluster   core.ClusterID
@@ -17,7 +17,7 @@ type notary struct {
 }
 
 // notary gives one; nil without credentials.
-func (c *credentials) notary() node.Notary {
+func (c *credentials) notary() admission.Notary {
 	if c == nil {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/enroll"
 	"hb/core/node"
+	"hb/core/node/admission"
 	"hb/core/trust/pki"
 )
 
@@ -72,7 +73,7 @@ func (d *daemon) askForCertificate(own *pki.Credentials) (why error) {
 		if err == nil {
 			until := got.Credentials.Identity.Expiry
 			d.logger.line(false, fmt.Sprintf("the member at %s has renewed this node's certificate, which is now valid until %s", at, core.Stamp(until.UnixNano())))
-			<-d.Ask(d.ctx, node.Certified{Until: until.UnixNano()})
+			<-d.Ask(d.ctx, admission.Certified{Until: until.UnixNano()})
 			return nil
 		}
 		why = fmt.Errorf("%s: %w", at, err)

@@ -3,16 +3,16 @@ package daemon
 import (
 	"crypto/rand"
 
-	"hb/core/node"
+	"hb/core/node/keys"
 	"hb/core/trust/pki"
 )
 
-// vault is the node.Vault of a node with credentials: its keys, and the system's
+// vault is the keys.Vault of a node with credentials: its keys, and the system's
 // random source.
 type vault struct{ keys *pki.Keys }
 
 // vault gives one; nil without credentials.
-func (c *credentials) vault() node.Vault {
+func (c *credentials) vault() keys.Vault {
 	if c == nil {
 		return nil
 	}

@@ -18,7 +18,7 @@
 // of this connection have (RFC 5705's exporter): it shows that the joiner holds
 // the key that it wants a certificate of, and cannot be used by anybody else.
 //
-// The member makes of it a request to its own node (node.Enroll), and the log
+// The member makes of it a request to its own node (admission.Enroll), and the log
 // judges the token, whichever member was asked. If the answer is lost the joiner
 // asks again, with the same keys, and is counted once: its node ID is made of its
 // keys (pki.PublicKeys.NodeID), and they are on its disk before it asks.

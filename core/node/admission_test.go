@@ -12,6 +12,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/admission"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -67,8 +69,8 @@ func chartered(t *testing.T, until time.Duration) (*solo, *clerk) {
 	return s, c
 }
 
-func admitOf(node uint64, name string) Enroll {
-	return Enroll{Admit: &wire.Admit{Token: []byte("token"), Hash: bytesOf(9), Node: node, Name: name, SignKey: bytesOf(byte(node)), WrapKey: bytesOf(byte(node) + 100)}}
+func admitOf(node uint64, name string) admission.Enroll {
+	return admission.Enroll{Admit: &wire.Admit{Token: []byte("token"), Hash: bytesOf(9), Node: node, Name: name, SignKey: bytesOf(byte(node)), WrapKey: bytesOf(byte(node) + 100)}}
 }
 
 func TestAMachineIsLetInWithACertificateOfItsOwn(t *testing.T) {
@@ -76,11 +78,11 @@ func TestAMachineIsLetInWithACertificateOfItsOwn(t *testing.T) {
 	if !c.open {
 		t.Fatal("the founder does not hold the authority's key")
 	}
-	v, ok := s.one(admitOf(42, "n2")).(EnrolledView)
+	v, ok := s.one(admitOf(42, "n2")).(admission.Enrolled)
 	if !ok || string(v.Certificate) != "certificate 1 of n2" || v.Detector != "swim" || v.Cluster.Name != "test" {
 		t.Fatalf("got %+v", v)
 	}
-	again := s.one(admitOf(42, "n2")).(EnrolledView)
+	again := s.one(admitOf(42, "n2")).(admission.Enrolled)
 	if string(again.Certificate) != string(v.Certificate) || c.made != 1 {
 		t.Errorf("again: %q, of %d", again.Certificate, c.made)
 	}
@@ -93,15 +95,15 @@ func TestAMachineIsLetInWithACertificateOfItsOwn(t *testing.T) {
 func TestWhetherAMachineWouldBeLetInIsToldWithoutLettingItIn(t *testing.T) {
 	s, _ := chartered(t, 90*24*time.Hour)
 	before := s.n.ledger.Applied()
-	if v := s.one(TryEnroll{Admit: admitOf(42, "n2").Admit}); v != nil {
+	if v := s.one(admission.TryEnroll{Admit: admitOf(42, "n2").Admit}); v != nil {
 		t.Errorf("got %v", v)
 	}
 	taken := admitOf(0, "n1").Admit
-	if f := s.fault(TryEnroll{Admit: taken}, core.CodeBadInput); !strings.Contains(f.Message, "is taken by a living member") {
+	if f := s.fault(admission.TryEnroll{Admit: taken}, core.CodeBadInput); !strings.Contains(f.Message, "is taken by a living member") {
 		t.Errorf("%v", f)
 	}
 	s.now = s.now.Add(2 * time.Hour) // no entry has told the ledger
-	if f := s.fault(TryEnroll{Admit: admitOf(42, "n2").Admit}, core.CodeDenied); !strings.Contains(f.Message, "expired at") {
+	if f := s.fault(admission.TryEnroll{Admit: admitOf(42, "n2").Admit}, core.CodeDenied); !strings.Contains(f.Message, "expired at") {
 		t.Errorf("%v", f)
 	}
 	if now := s.n.ledger.Applied(); now != before || len(s.n.ledger.Credentials()) != 1 {
@@ -172,7 +174,7 @@ func TestAMemberWhoseCertificateEndsSaysWhatToDoOnce(t *testing.T) {
 	c.open = true
 	pass(time.Minute)
 	pass(time.Minute)
-	if why, _ := s.n.certificateEnd(); why != "" || len(s.certificates) != 1 {
+	if why, _ := s.n.admission.Expired(); why != "" || len(s.certificates) != 1 {
 		t.Errorf("with %q renewed: %s", s.certificates, why)
 	}
 }
@@ -180,21 +182,21 @@ func TestAMemberWhoseCertificateEndsSaysWhatToDoOnce(t *testing.T) {
 func TestTokensAreShownAndRevoked(t *testing.T) {
 	s, _ := chartered(t, 90*24*time.Hour)
 	create := &wire.CreateToken{Id: []byte("tok-2"), Hash: bytesOf(3), TtlNanos: int64(time.Hour), Uses: 2}
-	v := s.one(ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}).(TokensView)
+	v := s.one(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}).(admission.TokensView)
 	if len(v.Tokens) != 2 || string(v.Authority) != "ca" || v.Tokens[1].Uses != 2 {
 		t.Errorf("%+v", v)
 	}
-	v = s.one(ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("tok-2")}}}}).(TokensView)
-	if got := s.one(GetTokens{}).(TokensView); !v.Tokens[1].Revoked || !got.Tokens[1].Revoked {
+	v = s.one(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("tok-2")}}}}).(admission.TokensView)
+	if got := s.one(admission.GetTokens{}).(admission.TokensView); !v.Tokens[1].Revoked || !got.Tokens[1].Revoked {
 		t.Errorf("%+v", got)
 	}
-	s.fault(ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("tok-9")}}}}, core.CodeUnheard)
+	s.fault(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("tok-9")}}}}, core.CodeUnheard)
 }
 
 func TestAClusterWithoutCredentialsLetsNobodyInByToken(t *testing.T) {
 	s := found(t)
 	s.fault(admitOf(42, "n2"), core.CodeNo)
-	if v := s.one(GetTokens{}).(TokensView); len(v.Tokens) != 0 || len(v.Authority) != 0 {
+	if v := s.one(admission.GetTokens{}).(admission.TokensView); len(v.Tokens) != 0 || len(v.Authority) != 0 {
 		t.Errorf("%+v", v)
 	}
 }
@@ -215,13 +217,13 @@ func TestAMachineWithAMadeUpTokenLeavesNothingInTheLog(t *testing.T) {
 		if f := s.fault(made, code); !strings.Contains(f.Message, "this cluster does not know the token") {
 			t.Errorf("%v", f)
 		}
-		s.n.proposeAdmit(0, made.Admit)
+		s.n.commit.Propose(&wire.Command{Body: &wire.Command_Admit{Admit: made.Admit}}, func(commit.Result) {})
 		s.pass(10 * time.Millisecond)
 	}
 	if now := s.n.replog.LastIndex(); now != before {
 		t.Errorf("the log went from %d to %d", before, now)
 	}
-	if v, ok := s.one(Enroll{Admit: admitOf(42, "n2").Admit, Unread: true}).(EnrolledView); !ok {
+	if v, ok := s.one(admission.Enroll{Admit: admitOf(42, "n2").Admit, Unread: true}).(admission.Enrolled); !ok {
 		t.Errorf("whoever has a token is not let in where others were refused: %v", v)
 	}
 	text := s.n.admissionText(&wire.Command{Body: &wire.Command_Admit{Admit: admitOf(42, "n2").Admit}})

@@ -14,6 +14,7 @@ import (
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
+	"hb/core/node/probe"
 	"hb/core/wire"
 )
 
@@ -145,7 +146,7 @@ func (n *Node) carryFilter(f agree.Effect) {
 		maps.DeleteFunc(n.agreement.asks, func(_ uint64, id core.NodeID) bool { return id == f.ID })
 		ticket := n.clients.Ticket()
 		n.agreement.asks[ticket] = f.ID
-		n.memberships.Do(n.now, membership.Reach{Ticket: ticket, Target: f.ID, Addr: row.Addr, Helpers: probeHelpers, Wait: agree.AnswerTime / 2, Slack: agree.AnswerTime / 2})
+		n.memberships.Do(n.now, membership.Reach{Ticket: ticket, Target: f.ID, Addr: row.Addr, Helpers: probe.Helpers, Wait: agree.AnswerTime / 2, Slack: agree.AnswerTime / 2})
 	case agree.Down:
 		down := &wire.MemberDown{Reason: reasonCrash}
 		if f.Unsteady {

@@ -40,7 +40,7 @@ func (n *Node) statusView() StatusView {
 	v.Unable, v.Unconfined, v.Unlimited = n.self.Offer.GetUnable(), n.opts.Unconfined, n.opts.Unlimited
 	v.Plight, v.ToDo = n.plight()
 	v.OnceBy, v.Paused = n.ledger.OnceBy(nil), n.ledger.Paused()
-	v.CertifiedUntil = n.admission.until
+	v.CertifiedUntil = n.admission.CertifiedUntil()
 	v.Members, v.MembersAlive = n.counts()
 	return v
 }
@@ -121,8 +121,8 @@ func (n *Node) memberView(row member.Row) MemberView {
 			v.StoppedRun = run.String()
 		}
 	}
-	v.RTT = n.currentRTT(row)
-	if at, heard := n.prober.Contacts.Last(row.ID); heard && !v.Self {
+	v.RTT = n.probe.RTT(row)
+	if at, heard := n.probe.LastContact(row.ID); heard && !v.Self {
 		v.LastContact = n.view.WallAt(at)
 	}
 	if seen, ok := n.peers[row.ID]; ok {

@@ -5,7 +5,10 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/node/admission"
 	"hb/core/node/commit"
+	"hb/core/node/keys"
+	"hb/core/node/probe"
 	"hb/core/node/requests"
 	"hb/core/wire"
 )
@@ -23,6 +26,12 @@ func (n *Node) asked(ev Asked) {
 // handle carries out a request that is open.
 func (n *Node) handle(ev Asked) {
 	switch q := ev.Body.(type) {
+	case probe.Request:
+		n.probe.Handle(ev.ID, q)
+	case admission.Request:
+		n.admission.Handle(ev.ID, q)
+	case keys.Request:
+		n.keys.Handle(ev.ID, q)
 	case GetMembers:
 		n.askMembers(ev.ID, q)
 	case GetStatus:
@@ -75,10 +84,6 @@ func (n *Node) askedOfNode(ev Asked) {
 		n.followEvents(ev.ID, q)
 	case Await:
 		n.clients.Wait(&awaiting{Pending: requests.Pending{ID: ev.ID}, n: n, conditions: q.Conditions})
-	case Probe:
-		n.probe(ev.ID, q)
-	case ProbeMesh:
-		n.probeMesh(ev.ID, q)
 	case TransferLeader:
 		n.transfer(ev.ID, q.To)
 	case ResumeCluster:
@@ -133,30 +138,13 @@ func (n *Node) askedOfQuorum(ev Asked) {
 		n.clients.Reply(ev.ID, LocksView{Locks: n.ledger.Locks()})
 	case Forget:
 		n.forget(ev.ID, q)
-	case GetKeys:
-		n.askKeys(ev.ID)
-	case RotateKeys:
-		n.askRotation(ev.ID)
 	case GetSnapshot:
 		n.askSnapshot(ev.ID, q)
-	case Enroll:
-		n.enroll(ev.ID, q)
-	case Readmit:
-		n.readmit(ev.ID, q)
-	case Certified:
-		n.certified(q.Until)
-		n.clients.Reply(ev.ID, nil)
 	case Forgotten:
 		n.clients.Reply(ev.ID, nil)
 		n.forgotten(q.Why.Message, q.Why.Hint)
 	case Moved:
 		n.moved(ev.ID, q.Addr)
-	case TryEnroll:
-		n.tryEnroll(ev.ID, q)
-	case GetTokens:
-		n.askTokens(ev.ID)
-	case ChangeToken:
-		n.changeToken(ev.ID, q)
 	default:
 		panic(fmt.Sprintf("node: no answer to %T", ev.Body))
 	}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"hb/core"
+	"hb/core/node/keys"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -36,7 +37,7 @@ func (n *Node) sendDatagram(to netip.AddrPort, id core.NodeID, pair bool, plain 
 		n.put(SendDatagram{To: to, Data: plain})
 		return true
 	}
-	data, ok := n.sealed(id, pair, plain)
+	data, ok := n.keys.Seal(id, pair, plain)
 	if ok {
 		n.put(SendDatagram{To: to, Data: data, Plain: plain})
 	}
@@ -49,16 +50,9 @@ func (n *Node) cast(plain []byte) {
 		n.put(SendBeacon{Data: plain})
 		return
 	}
-	if data, ok := n.sealed(0, false, plain); ok {
+	if data, ok := n.keys.Seal(0, false, plain); ok {
 		n.put(SendBeacon{Data: data})
 	}
-}
-
-func (n *Node) sealed(id core.NodeID, pair bool, plain []byte) ([]byte, bool) {
-	if n.keys.ring == nil {
-		return nil, false
-	}
-	return n.keys.ring.Seal(n.now, make([]byte, 0, len(plain)+seal.Overhead), id, pair, plain)
 }
 
 // unseal opens a datagram that is sealed; false if it is not to be looked at any
@@ -67,17 +61,15 @@ func (n *Node) unseal(ev *Datagram) (h seal.Header, ok bool) {
 	if n.opts.Vault == nil || !seal.IsSealed(ev.Data) {
 		return h, true
 	}
-	if n.keys.ring == nil {
-		return h, false // early: whoever let this node in speaks to it already
-	}
-	h, plain, err := n.keys.ring.Open(n.now, ev.Data)
+	h, plain, err := n.keys.Open(ev.Data)
 	switch {
+	case errors.Is(err, keys.ErrNotJoined): // whoever let this node in speaks to it already
 	case err == nil:
 		ev.Data = plain
 		return h, true
 	case errors.Is(err, seal.ErrGeneration):
 		n.countRefused(err)
-		n.strangeGeneration(h)
+		n.keys.SawUnknownGeneration(h)
 	case errors.Is(err, seal.ErrOver):
 		n.countRefused(err)
 		n.fromEarlierStart(h.From, h.Instance, ev.From)

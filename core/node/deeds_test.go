@@ -12,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
+	"hb/core/node/keys"
 	"hb/core/wire"
 )
 
@@ -115,9 +116,9 @@ func TestARotationOfTheKeysIsToldWithWhoAskedForIt(t *testing.T) {
 		Name: "n1", Version: "v", Addr: netip.MustParseAddrPort("10.0.0.1:7117"), Slots: 2, Rand: r, Vault: openVault{bytesOf(2)},
 	}, Restored{Identity: id, Snapshot: snap, Instance: 1})
 	s.tell(Clock{Offset: 1_000_000 * time.Hour})
-	s.until("has its own features and the first key", func() bool { return s.n.ledger.Features() == s.n.self.Features && s.n.newestKey() == 1 })
+	s.until("has its own features and the first key", func() bool { return s.n.ledger.Features() == s.n.self.Features && s.n.Part().Key == 1 })
 
-	s.askAs("alice", RotateKeys{})
+	s.askAs("alice", keys.Rotate{})
 	if got, want := s.admin(), []string{"admin test key 2 made by alice@n1"}; !slices.Equal(got, want) {
 		t.Errorf("told is %q, not %q", got, want)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hb/core"
+	"hb/core/node/admission"
 	"hb/core/node/requests"
 	"hb/core/wire"
 )
@@ -29,7 +30,7 @@ func (n *Node) raiseFeatures(coming []*wire.Row) {
 // ledger, which may be stale. Requests that begin with a quorum read do not.
 func (n *Node) dependsOnLevel(q Request) bool {
 	switch q := q.(type) {
-	case SubmitTask, ExplainTask, ChangeSchedule, SetValue, ChangeToken:
+	case SubmitTask, ExplainTask, ChangeSchedule, SetValue, admission.ChangeToken:
 		return true
 	case HoldLock:
 		return n.self.Joined && (q.Service != nil || q.Lease != 0)

@@ -70,7 +70,7 @@ func (n *Node) figuresView() FiguresView {
 		Status: n.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
 		Isolated: n.membership.Isolated(), Requests: n.clients.Len(),
 		Leaders: n.counted.leaders, Led: n.counted.led, Refused: maps.Clone(n.counted.refused), Stalled: n.disk.stalled(n.now),
-		CertifiedUntil: n.admission.until, Keys: len(n.ledger.DatagramKeys()), LockRecords: n.ledger.Locks(), ScheduleRecords: n.ledger.Schedules(),
+		CertifiedUntil: n.admission.CertifiedUntil(), Keys: len(n.ledger.DatagramKeys()), LockRecords: n.ledger.Locks(), ScheduleRecords: n.ledger.Schedules(),
 	}
 	v.Proposals, v.Reads = n.commit.Pending()
 	v.Schedules = len(v.ScheduleRecords)

@@ -11,6 +11,7 @@ import (
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -142,4 +143,11 @@ func (n *Node) forgottenRefusal(t *wire.Tombstone) *wire.Refusal {
 // void.
 func (n *Node) forgotten(reason, hint string) {
 	n.stop(core.Faultf(core.CodeBadInput, "%s", reason).WithHint("%s", hint))
+}
+
+// Forgotten is the driver's word that the cluster has forgotten this node, as a member has
+// told it at the door. It is answered by nothing: the node ends.
+type Forgotten struct {
+	requests.Base
+	Why *core.Fault
 }

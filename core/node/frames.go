@@ -82,7 +82,7 @@ func (n *Node) frame(ev Frame) {
 		n.refused(e, body.Refusal)
 		return
 	case *wire.Envelope_Echo:
-		n.echo(e, body.Echo)
+		n.probe.HandleEcho(e, body.Echo)
 		return
 	}
 	if !n.self.Joined {
@@ -150,13 +150,13 @@ func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
 	case *wire.Envelope_Position:
 		n.positionCame(from, body.Position)
 	case *wire.Envelope_MeshAsk:
-		n.meshAsked(from, body.MeshAsk)
+		n.probe.HandleMeshAsk(from, body.MeshAsk)
 	case *wire.Envelope_Mesh:
-		n.meshCame(body.Mesh)
+		n.probe.HandleMesh(body.Mesh)
 	case *wire.Envelope_KeyAsk:
-		n.keyAsked(from, body.KeyAsk)
+		n.keys.HandleKeyAsk(from, body.KeyAsk)
 	case *wire.Envelope_KeyGiven:
-		n.keyGiven(from, body.KeyGiven)
+		n.keys.HandleKeyGiven(from, body.KeyGiven)
 	default:
 		n.taskFrame(from, e)
 	}
@@ -166,7 +166,7 @@ func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
 func (n *Node) taskFrame(from core.NodeID, e *wire.Envelope) {
 	switch body := e.Body.(type) {
 	case *wire.Envelope_Grant:
-		if !n.awaitSecrets(body.Grant) {
+		if !n.keys.HoldGrant(body.Grant) {
 			n.granted(body.Grant)
 		}
 	case *wire.Envelope_Kill:

@@ -89,18 +89,13 @@ func (n *Node) joinAsked(e *wire.Envelope, j *wire.Join) {
 	leader := n.leader()
 	w := &wire.Welcome{
 		Cluster: n.self.Cluster[:], ClusterName: n.self.ClusterName, Rows: n.membership.Table().ToWire(n.now),
-		Leader: uint64(leader.ID), Term: leader.Term, Commit: n.replog.Commit(), Key: n.keyFor(core.NodeID(e.From)),
+		Leader: uint64(leader.ID), Term: leader.Term, Commit: n.replog.Commit(), Key: n.keys.WrapFor(core.NodeID(e.From)),
 	}
 	if len(j.Cluster) == 0 && n.has(core.NodeID(e.From), members) { // as for a pull
 		w.Log = n.replog.Beginning(core.NodeID(e.From))
 	}
 	n.answerFrame(to, &wire.Envelope{Body: &wire.Envelope_Welcome{Welcome: w}})
 }
-
-// unread says that this node has joined so lately that it has not read the log yet. It
-// could give a joiner neither the key for datagrams nor the log: of many that start at
-// once, each would let in the next, and all would ask each other in vain.
-func (n *Node) unread() bool { return n.keys.ring != nil && n.keys.sure == 0 }
 
 // whyNot is the reason to refuse a joiner; nil for none.
 func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
@@ -111,7 +106,7 @@ func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 		return n.forgottenRefusal(t)
 	case !n.self.Joined || n.life.leaving != nil || n.life.stopping:
 		return &wire.Refusal{Reason: fmt.Sprintf("%s is not in a cluster itself yet", n.self.Name)}
-	case n.unread() && len(j.Cluster) == 0:
+	case n.keys.AwaitsLog() && len(j.Cluster) == 0:
 		return &wire.Refusal{Reason: fmt.Sprintf("%s has only just joined itself", n.self.Name)}
 	case len(j.Cluster) != 0 && string(j.Cluster) != string(n.self.Cluster[:]):
 		return &wire.Refusal{Final: true,
@@ -179,7 +174,7 @@ func (n *Node) identitySaved() {
 	n.self.Cluster, n.self.ClusterName, n.self.Joined = core.ClusterID(w.Cluster), w.ClusterName, true
 	n.ledger = ledger.New(n.self.Cluster, n.self.ClusterName)
 	n.membership.SetCluster(n.self.Tag())
-	n.openRing()
+	n.keys.Joined(n.opts.Rand)
 	n.log(false, fmt.Sprintf("joined cluster %s (%s)", n.self.ClusterName, n.self.Cluster))
 	n.knownAgain(n.self.savingFrom, w)
 }
@@ -187,7 +182,7 @@ func (n *Node) identitySaved() {
 // knownAgain takes in the table of the node's own cluster, and begins to fetch the
 // log: a newcomer does not know yet who votes, and could not wait there for news.
 func (n *Node) knownAgain(from core.NodeID, w *wire.Welcome) {
-	n.takeKey(from, w.Key, w.Commit)
+	n.keys.Borrow(from, w.Key, w.Commit)
 	n.memberships.Do(n.now, membership.Rows{Rows: w.Rows})
 	if w.Log != nil {
 		n.replogStep(replog.PageCame{From: from, Page: w.Log, Unasked: true})

@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"fmt"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 
@@ -50,7 +51,7 @@ func newcomer(t *testing.T) *solo {
 // lend has a member welcome the node with a key, of so far in the log.
 func (s *solo) lend(by core.NodeID, g uint32, secret []byte, commit uint64) {
 	s.t.Helper()
-	sealed, _ := openVault{}.Seal(bytesOf(2), s.n.keyContext(g), secret)
+	sealed := s.wrapHere(g, secret).Sealed
 	cluster := s.n.self.Cluster
 	s.frame(&wire.Envelope{From: uint64(by), Instance: 1, Cluster: cluster[:], Body: &wire.Envelope_Welcome{Welcome: &wire.Welcome{
 		Cluster: cluster[:], ClusterName: "test", Commit: commit, Key: &wire.KeyGiven{Generation: g, Sealed: sealed, Commit: commit},
@@ -76,90 +77,20 @@ func (s *solo) logged(index uint64, g uint32, wrapped ...*wire.WrappedKey) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.n.ledger, s.n.keys.changed = state, true
+	s.n.ledger = state
+	s.n.keys.LedgerReplaced()
 	s.tell(Tick{})
 }
 
 func (s *solo) wrapHere(g uint32, secret []byte) *wire.WrappedKey {
-	sealed, _ := openVault{}.Seal(bytesOf(2), s.n.keyContext(g), secret)
+	sealed, _ := openVault{}.Seal(bytesOf(2), fmt.Sprintf("datagrams of %s, generation %d", s.n.self.Cluster, g), secret)
 	return &wire.WrappedKey{Node: 42, WrapKey: bytesOf(2), Sealed: sealed}
 }
 
-func TestANewcomerBorrowsAKeyUntilTheLogHasCome(t *testing.T) {
+func TestANewcomerTakesTheKeyFromItsWelcome(t *testing.T) {
 	s := newcomer(t)
-	s.lend(7, 5, bytesOf(5), 9)
-	ring := s.n.keys.ring
-	if ring.Newest() != 5 || s.n.keyFor(7) != nil {
-		t.Fatalf("it has %d, and hands on %v", ring.Newest(), s.n.keyFor(7))
-	}
-	s.logged(4, 3, s.wrapHere(3, bytesOf(3))) // the log as far as it has come
-	if ring.Newest() != 5 {
-		t.Errorf("on its way through the log it has %d", ring.Newest())
-	}
-	s.logged(9, 5) // not wrapped for it yet
-	if ring.Newest() != 5 || s.n.keyFor(7) != nil {
-		t.Errorf("with the log it has %d", ring.Newest())
-	}
-	s.logged(10, 5, s.wrapHere(5, bytesOf(5)))
-	if given := s.n.keyFor(7); ring.Newest() != 5 || s.n.keys.sure != 5 || given == nil || len(s.lines) > 0 && strings.Contains(s.lines[len(s.lines)-1], "dropped") {
-		t.Errorf("in the end it has %d, %d of the log, and hands on %v; %q", ring.Newest(), s.n.keys.sure, given, s.lines)
-	}
-}
-
-func TestALentKeyThatTheLogDoesNotKnowIsDropped(t *testing.T) {
-	for _, c := range []struct {
-		what   string
-		commit uint64
-		wait   time.Duration
-	}{
-		{"at once, where it should be in the log", 9, 0},
-		{"in the end, wherever it is said to be", 1 << 40, lentMost},
-	} {
-		s := newcomer(t)
-		s.lend(7, 0xfffffff0, make([]byte, 32), c.commit)
-		s.logged(9, 5, s.wrapHere(5, bytesOf(5)))
-		s.pass(c.wait)
-		if k := &s.n.keys; k.ring.Newest() != 5 || !bytes.Equal(k.ring.Secret(), bytesOf(5)) || k.ring.Accepts(0xfffffff0) || k.sure != 5 {
-			t.Errorf("%s: it has %d, %d of the log", c.what, k.ring.Newest(), k.sure)
-		}
-		s.lend(7, 0xfffffff0, make([]byte, 32), 1<<40)
-		if now := s.n.keys.ring.Newest(); now != 5 {
-			t.Errorf("%s: once more, and it has %d", c.what, now)
-		}
-	}
-}
-
-func TestALentKeyYieldsToTheLogsOfTheSameGeneration(t *testing.T) {
-	s := newcomer(t)
-	s.logged(9, 5)
-	s.lend(7, 5, make([]byte, 32), 9)
-	if now := s.n.keys.ring.Newest(); now != 5 {
-		t.Fatalf("it has %d", now)
-	}
-	s.lend(7, 6, make([]byte, 32), 9)
-	if now := s.n.keys.ring.Newest(); now != 5 {
-		t.Errorf("it took a key that is ahead of its log: %d", now)
-	}
-	s.logged(10, 5, s.wrapHere(5, bytesOf(5)))
-	if k := &s.n.keys; !bytes.Equal(k.ring.Secret(), bytesOf(5)) || k.sure != 5 || k.lent != (lentKey{}) {
-		t.Errorf("it has kept what it was given: %d of the log", k.sure)
-	}
-}
-
-func TestAKeyIsTakenOnlyOfTheMemberThatWasAsked(t *testing.T) {
-	s := newcomer(t)
-	s.logged(9, 5)
-	sealed, _ := openVault{}.Seal(bytesOf(2), s.n.keyContext(5), make([]byte, 32))
-	give := func(from core.NodeID) seal.Generation {
-		s.n.keyGiven(from, &wire.KeyGiven{Generation: 5, Sealed: sealed, Commit: 9})
-		return s.n.keys.ring.Newest()
-	}
-	s.n.keys.asked, s.n.keys.askee = s.n.now, 7
-	if g := give(8); g != 0 {
-		t.Errorf("of another it took %d", g)
-	}
-	if g := give(7); g != 5 {
-		t.Errorf("of whom it asked it took %d", g)
+	if s.lend(7, 5, bytesOf(5), 9); s.n.Part().Key != 5 {
+		t.Errorf("its newest key is of generation %d, want 5", s.n.Part().Key)
 	}
 }
 
@@ -173,10 +104,8 @@ func TestWhoHasNotReadTheLogLetsNobodyIn(t *testing.T) {
 	if len(r) != 1 || r[0].GetRefusal().Final || !strings.Contains(r[0].GetRefusal().Reason, "only just joined") {
 		t.Fatalf("a newcomer answers %v", r)
 	}
-	secret := bytesOf(5)
-	sealed, _ := openVault{}.Seal(bytesOf(2), s.n.keyContext(1), secret)
-	s.logged(9, 1, &wire.WrappedKey{Node: 42, WrapKey: bytesOf(2), Sealed: sealed})
-	if s.n.unread() {
+	s.logged(9, 1, s.wrapHere(1, bytesOf(5)))
+	if s.n.keys.AwaitsLog() {
 		t.Fatal("it has the log, and says that it has not")
 	}
 }

@@ -46,12 +46,3 @@ func (n *Node) mayLapse(m *wire.Agreed) bool {
 	row, seen := n.membership.Table().Get(core.NodeID(m.Row.Id))
 	return n.replog.Role(core.RaftID(m.Row.Raft)) == "member" && !(seen && row.Living())
 }
-
-// knowsLapse refuses a token that not all members know.
-func (n *Node) knowsLapse(c *wire.CreateToken) *core.Fault {
-	if c.GetForgetAfterNanos() == 0 || n.ledger.Features() >= core.FeaturesLapse {
-		return nil
-	}
-	return core.Faultf(core.CodeBusy, "not every member's hb can forget members automatically yet").
-		WithHint("hb status names the members that run an older hb")
-}

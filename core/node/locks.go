@@ -113,24 +113,3 @@ func (n *Node) endLock(id uint64, q EndLock) {
 		n.clients.Reply(id, nil)
 	})
 }
-
-// lockText says in words what a command does about a lock.
-func (n *Node) lockText(c *wire.Command) string {
-	switch b := c.Body.(type) {
-	case *wire.Command_AcquireLock:
-		return fmt.Sprintf("lock %s for session %x, behind %s", b.AcquireLock.Name, b.AcquireLock.Session, n.view.Name(core.NodeID(b.AcquireLock.Node)))
-	case *wire.Command_SetLockReady:
-		return fmt.Sprintf("lock %s: %s is ready: %v", b.SetLockReady.Name, n.view.Name(core.NodeID(b.SetLockReady.Node)), b.SetLockReady.Ready)
-	case *wire.Command_MoveLock:
-		if b.MoveLock.Forget {
-			return "forget lock " + b.MoveLock.Name
-		}
-		return fmt.Sprintf("move lock %s to %s", b.MoveLock.Name, n.view.Name(core.NodeID(b.MoveLock.Node)))
-	case *wire.Command_ReleaseLock:
-		if b.ReleaseLock.Lost {
-			return fmt.Sprintf("unlock session %x, whose lease is over", b.ReleaseLock.Session)
-		}
-		return fmt.Sprintf("unlock session %x", b.ReleaseLock.Session)
-	}
-	return ""
-}

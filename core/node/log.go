@@ -130,14 +130,14 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 			n.agreedChanged(m)
 		}
 		n.finishApplied(o)
-		n.admissionApplied(o)
+		n.admission.Applied(o)
 		if o.Command.GetSetVoters() != nil {
 			n.peersChanged = n.now
 		}
 		n.condition.look = n.condition.look || o.Command.GetSetHealth() != nil
 		delete(n.losing, core.NodeID(o.Command.GetForget().GetNode()))
 		scheduling, locking = scheduling || isScheduling(o.Command), locking || o.Locked
-		n.keys.changed = n.keys.changed || touchesKeys(o)
+		n.keys.Applied(o)
 		if o.Task != nil && !slices.Contains(o.Also, o.Task) {
 			n.countEnded(o.Task)
 		}
@@ -180,14 +180,15 @@ func (n *Node) finishApplied(o *ledger.Outcome) {
 
 // led begins what only a leader does.
 func (n *Node) led() {
-	n.leading, n.admission.look = true, n.now
+	n.leading = true
+	n.admission.Led()
 	if !n.life.stopping {
 		// The leader before may be the only successor, and stop: let it say goodbye first.
 		n.stepping = n.now.Add(stepAsideEvery)
 	}
 	n.counted.led++
 	n.beginAgreement()
-	n.keys.look = n.now
+	n.keys.Led()
 	n.lockStep(lock.Led{})
 	if !n.ledger.Paused() {
 		n.startWork()
@@ -224,7 +225,8 @@ func (n *Node) deposed() {
 
 // confChanged hears of other voters.
 func (n *Node) confChanged() {
-	n.admission.look, n.votersMoved = n.now, true
+	n.admission.VotersChanged()
+	n.votersMoved = true
 	n.clocks.Recheck(n.now)
 }
 

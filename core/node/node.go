@@ -14,6 +14,9 @@
 //	             ledger → outcomes → clients, dispatch, timetable (leader), runner, events
 //
 //	cluster, requests, commit, part   what the parts of a node share
+//	keys        the keys of datagrams and secrets
+//	admission   join tokens and certificates
+//	probe       tests of links, for hb probe
 package node
 
 import (
@@ -34,9 +37,12 @@ import (
 	"hb/core/membership/discover"
 	"hb/core/membership/member"
 	"hb/core/membership/spread"
+	"hb/core/node/admission"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
+	"hb/core/node/keys"
 	"hb/core/node/part"
+	"hb/core/node/probe"
 	"hb/core/node/requests"
 	"hb/core/tasks/dispatch"
 	"hb/core/tasks/rolling"
@@ -64,16 +70,15 @@ type Node struct {
 	commit  *commit.Pipeline
 
 	events    *events.Journal
-	meshParts []*meshPart
 	recalls   map[uint64]func(Recalled)
 	pulls     pulls
 	questions questions
 	agreement agreement
-	keys      keys
+	keys      *keys.Part
 	refusals  refusals
 	unmet     map[core.NodeID]*unmet
 	wards     wards
-	admission admission
+	admission *admission.Part
 	tags      tags
 	condition condition
 	headlines headlines
@@ -92,7 +97,7 @@ type parts struct {
 	locks      *lock.Machine
 	rolling    *rolling.Machine
 	runner     *runner.Machine
-	prober     prober
+	probe      *probe.Part
 	routes     *route.Machine
 	monitor    *health.Monitor
 
@@ -170,14 +175,14 @@ func New(o Options, from Restored) *Node {
 	n.refusals = refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}}
 	n.recalls = map[uint64]func(Recalled){}
 	n.events = events.Open(o.Events, o.Name, from.Instance)
+	env := part.Env{View: n.view, Out: n.out, Clients: n.clients, Commit: n.commit}
 	n.identify(from)
-	n.makeParts(from)
+	n.makeParts(env, from)
 	n.checkWay()
 	n.waking.old = n.wakesElsewhere(from)
-	n.openRing()
+	n.keys.Joined(n.opts.Rand)
 	n.load.Slots = uint16(o.Slots)
 	n.loadSent = -core.Instant(loadIdle)
-	n.admission.until = o.CertifiedUntil
 	return n
 }
 
@@ -213,7 +218,7 @@ func (n *Node) identify(from Restored) {
 }
 
 // makeParts makes the machines.
-func (n *Node) makeParts(from Restored) {
+func (n *Node) makeParts(env part.Env, from Restored) {
 	factory, ok := kinds.Find(n.self.Detector)
 	if !ok {
 		panic(fmt.Sprintf("node: no detector of kind %q", n.self.Detector))
@@ -262,7 +267,9 @@ func (n *Node) makeParts(from Restored) {
 	n.runner = runner.New(runner.Options{
 		Boot: n.opts.Boot, Node: n.self.ID, Instance: n.self.Instance, Slots: n.opts.Slots, Has: n.self.Offer.GetHas(), Doubtful: n.journalTrusted(from),
 	}, from.Journal)
-	n.makeProber()
+	n.keys = keys.New(env, keysHost{n}, n.opts.Vault)
+	n.admission = admission.New(env, admissionHost{n}, admission.Options{Notary: n.opts.Notary, CertifiedUntil: n.opts.CertifiedUntil, RenewBefore: n.opts.RenewBefore})
+	n.probe = probe.New(env, probeHost{n}, n.opts.Vault != nil)
 	n.memberships = part.NewStepper(n.membership.Step, n.carryView)
 	n.discovers = part.NewStepper(n.discovery.Step, n.carryDiscover)
 	n.replogs = part.NewStepper(n.replog.Step, n.carryLog)
@@ -275,6 +282,9 @@ func (n *Node) makeParts(from Restored) {
 
 // ID is the node's identity.
 func (n *Node) ID() core.NodeID { return n.self.ID }
+
+// Secret returns the plain text of a secret for a task. Only the driver's loop may call it.
+func (n *Node) Secret(key string) ([]byte, *core.Fault) { return n.keys.Secret(key) }
 
 // put adds an effect.
 func (n *Node) put(f Effect) { n.effects = append(n.effects, f) }

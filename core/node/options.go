@@ -12,6 +12,8 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/membership/detect/kinds"
+	"hb/core/node/admission"
+	"hb/core/node/keys"
 	"hb/core/wire"
 )
 
@@ -56,7 +58,7 @@ type Options struct {
 	// Notary makes certificates, in a cluster with an authority; nil: this node is
 	// without credentials. Its own certificate ends at CertifiedUntil (Unix time
 	// in nanoseconds), and it asks for the next so long before.
-	Notary         Notary
+	Notary         admission.Notary
 	CertifiedUntil int64
 	RenewBefore    time.Duration
 	// Log bounds the log's messages, memory and disk; zero values take the
@@ -64,7 +66,7 @@ type Options struct {
 	Log replog.Limits
 	// Vault holds the node's private keys, in a cluster with credentials; its
 	// datagrams are sealed then. nil: they are plain.
-	Vault Vault
+	Vault keys.Vault
 	// History has what Archive effects gave it. The node reads it only in a Later.
 	History History
 	// Events keeps events from one start to the next; nil: nothing does.

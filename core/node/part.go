@@ -22,12 +22,8 @@ type Part struct {
 
 // Part tells the node's part in the log.
 func (n *Node) Part() Part {
-	key := uint32(0)
-	if n.keys.ring != nil {
-		key = uint32(n.keys.ring.Newest())
-	}
 	return Part{
-		Key:  key,
+		Key:  uint32(n.keys.Newest()),
 		Raft: n.self.Raft, Voters: n.replog.Voters(), Joint: n.replog.Joint(), Doubt: n.replog.Doubts(),
 		Applied: n.ledger.Applied(), Last: n.replog.LastIndex(), Term: n.replog.Term(),
 	}

@@ -23,7 +23,7 @@ func (n *Node) plight() (why, hint string) {
 	if !n.self.Joined || n.leader().ID != 0 || len(voters) == 0 {
 		return "", ""
 	}
-	if why, hint = n.certificateEnd(); why != "" {
+	if why, hint = n.admission.Expired(); why != "" {
 		return why, hint
 	}
 	doubtful, void := n.replog.Doubtful(), n.replog.Void()

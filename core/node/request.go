@@ -188,14 +188,6 @@ type (
 	// GetPositions is answered by a PositionsView: each living member is asked.
 	GetPositions struct{ requests.Base }
 
-	// GetKeys is answered by a KeysView: of the keys that datagrams are sealed
-	// with, as this node has applied the log.
-	GetKeys struct{ requests.Base }
-
-	// RotateKeys makes another such key; answered by a KeysView once the log has
-	// it.
-	RotateKeys struct{ requests.Base }
-
 	// GetSnapshot is answered by a SnapshotView: of everything that was agreed
 	// when asked, or (Stale) of what this node has applied.
 	GetSnapshot struct {
@@ -253,32 +245,7 @@ type (
 
 	// Leave is answered by an empty Last when the node has left; Stop follows.
 	Leave struct{ requests.Base }
-
-	// Enroll lets a machine in whose keys were proven; answered by an EnrolledView
-	// when its certificate is made. If Unread, a refusal by what this node knows is
-	// not confirmed by a majority first: whoever asks has been refused too often.
-	Enroll struct {
-		requests.Base
-		Admit  *wire.Admit
-		Unread bool
-	}
-	// GetTokens is answered by a TokensView, read linearizably.
-	GetTokens struct{ requests.Base }
-	// ChangeToken proposes a command about a join token; answered by a TokensView.
-	ChangeToken struct {
-		requests.Base
-		Command *wire.Command
-	}
 )
-
-// TokensView is the join tokens, in the order of their making.
-type TokensView struct {
-	// Authority is the certificate of the cluster's CA (DER); empty: it has none.
-	Authority []byte
-	Tokens    []*wire.JoinToken // read only
-	// Wall is the Unix time in nanoseconds, as this node knows it.
-	Wall int64
-}
 
 // Condition is one thing to wait for.
 type Condition struct {

@@ -38,7 +38,7 @@ func (n *Node) newRoutes() *route.Machine {
 		},
 		RTT: func(id core.NodeID) time.Duration {
 			row, _ := n.membership.Table().Get(id)
-			return min(max(0, n.currentRTT(row)), longestRTT)
+			return min(max(0, n.probe.RTT(row)), longestRTT)
 		},
 	})
 }

@@ -29,34 +29,6 @@ func isScheduling(c *wire.Command) bool {
 	return c.GetSetSchedule() != nil || c.GetDropSchedule() != nil || c.GetPauseSchedule() != nil || c.GetFire() != nil
 }
 
-// scheduleText says in words what a command does about a schedule.
-func scheduleText(c *wire.Command) string {
-	switch b := c.Body.(type) {
-	case *wire.Command_SetSchedule:
-		sc := b.SetSchedule.GetSchedule()
-		return fmt.Sprintf("schedule %s: %s%s", sc.GetName(), sc.GetCron(), sc.GetEvent())
-	case *wire.Command_DropSchedule:
-		return fmt.Sprintf("schedule %s: remove", b.DropSchedule.Name)
-	case *wire.Command_PauseSchedule:
-		if b.PauseSchedule.On {
-			return fmt.Sprintf("schedule %s: pause", b.PauseSchedule.Name)
-		}
-		return fmt.Sprintf("schedule %s: resume", b.PauseSchedule.Name)
-	case *wire.Command_Fire:
-		if b.Fire.Overdue {
-			return fmt.Sprintf("schedule %s: overdue", b.Fire.Name)
-		}
-		if b.Fire.Rewind {
-			return fmt.Sprintf("schedule %s: rewind", b.Fire.Name)
-		}
-		if len(b.Fire.Task) > 0 {
-			return fmt.Sprintf("schedule %s: run now as %s", b.Fire.Name, taskText(b.Fire.Task))
-		}
-		return fmt.Sprintf("schedule %s: due at %d", b.Fire.Name, b.Fire.AtNanos/1e9)
-	}
-	return ""
-}
-
 // listSchedules answers with all, or with one.
 func (n *Node) listSchedules(id uint64, q ListSchedules) {
 	if q.Name == "" {

@@ -57,9 +57,7 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 // what was committed.
 func (n *Node) begin(now core.Instant) {
 	n.now, n.self.Started = now, now
-	if n.keys.ring != nil {
-		n.keys.ring.Advance(n.view.Wall())
-	}
+	n.keys.Start()
 	if n.self.Joined { // whoever meant another cluster should see it at once
 		what := "member of"
 		if n.self.Instance == 1 {
@@ -177,9 +175,9 @@ func (n *Node) settle() {
 	n.remember()
 	n.commit.Advance()
 	n.clients.Advance()
-	n.keepAdmission()
+	n.admission.Advance()
 	n.stepAside()
-	n.keepKeys()
+	n.keys.Advance()
 	n.advanceLife()
 	n.follow()
 	n.keepClocks() // it may have come to lead meanwhile
@@ -195,7 +193,7 @@ func (n *Node) tickParts() {
 	if n.now >= n.membership.Next() {
 		n.memberships.Do(n.now, membership.Tick{})
 	}
-	n.tickProber()
+	n.probe.Advance()
 	if n.now >= n.discovery.Next() {
 		n.discover(discover.Tick{})
 	}
@@ -229,9 +227,9 @@ func (n *Node) Next() core.Instant {
 	}
 	next := core.Never
 	for _, t := range [...]core.Instant{
-		n.membership.Next(), n.prober.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
+		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
 		n.commit.Next(), n.clients.Next(), n.nextLife(), n.nextAgree(), n.nextLoad(),
-		n.nextStepAside(), n.nextOffer(), n.nextWards(), n.nextKeys(), n.nextClocks(), n.nextAdmission(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
+		n.nextStepAside(), n.nextOffer(), n.nextWards(), n.keys.Next(), n.nextClocks(), n.admission.Next(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
 	} {
 		next = core.Earlier(next, t)
 	}

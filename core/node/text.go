@@ -144,3 +144,100 @@ func confVerb(t raftpb.ConfChangeType) string {
 	}
 	return "update"
 }
+
+// keyText is a command about keys for people; empty for any other.
+func keyText(c *wire.Command) string {
+	switch b := c.Body.(type) {
+	case *wire.Command_RotateKey:
+		return fmt.Sprintf("key %d for datagrams, for %d members: %s", b.RotateKey.Generation, len(b.RotateKey.Wraps), b.RotateKey.Why)
+	case *wire.Command_WrapKey:
+		return fmt.Sprintf("key %d for datagrams, for %d more members", b.WrapKey.Generation, len(b.WrapKey.Wraps))
+	}
+	return ""
+}
+
+// valueText says in words what a command does to a value.
+func valueText(c *wire.Command) string {
+	switch v := c.GetSetValue(); {
+	case v == nil:
+		return ""
+	case v.Unset:
+		return "unset " + v.Key
+	case v.Generation != 0:
+		return "set " + v.Key + ": a secret"
+	default:
+		return fmt.Sprintf("set %s: %d bytes", v.Key, len(v.Value))
+	}
+}
+
+// scheduleText says in words what a command does about a schedule.
+func scheduleText(c *wire.Command) string {
+	switch b := c.Body.(type) {
+	case *wire.Command_SetSchedule:
+		sc := b.SetSchedule.GetSchedule()
+		return fmt.Sprintf("schedule %s: %s%s", sc.GetName(), sc.GetCron(), sc.GetEvent())
+	case *wire.Command_DropSchedule:
+		return fmt.Sprintf("schedule %s: remove", b.DropSchedule.Name)
+	case *wire.Command_PauseSchedule:
+		if b.PauseSchedule.On {
+			return fmt.Sprintf("schedule %s: pause", b.PauseSchedule.Name)
+		}
+		return fmt.Sprintf("schedule %s: resume", b.PauseSchedule.Name)
+	case *wire.Command_Fire:
+		if b.Fire.Overdue {
+			return fmt.Sprintf("schedule %s: overdue", b.Fire.Name)
+		}
+		if b.Fire.Rewind {
+			return fmt.Sprintf("schedule %s: rewind", b.Fire.Name)
+		}
+		if len(b.Fire.Task) > 0 {
+			return fmt.Sprintf("schedule %s: run now as %s", b.Fire.Name, taskText(b.Fire.Task))
+		}
+		return fmt.Sprintf("schedule %s: due at %d", b.Fire.Name, b.Fire.AtNanos/1e9)
+	}
+	return ""
+}
+
+// lockText says in words what a command does about a lock.
+func (n *Node) lockText(c *wire.Command) string {
+	switch b := c.Body.(type) {
+	case *wire.Command_AcquireLock:
+		return fmt.Sprintf("lock %s for session %x, behind %s", b.AcquireLock.Name, b.AcquireLock.Session, n.view.Name(core.NodeID(b.AcquireLock.Node)))
+	case *wire.Command_SetLockReady:
+		return fmt.Sprintf("lock %s: %s is ready: %v", b.SetLockReady.Name, n.view.Name(core.NodeID(b.SetLockReady.Node)), b.SetLockReady.Ready)
+	case *wire.Command_MoveLock:
+		if b.MoveLock.Forget {
+			return "forget lock " + b.MoveLock.Name
+		}
+		return fmt.Sprintf("move lock %s to %s", b.MoveLock.Name, n.view.Name(core.NodeID(b.MoveLock.Node)))
+	case *wire.Command_ReleaseLock:
+		if b.ReleaseLock.Lost {
+			return fmt.Sprintf("unlock session %x, whose lease is over", b.ReleaseLock.Session)
+		}
+		return fmt.Sprintf("unlock session %x", b.ReleaseLock.Session)
+	}
+	return ""
+}
+
+// admissionText says in words what a command about tokens and certificates does;
+// empty if it is none.
+func (n *Node) admissionText(c *wire.Command) string {
+	switch b := c.Body.(type) {
+	case *wire.Command_CreateToken:
+		return fmt.Sprintf("token %x made", b.CreateToken.Id)
+	case *wire.Command_RevokeToken:
+		return fmt.Sprintf("token %x revoked", b.RevokeToken.Id)
+	case *wire.Command_Admit:
+		return fmt.Sprintf("%s (%v) asks to be let in, by token %x", b.Admit.Name, core.NodeID(b.Admit.Node), b.Admit.Token)
+	case *wire.Command_Certify:
+		return "certificate of " + n.view.Name(core.NodeID(b.Certify.Node)) + " until " + core.Stamp(b.Certify.UntilNanos)
+	case *wire.Command_Recertify:
+		return "further certificate asked for by " + n.view.Name(core.NodeID(b.Recertify.Node))
+	case *wire.Command_Entrust:
+		if len(b.Entrust.Sealed) == 0 {
+			return "authority's key taken from " + n.view.Name(core.NodeID(b.Entrust.Node))
+		}
+		return "authority's key sealed for " + n.view.Name(core.NodeID(b.Entrust.Node))
+	}
+	return ""
+}

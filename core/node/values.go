@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -84,7 +83,7 @@ func (n *Node) setValue(id uint64, q SetValue) {
 	set := q.Command
 	if q.Secret {
 		var f *core.Fault
-		if set, f = n.sealValue(set); f != nil {
+		if set, f = n.keys.SealValue(set); f != nil {
 			n.clients.Reply(id, f)
 			return
 		}
@@ -134,16 +133,12 @@ func (w *valueWatch) Serve() core.Instant {
 	return core.Never
 }
 
-// valueText says in words what a command does to a value.
-func valueText(c *wire.Command) string {
-	switch v := c.GetSetValue(); {
-	case v == nil:
-		return ""
-	case v.Unset:
-		return "unset " + v.Key
-	case v.Generation != 0:
-		return "set " + v.Key + ": a secret"
-	default:
-		return fmt.Sprintf("set %s: %d bytes", v.Key, len(v.Value))
+// veiled are values as clients see them: of a secret only that there is one.
+func veiled(list []*wire.Value) []*wire.Value {
+	for i, v := range list {
+		if v.Generation != 0 {
+			list[i] = &wire.Value{Key: v.Key, Index: v.Index, SetNanos: v.SetNanos, By: v.By, Generation: v.Generation}
+		}
 	}
+	return list
 }

@@ -36,7 +36,7 @@ func (n *Node) datagram(ev Datagram) {
 	}
 	switch p.Kind {
 	case wire.KindBeacon, wire.KindBeaconAnswer, wire.KindCensus:
-		n.discover(discover.Heard{From: ev.From, P: p, Members: n.membership.Table().Living(), Unable: n.unread()})
+		n.discover(discover.Heard{From: ev.From, P: p, Members: n.membership.Table().Living(), Unable: n.keys.AwaitsLog()})
 	default:
 		if n.self.Joined && p.Cluster == n.self.Tag() && n.fromTheGrave(p.From, ev.From) || n.fromAnotherEpoch(p.Cluster, p.From, ev.From) {
 			return
@@ -44,7 +44,7 @@ func (n *Node) datagram(ev Datagram) {
 		if n.self.Joined && p.Cluster == n.self.Tag() && n.fromEarlierStart(p.From, p.Instance, ev.From) {
 			return
 		}
-		if n.linkPacket(p) {
+		if n.probe.HandlePacket(p) {
 			return
 		}
 		if p.Kind == wire.KindEngineBeat || p.Kind == wire.KindEngineAnswer {
@@ -64,7 +64,7 @@ func (n *Node) datagram(ev Datagram) {
 func (n *Node) carryView(f membership.Effect) {
 	switch f := f.(type) {
 	case membership.Send:
-		n.notePing(f.ID, f.Data)
+		n.probe.SentDatagram(f.ID, f.Data)
 		n.sendDatagram(f.To, f.ID, false, f.Data)
 	case membership.Cast:
 		n.cast(f.Data)
@@ -88,7 +88,9 @@ func (n *Node) carryView(f membership.Effect) {
 		n.loaded(f)
 		n.loadDatagramCame(f.Node)
 	case membership.Reached:
-		n.reached(f)
+		if !n.filterHeard(f) {
+			n.probe.Reached(f)
+		}
 	case membership.Rolled:
 		n.rolled()
 	case membership.Note:
@@ -224,7 +226,7 @@ func (n *Node) streamLost(ev StreamLost) {
 			n.replogStep(replog.Lost{Raft: row.Raft})
 		}
 		if !ev.Via.IsValid() {
-			n.probeLost(ev)
+			n.probe.StreamLost(ev.To, ev.Refused)
 		}
 		return
 	}
@@ -239,7 +241,7 @@ func (n *Node) streamLost(ev StreamLost) {
 		}
 		n.replogStep(replog.Lost{Raft: row.Raft, Refused: ev.Refused})
 	}
-	n.probeLost(ev)
+	n.probe.StreamLost(ev.To, ev.Refused)
 }
 
 // rowAt finds the member at an address.

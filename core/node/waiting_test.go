@@ -18,6 +18,9 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/admission"
+	"hb/core/node/keys"
+	"hb/core/node/probe"
 	"hb/core/node/requests"
 	"hb/core/wire"
 )
@@ -37,12 +40,12 @@ func allRequests(self core.NodeID) []Request {
 		ListSchedules{Name: "nightly"}, ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule}}}},
 		DrainNode{Node: self, On: true, Wait: true, KillAfter: -1}, FollowOutput{Task: someTask, Follow: true},
 		AppendNote{Text: []byte("x")}, FollowLog{Follow: true}, FollowEvents{Follow: true}, Await{Conditions: []Condition{{Kind: "members", N: 99}}},
-		Probe{Node: aVoter}, Probe{Node: self}, ProbeMesh{}, TransferLeader{}, GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: ledger.VoteWanted},
-		GetPositions{}, ResumeCluster{}, GetKeys{}, RotateKeys{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, HoldLock{Session: ledger.LockSession{1}, Name: "a", Wait: true},
+		probe.Target{Node: aVoter}, probe.Target{Node: self}, probe.Mesh{}, TransferLeader{}, GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: ledger.VoteWanted},
+		GetPositions{}, ResumeCluster{}, keys.Get{}, keys.Rotate{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, HoldLock{Session: ledger.LockSession{1}, Name: "a", Wait: true},
 		EndLock{Session: ledger.LockSession{2}}, ListLocks{}, RenewLock{}, MoveLock{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, Leave{},
-		admitOf(42, "n2"), TryEnroll{Admit: admitOf(43, "n3").Admit}, GetTokens{},
-		Readmit{Admit: admitOf(44, "n4").Admit}, Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, GetValues{Agreed: true}, SetValue{Command: &wire.SetValue{Key: "a"}}, WatchValues{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")},
-		ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("token")}}}},
+		admitOf(42, "n2"), admission.TryEnroll{Admit: admitOf(43, "n3").Admit}, admission.GetTokens{},
+		admission.Readmit{Admit: admitOf(44, "n4").Admit}, admission.Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, GetValues{Agreed: true}, SetValue{Command: &wire.SetValue{Key: "a"}}, WatchValues{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")},
+		admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("token")}}}},
 	}
 }
 

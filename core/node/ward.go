@@ -91,7 +91,7 @@ func (n *Node) keepWards() {
 // nothing of a refusal, and not before a newcomer has read the log, for which many may
 // wait at the same member.
 func (n *Node) nextWards() core.Instant {
-	if !n.self.Joined || n.unread() || !n.membership.Uses(detect.Refusal) {
+	if !n.self.Joined || n.keys.AwaitsLog() || !n.membership.Uses(detect.Refusal) {
 		return core.Never
 	}
 	return n.wards.look

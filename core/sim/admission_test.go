@@ -12,7 +12,9 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/admission"
 	"hb/core/node/cluster"
+	"hb/core/node/keys"
 	"hb/core/wire"
 )
 
@@ -42,7 +44,7 @@ func (c *crush) createFor(uses uint32, ttl, after time.Duration) {
 	c.change(&wire.Command{Body: &wire.Command_CreateToken{CreateToken: &wire.CreateToken{Id: id, Hash: tokenHash(id), TtlNanos: int64(ttl), Uses: uses, ForgetAfterNanos: int64(after)}}})
 }
 
-func (c *crush) change(command *wire.Command) { c.ask(node.ChangeToken{Command: command}) }
+func (c *crush) change(command *wire.Command) { c.ask(admission.ChangeToken{Command: command}) }
 
 // ask asks any member something, if there is one.
 func (c *crush) ask(body node.Request) {
@@ -86,11 +88,11 @@ func (c *crush) knock(i int) {
 	h.vaultOf()
 	id := c.id(i)
 	token := c.tokens[c.luck.IntN(len(c.tokens))]
-	c.asks[i] = c.w.ask(c.w.hosts[at], node.Enroll{Admit: &wire.Admit{
+	c.asks[i] = c.w.ask(c.w.hosts[at], admission.Enroll{Admit: &wire.Admit{
 		Token: token, Hash: tokenHash(token), Node: uint64(id), Name: h.name, SignKey: make([]byte, 32), WrapKey: h.vault.public(), Replace: true,
 	}}, func(done *Call) {
 		delete(c.asks, i)
-		view, in := done.Answer().(node.EnrolledView)
+		view, in := done.Answer().(admission.Enrolled)
 		switch fault := done.Fault(); {
 		case in && c.blank[i] && c.id(i) == id:
 			c.ended["in"]++
@@ -204,7 +206,7 @@ func (c *crush) round() {
 		id := c.tokens[c.luck.IntN(len(c.tokens))]
 		c.change(&wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: id}}})
 	case 2:
-		c.ask(node.RotateKeys{})
+		c.ask(keys.Rotate{})
 	case 3, 4:
 		c.forget(c.luck.IntN(len(c.w.hosts)))
 	case 5, 6:

@@ -6,13 +6,14 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/probe"
 )
 
 // meshOf asks a host for the mesh, and gives what became of packets between
 // hosts: "+" answered, ">" arrives only, "x" lost, "?" unknown.
 func meshOf(t *testing.T, w *World, host int) [][]string {
 	t.Helper()
-	v := answer[node.MeshView](t, w, w.Ask(host, node.ProbeMesh{}))
+	v := answer[probe.MeshView](t, w, w.Ask(host, probe.Mesh{}))
 	at := map[core.NodeID]int{}
 	for _, m := range v.Members {
 		for i, h := range w.hosts {
@@ -86,7 +87,7 @@ func TestAMeshSurvivesLossAndTheLossOfItsAsker(t *testing.T) {
 	if arrive < 7*6-1 {
 		t.Errorf("at 20 %% loss %d of 42 directions arrive", arrive)
 	}
-	c := w.Ask(1, node.ProbeMesh{})
+	c := w.Ask(1, probe.Mesh{})
 	w.Kill(1)
 	until(t, w, 10*time.Second, func() bool { return c.Done })
 	w.Restart(1)
@@ -100,11 +101,11 @@ func TestAMeshOfBusyMachinesFindsNoCutButOneThatIsThere(t *testing.T) {
 	marked(t, meshOf(t, w, 0), nil)
 	w.SetNetwork(ordinary)
 	reach(t, w, 30*time.Second, node.Condition{Kind: "members", N: 12})
-	c := w.Ask(0, node.ProbeMesh{})
+	c := w.Ask(0, probe.Mesh{})
 	for _, host := range []int{2, 3, 5, 7, 11} {
 		w.Pause(host, time.Second)
 	}
-	for _, p := range answer[node.MeshView](t, w, c).Pairs {
+	for _, p := range answer[probe.MeshView](t, w, c).Pairs {
 		if p.RTT < 0 {
 			t.Errorf("from %v to %v no ping was answered, though the members only paused", p.From, p.To)
 		}
@@ -139,7 +140,7 @@ func TestMembersShowsNoStaleRoundTripTime(t *testing.T) {
 	soon("a fast link", func(m node.MemberView) bool { return m.RTT > 0 && m.RTT < 10*time.Millisecond && m.LastContact != 0 })
 	w.SetNetwork(Network{Delay: 300 * time.Millisecond, Jitter: time.Millisecond})
 	soon("a slow link", func(m node.MemberView) bool { return m.RTT >= 600*time.Millisecond && m.RTT < 650*time.Millisecond })
-	p := answer[node.ProbeView](t, w, w.Ask(0, node.Probe{Node: other().ID}))
+	p := answer[probe.View](t, w, w.Ask(0, probe.Target{Node: other().ID}))
 	if !p.TCP.OK || p.Link.Answered != p.Link.Sent || p.UDP.RTT < 600*time.Millisecond || len(p.Via) != 1 || !p.Via[0].OK {
 		t.Errorf("a probe of the slow link: %+v", p)
 	}
@@ -156,16 +157,16 @@ func TestALargeMeshReportsOnlyLossThatLasts(t *testing.T) {
 	ordinary, lossy := w.network.is, w.network.is
 	lossy.Loss = 0.1
 	lost := func(c *Call) (n int) {
-		for _, p := range answer[node.MeshView](t, w, c).Pairs {
+		for _, p := range answer[probe.MeshView](t, w, c).Pairs {
 			n += p.Packets.Sent - p.Packets.Received
 		}
 		return n
 	}
 	w.SetNetwork(lossy)
-	if n := lost(w.Ask(0, node.ProbeMesh{})); n < 200 {
+	if n := lost(w.Ask(0, probe.Mesh{})); n < 200 {
 		t.Errorf("at 10 %% loss %d packets are lost", n)
 	}
-	c := w.Ask(0, node.ProbeMesh{})
+	c := w.Ask(0, probe.Mesh{})
 	if err := w.For(200 * time.Millisecond); err != nil {
 		t.Fatal(err)
 	}

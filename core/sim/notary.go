@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"hb/core/node"
+	"hb/core/node/admission"
 	"hb/core/wire"
 )
 
@@ -16,7 +16,7 @@ const (
 	renewBefore = 15 * time.Second
 )
 
-// notary is the node.Notary of a host: its vault opens the authority's key, and a
+// notary is the admission.Notary of a host: its vault opens the authority's key, and a
 // certificate is a text that says whose it is.
 type notary struct {
 	vault *vault
@@ -24,7 +24,7 @@ type notary struct {
 }
 
 // notaryOf is a host's; nil: the world lets nobody in.
-func (h *host) notaryOf() node.Notary {
+func (h *host) notaryOf() admission.Notary {
 	if !h.w.options.Tokens {
 		return nil
 	}

@@ -8,6 +8,9 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/admission"
+	"hb/core/node/keys"
+	"hb/core/node/probe"
 	"hb/core/wire"
 )
 
@@ -79,11 +82,11 @@ func (o *operator) queries() []func(*host) node.Request {
 		always(node.GetVoters{}), always(node.GetPositions{}), always(node.GetSnapshot{Stale: coin()}),
 		always(node.FollowEvents{FromNow: coin(), Follow: coin()}),
 		always(node.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "members", N: uint64(len(o.w.hosts))}}}),
-		always(node.GetKeys{}), always(node.GetTokens{}), always(node.ListLocks{}), always(node.ListSchedules{}),
-		always(node.GetBlobs{}), always(node.GetRetention{Brief: coin()}), always(node.ProbeMesh{}),
-		always(node.Enroll{Admit: stranger, Unread: coin()}), always(node.TryEnroll{Admit: stranger}), always(node.Readmit{Admit: stranger}),
+		always(keys.Get{}), always(admission.GetTokens{}), always(node.ListLocks{}), always(node.ListSchedules{}),
+		always(node.GetBlobs{}), always(node.GetRetention{Brief: coin()}), always(probe.Mesh{}),
+		always(admission.Enroll{Admit: stranger, Unread: coin()}), always(admission.TryEnroll{Admit: stranger}), always(admission.Readmit{Admit: stranger}),
 		func(*host) node.Request { return node.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
-		func(*host) node.Request { return node.Probe{Node: o.member()} },
+		func(*host) node.Request { return probe.Target{Node: o.member()} },
 		func(*host) node.Request { return node.ListElements{Task: o.task()} },
 		func(*host) node.Request { return node.ListEnded{Task: o.task()} },
 		func(*host) node.Request { return node.AskRuns{Tasks: []core.TaskID{o.task(), o.task()}} },
@@ -99,12 +102,12 @@ func (o *operator) changes() []func(*host) node.Request {
 	token := fmt.Appendf(nil, "%05x", o.luck.IntN(1<<20))
 	create := &wire.CreateToken{Id: token, Hash: make([]byte, 32), TtlNanos: int64(time.Minute)}
 	list := []func(*host) node.Request{
-		always(node.RotateKeys{}), always(node.ResumeCluster{}),
+		always(keys.Rotate{}), always(node.ResumeCluster{}),
 		always(node.SetTags{Set: map[string]string{"shift": string(token)}}),
-		always(node.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
+		always(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
 		func(*host) node.Request { return node.RetryTask{Task: o.task(), As: o.w.mintTask()} },
 		func(h *host) node.Request { return node.Moved{Addr: h.addr} },
-		func(h *host) node.Request { return node.Certified{Until: h.until} },
+		func(h *host) node.Request { return admission.Certified{Until: h.until} },
 	}
 	if !o.w.options.Faults.none() { // without faults, a run must keep its leader
 		list = append(list, always(node.TransferLeader{}))

@@ -31,7 +31,7 @@ type Options struct {
 	// Run, every third seed has it.
 	Sealed bool
 	// Tokens lets only the founder in from the beginning: the others need a join
-	// token (node.Enroll) before they start. It takes Sealed.
+	// token (admission.Enroll) before they start. It takes Sealed.
 	Tokens bool
 	// Voters is how many nodes vote; default 3.
 	Voters int

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/admission"
 	"hb/core/wire"
 )
 
@@ -49,7 +50,7 @@ func TestACertificateThatHasEndedIsReplacedForMembersOnly(t *testing.T) {
 
 	ask := func(at int, id core.NodeID, key byte) any {
 		t.Helper()
-		call := w.Ask(at, node.Readmit{Admit: &wire.Admit{Node: uint64(id), SignKey: append(make([]byte, 31), key)}})
+		call := w.Ask(at, admission.Readmit{Admit: &wire.Admit{Node: uint64(id), SignKey: append(make([]byte, 31), key)}})
 		until(t, w, 20*time.Second, func() bool { return call.Done })
 		return call.Answer()
 	}
@@ -60,7 +61,7 @@ func TestACertificateThatHasEndedIsReplacedForMembersOnly(t *testing.T) {
 		}
 	}
 	gone := c.id(member)
-	if v, is := ask(voter, gone, 0).(node.EnrolledView); !is || len(v.Certificate) == 0 {
+	if v, is := ask(voter, gone, 0).(admission.Enrolled); !is || len(v.Certificate) == 0 {
 		t.Errorf("a member gets %+v", v)
 	}
 	refused(member, c.id(voter), 0, core.CodeBusy) // it has no key to sign with

@@ -12,6 +12,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/keys"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -60,7 +61,7 @@ func (w *World) tables(t *testing.T) string {
 
 func rotate(t *testing.T, w *World, at int) uint32 {
 	t.Helper()
-	return answer[node.KeysView](t, w, w.Ask(at, node.RotateKeys{})).Keys[0].Generation
+	return answer[keys.View](t, w, w.Ask(at, keys.Rotate{})).Keys[0].Generation
 }
 
 func TestNodesWithCredentialsSealEveryDatagramAndRunATask(t *testing.T) {

@@ -10,11 +10,11 @@ import (
 	"math/rand/v2"
 
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/keys"
 	"hb/core/wire"
 )
 
-// vault is a host's private keys (node.Vault). It does with X25519, HKDF and
+// vault is a host's private keys (keys.Vault). It does with X25519, HKDF and
 // AES-GCM what the production's does with HPKE, but its chance is the seed's.
 type vault struct {
 	luck *rand.Rand
@@ -104,7 +104,7 @@ func (w *World) identityOf(i, n int) *wire.Identity {
 }
 
 // vaultOf are a host's keys; nil: the world is one without credentials.
-func (h *host) vaultOf() node.Vault {
+func (h *host) vaultOf() keys.Vault {
 	if !h.w.options.Sealed {
 		return nil
 	}

@@ -30,6 +30,7 @@ func allowedSideways() []sideways {
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
 		base      = "node/cluster node/requests node/commit"
+		parts     = "node/keys node/admission node/probe"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
@@ -48,6 +49,7 @@ func allowedSideways() []sideways {
 		{"node/commit", "node/cluster node/requests", "it answers the clients whose commands fail"},
 		{"node/part", base, "it puts the base packages together"},
 		{"node/part/parttest", base + " node/part", "it provides them to tests"},
+		{parts, base + " node/part", "a part sees the base packages, and no other part"},
 
 		{"tasks/runnerd", "proc", "it ends what tasks have started"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},

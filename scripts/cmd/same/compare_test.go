@@ -41,14 +41,14 @@ func TestReport(t *testing.T) {
 }
 
 func TestTracesAreComparedByHash(t *testing.T) {
-	before := []string{"01 tick", "02 node.GetKeys", "03 reply"}
+	before := []string{"01 tick", "02 keys.Get", "03 reply"}
 	for _, c := range []struct {
 		after []string
 		same  bool
 		want  string
 	}{
 		{[]string{"01 tick", "02 keys.Get", "03 reply"}, true, "all 3 lines are the same"},
-		{[]string{"01 tick", "09 frame", "08 reply"}, false, "  tick\n- node.GetKeys\n+ frame\nthe traces differ from line 2 on"},
+		{[]string{"01 tick", "09 frame", "08 reply"}, false, "  tick\n- keys.Get\n+ frame\nthe traces differ from line 2 on"},
 		{before[:2], false, "- reply\n+ (the trace has ended)"},
 	} {
 		var out strings.Builder

@@ -1,4 +1,4 @@
-package node
+package probe
 
 import (
 	"cmp"
@@ -33,7 +33,7 @@ const (
 // lost because the machines were busy is not taken for a cut.
 type meshing struct {
 	requests.Pending
-	n        *Node
+	n        *Part
 	whom     []core.NodeID
 	nonces   []uint64     // of the turns so far
 	limit    core.Instant // of the latest
@@ -58,7 +58,7 @@ type meshPart struct {
 }
 
 // probeMesh asks members to ping each other.
-func (n *Node) probeMesh(id uint64, q ProbeMesh) {
+func (n *Part) probeMesh(id uint64, q Mesh) {
 	whom := n.meshMembers(q.Members)
 	if len(whom) > MaxMesh {
 		n.clients.Reply(id, core.Faultf(core.CodeUsage, "%d members are too many to test at once: at most %d", len(whom), MaxMesh).
@@ -71,12 +71,12 @@ func (n *Node) probeMesh(id uint64, q ProbeMesh) {
 }
 
 // begin asks each member to ping those that it is to ping in this turn, if there are any.
-func (p *meshing) begin(n *Node, pings func(by core.NodeID) []core.NodeID) {
+func (p *meshing) begin(n *Part, pings func(by core.NodeID) []core.NodeID) {
 	nonce := n.clients.Ticket()
 	p.nonces = append(p.nonces, nonce)
-	p.limit, p.awaited = n.now.Add(meshLimit), map[core.NodeID]bool{}
+	p.limit, p.awaited = n.view.Now().Add(meshLimit), map[core.NodeID]bool{}
 	for _, m := range p.whom {
-		ask := &wire.MeshAsk{Nonce: nonce, Asker: uint64(n.self.ID), Member: uint64(m)}
+		ask := &wire.MeshAsk{Nonce: nonce, Asker: uint64(n.view.ID()), Member: uint64(m)}
 		for _, id := range pings(m) {
 			ask.Whom = append(ask.Whom, uint64(id))
 		}
@@ -84,23 +84,23 @@ func (p *meshing) begin(n *Node, pings func(by core.NodeID) []core.NodeID) {
 			continue
 		}
 		p.awaited[m] = true
-		if m == n.self.ID {
-			defer n.meshAsked(m, ask) // it may answer at once
+		if m == n.view.ID() {
+			defer n.HandleMeshAsk(m, ask) // it may answer at once
 			continue
 		}
-		n.sendTo(m, meshAskFrame(ask))
+		n.out.Send(m, meshAskFrame(ask))
 		if len(p.nonces) > 1 && !p.answered[m] {
 			for _, via := range p.relays(n, m) {
-				n.sendTo(via, meshAskFrame(ask))
+				n.out.Send(via, meshAskFrame(ask))
 			}
 		}
 	}
 }
 
 // relays are members that reach one which this node may not reach.
-func (p *meshing) relays(n *Node, to core.NodeID) (via []core.NodeID) {
+func (p *meshing) relays(n *Part, to core.NodeID) (via []core.NodeID) {
 	for _, m := range p.whom {
-		if m != n.self.ID && p.answered[m] && p.reaches(m, to) && len(via) < meshRelays {
+		if m != n.view.ID() && p.answered[m] && p.reaches(m, to) && len(via) < meshRelays {
 			via = append(via, m)
 		}
 	}
@@ -121,8 +121,8 @@ func (p *meshing) heard(m core.NodeID) bool {
 }
 
 // meshMembers are those named, or else everybody who should be there, by name.
-func (n *Node) meshMembers(named []core.NodeID) (whom []core.NodeID) {
-	for _, row := range n.membership.Table().Rows() {
+func (n *Part) meshMembers(named []core.NodeID) (whom []core.NodeID) {
+	for _, row := range n.view.Table().Rows() {
 		if len(named) > 0 && slices.Contains(named, row.ID) || len(named) == 0 && row.Living() {
 			whom = append(whom, row.ID)
 		}
@@ -137,12 +137,12 @@ func meshAskFrame(ask *wire.MeshAsk) *wire.Envelope {
 	return &wire.Envelope{Body: &wire.Envelope_MeshAsk{MeshAsk: ask}}
 }
 
-// meshAsked takes part in somebody's mesh, once however often it is asked, or
+// HandleMeshAsk takes part in somebody's mesh, once however often it is asked, or
 // passes the question on.
-func (n *Node) meshAsked(from core.NodeID, ask *wire.MeshAsk) {
-	if member := core.NodeID(ask.Member); member != n.self.ID {
+func (n *Part) HandleMeshAsk(from core.NodeID, ask *wire.MeshAsk) {
+	if member := core.NodeID(ask.Member); member != n.view.ID() {
 		if from == core.NodeID(ask.Asker) {
-			n.sendTo(member, meshAskFrame(ask))
+			n.out.Send(member, meshAskFrame(ask))
 		}
 		return
 	}
@@ -161,30 +161,30 @@ func (n *Node) meshAsked(from core.NodeID, ask *wire.MeshAsk) {
 	n.meshParts = append(n.meshParts, part)
 	start := linkprobe.Start{Ticket: part.ticket, Helpers: n.linkHelpers()}
 	for _, id := range ask.Whom {
-		row, known := n.membership.Table().Get(core.NodeID(id))
-		if known && row.ID != n.self.ID && len(n.meshParts) <= maxMeshParts {
+		row, known := n.view.Table().Get(core.NodeID(id))
+		if known && row.ID != n.view.ID() && len(n.meshParts) <= maxMeshParts {
 			start.Peers = append(start.Peers, n.linkPeer(row.ID, row.Addr))
 		}
 	}
-	n.prober.Do(n.now, start)
+	n.stepper.Do(n.view.Now(), start)
 }
 
 // meshProbed tells whoever asked what this node found out, if the results are of a mesh.
-func (n *Node) meshProbed(f linkprobe.Done) {
+func (n *Part) meshProbed(f linkprobe.Done) {
 	i := slices.IndexFunc(n.meshParts, func(p *meshPart) bool { return p.ticket == f.Ticket })
 	if i < 0 {
 		return
 	}
 	part := n.meshParts[i]
 	n.meshParts = slices.Delete(n.meshParts, i, i+1)
-	m := &wire.Mesh{Nonce: part.ask.Nonce, Asker: part.ask.Asker, Member: uint64(n.self.ID)}
+	m := &wire.Mesh{Nonce: part.ask.Nonce, Asker: part.ask.Asker, Member: uint64(n.view.ID())}
 	for _, r := range f.Results {
 		micros := int64(-1)
 		if r.Mean >= 0 {
 			micros = r.Mean.Microseconds()
 		}
 		m.Views = append(m.Views, &wire.MeshView{
-			Id: uint64(r.Peer), Heard: r.Heard, RttMicros: micros, Status: uint32(n.believed(r.Peer)),
+			Id: uint64(r.Peer), Heard: r.Heard, RttMicros: micros, Status: uint32(n.view.Status(r.Peer)),
 			Counts: &wire.LinkCounts{
 				Sent: uint32(r.Sent), Answered: uint32(r.Answered), BestMicros: r.Best.Microseconds(), WorstMicros: r.Worst.Microseconds(),
 				Out: directionToWire(r.Out), Back: directionToWire(r.Back),
@@ -192,11 +192,11 @@ func (n *Node) meshProbed(f linkprobe.Done) {
 		})
 	}
 	for _, to := range part.replyTo {
-		if to == n.self.ID {
-			n.meshCame(m)
+		if to == n.view.ID() {
+			n.HandleMesh(m)
 			continue
 		}
-		n.sendTo(to, &wire.Envelope{Body: &wire.Envelope_Mesh{Mesh: m}})
+		n.out.Send(to, &wire.Envelope{Body: &wire.Envelope_Mesh{Mesh: m}})
 	}
 }
 
@@ -208,10 +208,10 @@ func directionFromWire(d *wire.LinkDirection) linkprobe.Direction {
 	return linkprobe.Direction{Sent: int(d.GetSent()), Received: int(d.GetReceived()), Passed: int(d.GetPassed()), Dropped: int(d.GetDropped())}
 }
 
-// meshCame is a member's part of a mesh, to be kept or passed on.
-func (n *Node) meshCame(m *wire.Mesh) {
-	if asker := core.NodeID(m.Asker); asker != n.self.ID {
-		n.sendTo(asker, &wire.Envelope{Body: &wire.Envelope_Mesh{Mesh: m}})
+// HandleMesh is a member's part of a mesh, to be kept or passed on.
+func (n *Part) HandleMesh(m *wire.Mesh) {
+	if asker := core.NodeID(m.Asker); asker != n.view.ID() {
+		n.out.Send(asker, &wire.Envelope{Body: &wire.Envelope_Mesh{Mesh: m}})
 		return
 	}
 	for p := range requests.Waiting[*meshing](n.clients) {
@@ -250,7 +250,7 @@ func (p *meshing) note(pair [2]core.NodeID, v *wire.MeshView) {
 // Serve ends a turn when it is whole, or had its time.
 func (p *meshing) Serve() core.Instant {
 	n := p.n
-	if n.now < p.limit && p.waits(n) {
+	if n.view.Now() < p.limit && p.waits(n) {
 		return p.limit
 	}
 	if doubts := p.doubts(n); len(p.nonces) == 1 && len(doubts) > 0 {
@@ -264,12 +264,12 @@ func (p *meshing) Serve() core.Instant {
 // waits reports whether a member may yet answer in this turn. In the first, one that this
 // node does not reach is asked in the second, through others; there, one that nobody has
 // heard is not waited for.
-func (p *meshing) waits(n *Node) bool {
-	if p.awaited[n.self.ID] {
+func (p *meshing) waits(n *Part) bool {
+	if p.awaited[n.view.ID()] {
 		return true
 	}
 	for m := range p.awaited { // any of them will do, in any order
-		if len(p.nonces) == 1 && p.reaches(n.self.ID, m) || len(p.nonces) > 1 && p.heard(m) {
+		if len(p.nonces) == 1 && p.reaches(n.view.ID(), m) || len(p.nonces) > 1 && p.heard(m) {
 			return true
 		}
 	}
@@ -278,10 +278,10 @@ func (p *meshing) waits(n *Node) bool {
 
 // doubts lists for each member those with which it has to try again: either of them
 // missed answers of the other. Who is dead to the cluster and not heard either is not tried.
-func (p *meshing) doubts(n *Node) map[core.NodeID][]core.NodeID {
+func (p *meshing) doubts(n *Part) map[core.NodeID][]core.NodeID {
 	gone := map[core.NodeID]bool{}
 	for _, m := range p.whom {
-		gone[m] = n.believed(m) == core.Dead && !p.heard(m)
+		gone[m] = n.view.Status(m) == core.Dead && !p.heard(m)
 	}
 	doubts := map[core.NodeID][]core.NodeID{}
 	for _, a := range p.whom {
@@ -303,12 +303,12 @@ func (p *meshing) doubtful(from, to core.NodeID) bool {
 // meshView puts the members' views together. What arrives is said by whoever
 // hears it, or shown by an answered ping of either side. That a member did not
 // hear another says nothing where the other has not pinged it, but is down.
-func (n *Node) meshView(p *meshing) MeshView {
+func (n *Part) meshView(p *meshing) MeshView {
 	var v MeshView
 	for _, from := range p.whom {
-		row, _ := n.membership.Table().Get(from)
+		row, _ := n.view.Table().Get(from)
 		v.Members = append(v.Members, MeshMember{
-			ID: from, Name: n.view.Name(from), Self: from == n.self.ID, Answered: p.answered[from], Old: !knowsProbes(row),
+			ID: from, Name: n.view.Name(from), Self: from == n.view.ID(), Answered: p.answered[from], Old: !knowsProbes(row),
 		})
 		pinged := p.answered[from] || !p.heard(from)
 		for _, to := range p.whom {

@@ -1,4 +1,4 @@
-package node
+package probe
 
 import (
 	"fmt"
@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// probeHelpers is how many other members are asked to probe, too.
-	probeHelpers = 3
+	// Helpers is how many other members are asked to probe, too.
+	Helpers = 3
 	// probeLimit is how long a helper may take to answer, and a stream on a fast link.
 	probeLimit = 2 * time.Second
 	// streamTrips is how many round trips a stream gets in addition: each side may have to
@@ -26,18 +26,18 @@ const (
 // probing is one client's probe under way.
 type probing struct {
 	requests.Pending
-	n       *Node
+	n       *Part
 	ticket  uint64
 	target  core.NodeID // zero: whoever is at addr
 	addr    netip.AddrPort
-	view    ProbeView
+	view    View
 	sent    core.Instant
 	waiting int // ways not answered yet: the direct datagrams, each helper, the stream
 	stream  bool
 }
 
-// probe reaches for a node in every way there is.
-func (n *Node) probe(id uint64, q Probe) {
+// start reaches for a node in every way there is.
+func (n *Part) start(id uint64, q Target) {
 	addr := q.Addr
 	if q.Node != 0 {
 		var ok bool
@@ -46,22 +46,22 @@ func (n *Node) probe(id uint64, q Probe) {
 			return
 		}
 	}
-	p := &probing{Pending: requests.Pending{ID: id}, n: n, ticket: n.clients.Ticket(), target: q.Node, addr: addr, sent: n.now, waiting: 2, stream: true}
+	p := &probing{Pending: requests.Pending{ID: id}, n: n, ticket: n.clients.Ticket(), target: q.Node, addr: addr, sent: n.view.Now(), waiting: 2, stream: true}
 	p.view.Target = addr.String()
 	if q.Node != 0 {
 		p.view.Target = n.view.Name(q.Node)
 		p.waiting += n.helpersFor(q.Node)
 	}
 	n.clients.Wait(p)
-	n.envelope(SendFrame{To: addr, Stranger: true}, &wire.Envelope{ReplyTo: n.self.Addr.String(), Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: p.ticket}}})
-	n.memberships.Do(n.now, membership.Reach{Ticket: p.ticket, Target: q.Node, Addr: addr, Helpers: probeHelpers, Wait: probeLimit})
+	n.host.SendEcho(addr, &wire.Envelope{ReplyTo: n.view.Self().Addr.String(), Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: p.ticket}}})
+	n.host.Reach(membership.Reach{Ticket: p.ticket, Target: q.Node, Addr: addr, Helpers: Helpers, Wait: probeLimit})
 	peer := n.linkPeer(q.Node, addr)
 	p.view.Mode = peer.Mode
-	n.prober.Do(n.now, linkprobe.Start{Ticket: p.ticket, Peers: []linkprobe.Peer{peer}, Helpers: n.linkHelpers(), Links: q.Among})
+	n.stepper.Do(n.view.Now(), linkprobe.Start{Ticket: p.ticket, Peers: []linkprobe.Peer{peer}, Helpers: n.linkHelpers(), Links: q.Among})
 }
 
 // measured takes the result of the direct datagrams.
-func (p *probing) measured(n *Node, r linkprobe.Result) {
+func (p *probing) measured(n *Part, r linkprobe.Result) {
 	p.view.Link, p.view.UDP = r, Reach{OK: true, RTT: r.Mean}
 	if r.Mean < 0 {
 		p.view.UDP = Reach{Error: "no answer"}
@@ -70,24 +70,21 @@ func (p *probing) measured(n *Node, r linkprobe.Result) {
 }
 
 // helpersFor counts the members that can probe another one for this node.
-func (n *Node) helpersFor(target core.NodeID) int {
-	if target == n.self.ID {
+func (n *Part) helpersFor(target core.NodeID) int {
+	if target == n.view.ID() {
 		return 0
 	}
 	count := 0
-	for _, row := range n.membership.Table().Rows() {
-		if row.ID != n.self.ID && row.ID != target && row.Living() {
+	for _, row := range n.view.Table().Rows() {
+		if row.ID != n.view.ID() && row.ID != target && row.Living() {
 			count++
 		}
 	}
-	return min(count, probeHelpers)
+	return min(count, Helpers)
 }
 
-// reached is the answer of a helper.
-func (n *Node) reached(f membership.Reached) {
-	if n.filterHeard(f) {
-		return
-	}
+// Reached is the answer of a helper.
+func (n *Part) Reached(f membership.Reached) {
 	p := n.probing(f.Ticket)
 	if p == nil || f.Via == 0 {
 		return
@@ -100,12 +97,12 @@ func (n *Node) reached(f membership.Reached) {
 	n.probeWay(p)
 }
 
-// echo answers a probe over a stream, or is such an answer. It comes on a stream of this
+// HandleEcho answers a probe over a stream, or is such an answer. It comes on a stream of this
 // node's own, which shows that the way there is open, too.
-func (n *Node) echo(e *wire.Envelope, m *wire.Echo) {
+func (n *Part) HandleEcho(e *wire.Envelope, m *wire.Echo) {
 	if !m.Reply {
 		if to, err := netip.ParseAddrPort(e.ReplyTo); err == nil {
-			n.envelope(SendFrame{To: to, Stranger: true}, &wire.Envelope{Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: m.Nonce, Reply: true}}})
+			n.host.SendEcho(to, &wire.Envelope{Body: &wire.Envelope_Echo{Echo: &wire.Echo{Nonce: m.Nonce, Reply: true}}})
 		}
 		return
 	}
@@ -117,25 +114,25 @@ func (n *Node) echo(e *wire.Envelope, m *wire.Echo) {
 		n.streamFailed(p, p.view.AnsweredBy+" answers at its address")
 	default:
 		p.stream = false
-		p.view.TCP = Reach{OK: true, RTT: n.now.Sub(p.sent)}
+		p.view.TCP = Reach{OK: true, RTT: n.view.Now().Sub(p.sent)}
 		n.probeWay(p)
 	}
 }
 
-// probeLost ends the stream's part of probes of an address.
-func (n *Node) probeLost(ev StreamLost) {
+// StreamLost ends the stream's part of probes of an address.
+func (n *Part) StreamLost(to netip.AddrPort, refused bool) {
 	why := "the connection broke, or could not be made"
-	if ev.Refused {
+	if refused {
 		why = "connection refused"
 	}
 	for p := range requests.Waiting[*probing](n.clients) {
-		if p.stream && p.addr == ev.To {
+		if p.stream && p.addr == to {
 			n.streamFailed(p, why)
 		}
 	}
 }
 
-func (n *Node) streamFailed(p *probing, why string) {
+func (n *Part) streamFailed(p *probing, why string) {
 	p.stream = false
 	p.view.TCP = Reach{Error: why}
 	n.probeWay(p)
@@ -149,7 +146,7 @@ func (p *probing) Serve() core.Instant {
 		return core.Never
 	}
 	limit := p.streamLimit()
-	if end := p.sent.Add(limit); n.now < end {
+	if end := p.sent.Add(limit); n.view.Now() < end {
 		return end
 	}
 	n.streamFailed(p, fmt.Sprintf("no answer within %v", limit))
@@ -172,13 +169,13 @@ func (p *probing) streamLimit() time.Duration {
 }
 
 // probeWay counts one way as answered; the last one answers the client.
-func (n *Node) probeWay(p *probing) {
+func (n *Part) probeWay(p *probing) {
 	if p.waiting--; p.waiting == 0 {
 		n.clients.Reply(p.ID, p.view)
 	}
 }
 
-func (n *Node) probing(ticket uint64) *probing {
+func (n *Part) probing(ticket uint64) *probing {
 	for p := range requests.Waiting[*probing](n.clients) {
 		if p.ticket == ticket {
 			return p

@@ -1,4 +1,4 @@
-package node
+package keys
 
 import (
 	"hb/core"
@@ -6,21 +6,21 @@ import (
 	"hb/core/trust/seal"
 )
 
-// KeysView is what a node knows of the keys that datagrams are sealed with.
-type KeysView struct {
-	Keys []KeyView // newest first
+// View is what a node knows of the keys that datagrams are sealed with.
+type View struct {
+	Keys []Key // newest first
 	// Missing are members that cannot have the newest from the log yet.
-	Missing []Name
+	Missing []Member
 }
 
-// Name is a member and what people call it.
-type Name struct {
+// Member is a member and what people call it.
+type Member struct {
 	ID   core.NodeID
 	Name string
 }
 
-// KeyView is one generation.
-type KeyView struct {
+// Key is one generation.
+type Key struct {
 	Generation uint32
 	// State is "current": the newest; "accepted": an older one that this node
 	// still opens datagrams with; "unread": the newest, which this node cannot
@@ -33,7 +33,7 @@ type KeyView struct {
 }
 
 // askKeys answers what this node knows.
-func (n *Node) askKeys(id uint64) {
+func (n *Part) askKeys(id uint64) {
 	if f := n.withoutKeys(); f != nil {
 		n.clients.Reply(id, f)
 		return
@@ -42,23 +42,23 @@ func (n *Node) askKeys(id uint64) {
 }
 
 // withoutKeys is why there are none; nil if there are.
-func (n *Node) withoutKeys() *core.Fault {
+func (n *Part) withoutKeys() *core.Fault {
 	switch {
-	case !n.self.Joined:
+	case !n.view.Self().Joined:
 		return core.Faultf(core.CodeNo, "this node is not in a cluster yet")
-	case n.opts.Vault == nil:
+	case n.vault == nil:
 		return core.Faultf(core.CodeNo, "this cluster has no credentials, so its datagrams are not encrypted").
 			WithHint("hb init creates a cluster with credentials")
 	}
 	return nil
 }
 
-func (n *Node) keysView() (v KeysView) {
-	list := n.ledger.DatagramKeys()
+func (n *Part) keysView() (v View) {
+	list := n.view.Ledger().DatagramKeys()
 	for i := len(list) - 1; i >= 0; i-- {
 		k := list[i]
-		view := KeyView{Generation: k.Generation, State: "retired", Index: k.Index, SinceNanos: k.SinceNanos, Why: k.Why}
-		switch accepted, newest := n.keys.ring.Accepts(seal.Generation(k.Generation)), i == len(list)-1; {
+		view := Key{Generation: k.Generation, State: "retired", Index: k.Index, SinceNanos: k.SinceNanos, Why: k.Why}
+		switch accepted, newest := n.ring.Accepts(seal.Generation(k.Generation)), i == len(list)-1; {
 		case newest && accepted:
 			view.State = "current"
 		case newest:
@@ -68,9 +68,9 @@ func (n *Node) keysView() (v KeysView) {
 		}
 		v.Keys = append(v.Keys, view)
 	}
-	for _, c := range n.ledger.Credentials() {
-		if id := core.NodeID(c.Node); n.ledger.WrappedFor(id) == nil {
-			v.Missing = append(v.Missing, Name{id, c.Name})
+	for _, c := range n.view.Ledger().Credentials() {
+		if id := core.NodeID(c.Node); n.view.Ledger().WrappedFor(id) == nil {
+			v.Missing = append(v.Missing, Member{id, c.Name})
 		} else if len(v.Keys) > 0 {
 			v.Keys[0].Members++
 		}
@@ -79,10 +79,10 @@ func (n *Node) keysView() (v KeysView) {
 }
 
 // askRotation makes the next generation for a client.
-func (n *Node) askRotation(id uint64) {
+func (n *Part) askRotation(id uint64) {
 	f := n.withoutKeys()
-	if f == nil && n.leader().ID == 0 {
-		f = n.noQuorum()
+	if f == nil && n.view.Leader().ID == 0 {
+		f = n.commit.NoQuorum()
 	}
 	if f == nil && n.wouldLoseSecrets() {
 		f = core.Faultf(core.CodeBusy, "this node does not have the cluster's newest key yet, without which secrets would be lost").WithHint("try again in a moment, or on another member")
@@ -100,3 +100,11 @@ func (n *Node) askRotation(id uint64) {
 		n.commit.Read(func(commit.ReadIndex) { n.clients.Reply(id, n.keysView()) })
 	})
 }
+
+// Get is answered by a KeysView: of the keys that datagrams are sealed
+// with, as this node has applied the log.
+type Get struct{ request }
+
+// Rotate makes another such key; answered by a View once the log has
+// it.
+type Rotate struct{ request }

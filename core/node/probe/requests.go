@@ -1,4 +1,4 @@
-package node
+package probe
 
 import (
 	"net/netip"
@@ -6,29 +6,28 @@ import (
 
 	"hb/core"
 	"hb/core/links/linkprobe"
-	"hb/core/node/requests"
 )
 
-// Probe and ProbeMesh, and their answers.
+// Target and Mesh, and their answers.
 type (
-	// Probe is answered by a ProbeView. A zero Node probes the bare address.
-	Probe struct {
-		requests.Base
+	// Target is answered by a View. A zero Node probes the bare address.
+	Target struct {
+		request
 		Node core.NodeID
 		Addr netip.AddrPort
 		// Among is how many targets the client probes at the same time.
 		Among int
 	}
 
-	// ProbeMesh is answered by a MeshView: all of the members named (none: all
+	// Mesh is answered by a MeshView: all of the members named (none: all
 	// that are neither dead nor gone) ping each other at once.
-	ProbeMesh struct {
-		requests.Base
+	Mesh struct {
+		request
 		Members []core.NodeID
 	}
 
-	// ProbeView is how a node could be reached.
-	ProbeView struct {
+	// View is how a node could be reached.
+	View struct {
 		Target   string
 		UDP, TCP Reach
 		Via      []Reach

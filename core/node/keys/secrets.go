@@ -1,4 +1,4 @@
-package node
+package keys
 
 import (
 	"bytes"
@@ -6,7 +6,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/consensus/replog"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -19,22 +18,21 @@ import (
 
 // ownSecretKey derives the key that secrets are sealed with now; nil: this node has not
 // got the newest generation.
-func (n *Node) ownSecretKey() []byte {
-	k := &n.keys
-	if k.ring == nil || k.sure == 0 || k.sure != n.newestKey() || k.sure != k.ring.Newest() {
+func (n *Part) ownSecretKey() []byte {
+	if n.ring == nil || n.sure == 0 || n.sure != n.newestKey() || n.sure != n.ring.Newest() {
 		return nil
 	}
-	return seal.SecretKey(k.ring.Secret(), k.sure)
+	return seal.SecretKey(n.ring.Secret(), n.sure)
 }
 
 // secretKeyOf finds the key that a generation's secrets are sealed with; nil: this node does
 // not know it.
-func (n *Node) secretKeyOf(g seal.Generation) []byte {
+func (n *Part) secretKeyOf(g seal.Generation) []byte {
 	own := n.ownSecretKey()
 	if own == nil || g == n.newestKey() {
 		return own
 	}
-	earlier, err := seal.OpenSecret(own, earlierKeys, n.ledger.DatagramKey().Earlier)
+	earlier, err := seal.OpenSecret(own, earlierKeys, n.view.Ledger().DatagramKey().Earlier)
 	if err != nil {
 		return nil
 	}
@@ -46,8 +44,8 @@ const earlierKeys = "earlier keys"
 
 // takeSecretsAlong seals the keys of the secrets that are there with that of the next
 // generation; those of the last two always, for a secret may be on its way.
-func (n *Node) takeSecretsAlong(next seal.Generation, generationKey []byte) []byte {
-	if n.ledger.Features() < core.FeaturesValues {
+func (n *Part) takeSecretsAlong(next seal.Generation, generationKey []byte) []byte {
+	if n.view.Ledger().Features() < core.FeaturesValues {
 		return nil
 	}
 	var list []byte
@@ -63,19 +61,21 @@ func (n *Node) takeSecretsAlong(next seal.Generation, generationKey []byte) []by
 	if next > 1 {
 		add(next - 2)
 	}
-	for _, v := range n.ledger.Values() {
+	for _, v := range n.view.Ledger().Values() {
 		add(seal.Generation(v.Generation))
 	}
-	return seal.SealSecret(seal.SecretKey(generationKey, next), n.opts.Vault.Secret(seal.SecretNonce), earlierKeys, list)
+	return seal.SealSecret(seal.SecretKey(generationKey, next), n.vault.Secret(seal.SecretNonce), earlierKeys, list)
 }
 
 // wouldLoseSecrets reports whether a rotation by this node would leave nobody who can open the
 // secrets that there are.
-func (n *Node) wouldLoseSecrets() bool { return n.ownSecretKey() == nil && n.ledger.HasSecrets() }
+func (n *Part) wouldLoseSecrets() bool {
+	return n.ownSecretKey() == nil && n.view.Ledger().HasSecrets()
+}
 
 // Secret opens a secret for a task that asks for it. Only the loop of the driver calls it.
-func (n *Node) Secret(key string) ([]byte, *core.Fault) {
-	v, known := n.ledger.Value(key)
+func (n *Part) Secret(key string) ([]byte, *core.Fault) {
+	v, known := n.view.Ledger().Value(key)
 	switch {
 	case !known:
 		return nil, core.Faultf(core.CodeUnheard, "the secret %s is not set", key).WithHint("hb set --secret %s @FILE", key)
@@ -91,7 +91,7 @@ func (n *Node) Secret(key string) ([]byte, *core.Fault) {
 	return plain, nil
 }
 
-func (n *Node) openSecret(v *wire.Value) ([]byte, error) {
+func (n *Part) openSecret(v *wire.Value) ([]byte, error) {
 	key := n.secretKeyOf(seal.Generation(v.Generation))
 	if key == nil {
 		return nil, seal.ErrSecret
@@ -99,9 +99,9 @@ func (n *Node) openSecret(v *wire.Value) ([]byte, error) {
 	return seal.OpenSecret(key, v.Key, v.Value)
 }
 
-// sealValue is a command with its value sealed. One that is set to what it is already stays as
+// SealValue is a command with its value sealed. One that is set to what it is already stays as
 // it is, so that nobody hears of a change that is none.
-func (n *Node) sealValue(c *wire.SetValue) (*wire.SetValue, *core.Fault) {
+func (n *Part) SealValue(c *wire.SetValue) (*wire.SetValue, *core.Fault) {
 	if f := n.withoutKeys(); f != nil {
 		f.Code, f.Message = core.CodeConfig, "there is no key to seal a secret with: "+f.Message
 		return nil, f
@@ -117,47 +117,37 @@ func (n *Node) sealValue(c *wire.SetValue) (*wire.SetValue, *core.Fault) {
 		return nil, core.Faultf(core.CodeBusy, "this node does not have the cluster's newest key yet, which encrypts secrets").WithHint("try again in a moment, or on another member")
 	}
 	out := &wire.SetValue{Key: c.Key, IfIndex: c.IfIndex, IfAbsent: c.IfAbsent, By: c.By, Generation: uint32(n.newestKey())}
-	if old, known := n.ledger.Value(c.Key); known && old.Generation != 0 {
+	if old, known := n.view.Ledger().Value(c.Key); known && old.Generation != 0 {
 		if plain, err := n.openSecret(old); err == nil && bytes.Equal(plain, c.Value) {
 			out.Value, out.Generation = old.Value, old.Generation
 			return out, nil
 		}
 	}
-	out.Value = seal.SealSecret(own, n.opts.Vault.Secret(seal.SecretNonce), c.Key, c.Value)
+	out.Value = seal.SealSecret(own, n.vault.Secret(seal.SecretNonce), c.Key, c.Value)
 	return out, nil
 }
 
-// veiled are values as clients see them: of a secret only that there is one.
-func veiled(list []*wire.Value) []*wire.Value {
-	for i, v := range list {
-		if v.Generation != 0 {
-			list[i] = &wire.Value{Key: v.Key, Index: v.Index, SetNanos: v.SetNanos, By: v.By, Generation: v.Generation}
-		}
-	}
-	return list
-}
-
-// awaitSecrets keeps a grant until this node has applied what was in the log before it, if its
+// HoldGrant keeps a grant until this node has applied what was in the log before it, if its
 // task asks for secrets: one may just have been set. It reports whether the grant waits.
-func (n *Node) awaitSecrets(g *wire.Grant) bool {
-	if n.keys.ring == nil || core.Fence(g.GetFence()).Index() <= n.ledger.Applied() || !n.asksForSecrets(g.GetSpec()) {
+func (n *Part) HoldGrant(g *wire.Grant) bool {
+	if n.ring == nil || core.Fence(g.GetFence()).Index() <= n.view.Ledger().Applied() || !n.asksForSecrets(g.GetSpec()) {
 		return false
 	}
-	n.keys.early = append(n.keys.early, g)
-	n.replogStep(replog.Heard{Node: n.leader().ID, Commit: core.Fence(g.Fence).Index()})
+	n.early = append(n.early, g)
+	n.host.FetchLog(n.view.Leader().ID, core.Fence(g.Fence).Index())
 	return true
 }
 
 // grantEarly takes the grants that need not wait for secrets any more.
-func (n *Node) grantEarly() {
-	for len(n.keys.early) > 0 && core.Fence(n.keys.early[0].Fence).Index() <= n.ledger.Applied() {
-		g := n.keys.early[0]
-		n.keys.early = n.keys.early[1:]
-		n.granted(g)
+func (n *Part) grantEarly() {
+	for len(n.early) > 0 && core.Fence(n.early[0].Fence).Index() <= n.view.Ledger().Applied() {
+		g := n.early[0]
+		n.early = n.early[1:]
+		n.host.StartGrant(g)
 	}
 }
 
-func (n *Node) asksForSecrets(spec *wire.Spec) bool {
-	i := slices.IndexFunc(n.self.Offer.GetTasks(), func(d *wire.Definition) bool { return d.Name == spec.GetName() })
-	return i >= 0 && len(spec.GetArgv()) == 0 && len(n.self.Offer.Tasks[i].Secrets) > 0
+func (n *Part) asksForSecrets(spec *wire.Spec) bool {
+	i := slices.IndexFunc(n.view.Self().Offer.GetTasks(), func(d *wire.Definition) bool { return d.Name == spec.GetName() })
+	return i >= 0 && len(spec.GetArgv()) == 0 && len(n.view.Self().Offer.Tasks[i].Secrets) > 0
 }

@@ -1,11 +1,10 @@
-package node
+package admission
 
 import (
 	"bytes"
 
 	"hb/core"
 	"hb/core/node/commit"
-	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -22,18 +21,18 @@ import (
 // Readmit is the request of such a member. Of Admit only Node and SignKey count; the
 // driver has seen a proof that the member holds the private key.
 type Readmit struct {
-	requests.Base
+	request
 	Admit *wire.Admit
 	// Unread is that of Enroll.
 	Unread bool
 }
 
 // readmit makes a certificate, if this node can and the member is one.
-func (n *Node) readmit(id uint64, q Readmit) {
+func (n *Part) readmit(id uint64, q Readmit) {
 	refused := n.whyNotReadmit(q.Admit)
 	switch {
-	case !n.self.Joined || len(n.admission.opened) == 0:
-		n.clients.Reply(id, core.Faultf(core.CodeBusy, "%s does not hold the key of the cluster's certificate authority", n.self.Name).WithHint("ask another member"))
+	case !n.view.Self().Joined || len(n.opened) == 0:
+		n.clients.Reply(id, core.Faultf(core.CodeBusy, "%s does not hold the key of the cluster's certificate authority", n.view.Self().Name).WithHint("ask another member"))
 		return
 	case refused != nil && q.Unread:
 		n.clients.Reply(id, asFarAsKnown(wire.VerdictOf(refused)))
@@ -41,31 +40,31 @@ func (n *Node) readmit(id uint64, q Readmit) {
 	}
 	n.commit.Read(func(res commit.ReadIndex) {
 		if !res.OK {
-			n.clients.Reply(id, n.noQuorum())
+			n.clients.Reply(id, n.commit.NoQuorum())
 			return
 		}
 		if refused := n.whyNotReadmit(q.Admit); refused != nil {
 			n.clients.Reply(id, refused)
 			return
 		}
-		c, _ := n.ledger.Credential(core.NodeID(q.Admit.Node))
+		c, _ := n.view.Ledger().Credential(core.NodeID(q.Admit.Node))
 		certificate, _, err := n.opts.Notary.Certify(c, n.view.ClusterWall())
 		if err != nil {
 			n.clients.Reply(id, core.Faultf(core.CodeBusy, "this member cannot make a certificate: %v", err))
 			return
 		}
-		n.clients.Reply(id, EnrolledView{Certificate: certificate, Cluster: n.self.Info(), Detector: n.self.Detector})
+		n.clients.Reply(id, Enrolled{Certificate: certificate, Cluster: n.view.Self().Info(), Detector: n.view.Self().Detector})
 	})
 }
 
 // whyNotReadmit says why a machine is no member, as far as this node's log goes.
-func (n *Node) whyNotReadmit(a *wire.Admit) *core.Fault {
+func (n *Part) whyNotReadmit(a *wire.Admit) *core.Fault {
 	id := core.NodeID(a.Node)
-	if t, was := n.ledger.Forgotten(id); was {
+	if t, was := n.view.Ledger().Forgotten(id); was {
 		return core.Faultf(core.CodeBadInput, "%s (%v) was forgotten by its cluster, in log entry %d", t.Name, id, t.Index).
 			WithHint("to join as a new node, move its data directory away first")
 	}
-	if c, known := n.ledger.Credential(id); !known || !bytes.Equal(c.SignKey, a.SignKey) {
+	if c, known := n.view.Ledger().Credential(id); !known || !bytes.Equal(c.SignKey, a.SignKey) {
 		return core.Faultf(core.CodeDenied, "the cluster knows no member %v with this key", id).
 			WithHint("type hb join TOKEN, with a token that hb token create prints on a member")
 	}
@@ -75,28 +74,21 @@ func (n *Node) whyNotReadmit(a *wire.Admit) *core.Fault {
 // Certified is the driver's request to go by a further certificate that it has got this
 // node, and that ends at that Unix time.
 type Certified struct {
-	requests.Base
+	request
 	Until int64
 }
 
-// Forgotten is the driver's word that the cluster has forgotten this node, as a member has
-// told it at the door. It is answered by nothing: the node ends.
-type Forgotten struct {
-	requests.Base
-	Why *core.Fault
-}
-
 // certified takes note of it, and asks for the next by way of the log at once.
-func (n *Node) certified(until int64) {
-	n.admission.until, n.admission.asked = until, 0
+func (n *Part) certified(until int64) {
+	n.until, n.asked = until, 0
 	n.lookSoon(0)
 }
 
 // certifyItself makes this node another certificate in the place of one that has ended,
 // if it holds the authority's key; false if it does not. When a cluster was off as a
 // whole, there is nobody whom it could ask.
-func (n *Node) certifyItself(c *wire.Credential) bool {
-	if len(n.admission.opened) == 0 {
+func (n *Part) certifyItself(c *wire.Credential) bool {
+	if len(n.opened) == 0 {
 		return false
 	}
 	certificate, until, err := n.opts.Notary.Certify(c, n.view.ClusterWall())
@@ -104,8 +96,8 @@ func (n *Node) certifyItself(c *wire.Credential) bool {
 		n.complainOfNotary("no certificate for this node", err)
 		return false
 	}
-	n.put(SaveCertificate{Certificate: certificate})
-	n.log(false, "this node's certificate had expired; it has made itself a new one, valid until "+core.Stamp(until))
+	n.host.SaveCertificate(certificate)
+	n.out.Log(false, "this node's certificate had expired; it has made itself a new one, valid until "+core.Stamp(until))
 	n.certified(until)
 	return true
 }
