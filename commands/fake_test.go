@@ -18,6 +18,8 @@ import (
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/probe"
+	"hb/core/node/tasks"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -115,9 +117,9 @@ func (f *fake) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 		return out
 	}
 	switch q := r.(type) {
-	case node.WaitTask:
+	case tasks.Wait:
 		go f.follow(ctx, q.Task, out, false)
-	case node.FollowOutput:
+	case tasks.FollowOutput:
 		if f.tasks[q.Task] == nil {
 			out <- node.Reply{Body: unheard(q.Task), Last: true}
 		} else if q.Follow {
@@ -134,7 +136,7 @@ func (f *fake) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 		}
 	case node.FollowLog:
 		f.log(q, out)
-	case node.SubmitTask:
+	case tasks.Submit:
 		if f.mode == "forgetful" && !f.lost {
 			f.lost = true
 			close(out) // the answer is lost, the task is not
@@ -149,15 +151,15 @@ func (f *fake) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 
 func typeName(r node.Request) string {
 	switch r.(type) {
-	case node.SubmitTask:
+	case tasks.Submit:
 		return "SubmitTask"
-	case node.CancelTask:
+	case tasks.Cancel:
 		return "CancelTask"
-	case node.FollowOutput:
+	case tasks.FollowOutput:
 		return "FollowOutput"
 	case node.FollowLog:
 		return "FollowLog"
-	case node.WaitTask:
+	case tasks.Wait:
 		return "WaitTask"
 	case node.FollowEvents:
 		return "FollowEvents"
@@ -170,11 +172,11 @@ func typeName(r node.Request) string {
 // refusal is what some modes answer to some requests.
 func (f *fake) refusal(r node.Request) *core.Fault {
 	_, leader := r.(node.GetLeader)
-	_, submit := r.(node.SubmitTask)
+	_, submit := r.(tasks.Submit)
 	stale := leader && r.(node.GetLeader).Stale
-	_, get := r.(node.GetTask)
-	_, wait := r.(node.WaitTask)
-	_, read := r.(node.FollowOutput)
+	_, get := r.(tasks.Get)
+	_, wait := r.(tasks.Wait)
+	_, read := r.(tasks.FollowOutput)
 	switch {
 	case f.mode == "leader-lost" && (get || wait || read) && f.unled < 6 && f.unledNow():
 		return core.Faultf(core.CodeNoQuorum, "there is no leader, or no quorum confirms it")
@@ -182,8 +184,8 @@ func (f *fake) refusal(r node.Request) *core.Fault {
 		return core.Faultf(core.CodeNoQuorum, "no quorum confirmed a leader within 2s")
 	case f.mode == "no-quorum" && submit:
 		return core.Faultf(core.CodeNoQuorum, "there is no leader to take the task")
-	case submit && len(r.(node.SubmitTask).Spec.Argv) == 0 && r.(node.SubmitTask).Spec.Name != "rotate":
-		return core.Faultf(core.CodeUnheard, "no member defines a task named %q", r.(node.SubmitTask).Spec.Name)
+	case submit && len(r.(tasks.Submit).Spec.Argv) == 0 && r.(tasks.Submit).Spec.Name != "rotate":
+		return core.Faultf(core.CodeUnheard, "no member defines a task named %q", r.(tasks.Submit).Spec.Name)
 	case f.mode == "busy" && submit:
 		return core.Faultf(core.CodeBusy, "100000 tasks are open").WithHint("try again later")
 	case f.mode == "denied" && submit:
@@ -214,17 +216,17 @@ func (f *fake) answer(r node.Request) any {
 		return f.leader()
 	case node.TransferLeader:
 		return f.leader()
-	case node.SubmitTask:
+	case tasks.Submit:
 		return f.submit(q)
-	case node.GetTask:
+	case tasks.Get:
 		return f.task(q.Task)
-	case node.CancelTask:
+	case tasks.Cancel:
 		return f.cancel(q.Task)
-	case node.RetryTask:
+	case tasks.Retry:
 		return f.retry(q)
-	case node.AskRuns:
-		return node.RunsView{}
-	case node.ExplainTask:
+	case work.GetRuns:
+		return work.RunsView{}
+	case tasks.Explain:
 		e := explained()
 		if n := f.crowd(); n > 0 {
 			e = crowdChoice(n)
@@ -237,11 +239,11 @@ func (f *fake) answer(r node.Request) any {
 		return nil
 	case node.SetTags:
 		return node.TagsView{Tags: q.Set}
-	case node.ListSchedules:
+	case tasks.ListSchedules:
 		return f.schedules(q)
-	case node.ChangeSchedule:
+	case tasks.ChangeSchedule:
 		return f.changeSchedule(q)
-	case node.ListTasks:
+	case tasks.List:
 		return f.list(q.Query)
 	case node.AppendNote:
 		return node.Appended{Index: uint64(len(q.Text))}
@@ -298,23 +300,23 @@ func (f *fake) status() node.StatusView {
 }
 
 // submit knows the same key again, as the ledger does.
-func (f *fake) submit(q node.SubmitTask) any {
+func (f *fake) submit(q tasks.Submit) any {
 	for _, t := range f.tasks {
 		if q.Spec.Key != "" && t.Spec.Key == q.Spec.Key {
 			var id core.TaskID
 			copy(id[:], t.Id)
-			return node.Submitted{Task: id, Index: t.Index, Node: 2, Name: "b"}
+			return tasks.Submitted{Task: id, Index: t.Index, Node: 2, Name: "b"}
 		}
 	}
 	f.tasks[q.Task] = taskOf(q)
-	out := node.Submitted{Task: q.Task, Index: 30, Node: 2, Name: "b"}
+	out := tasks.Submitted{Task: q.Task, Index: 30, Node: 2, Name: "b"}
 	if f.mode == "all-down" {
 		out.Node = 0
 	}
 	return out
 }
 
-func taskOf(q node.SubmitTask) *wire.Task {
+func taskOf(q tasks.Submit) *wire.Task {
 	t := &wire.Task{
 		Id: q.Task[:], Spec: q.Spec, Status: "assigned", Index: 30, SubmittedNanos: instant,
 		Attempts: []*wire.Attempt{{N: 1, Fence: 30 << 20, Node: 2}},
@@ -368,7 +370,7 @@ func (f *fake) cancel(id core.TaskID) any {
 	return t
 }
 
-func (f *fake) retry(q node.RetryTask) any {
+func (f *fake) retry(q tasks.Retry) any {
 	t := f.tasks[q.Task]
 	switch {
 	case t == nil:
@@ -376,7 +378,7 @@ func (f *fake) retry(q node.RetryTask) any {
 	case t.EndedNanos == 0:
 		return core.Faultf(core.CodeNo, "task %s has not ended: it is %s", q.Task, t.Status)
 	}
-	return f.submit(node.SubmitTask{Task: q.As, Spec: t.Spec})
+	return f.submit(tasks.Submit{Task: q.As, Spec: t.Spec})
 }
 
 func explained() *wire.Explained {
@@ -388,10 +390,10 @@ func explained() *wire.Explained {
 }
 
 // list is always the same, whatever was submitted.
-func (f *fake) list(q ledger.Query) node.TasksView {
-	var v node.TasksView
+func (f *fake) list(q ledger.Query) tasks.ListView {
+	var v tasks.ListView
 	add := func(n byte, q *wire.Spec) *wire.Task {
-		t := taskOf(node.SubmitTask{Task: core.MintTaskID(instant/1_000_000, [10]byte{n}), Spec: q})
+		t := taskOf(tasks.Submit{Task: core.MintTaskID(instant/1_000_000, [10]byte{n}), Spec: q})
 		v.Tasks = append(v.Tasks, t)
 		return t
 	}
@@ -410,12 +412,12 @@ func (f *fake) list(q ledger.Query) node.TasksView {
 }
 
 func (f *fake) output(out chan<- node.Reply) {
-	first := node.Output{Attempt: 1, Stream: 1, Data: []byte("out\n")}
+	first := tasks.Output{Attempt: 1, Stream: 1, Data: []byte("out\n")}
 	if f.mode == "forgets-output" {
 		first.At = 1000
 	}
 	out <- node.Reply{Body: first}
-	out <- node.Reply{Body: node.Output{Attempt: 1, Stream: 2, Data: []byte("err\n")}}
+	out <- node.Reply{Body: tasks.Output{Attempt: 1, Stream: 2, Data: []byte("err\n")}}
 }
 
 // follow answers when the task has ended.

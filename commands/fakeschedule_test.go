@@ -3,7 +3,7 @@ package commands
 import (
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -21,19 +21,19 @@ func (f *fake) keepBook() {
 }
 
 // schedules answers from a ledger of the fake's own.
-func (f *fake) schedules(q node.ListSchedules) any {
+func (f *fake) schedules(q tasks.ListSchedules) any {
 	f.keepBook()
 	if q.Name == "" {
-		return node.SchedulesView{Schedules: f.book.Schedules()}
+		return tasks.SchedulesView{Schedules: f.book.Schedules()}
 	}
 	sc, ok := f.book.Schedule(q.Name)
 	if !ok {
 		return core.Faultf(core.CodeUnheard, "there is no schedule %q", q.Name)
 	}
-	return node.SchedulesView{Schedules: []*wire.Schedule{sc}}
+	return tasks.SchedulesView{Schedules: []*wire.Schedule{sc}}
 }
 
-func (f *fake) changeSchedule(q node.ChangeSchedule) any {
+func (f *fake) changeSchedule(q tasks.ChangeSchedule) any {
 	if spec := q.Command.GetSetSchedule().GetSchedule().GetSpec(); spec != nil && len(spec.Argv) == 0 {
 		return core.Faultf(core.CodeUnheard, "no member defines a task named %q", spec.Name)
 	}
@@ -44,14 +44,14 @@ func (f *fake) changeSchedule(q node.ChangeSchedule) any {
 		if refused != nil {
 			return refused.Fault()
 		}
-		return node.ScheduleChange{What: what, Schedule: set.Schedule}
+		return tasks.ScheduleChange{What: what, Schedule: set.Schedule}
 	}
 	o := f.book.Apply(f.book.Applied()+1, &wire.Entry{WallNanos: instant, Commands: []*wire.Command{q.Command}})[0]
 	switch {
 	case o.Verdict != nil:
 		return o.Fault()
 	case o.Task != nil:
-		return node.Submitted{Task: core.TaskID(o.Task.Id), Index: f.book.Applied()}
+		return tasks.Submitted{Task: core.TaskID(o.Task.Id), Index: f.book.Applied()}
 	}
 	return nil
 }

@@ -198,8 +198,8 @@ func membersState(list *api.Members) string {
 	return string(b)
 }
 
-// work is how many tasks run on a member, and for people whether it gets further ones.
-func work(c *call, m api.Member) string {
+// workText is how many tasks run on a member, and for people whether it gets further ones.
+func workText(c *call, m api.Member) string {
 	if m.Drained && c.form == "table" && m.Status != "left" {
 		return render.Slots(m.Tasks) + " drained"
 	}
@@ -243,7 +243,7 @@ func membersTable(c *call, list *api.Members) *render.Table {
 		}
 		row := []string{
 			m.Name, m.ID, orEmpty(m.Address), status, m.Role, number(m.Stress), render.RTT(m.RTT),
-			work(c, m), orEmpty(m.Applied), orEmpty(m.Version), render.Tags(m.Tags),
+			workText(c, m), orEmpty(m.Applied), orEmpty(m.Version), render.Tags(m.Tags),
 		}
 		if equipped {
 			row = append(row, thingsText(m.Has))

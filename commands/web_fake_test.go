@@ -20,7 +20,10 @@ import (
 	"hb/core/control"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/tasks"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -113,7 +116,7 @@ func (s *scene) submit() {
 	for i := range s.tasks {
 		at := time.Duration(s.tasks-i) * 11 * time.Second
 		argv := commands[i%len(commands)]
-		t := taskOf(node.SubmitTask{Task: core.MintTaskID(s.now.Add(-at).UnixMilli(), [10]byte{byte(i), byte(i >> 8)}), Spec: &wire.Spec{Name: argv[0], Argv: argv}})
+		t := taskOf(tasks.Submit{Task: core.MintTaskID(s.now.Add(-at).UnixMilli(), [10]byte{byte(i), byte(i >> 8)}), Spec: &wire.Spec{Name: argv[0], Argv: argv}})
 		t.SubmittedNanos, t.Attempts[0].Node = s.ago(at), uint64(i%max(1, s.members)+1)
 		switch {
 		case s.trouble && i%3 != 0:
@@ -142,7 +145,7 @@ func (s *scene) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 		last(s.view)
 	case node.GetStatus:
 		last(s.status())
-	case node.GetLoad:
+	case work.GetLoad:
 		last(s.load())
 	case node.FollowEvents:
 		for _, e := range s.events() {
@@ -151,7 +154,7 @@ func (s *scene) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 			}
 		}
 		last(nil)
-	case node.ListTasks:
+	case tasks.List:
 		var found []*wire.Task
 		for _, t := range slices.Backward(s.list) {
 			if len(q.Status) > 0 && !slices.Contains(q.Status, t.Status) || len(q.Nodes) > 0 && (len(t.Attempts) == 0 || !slices.Contains(q.Nodes, core.NodeID(t.Attempts[0].Node))) {
@@ -162,34 +165,34 @@ func (s *scene) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 			}
 		}
 		slices.Reverse(found)
-		last(node.TasksView{Tasks: found[:min(len(found), max(q.Limit, 1))]})
-	case node.GetTask:
+		last(tasks.ListView{Tasks: found[:min(len(found), max(q.Limit, 1))]})
+	case tasks.Get:
 		if t := s.task(q.Task); t != nil {
 			last(t)
 		} else {
 			last(unheard(q.Task))
 		}
-	case node.FollowOutput:
+	case tasks.FollowOutput:
 		for i := range 40 {
-			out <- node.Reply{Body: node.Output{Attempt: 1, Stream: 1, Data: fmt.Appendf(nil, "\x1b[32mok\x1b[0m  step %d of 40 <b>&amp;\n", i+1)}}
+			out <- node.Reply{Body: tasks.Output{Attempt: 1, Stream: 1, Data: fmt.Appendf(nil, "\x1b[32mok\x1b[0m  step %d of 40 <b>&amp;\n", i+1)}}
 		}
-		out <- node.Reply{Body: node.Output{Attempt: 1, Stream: 2, Data: []byte("warning: 3 files were newer\n")}}
+		out <- node.Reply{Body: tasks.Output{Attempt: 1, Stream: 2, Data: []byte("warning: 3 files were newer\n")}}
 		if t := s.task(q.Task); t.EndedNanos != 0 {
 			last(t)
 		} // else it goes on
-	case node.AskRuns:
-		runs := node.RunsView{}
+	case work.GetRuns:
+		runs := work.RunsView{}
 		for _, t := range s.list[max(0, len(s.list)-4):] {
 			if open := ledger.OpenAttempt(t); open != nil && !s.trouble {
 				runs[core.Fence(open.Fence)] = t.SubmittedNanos
 			}
 		}
 		last(runs)
-	case node.ExplainTask:
+	case tasks.Explain:
 		last(&wire.Explained{Waits: "there is no leader to place it"})
-	case node.ListSchedules:
-		last(node.SchedulesView{Schedules: s.schedules()})
-	case node.ListLocks:
+	case tasks.ListSchedules:
+		last(tasks.SchedulesView{Schedules: s.schedules()})
+	case locks.List:
 		last(s.locks())
 	case probe.Mesh:
 		last(s.mesh())
@@ -237,11 +240,11 @@ func (s *scene) status() node.StatusView {
 	return v
 }
 
-func (s *scene) load() node.LoadView {
+func (s *scene) load() work.LoadView {
 	random := rand.New(rand.NewPCG(3, 4))
-	var v node.LoadView
+	var v work.LoadView
 	for minute := range 60 {
-		m := node.MinuteView{Wall: s.ago(time.Duration(59-minute) * time.Minute)}
+		m := work.MinuteView{Wall: s.ago(time.Duration(59-minute) * time.Minute)}
 		if s.trouble && minute > 55 {
 			m.Queued = (minute - 55) * s.tasks / 6
 		}
@@ -253,7 +256,7 @@ func (s *scene) load() node.LoadView {
 			if minute > 20 && minute < 32 {
 				stress += 300
 			}
-			m.Members = append(m.Members, node.MinuteLoad{ID: one.ID, Stress: uint16(min(1000, stress)), Running: uint16(stress / 120)})
+			m.Members = append(m.Members, work.MinuteLoad{ID: one.ID, Stress: uint16(min(1000, stress)), Running: uint16(stress / 120)})
 		}
 		v.Minutes = append(v.Minutes, m)
 	}
@@ -315,12 +318,12 @@ func (s *scene) schedules() []*wire.Schedule {
 	return []*wire.Schedule{sched("certificates", "@daily", "renew"), nightly, sched("metrics", "*/5 * * * *", "push-metrics")}
 }
 
-func (s *scene) locks() node.LocksView {
+func (s *scene) locks() locks.ListView {
 	if s.members < 3 {
-		return node.LocksView{}
+		return locks.ListView{}
 	}
 	service := &wire.LockService{Addresses: []string{"10.0.0.200/24@eth0"}}
-	return node.LocksView{Locks: []*wire.Lock{{Name: "web", Sessions: []*wire.LockSession{
+	return locks.ListView{Locks: []*wire.Lock{{Name: "web", Sessions: []*wire.LockSession{
 		{Node: 1, Fence: 7, SinceNanos: s.ago(5 * time.Hour), Service: service}, {Node: 2, Service: service},
 	}}}}
 }

@@ -9,7 +9,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/items"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -19,11 +19,11 @@ import (
 // run still is left out. The elements that want names count as failed; without want.Failed no
 // others do.
 func (s server) onlyFailed(ctx context.Context, id core.TaskID, want api.RetryBody) (*wire.Spec, error) {
-	t, err := one[*wire.Task](ctx, s, node.GetTask{Task: id})
+	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id})
 	if err != nil {
 		return nil, err
 	}
-	spec, fault := node.Anew(t)
+	spec, fault := tasks.RetrySpec(t)
 	if fault != nil {
 		return nil, fault
 	}
@@ -42,7 +42,7 @@ func (s server) onlyFailed(ctx context.Context, id core.TaskID, want api.RetryBo
 		}
 		return spec, nil
 	}
-	v, err := one[node.TasksView](ctx, s, node.ListElements{Task: id})
+	v, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: id})
 	if err != nil {
 		return nil, err
 	}

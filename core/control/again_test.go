@@ -12,6 +12,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/items"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -91,13 +92,13 @@ func TestOnlyWhatHasFailedIsRunAgainAndNothingThatMayRunStill(t *testing.T) {
 		l := &listing{had: c.had}
 		l.backend = func(r node.Request) []node.Reply {
 			switch q := r.(type) {
-			case node.GetTask:
+			case tasks.Get:
 				return last(&wire.Task{Id: id[:], Spec: c.spec, Status: c.status, Missing: c.missing, Final: final})
-			case node.ListElements:
-				return last(node.TasksView{Tasks: c.elements})
-			case node.SubmitTask:
+			case tasks.ListElements:
+				return last(tasks.ListView{Tasks: c.elements})
+			case tasks.Submit:
 				made = q.Spec
-				return last(node.Submitted{Task: q.Task})
+				return last(tasks.Submitted{Task: q.Task})
 			}
 			return last(core.Faultf(core.CodeInternal, "%T", r))
 		}

@@ -15,6 +15,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 func codeOf(t *testing.T, err error) core.Code {
@@ -132,7 +133,7 @@ func flaky(breaks int32, h http.Handler) (http.Handler, *atomic.Int32) {
 func TestALostSubmitIsRepeatedUnderTheSameID(t *testing.T) {
 	var ids []string
 	h, _ := flaky(0, adminServer(backend(func(r node.Request) []node.Reply {
-		ids = append(ids, r.(node.SubmitTask).Task.String())
+		ids = append(ids, r.(tasks.Submit).Task.String())
 		if len(ids) < 3 {
 			panic(http.ErrAbortHandler)
 		}
@@ -242,13 +243,13 @@ func TestTheLogGoesOnAtTheNextIndex(t *testing.T) {
 func TestOutputIsSeenOnceOverReconnections(t *testing.T) {
 	asked := 0
 	path := serve(t, adminServer(backend(func(r node.Request) []node.Reply {
-		if _, is := r.(node.FollowOutput); !is {
+		if _, is := r.(tasks.FollowOutput); !is {
 			return example(r)
 		}
 		pieces := []node.Reply{
-			{Body: node.Output{Attempt: 1, Stream: 1, Data: []byte("ab")}},
-			{Body: node.Output{Attempt: 1, Stream: 2, Data: []byte("cdef")}},
-			{Body: node.Output{Attempt: 2, Stream: 1, Data: []byte("gh")}},
+			{Body: tasks.Output{Attempt: 1, Stream: 1, Data: []byte("ab")}},
+			{Body: tasks.Output{Attempt: 1, Stream: 2, Data: []byte("cdef")}},
+			{Body: tasks.Output{Attempt: 2, Stream: 1, Data: []byte("gh")}},
 			{Body: exampleTask(), Last: true},
 		}
 		asked++

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -23,7 +23,7 @@ func (s server) explainMissing(r *http.Request, err error) error {
 	if idErr != nil || numberErr != nil || !errors.As(err, &fault) || fault.Code != core.CodeUnheard {
 		return err
 	}
-	task, err := one[*wire.Task](r.Context(), s, node.GetTask{Task: id})
+	task, err := one[*wire.Task](r.Context(), s, tasks.Get{Task: id})
 	if err != nil {
 		return err
 	}

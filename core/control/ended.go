@@ -5,7 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -22,7 +22,7 @@ func (s server) ended(r *http.Request) (any, error) {
 	if err := s.mayRead(r.Context(), id); err != nil {
 		return nil, err
 	}
-	v, err := one[node.EndedView](r.Context(), s, node.ListEnded{Task: id, After: int(min(after, ledger.MaxItems))})
+	v, err := one[tasks.EndedView](r.Context(), s, tasks.ListEnded{Task: id, After: int(min(after, ledger.MaxItems))})
 	if err != nil {
 		return nil, err
 	}

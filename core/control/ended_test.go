@@ -7,6 +7,7 @@ import (
 
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -15,10 +16,10 @@ func endedBackend(r node.Request) []node.Reply {
 	task := exampleTask()
 	task.Spec.By, task.Spec.Files = "alice", &wire.Blob{Id: append([]byte{0xab}, make([]byte, 31)...), Size: 7}
 	switch q := r.(type) {
-	case node.GetTask:
+	case tasks.Get:
 		return last(task)
-	case node.ListEnded:
-		v := node.EndedView{Elements: []*wire.Task{
+	case tasks.ListEnded:
+		v := tasks.EndedView{Elements: []*wire.Task{
 			{N: 1, Spec: task.Spec, Status: ledger.Succeeded, Result: &wire.Result{StdoutTail: []byte("out")}},
 			{N: 2, Spec: task.Spec, Status: ledger.Succeeded, Result: &wire.Result{StderrTail: make([]byte, ledger.KeepTail)}},
 		}}

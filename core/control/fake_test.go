@@ -16,7 +16,11 @@ import (
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/keys"
+	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -129,21 +133,21 @@ func example(r node.Request) []node.Reply {
 			return last(cluster.LeaderView{})
 		}
 		return last(leader)
-	case node.ListSchedules:
-		return last(node.SchedulesView{})
-	case node.GetValues:
-		return last(node.ValuesView{})
-	case node.ListLocks:
-		return last(node.LocksView{Locks: []*wire.Lock{{Name: "db", Sessions: []*wire.LockSession{
+	case tasks.ListSchedules:
+		return last(tasks.SchedulesView{})
+	case values.Get:
+		return last(values.View{})
+	case locks.List:
+		return last(locks.ListView{Locks: []*wire.Lock{{Name: "db", Sessions: []*wire.LockSession{
 			{Session: make([]byte, 16), Node: 1, Fence: 7 << 20, SinceNanos: noon},
 			{Session: bytes.Repeat([]byte{0xab}, 16), Node: 2, SinceNanos: noon + 1e9},
 		}}}})
-	case node.RenewLock:
-		return last(node.LockView{Held: true, Fence: 7 << 20, Until: 1e12, Left: 9500 * time.Millisecond})
-	case node.HoldLock:
+	case locks.Renew:
+		return last(locks.View{Held: true, Fence: 7 << 20, Until: 1e12, Left: 9500 * time.Millisecond})
+	case locks.Hold:
 		return []node.Reply{
-			{Body: node.LockView{}},
-			{Body: node.LockView{Held: true, Fence: 7 << 20, Until: 1e12, Left: 9500 * time.Millisecond}},
+			{Body: locks.View{}},
+			{Body: locks.View{Held: true, Fence: 7 << 20, Until: 1e12, Left: 9500 * time.Millisecond}},
 			{Last: true},
 		}
 	case node.TransferLeader:
@@ -154,13 +158,13 @@ func example(r node.Request) []node.Reply {
 			Term: 4, Commit: 20, Applied: 19, Voters: []core.NodeID{1, 2, 77}, Role: "voter", Health: "healthy", Stress: 12,
 			Uptime: 90 * time.Second, MembersAlive: 3, Members: 4,
 		})
-	case node.SubmitTask:
-		return last(node.Submitted{Task: q.Task, Index: 30, Node: 2, Name: "b"})
-	case node.GetTask, node.DeleteTask, node.WaitTask, node.CancelTask:
+	case tasks.Submit:
+		return last(tasks.Submitted{Task: q.Task, Index: 30, Node: 2, Name: "b"})
+	case tasks.Get, tasks.Delete, tasks.Wait, tasks.Cancel:
 		return last(exampleTask())
-	case node.ListTasks:
+	case tasks.List:
 		queued := core.MintTaskID(noon/1_000_000, [10]byte{9})
-		return last(node.TasksView{Tasks: []*wire.Task{exampleTask(), {Id: queued[:], Status: "queued", Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}, SubmittedNanos: noon}}})
+		return last(tasks.ListView{Tasks: []*wire.Task{exampleTask(), {Id: queued[:], Status: "queued", Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}, SubmittedNanos: noon}}})
 	case node.AppendNote:
 		return last(node.Appended{Index: 41})
 	case probe.Target:
@@ -188,21 +192,21 @@ func example(r node.Request) []node.Reply {
 		})
 	case keys.Rotate:
 		return last(keys.View{Keys: []keys.Key{{Generation: 3, State: "current", Index: 41, SinceNanos: noon, Members: 3, Why: "asked for"}}})
-	case node.GetLoad:
-		return last(node.LoadView{Minutes: []node.MinuteView{
-			{Wall: noon - 60e9, Queued: 3, Members: []node.MinuteLoad{{ID: 1, Stress: 900, Running: 4}}},
-			{Wall: noon, Members: []node.MinuteLoad{{ID: 1, Stress: 10}, {ID: 2, Running: 1}, {ID: 99, Stress: 5}}},
+	case work.GetLoad:
+		return last(work.LoadView{Minutes: []work.MinuteView{
+			{Wall: noon - 60e9, Queued: 3, Members: []work.MinuteLoad{{ID: 1, Stress: 900, Running: 4}}},
+			{Wall: noon, Members: []work.MinuteLoad{{ID: 1, Stress: 10}, {ID: 2, Running: 1}, {ID: 99, Stress: 5}}},
 		}})
 	case node.GetPositions:
 		return last(node.PositionsView{Commit: 20, Members: []node.PositionView{
 			{ID: 2, Name: "b", Role: "leader", Status: core.Alive, OK: true, Term: 4, Commit: 20, Applied: 18, First: 2, Last: 21, Snapshot: 1, Match: 21},
 			{ID: 1, Name: "a", Role: "member", Status: core.Dead, Self: true},
 		}})
-	case node.FollowOutput:
+	case tasks.FollowOutput:
 		return []node.Reply{
-			{Body: node.Output{Attempt: 1, Stream: 1, Data: []byte("one\n")}},
-			{Body: node.Output{Attempt: 1, Stream: 2, Data: []byte("two\n")}},
-			{Body: node.Output{Attempt: 2, Stream: 1, Data: []byte("three\n")}},
+			{Body: tasks.Output{Attempt: 1, Stream: 1, Data: []byte("one\n")}},
+			{Body: tasks.Output{Attempt: 1, Stream: 2, Data: []byte("two\n")}},
+			{Body: tasks.Output{Attempt: 2, Stream: 1, Data: []byte("three\n")}},
 			{Body: exampleTask(), Last: true},
 		}
 	case node.FollowEvents:

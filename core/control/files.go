@@ -11,7 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/items"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -116,7 +116,7 @@ func bringsAny(spec *wire.Spec) bool {
 // mayRetry returns an error if the files of a task are not kept any more, or were put into
 // their places by an administrator, and whoever asks is none.
 func (s server) mayRetry(ctx context.Context, id core.TaskID) error {
-	t, err := one[*wire.Task](ctx, s, node.GetTask{Task: id})
+	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id})
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (s server) openLeft(r *http.Request) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := one[*wire.Task](r.Context(), s, node.GetTask{Task: id})
+	t, err := one[*wire.Task](r.Context(), s, tasks.Get{Task: id})
 	if err != nil {
 		return nil, err
 	}

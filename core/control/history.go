@@ -11,7 +11,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -30,14 +30,14 @@ func (s server) deleteTask(r *http.Request) (any, error) {
 		return nil, err
 	}
 	ctx := r.Context()
-	t, err := one[*wire.Task](ctx, s, node.GetTask{Task: id})
+	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id})
 	if err != nil {
 		return nil, err
 	}
 	if !callerOf(ctx).owns(t.GetSpec()) {
 		return nil, core.Faultf(core.CodeDenied, "only its submitter or an administrator may delete task %s", ledger.Name(t))
 	}
-	if t, err = one[*wire.Task](ctx, s, node.DeleteTask{Task: id}); err != nil {
+	if t, err = one[*wire.Task](ctx, s, tasks.Delete{Task: id}); err != nil {
 		return nil, err
 	}
 	return taskOf(forCaller(ctx, t), s.namesIn(ctx, t), nil), nil
@@ -48,7 +48,7 @@ func (s server) deleteTask(r *http.Request) (any, error) {
 func (s server) elements(ctx context.Context, t *wire.Task) ([]Element, error) {
 	all := make([]Element, 0, t.Elements)
 	for size := pageSize(ctx); ; {
-		v, err := one[node.TasksView](ctx, s, node.ListElements{Task: core.TaskID(t.Id), After: len(all), Limit: size})
+		v, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: core.TaskID(t.Id), After: len(all), Limit: size})
 		if err != nil {
 			return nil, err
 		}
@@ -68,7 +68,7 @@ func (s server) fromNewest(ctx context.Context, q ledger.Query) (ledger.Query, e
 	back := q
 	for left := q.Limit + 1; q.Limit > 0 && left > 0; left -= back.Limit { // to the one before the first
 		back.Limit = min(left, pageSize(ctx))
-		v, err := one[node.TasksView](ctx, s, node.ListTasks{Query: back})
+		v, err := one[tasks.ListView](ctx, s, tasks.List{Query: back})
 		if err != nil || len(v.Tasks) < back.Limit {
 			q.Newest = false
 			return q, err
@@ -93,8 +93,8 @@ func (s server) withTails(ctx context.Context, t *wire.Task) *wire.Task {
 	defer cancel()
 	var tails [2][]byte
 	whole, gaps := false, false
-	for reply := range s.backend.Ask(ctx, node.FollowOutput{Task: core.TaskID(t.Id)}) {
-		if o, is := reply.Body.(node.Output); is && o.Attempt == t.Attempts[len(t.Attempts)-1].N && (o.Stream == 1 || o.Stream == 2) {
+	for reply := range s.backend.Ask(ctx, tasks.FollowOutput{Task: core.TaskID(t.Id)}) {
+		if o, is := reply.Body.(tasks.Output); is && o.Attempt == t.Attempts[len(t.Attempts)-1].N && (o.Stream == 1 || o.Stream == 2) {
 			tail := append(tails[o.Stream-1], o.Data...)
 			tails[o.Stream-1], gaps = tail[max(0, len(tail)-ledger.KeepTail):], gaps || o.At > 0
 		}

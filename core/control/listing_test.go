@@ -13,13 +13,15 @@ import (
 
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
 func TestALongListOfTasksIsAskedForInPages(t *testing.T) {
 	const all = 2*nextPage + 500
 	b := backend(func(r node.Request) []node.Reply {
-		list, is := r.(node.ListTasks)
+		list, is := r.(tasks.List)
 		if !is {
 			return example(r)
 		}
@@ -27,7 +29,7 @@ func TestALongListOfTasksIsAskedForInPages(t *testing.T) {
 			t.Errorf("%d tasks are asked for at once", list.Query.Limit)
 		}
 		end := min(all, list.Query.After.Order+uint64(list.Query.Limit))
-		v := node.TasksView{Next: ledger.Cursor{Order: end}, More: end < all}
+		v := tasks.ListView{Next: ledger.Cursor{Order: end}, More: end < all}
 		for n := list.Query.After.Order; n < end; n++ {
 			v.Tasks = append(v.Tasks, &wire.Task{Id: make([]byte, 16), Spec: &wire.Spec{Name: fmt.Sprint(n)}})
 		}
@@ -46,13 +48,13 @@ func TestALongListOfTasksIsAskedForInPages(t *testing.T) {
 }
 
 func TestValuesAreWrittenOneAtATime(t *testing.T) {
-	values := slices.Repeat([]*wire.Value{{Key: "k", Value: bytes.Repeat([]byte("x"), ledger.MaxValueBytes)}}, 100)
-	b := backend(func(node.Request) []node.Reply { return last(node.ValuesView{Values: values}) })
+	list := slices.Repeat([]*wire.Value{{Key: "k", Value: bytes.Repeat([]byte("x"), ledger.MaxValueBytes)}}, 100)
+	b := backend(func(node.Request) []node.Reply { return last(values.View{Values: list}) })
 	for _, path := range []string{"/v1/values", "/v1/values/watch"} {
 		writes := 0
 		adminServer(b).ServeHTTP(stalled{httptest.NewRecorder(), func() { writes++ }}, httptest.NewRequest("GET", path, nil))
-		if writes < len(values) {
-			t.Errorf("%s: %d values were written in %d pieces", path, len(values), writes)
+		if writes < len(list) {
+			t.Errorf("%s: %d values were written in %d pieces", path, len(list), writes)
 		}
 	}
 }

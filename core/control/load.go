@@ -6,10 +6,11 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/work"
 )
 
 func (s server) load(r *http.Request) (any, error) {
-	v, err := one[node.LoadView](r.Context(), s, node.GetLoad{})
+	v, err := one[work.LoadView](r.Context(), s, work.GetLoad{})
 	if err != nil {
 		return nil, err
 	}
@@ -17,7 +18,7 @@ func (s server) load(r *http.Request) (any, error) {
 }
 
 // loadOf turns minutes with members into members with minutes, in the order of the members.
-func loadOf(v node.LoadView, known node.MembersView) Load {
+func loadOf(v work.LoadView, known node.MembersView) Load {
 	out := Load{Schema: "hb.load/1", Times: []time.Time{}, Queued: []int{}, Members: []MemberLoad{}}
 	place := map[core.NodeID]int{}
 	for i, m := range known.Members {

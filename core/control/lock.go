@@ -11,6 +11,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/locks"
 	"hb/core/wire"
 )
 
@@ -52,12 +53,12 @@ func hold(want NewLock, leader bool) (node.Request, func(any) any, error) {
 		return nil, nil, err
 	}
 	line := func(body any) any {
-		if v, is := body.(node.LockView); is {
+		if v, is := body.(locks.View); is {
 			return lockOf(v)
 		}
 		return nil
 	}
-	ask := node.HoldLock{Session: id, Name: want.Name, Wait: want.Wait, Leader: leader, Lease: time.Duration(want.Lease * float64(time.Second))}
+	ask := locks.Hold{Session: id, Name: want.Name, Wait: want.Wait, Leader: leader, Lease: time.Duration(want.Lease * float64(time.Second))}
 	if ask.Remote = want.ClientRenews; want.Service || want.NeedsReady || len(want.Addresses) > 0 {
 		ask.Service = &wire.LockService{Addresses: want.Addresses, NeedsReady: want.NeedsReady}
 	}
@@ -67,7 +68,7 @@ func hold(want NewLock, leader bool) (node.Request, func(any) any, error) {
 	return ask, line, nil
 }
 
-func lockOf(v node.LockView) Lock {
+func lockOf(v locks.View) Lock {
 	l := Lock{Schema: "hb.lock/1", Held: v.Held, Yield: v.Yield}
 	if v.Held {
 		left := v.Left.Seconds()
@@ -85,11 +86,11 @@ func (s server) releaseLock(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return one[api.Empty](r.Context(), s, node.EndLock{Session: id, Reason: strings.ToValidUTF8(want.Reason[:min(len(want.Reason), ledger.MaxLockReason)], "")})
+	return one[api.Empty](r.Context(), s, locks.End{Session: id, Reason: strings.ToValidUTF8(want.Reason[:min(len(want.Reason), ledger.MaxLockReason)], "")})
 }
 
 func (s server) locks(r *http.Request) (any, error) {
-	v, err := one[node.LocksView](r.Context(), s, node.ListLocks{})
+	v, err := one[locks.ListView](r.Context(), s, locks.List{})
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/metric"
-	"hb/core/node"
+	"hb/core/node/locks"
 	"hb/core/wire"
 )
 
@@ -21,7 +21,7 @@ func (s server) renewLock(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := one[node.LockView](r.Context(), s, node.RenewLock{Session: id, Ready: want.Ready})
+	v, err := one[locks.View](r.Context(), s, locks.Renew{Session: id, Ready: want.Ready})
 	return lockOf(v), err
 }
 
@@ -33,7 +33,7 @@ func (s server) moveLock(r *http.Request) (any, error) {
 	if want.Name == "" || want.Forget == (want.To != "") {
 		return nil, core.Faultf(core.CodeUsage, "a lock's name is needed, and either to or forget")
 	}
-	return one[api.Empty](r.Context(), s, node.MoveLock{Name: want.Name, To: want.To, Force: want.Force, Forget: want.Forget})
+	return one[api.Empty](r.Context(), s, locks.Move{Name: want.Name, To: want.To, Force: want.Force, Forget: want.Forget})
 }
 
 // isReady reports whether a waiter may take over; nil if the lock does not ask for that.

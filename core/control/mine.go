@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -39,7 +40,7 @@ func (s server) mayRead(ctx context.Context, id core.TaskID) error {
 	if c.Output || c.Right >= Admin {
 		return nil
 	}
-	t, err := one[*wire.Task](ctx, s, node.GetTask{Task: id})
+	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id})
 	if err == nil && !c.owns(t.GetSpec()) {
 		err = notYours(t, "printed")
 	}

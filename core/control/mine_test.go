@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -39,10 +40,10 @@ func TestWhatBelongsToATaskIsForItsOwners(t *testing.T) {
 		task.Spec.By, task.Spec.Files = "alice", &wire.Blob{Id: secret, Size: 7}
 		task.Result = &wire.Result{StdoutTail: []byte("PRINTED")}
 		switch r.(type) {
-		case node.GetTask, node.WaitTask:
+		case tasks.Get, tasks.Wait:
 			return []node.Reply{{Body: task, Last: true}}
-		case node.FollowOutput:
-			return []node.Reply{{Body: node.Output{Attempt: 1, Stream: 1, Data: []byte("PRINTED")}}, {Body: task, Last: true}}
+		case tasks.FollowOutput:
+			return []node.Reply{{Body: tasks.Output{Attempt: 1, Stream: 1, Data: []byte("PRINTED")}}, {Body: task, Last: true}}
 		}
 		return example(r)
 	}}}
@@ -77,9 +78,9 @@ func TestATaskSaysWhoSubmittedIt(t *testing.T) {
 	var by []string
 	b := backend(func(r node.Request) []node.Reply {
 		switch r := r.(type) {
-		case node.SubmitTask:
+		case tasks.Submit:
 			by = append(by, r.Spec.By)
-		case node.ChangeSchedule:
+		case tasks.ChangeSchedule:
 			by = append(by, r.Command.GetSetSchedule().GetSchedule().GetSpec().GetBy())
 		}
 		return example(r)

@@ -9,7 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -77,7 +77,7 @@ func (s server) waitsFor(ctx context.Context, t *wire.Task) string {
 				more++
 				continue
 			}
-			before, err := one[*wire.Task](ctx, s, node.GetTask{Task: core.TaskID(id)})
+			before, err := one[*wire.Task](ctx, s, tasks.Get{Task: core.TaskID(id)})
 			if err == nil && !ledger.IsFinal(before.Status) {
 				open = append(open, fmt.Sprintf("%s (%s)", ledger.Name(before), wordOf(before, s.running(ctx, before))))
 			}

@@ -13,6 +13,9 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/locks"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -116,7 +119,7 @@ func taskInPath(s server, r *http.Request) (*resource, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := one[*wire.Task](r.Context(), s, node.GetTask{Task: id})
+	t, err := one[*wire.Task](r.Context(), s, tasks.Get{Task: id})
 	if err != nil {
 		return nil, s.explainMissing(r, err)
 	}
@@ -145,7 +148,7 @@ func (s server) scheduleResource(r *http.Request, name string) (*resource, error
 
 // findSchedule returns the schedule of a name, or nil if there is none.
 func (s server) findSchedule(r *http.Request, name string) (*wire.Schedule, error) {
-	v, err := one[node.SchedulesView](r.Context(), s, node.ListSchedules{Name: name})
+	v, err := one[tasks.SchedulesView](r.Context(), s, tasks.ListSchedules{Name: name})
 	if f := (*core.Fault)(nil); errors.As(err, &f) && f.Code == core.CodeUnheard {
 		return nil, nil
 	}
@@ -160,7 +163,7 @@ func valueInBody(s server, r *http.Request) (*resource, error) {
 	if err := peek(r, &want); err != nil {
 		return nil, err
 	}
-	v, err := one[node.ValuesView](r.Context(), s, node.GetValues{Keys: []string{want.Key}, Agreed: true})
+	v, err := one[values.View](r.Context(), s, values.Get{Keys: []string{want.Key}, Agreed: true})
 	if err != nil || len(v.Values) == 0 {
 		return nil, err
 	}
@@ -181,7 +184,7 @@ func lockInBody(s server, r *http.Request) (*resource, error) {
 	if err := peek(r, &want); err != nil {
 		return nil, err
 	}
-	v, err := one[node.LocksView](r.Context(), s, node.ListLocks{})
+	v, err := one[locks.ListView](r.Context(), s, locks.List{})
 	for _, l := range v.Locks {
 		for _, x := range l.Sessions {
 			if x.User != "" && strings.EqualFold(hex.EncodeToString(x.Session), want.Session) {

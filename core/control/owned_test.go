@@ -14,6 +14,9 @@ import (
 	"testing"
 
 	"hb/core/node"
+	"hb/core/node/locks"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -80,35 +83,35 @@ func alices(spec *wire.Spec, changed *int) Backend {
 	task.Spec, spec.By = spec, "alice"
 	return leaving{filing{backend: func(r node.Request) []node.Reply {
 		switch r.(type) {
-		case node.GetTask, node.WaitTask:
+		case tasks.Get, tasks.Wait:
 			return last(task)
-		case node.ListTasks:
-			return last(node.TasksView{Tasks: []*wire.Task{task}})
+		case tasks.List:
+			return last(tasks.ListView{Tasks: []*wire.Task{task}})
 		case node.FollowLog:
 			text := "submit " + taskID(task.Id) + ": " + strings.Join(spec.Argv, " ")
 			submit := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: task.Id, Spec: spec}}}
 			return last(node.LogRecord{Text: text, Commands: []*wire.Command{submit}})
-		case node.ListSchedules:
-			return last(node.SchedulesView{Schedules: []*wire.Schedule{{Name: "x", Spec: spec}}})
-		case node.GetValues:
-			return last(node.ValuesView{Values: []*wire.Value{{Key: "x", By: "alice@a", Generation: 1}}})
-		case node.WatchValues:
-			return last(node.ValuesView{})
-		case node.ListLocks:
-			return last(node.LocksView{Locks: []*wire.Lock{{Name: "x", Sessions: []*wire.LockSession{{Session: []byte("\xabcdefghijklmnopq"), User: "alice"}}}}})
+		case tasks.ListSchedules:
+			return last(tasks.SchedulesView{Schedules: []*wire.Schedule{{Name: "x", Spec: spec}}})
+		case values.Get:
+			return last(values.View{Values: []*wire.Value{{Key: "x", By: "alice@a", Generation: 1}}})
+		case values.Watch:
+			return last(values.View{})
+		case locks.List:
+			return last(locks.ListView{Locks: []*wire.Lock{{Name: "x", Sessions: []*wire.LockSession{{Session: []byte("\xabcdefghijklmnopq"), User: "alice"}}}}})
 		case node.GetMembers:
 			offer := &wire.Offer{Tasks: []*wire.Definition{{Name: "backup", Who: []string{"alice", "@ops"}}}}
 			return last(node.MembersView{Members: []node.MemberView{{ID: 1, Name: "a", Offer: offer}}})
-		case node.SetValue:
+		case values.Set:
 			*changed++
-			return last(node.ValuesView{})
-		case node.DeleteTask:
+			return last(values.View{})
+		case tasks.Delete:
 			*changed++
 			return last(task)
-		case node.ChangeSchedule, node.EndLock:
+		case tasks.ChangeSchedule, locks.End:
 			*changed++
 			return last(nil)
-		case node.CancelTask, node.RetryTask, node.HoldLock:
+		case tasks.Cancel, tasks.Retry, locks.Hold:
 			*changed++
 		}
 		return example(r)
@@ -223,8 +226,8 @@ type endless struct{}
 func (endless) Ask(_ context.Context, r node.Request) <-chan node.Reply {
 	out := make(chan node.Reply, 1)
 	switch r.(type) {
-	case node.FollowOutput:
-		out <- node.Reply{Body: node.Output{Data: []byte("x")}}
+	case tasks.FollowOutput:
+		out <- node.Reply{Body: tasks.Output{Data: []byte("x")}}
 	case node.FollowEvents:
 		out <- node.Reply{Body: node.Record{Kind: "leader"}}
 	}

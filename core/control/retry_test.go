@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/items"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -46,13 +47,13 @@ func TestATaskIsRetriedWithItsFilesOrNot(t *testing.T) {
 	} {
 		retried := false
 		h := NewServer(filing{func(r node.Request) []node.Reply {
-			if _, is := r.(node.GetTask); is {
+			if _, is := r.(tasks.Get); is {
 				task := exampleTask()
 				task.Spec.Files, task.Spec.Place = &wire.Blob{Id: make([]byte, 32), Size: 9}, &wire.Place{To: "/etc/x", Admin: c.admin}
 				return []node.Reply{{Body: task, Last: true}}
 			}
 			retried = true
-			return []node.Reply{{Body: node.Submitted{Task: r.(node.RetryTask).As}, Last: true}}
+			return []node.Reply{{Body: tasks.Submitted{Task: r.(tasks.Retry).As}, Last: true}}
 		}, c.lost})
 		r := httptest.NewRequest("POST", "/v1/tasks/"+taskID(exampleTask().Id)+"/retry", strings.NewReader("{}"))
 		w := httptest.NewRecorder()

@@ -12,6 +12,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -138,7 +139,7 @@ func (s server) explained(ctx context.Context, spec *wire.Spec) (any, error) {
 	if err := s.sign(ctx, spec); err != nil {
 		return nil, err
 	}
-	v, err := one[*wire.Explained](ctx, s, node.ExplainTask{Spec: spec})
+	v, err := one[*wire.Explained](ctx, s, tasks.Explain{Spec: spec})
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +161,7 @@ func (s server) submit(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := one[node.Submitted](r.Context(), s, node.SubmitTask{Task: id, Spec: spec})
+	v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: id, Spec: spec})
 	if err != nil {
 		return nil, inWordsOf(want, err)
 	}
@@ -180,7 +181,7 @@ func (s server) run(r *http.Request) (any, error) {
 }
 
 func (s server) task(r *http.Request) (any, error) {
-	out, err := s.aboutTask(r, func(id core.TaskID) node.Request { return node.GetTask{Task: id} })
+	out, err := s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Get{Task: id} })
 	if err == nil {
 		s.addItems(r.Context(), out)
 	}
@@ -188,11 +189,11 @@ func (s server) task(r *http.Request) (any, error) {
 }
 
 func (s server) waitTask(r *http.Request) (any, error) {
-	return s.aboutTask(r, func(id core.TaskID) node.Request { return node.WaitTask{Task: id} })
+	return s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Wait{Task: id} })
 }
 
 func (s server) cancel(r *http.Request) (any, error) {
-	return s.aboutTask(r, func(id core.TaskID) node.Request { return node.CancelTask{Task: id} })
+	return s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Cancel{Task: id} })
 }
 
 // retry submits a task that has ended once more.
@@ -223,12 +224,12 @@ func (s server) retry(r *http.Request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		v, err := one[node.Submitted](r.Context(), s, node.SubmitTask{Task: as, Spec: spec})
+		v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: as, Spec: spec})
 		out := submittedOf(v)
 		out.Copies = copies
 		return out, err
 	}
-	v, err := one[node.Submitted](r.Context(), s, node.RetryTask{Task: id, As: as})
+	v, err := one[tasks.Submitted](r.Context(), s, tasks.Retry{Task: id, As: as})
 	return submittedOf(v), err
 }
 
@@ -246,7 +247,7 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 		out.Waiting = text(s.waitsFor(r.Context(), t))
 		out.WaitingCause = core.CauseHeld
 	} else if t.Status == ledger.Queued { // without a leader nobody knows why
-		if v, err := one[*wire.Explained](r.Context(), s, node.ExplainTask{Spec: t.Spec, Task: core.TaskID(t.Id)}); err == nil {
+		if v, err := one[*wire.Explained](r.Context(), s, tasks.Explain{Spec: t.Spec, Task: core.TaskID(t.Id)}); err == nil {
 			out.Waiting, out.Candidates = text(v.Waits), explanationOf(v).Candidates
 			out.WaitingCause = core.Cause(v.WaitsCause)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 func TestATaskIsRunByOneRequest(t *testing.T) {
@@ -16,10 +17,10 @@ func TestATaskIsRunByOneRequest(t *testing.T) {
 	var steps []string
 	b := backend(func(r node.Request) []node.Reply {
 		switch r := r.(type) {
-		case node.SubmitTask:
+		case tasks.Submit:
 			steps = append(steps, "submit "+r.Task.String())
-			return last(node.Submitted{Task: r.Task})
-		case node.WaitTask:
+			return last(tasks.Submitted{Task: r.Task})
+		case tasks.Wait:
 			steps = append(steps, "wait "+r.Task.String())
 		}
 		return example(r)
@@ -37,9 +38,9 @@ func TestATaskIsRunByOneRequest(t *testing.T) {
 func TestATaskThatIsRefusedIsNotWaitedFor(t *testing.T) {
 	b := backend(func(r node.Request) []node.Reply {
 		switch r.(type) {
-		case node.SubmitTask:
+		case tasks.Submit:
 			return last(core.Faultf(core.CodeDenied, "no member may run it"))
-		case node.WaitTask:
+		case tasks.Wait:
 			t.Error("it is waited for")
 		}
 		return example(r)

@@ -6,7 +6,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -15,8 +16,8 @@ import (
 
 // running asks which of these tasks run, if any may. Without a leader that is not
 // known: then none are said to.
-func (s server) running(ctx context.Context, tasks ...*wire.Task) node.RunsView {
-	var ask node.AskRuns
+func (s server) running(ctx context.Context, tasks ...*wire.Task) work.RunsView {
+	var ask work.GetRuns
 	for _, t := range tasks {
 		if ledger.OpenAttempt(t) != nil {
 			ask.Tasks = append(ask.Tasks, core.TaskID(t.Id))
@@ -25,7 +26,7 @@ func (s server) running(ctx context.Context, tasks ...*wire.Task) node.RunsView 
 	if len(ask.Tasks) == 0 {
 		return nil
 	}
-	runs, err := one[node.RunsView](ctx, s, ask)
+	runs, err := one[work.RunsView](ctx, s, ask)
 	if err != nil {
 		return nil
 	}
@@ -33,7 +34,7 @@ func (s server) running(ctx context.Context, tasks ...*wire.Task) node.RunsView 
 }
 
 // sinceWhen says whether a task's open attempt runs, and since when; 0: not known.
-func sinceWhen(t *wire.Task, runs node.RunsView) (since int64, ok bool) {
+func sinceWhen(t *wire.Task, runs work.RunsView) (since int64, ok bool) {
 	open := ledger.OpenAttempt(t)
 	if open == nil {
 		return 0, false
@@ -43,7 +44,7 @@ func sinceWhen(t *wire.Task, runs node.RunsView) (since int64, ok bool) {
 }
 
 // wordOf is a task's status as people see it.
-func wordOf(t *wire.Task, runs node.RunsView) string {
+func wordOf(t *wire.Task, runs work.RunsView) string {
 	if _, ok := sinceWhen(t, runs); ok && t.Status == ledger.Assigned {
 		return ledger.Running
 	}
@@ -72,7 +73,7 @@ func (s server) listTasks(ctx context.Context, q ledger.Query) (Tasks, error) {
 			q.Limit = 0
 		}
 	}
-	v, err := one[node.TasksView](ctx, s, node.ListTasks{Query: q})
+	v, err := one[tasks.ListView](ctx, s, tasks.List{Query: q})
 	if err != nil {
 		return Tasks{}, err
 	}

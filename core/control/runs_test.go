@@ -9,6 +9,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -20,17 +22,17 @@ func working(asked *ledger.Query) backend {
 			Attempts: []*wire.Attempt{{N: 1, Fence: uint64(n) << 20, Node: 2}},
 		}
 	}
-	tasks := []*wire.Task{given(1), given(2)}
+	list := []*wire.Task{given(1), given(2)}
 	return func(r node.Request) []node.Reply {
 		switch q := r.(type) {
-		case node.ListTasks:
+		case tasks.List:
 			*asked = q.Query
-			return last(node.TasksView{Tasks: tasks})
-		case node.GetTask:
-			return last(tasks[q.Task[15]-1])
-		case node.AskRuns:
-			v := node.RunsView{}
-			if slices.Contains(q.Tasks, core.TaskID(tasks[1].Id)) {
+			return last(tasks.ListView{Tasks: list})
+		case tasks.Get:
+			return last(list[q.Task[15]-1])
+		case work.GetRuns:
+			v := work.RunsView{}
+			if slices.Contains(q.Tasks, core.TaskID(list[1].Id)) {
 				v[2<<20] = int64(noon)
 			}
 			return last(v)

@@ -10,7 +10,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/tasks/timetable"
 	"hb/core/text/cron"
 	"hb/core/wire"
@@ -160,7 +160,7 @@ func (s server) checkSchedule(r *http.Request) (any, error) {
 	if err := s.sign(r.Context(), c.GetSetSchedule().Schedule.Spec); err != nil {
 		return nil, err
 	}
-	v, err := one[node.ScheduleChange](r.Context(), s, node.ChangeSchedule{Command: c, Dry: true})
+	v, err := one[tasks.ScheduleChange](r.Context(), s, tasks.ChangeSchedule{Command: c, Dry: true})
 	if err != nil {
 		return nil, err
 	}
@@ -194,14 +194,14 @@ func (s server) changeSchedule(r *http.Request, c *wire.Command) (any, error) {
 }
 
 // scheduleRequest returns the request for a command, with the rights of its caller.
-func scheduleRequest(r *http.Request, c *wire.Command) node.ChangeSchedule {
+func scheduleRequest(r *http.Request, c *wire.Command) tasks.ChangeSchedule {
 	caller := callerOf(r.Context())
 	c.Admin, c.OwnersOnly = caller.Right >= Admin, caller.restricted()
-	return node.ChangeSchedule{Command: c}
+	return tasks.ChangeSchedule{Command: c}
 }
 
 func (s server) schedules(r *http.Request) (*longList, error) {
-	v, err := one[node.SchedulesView](r.Context(), s, node.ListSchedules{})
+	v, err := one[tasks.SchedulesView](r.Context(), s, tasks.ListSchedules{})
 	show := func(sc *wire.Schedule) Schedule { return scheduleFor(r.Context(), sc) }
 	return listOf(&Schedules{Schema: "hb.schedules/1", Schedules: []Schedule{}}, "schedules", v.Schedules, show), err
 }
@@ -211,7 +211,7 @@ func (s server) schedule(r *http.Request) (any, error) {
 }
 
 func (s server) oneSchedule(ctx context.Context, name string) (any, error) {
-	v, err := one[node.SchedulesView](ctx, s, node.ListSchedules{Name: name})
+	v, err := one[tasks.SchedulesView](ctx, s, tasks.ListSchedules{Name: name})
 	if err != nil {
 		return nil, err
 	}
@@ -251,7 +251,7 @@ func (s server) runSchedule(r *http.Request) (any, error) {
 		return nil, err
 	}
 	fire := &wire.Fire{Name: r.PathValue("name"), Task: id[:]}
-	v, err := one[node.Submitted](r.Context(), s, scheduleRequest(r, &wire.Command{Body: &wire.Command_Fire{Fire: fire}}))
+	v, err := one[tasks.Submitted](r.Context(), s, scheduleRequest(r, &wire.Command{Body: &wire.Command_Fire{Fire: fire}}))
 	return submittedOf(v), err
 }
 

@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 	"hb/core/wire/alloctest"
 )
@@ -140,11 +141,11 @@ func TestAnEntryOfTheUsersIsPassedOnByteForByte(t *testing.T) {
 }
 
 func TestASubmitSaysToTheNodeWhatTheClientSaid(t *testing.T) {
-	var got node.SubmitTask
+	var got tasks.Submit
 	b := backend(func(r node.Request) []node.Reply {
-		if q, is := r.(node.SubmitTask); is {
+		if q, is := r.(tasks.Submit); is {
 			got = q
-			return last(node.Submitted{Task: got.Task, Index: 1})
+			return last(tasks.Submitted{Task: got.Task, Index: 1})
 		}
 		return example(r)
 	})

@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -222,7 +223,7 @@ func positionsOf(v node.PositionsView) Positions {
 	return out
 }
 
-func submittedOf(v node.Submitted) Submitted {
+func submittedOf(v tasks.Submitted) Submitted {
 	who := v.Name
 	if who == "" {
 		who = v.Node.String()
@@ -235,7 +236,7 @@ func submittedOf(v node.Submitted) Submitted {
 	}
 }
 
-func outputOf(v node.Output, offset, gap uint64) Output {
+func outputOf(v tasks.Output, offset, gap uint64) Output {
 	stream := "stdout"
 	if v.Stream == 2 {
 		stream = "stderr"

@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -176,7 +177,7 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 	attempt, offset := uint32(0), uint64(0)
 	line := func(body any) any {
 		switch v := body.(type) {
-		case node.Output:
+		case tasks.Output:
 			if v.Attempt != attempt {
 				attempt, offset = v.Attempt, 0
 			}
@@ -198,7 +199,7 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 		}
 		return nil
 	}
-	return node.FollowOutput{Task: id, Follow: follow, Paced: Frugal(r.Context())}, line, nil
+	return tasks.FollowOutput{Task: id, Follow: follow, Paced: Frugal(r.Context())}, line, nil
 }
 
 func (s server) events(r *http.Request) (node.Request, func(any) any, error) {

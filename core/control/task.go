@@ -11,7 +11,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -27,7 +28,7 @@ func taskID(b []byte) string {
 
 // taskOf gives the whole record of a task, and of an element that is a step of a turn
 // (ledger.StepSpec) what that step runs.
-func taskOf(t *wire.Task, who names, runs node.RunsView) *Task {
+func taskOf(t *wire.Task, who names, runs work.RunsView) *Task {
 	spec := ledger.StepSpec(t)
 	out := &Task{
 		Schema:    "hb.task/1",
@@ -174,7 +175,7 @@ func explanationOf(v *wire.Explained) Explanation {
 	return out
 }
 
-func tasksOf(v node.TasksView, who names, runs node.RunsView) Tasks {
+func tasksOf(v tasks.ListView, who names, runs work.RunsView) Tasks {
 	out := Tasks{Schema: "hb.tasks/1", Tasks: []TaskRow{}, Next: known(cursorWord(v.Next), v.More), Incomplete: v.Incomplete}
 	for _, t := range v.Tasks {
 		row := TaskRow{
@@ -311,7 +312,7 @@ func nameOf(out *wire.Spec) *core.Fault {
 }
 
 // elementsOf is how far each element of a task is.
-func elementsOf(v node.TasksView, who names, runs node.RunsView) []Element {
+func elementsOf(v tasks.ListView, who names, runs work.RunsView) []Element {
 	out := []Element{}
 	for _, t := range v.Tasks {
 		e := Element{N: t.N, Status: wordOf(t, runs), Exit: exitOf(t), Step: text(ledger.StepName(t))}

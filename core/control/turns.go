@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -52,7 +52,7 @@ func (s server) submitTurns(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := one[node.Submitted](r.Context(), s, node.SubmitTask{Task: id, Spec: spec})
+	v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: id, Spec: spec})
 	out := submittedOf(v)
 	out.Copies = copies
 	return out, err

@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -54,8 +55,8 @@ func (s server) setValue(r *http.Request) (any, error) {
 
 func (s server) changeValue(r *http.Request, c *wire.SetValue, secret bool) (any, error) {
 	caller := callerOf(r.Context())
-	ask := node.SetValue{Command: c, Secret: secret, Admin: caller.Right >= Admin, OwnersOnly: caller.restricted()}
-	return valuesOf(one[node.ValuesView](r.Context(), s, ask))
+	ask := values.Set{Command: c, Secret: secret, Admin: caller.Right >= Admin, OwnersOnly: caller.restricted()}
+	return valuesOf(one[values.View](r.Context(), s, ask))
 }
 
 func (s server) unsetValue(r *http.Request) (any, error) {
@@ -69,27 +70,27 @@ func (s server) unsetValue(r *http.Request) (any, error) {
 
 func (s server) values(r *http.Request) (*longList, error) {
 	q := r.URL.Query()
-	v, err := one[node.ValuesView](r.Context(), s, node.GetValues{Keys: q["key"], Agreed: q.Get("agreed") == "true"})
+	v, err := one[values.View](r.Context(), s, values.Get{Keys: q["key"], Agreed: q.Get("agreed") == "true"})
 	return listOf(noValues(v), "values", v.Values, valueOf), err
 }
 
 // watchValues streams what some keys have, each time that one of them changes.
 func (s server) watchValues(r *http.Request) (node.Request, func(any) any, error) {
 	q := r.URL.Query()
-	return node.WatchValues{Keys: q["key"], Follow: q.Get("follow") == "true"}, func(body any) any {
-		v := body.(node.ValuesView)
+	return values.Watch{Keys: q["key"], Follow: q.Get("follow") == "true"}, func(body any) any {
+		v := body.(values.View)
 		return listOf(noValues(v), "values", v.Values, valueOf)
 	}, nil
 }
 
 // noValues returns the document of a view without its values.
-func noValues(v node.ValuesView) *Values {
+func noValues(v values.View) *Values {
 	out := &Values{Schema: "hb.values/1", Age: v.Age.Seconds(), Values: []Value{}}
 	out.Cluster, out.Applied = known(v.Cluster.String(), !v.Cluster.IsZero()), position(v.Applied)
 	return out
 }
 
-func valuesOf(v node.ValuesView, err error) (any, error) {
+func valuesOf(v values.View, err error) (any, error) {
 	out := noValues(v)
 	for _, w := range v.Values {
 		out.Values = append(out.Values, valueOf(w))

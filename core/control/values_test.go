@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"hb/core/node"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
 // Whoever may read sees that there is a secret, and neither what it is nor how it is sealed.
 func TestASecretIsListedWithoutItsValue(t *testing.T) {
-	got, err := valuesOf(node.ValuesView{Values: []*wire.Value{
+	got, err := valuesOf(values.View{Values: []*wire.Value{
 		{Key: "binary", Value: []byte{0xff}, Index: 1}, {Key: "empty", Index: 2}, {Key: "password", Value: []byte("sealed"), Generation: 3, Index: 3}, {Key: "text", Value: []byte("a"), Index: 4},
 	}}, nil)
 	if err != nil {

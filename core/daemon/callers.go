@@ -11,7 +11,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/control"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 	"hb/netutil"
@@ -74,7 +74,7 @@ func (d *daemon) submitterOfProcess(pid int) string {
 			return ""
 		}
 	}
-	t, _ := (<-d.Ask(d.ctx, node.GetTask{Task: id})).Body.(*wire.Task)
+	t, _ := (<-d.Ask(d.ctx, tasks.Get{Task: id})).Body.(*wire.Task)
 	if t == nil || ledger.OpenAttempt(t) == nil {
 		return ""
 	}

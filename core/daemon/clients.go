@@ -10,6 +10,8 @@ import (
 
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -59,7 +61,7 @@ func newClient(room int, held *atomic.Int64, serve func(*client)) *client {
 // ahead returns how many replies may wait in a client's channel, where their size is not counted.
 func ahead(ctx context.Context, r node.Request) int {
 	switch r.(type) {
-	case node.FollowOutput, node.FollowLog, node.FollowEvents:
+	case tasks.FollowOutput, node.FollowLog, node.FollowEvents:
 		if !control.Frugal(ctx) {
 			return replyAhead
 		}
@@ -108,7 +110,7 @@ func (c *client) slow(clients int) bool {
 func (d *daemon) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 	id := d.requests.Add(1)
 	c := newClient(ahead(ctx, r), &d.held, func(c *client) { d.group.Go(func() { d.answer(ctx, id, c) }) })
-	if _, output := r.(node.FollowOutput); !output && control.Frugal(ctx) {
+	if _, output := r.(tasks.FollowOutput); !output && control.Frugal(ctx) {
 		c.mayHold = maxFrugalBytes
 	}
 	if ctx.Done() != nil {
@@ -155,7 +157,7 @@ func (d *daemon) answer(ctx context.Context, id uint64, c *client) {
 				c.replies.Add(-1)
 				c.hold(-size(r))
 				switch body := r.Body.(type) {
-				case node.Output:
+				case tasks.Output:
 					taken += body.Weight()
 				case node.LogRecord:
 					taken += body.Weight
@@ -185,14 +187,14 @@ func size(r node.Reply) int64 {
 	const aboutAnyOther, pointer = 256, 8
 	bytes := aboutAnyOther
 	switch body := r.Body.(type) {
-	case node.Output:
+	case tasks.Output:
 		bytes += len(body.Data)
 	case node.LogRecord:
 		bytes += len(body.Text)
 		for _, c := range body.Commands {
 			bytes += aboutAnyOther + proto.Size(c)
 		}
-	case node.ValuesView:
+	case values.View:
 		// Successive views share all values but the one that has changed.
 		bytes += pointer * len(body.Values)
 		if len(body.Values) > 0 {

@@ -38,7 +38,7 @@ type daemon struct {
 	files       store.FS
 	queue       *queue
 	network     *network
-	tasks       *tasks
+	tasks       *executor
 	luggage     *files   // what tasks bring along
 	nothing     *nothing // in the place of tasks; nil: tasks run
 	socket      net.Listener

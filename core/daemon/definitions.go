@@ -317,7 +317,7 @@ func (d *definition) digest() uint64 {
 }
 
 // exec starts an attempt, if this node runs such.
-func (t *tasks) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
+func (t *executor) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
 	spec := t.lines.fill(o.Exec.Fence, wire.PlainSpec(grant.Spec))
 	as, err := t.may.complete(o.Exec, spec)
 	if as.pending != nil || errors.Is(err, errNoSubmitter) && spec.On == "" && !spec.All {
@@ -350,7 +350,7 @@ func (t *tasks) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
 
 // withoutSecrets says that an attempt does not begin, for a secret cannot be had: it ends, or is
 // given back where that is a matter of a moment.
-func (t *tasks) withoutSecrets(fence uint64, why *core.Fault) {
+func (t *executor) withoutSecrets(fence uint64, why *core.Fault) {
 	if why.Code == core.CodeBusy {
 		t.spawn(func() { t.tell(node.RunnerAnswer{Body: &wire.FromRunner_Unbegun{Unbegun: fence}}) })
 		return
@@ -359,7 +359,7 @@ func (t *tasks) withoutSecrets(fence uint64, why *core.Fault) {
 }
 
 // refuse ends an attempt that cannot begin here.
-func (t *tasks) refuse(fence uint64, why error) {
+func (t *executor) refuse(fence uint64, why error) {
 	at := time.Now().UnixNano()
 	result := &wire.Result{Exit: int32(core.CodeNotExec), Error: why.Error(), StartedNanos: at, EndedNanos: at}
 	t.spawn(func() { t.tell(ended(fence, result)) })

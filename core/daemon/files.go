@@ -23,6 +23,7 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/files/space"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -360,11 +361,11 @@ func (f *files) tendOnce(kept map[blobs.ID][]core.NodeID) error {
 
 // clear drops the blobs that nothing refers to, and returns those here that something does.
 func (f *files) clear() ([]blobs.ID, error) {
-	reply, ok := <-f.ask(f.ctx, node.GetBlobs{})
+	reply, ok := <-f.ask(f.ctx, tasks.GetBlobs{})
 	if fault, is := reply.Body.(*core.Fault); is {
 		return nil, fault
 	}
-	view, is := reply.Body.(node.BlobsView)
+	view, is := reply.Body.(tasks.BlobsView)
 	if !ok || !is {
 		return nil, errors.New("the node is stopping")
 	}

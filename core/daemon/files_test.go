@@ -16,6 +16,7 @@ import (
 	"hb/core/control"
 	"hb/core/files/blobs"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -30,8 +31,8 @@ func someFiles(t *testing.T, view func() node.MembersView, dial func(context.Con
 		switch q.(type) {
 		case node.GetMembers:
 			out <- node.Reply{Body: view(), Last: true}
-		case node.GetBlobs:
-			out <- node.Reply{Body: node.BlobsView{}, Last: true}
+		case tasks.GetBlobs:
+			out <- node.Reply{Body: tasks.BlobsView{}, Last: true}
 		}
 		return out
 	}

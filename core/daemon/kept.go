@@ -7,13 +7,13 @@ import (
 
 	"hb/core/api"
 	"hb/core/metric"
-	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 // Kept implements control.Keeper. It does not wait for the disk.
 func (d *daemon) Kept(ctx context.Context) *api.Kept {
-	reply := <-d.Ask(ctx, node.GetRetention{Brief: true})
-	view, ok := reply.Body.(node.RetentionView)
+	reply := <-d.Ask(ctx, tasks.GetRetention{Brief: true})
+	view, ok := reply.Body.(tasks.RetentionView)
 	if !ok || d.records == nil {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 func frame(text string) node.Frame { return node.Frame{Data: []byte(text)} }
@@ -192,13 +193,13 @@ func TestTheMachineHearsThatAClientIsGoneAndOnlyThen(t *testing.T) {
 	r := startLoop(t, m)
 	ctx, leave := context.WithCancel(context.Background())
 	done := r.Ask(ctx, node.GetStatus{})
-	waits := r.Ask(ctx, node.WaitTask{})
+	waits := r.Ask(ctx, tasks.Wait{})
 	await(t, done, "the answer")
 	await(t, waits, "the first reply")
 	first, second := (<-m.told).(node.Asked), (<-m.told).(node.Asked)
 	leave()
 	gone := awaitEvent[node.Gone](t, m.told)
-	if _, waiting := second.Body.(node.WaitTask); waiting && gone.ID != second.ID || !waiting && gone.ID != first.ID {
+	if _, waiting := second.Body.(tasks.Wait); waiting && gone.ID != second.ID || !waiting && gone.ID != first.ID {
 		t.Fatalf("request %d is gone", gone.ID)
 	}
 	r.stop()
@@ -243,7 +244,7 @@ func TestASlowClientIsDroppedAndHoldsNobodyUp(t *testing.T) {
 
 func TestBytesCountToo(t *testing.T) {
 	cs := clients{1: newClient(replyAhead, new(atomic.Int64), func(*client) {})}
-	piece := node.Reply{ID: 1, Body: node.Output{Data: make([]byte, 1<<20)}}
+	piece := node.Reply{ID: 1, Body: tasks.Output{Data: make([]byte, 1<<20)}}
 	n := 0
 	for cs.reply(piece) {
 		n++
@@ -281,7 +282,7 @@ func TestAllClientsTogetherHoldABoundedAmount(t *testing.T) {
 	}
 	for range 2 * maxHeldBytes / size / many {
 		for id := range uint64(many) {
-			cs.reply(node.Reply{ID: id, Body: node.Output{Data: make([]byte, size)}})
+			cs.reply(node.Reply{ID: id, Body: tasks.Output{Data: make([]byte, size)}})
 		}
 		if most := int64(maxHeldBytes + 2*many*size); held.Load() > most {
 			t.Fatalf("%d bytes wait, at most %d should", held.Load(), most)

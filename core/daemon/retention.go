@@ -17,7 +17,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/history"
 	"hb/core/files/space"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
 )
 
@@ -41,7 +41,7 @@ type sweeper struct {
 	keep    time.Duration // [output] keep
 	records *history.Tasks
 	live    *attempts
-	view    func() (node.RetentionView, error)
+	view    func() (tasks.RetentionView, error)
 	statfs  func(path string, st *unix.Statfs_t) error
 	log     func(warn bool, text string)
 	urge    chan struct{}   // asks for a sweep of the output now
@@ -66,19 +66,19 @@ type keptOutput struct {
 func (d *daemon) newSweeper(dataDir string, keep time.Duration) *sweeper {
 	s := &sweeper{
 		dataDir: dataDir, keep: keep, records: d.records, live: &d.tasks.live, statfs: unix.Statfs, log: d.logger.line,
-		view: func() (node.RetentionView, error) { return d.retention(d.ctx) }, output: runnerd.OutputOf(dataDir), urge: make(chan struct{}, 1),
+		view: func() (tasks.RetentionView, error) { return d.retention(d.ctx) }, output: runnerd.OutputOf(dataDir), urge: make(chan struct{}, 1),
 		printed: d.tasks.printed,
 	}
 	s.kept.Store(&keptOutput{})
 	return s
 }
 
-func (d *daemon) retention(ctx context.Context) (node.RetentionView, error) {
-	reply := <-d.Ask(ctx, node.GetRetention{})
-	if view, ok := reply.Body.(node.RetentionView); ok {
+func (d *daemon) retention(ctx context.Context) (tasks.RetentionView, error) {
+	reply := <-d.Ask(ctx, tasks.GetRetention{})
+	if view, ok := reply.Body.(tasks.RetentionView); ok {
 		return view, nil
 	}
-	return node.RetentionView{}, errStopping
+	return tasks.RetentionView{}, errStopping
 }
 
 // keptBlobs returns the blobs of the tasks that have ended and not expired.

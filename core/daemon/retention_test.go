@@ -12,7 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/history"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
 )
 
@@ -20,8 +20,8 @@ import (
 func testSweeper(dir string, live *attempts, keep time.Duration) *sweeper {
 	s := &sweeper{
 		dataDir: dir, keep: keep, records: history.NewTasks(history.Memory()), live: live, output: runnerd.OutputOf(dir),
-		view: func() (node.RetentionView, error) {
-			return node.RetentionView{Applied: 1, Now: time.Now().UnixNano()}, nil
+		view: func() (tasks.RetentionView, error) {
+			return tasks.RetentionView{Applied: 1, Now: time.Now().UnixNano()}, nil
 		},
 		statfs: func(_ string, st *unix.Statfs_t) error {
 			*st = unix.Statfs_t{Bsize: 4096, Blocks: 1 << 30, Bavail: 1 << 30}

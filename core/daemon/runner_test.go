@@ -63,7 +63,7 @@ func TestANewDaemonKeepsTheTasksOfAnEarlierRunnerProcess(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
 			told := earlier(t, dir, c.hello)
-			tasks := &tasks{runner: runnerd.Options{DataDir: dir, Build: "new"}}
+			tasks := &executor{runner: runnerd.Options{DataDir: dir, Build: "new"}}
 			link, err := tasks.find()
 			if (err != nil) != (c.refuses != "") || err != nil && !strings.Contains(err.Error(), c.refuses) {
 				t.Fatalf("it finds %v, %v", link, err)
@@ -87,7 +87,7 @@ func TestANewDaemonKeepsTheTasksOfAnEarlierRunnerProcess(t *testing.T) {
 func TestAnEarlierRunnerProcessWithTasksGetsNoNewOnes(t *testing.T) {
 	dir := t.TempDir()
 	told := earlier(t, dir, &wire.RunnerHello{Version: runnerd.Version, Build: "old", Attempts: 1})
-	tasks := &tasks{runner: runnerd.Options{DataDir: dir, Build: "new"}}
+	tasks := &executor{runner: runnerd.Options{DataDir: dir, Build: "new"}}
 	link, err := tasks.find()
 	if err != nil {
 		t.Fatal(err)

@@ -310,7 +310,7 @@ func (d *daemon) openTasks(id core.NodeID, doubtful bool) *core.Fault {
 	if err != nil {
 		return diskFault(err)
 	}
-	d.tasks = &tasks{
+	d.tasks = &executor{
 		runner: runnerd.Options{DataDir: dir, Linger: lingering(&d.options), Build: d.options.Version, Untuned: !tuned()},
 		may:    openDefinitions(&d.options, d.logger.line), name: d.options.Config.Node.Name, id: id, doubtful: doubtful, live: attempts{pids: map[core.Fence]int{}},
 		spawn: d.group.Go, tell: d.queue.tell, log: d.logger.line, quit: d.ctx.Done(),

@@ -160,7 +160,7 @@ func (s *submitters) unknown() []string {
 
 // giveBack tells the node that an attempt has not begun, so that it is assigned again. If its
 // user is being looked up, it waits for that first.
-func (t *tasks) giveBack(fence uint64, as account) {
+func (t *executor) giveBack(fence uint64, as account) {
 	t.spawn(func() {
 		if as.pending != nil {
 			as = as.pending()

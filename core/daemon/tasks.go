@@ -20,9 +20,9 @@ const (
 	farewellToRunner = 10 * time.Second
 )
 
-// tasks are this node's attempts, as far as the runner process knows them. Only
+// An executor holds this node's attempts, as far as the runner process knows them. Only
 // the loop calls the methods that are named after effects; none waits.
-type tasks struct {
+type executor struct {
 	runner  runnerd.Options
 	may     definitions
 	name    string
@@ -132,7 +132,7 @@ func (s *session) close() (unanswered []uint64) {
 
 // keep sees to it that there is a runner process once one is needed, and brings
 // what it says, one session after the other, until the node ends.
-func (t *tasks) keep() {
+func (t *executor) keep() {
 	defer close(t.over)
 	t.fit.dir, t.fit.log = t.runner.DataDir, t.log
 	go t.fit.run(t.quit, t.tell) // a disk that hangs may keep it
@@ -171,7 +171,7 @@ func (t *tasks) keep() {
 // awaitNeed waits until a session needs a runner process; false when the node
 // ends. Where there has never been one, nothing can be left of it: then it takes
 // a first task, for it is as large as the rest of an idle node.
-func (t *tasks) awaitNeed(s *session) bool {
+func (t *executor) awaitNeed(s *session) bool {
 	if t.doubtful || s.adopted > 0 || runnerd.Been(t.runner.DataDir) {
 		return true
 	}
@@ -185,7 +185,7 @@ func (t *tasks) awaitNeed(s *session) bool {
 
 // connect finds the runner process of the data directory, or starts one. Nil:
 // the node ends.
-func (t *tasks) connect() *runnerd.Link {
+func (t *executor) connect() *runnerd.Link {
 	said := ""
 	for {
 		link, err := t.find()
@@ -208,7 +208,7 @@ func (t *tasks) connect() *runnerd.Link {
 
 // find is one attempt to connect. A runner process of another version gives way to this
 // program's own: it ends if it is idle, and otherwise keeps only the attempts that it has.
-func (t *tasks) find() (*runnerd.Link, error) {
+func (t *executor) find() (*runnerd.Link, error) {
 	link, hello, err := runnerd.Dial(t.runner.DataDir, t.runner.Build)
 	t.fit.runner.Store(hello.GetPid())
 	if err == nil && hello.GetVersion() == runnerd.Version && hello.GetBuild() == t.runner.Build {
@@ -254,7 +254,7 @@ func awaitEOF(l *runnerd.Link) {
 }
 
 // listen brings what a runner process says, until it is gone.
-func (t *tasks) listen(s *session, l *runnerd.Link) {
+func (t *executor) listen(s *session, l *runnerd.Link) {
 	for {
 		m := &wire.FromRunner{}
 		if l.Receive(m) != nil {
@@ -272,7 +272,7 @@ func (t *tasks) listen(s *session, l *runnerd.Link) {
 }
 
 // order hands an order of the node on to the runner process.
-func (t *tasks) order(e node.RunnerOrder) {
+func (t *executor) order(e node.RunnerOrder) {
 	switch o := e.Body.(type) {
 	case *wire.ToRunner_Adopt:
 		t.adopt(o)
@@ -303,7 +303,7 @@ func (t *tasks) order(e node.RunnerOrder) {
 }
 
 // bring has the files of an attempt brought here, for its user.
-func (t *tasks) bring(g *wire.Grant) {
+func (t *executor) bring(g *wire.Grant) {
 	if t.lines.atHand(g) {
 		t.spawn(func() { t.tell(node.FilesFetched{Fence: core.Fence(g.Fence)}) })
 		return
@@ -318,7 +318,7 @@ func (t *tasks) bring(g *wire.Grant) {
 }
 
 // adopt begins a session: nothing that was said before it counts.
-func (t *tasks) adopt(o *wire.ToRunner_Adopt) {
+func (t *executor) adopt(o *wire.ToRunner_Adopt) {
 	o.Adopt.Node = uint64(t.id)
 	t.session = &session{
 		reads: map[uint64]bool{}, waiting: []*wire.ToRunner{{Body: o}}, adopted: len(o.Adopt.Attempts), needed: make(chan struct{}),
@@ -346,7 +346,7 @@ func noOutput(ticket uint64) node.Event {
 }
 
 // seen keeps account of the attempts by the events that the machine is told.
-func (t *tasks) seen(ev node.Event) {
+func (t *executor) seen(ev node.Event) {
 	a, is := ev.(node.RunnerAnswer)
 	if !is {
 		return
@@ -370,13 +370,13 @@ func (t *tasks) seen(ev node.Event) {
 }
 
 // drop takes note that nothing of an attempt runs, and what processor time it has spent.
-func (t *tasks) drop(f core.Fence, spent time.Duration) {
+func (t *executor) drop(f core.Fence, spent time.Duration) {
 	t.live.drop(f, spent)
 	t.secrets.take(f)
 }
 
 // part lets go of the runner process when the node has ended, or ends it too.
-func (t *tasks) part(l *runnerd.Link, parted <-chan struct{}) {
+func (t *executor) part(l *runnerd.Link, parted <-chan struct{}) {
 	select {
 	case forGood := <-t.goodbye:
 		if forGood {
@@ -394,7 +394,7 @@ func (t *tasks) part(l *runnerd.Link, parted <-chan struct{}) {
 
 // end is the end of the node. For good: its tasks end with it, because nobody
 // would be left to say how they end.
-func (t *tasks) end(forGood bool) {
+func (t *executor) end(forGood bool) {
 	t.goodbye <- forGood
 	<-t.over
 	if forGood {

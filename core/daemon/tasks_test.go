@@ -16,7 +16,7 @@ import (
 // A node that is started again must not take the tasks that went on meanwhile for ended ones.
 func TestWhatStillRunsKeepsItsDirectoryOverARestartOfItsNode(t *testing.T) {
 	dir := t.TempDir()
-	tasks := &tasks{runner: runnerd.Options{DataDir: dir}, live: attempts{pids: map[core.Fence]int{}}, sessions: newMailbox[*session]()}
+	tasks := &executor{runner: runnerd.Options{DataDir: dir}, live: attempts{pids: map[core.Fence]int{}}, sessions: newMailbox[*session]()}
 	long := time.Now().Add(-time.Hour * 24)
 	if err := os.Mkdir(filepath.Join(dir, "spool"), 0o700); err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/files/blobs"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -96,12 +97,12 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 			view.Members = append(view.Members, node.MemberView{ID: one.id, Addr: one.at, Status: status, Self: one == s})
 		}
 		out <- node.Reply{Body: view, Last: true}
-	case node.GetBlobs:
+	case tasks.GetBlobs:
 		wanted := map[string]bool{}
 		for id := range s.of.wanted {
 			wanted[id] = true
 		}
-		out <- node.Reply{Body: node.BlobsView{Wanted: wanted}, Last: true}
+		out <- node.Reply{Body: tasks.BlobsView{Wanted: wanted}, Last: true}
 	}
 	return out
 }

@@ -9,6 +9,7 @@ import (
 	"hb/core/control"
 	"hb/core/files/blobs"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 func TestADiskThatOneUserHasFilledTakesTheFilesOfOthers(t *testing.T) {
@@ -21,7 +22,7 @@ func TestADiskThatOneUserHasFilledTakesTheFilesOfOthers(t *testing.T) {
 	}
 	d := &daemon{luggage: &files{store: blobs.OpenOn(disk, t.TempDir()), kept: func() (map[string]bool, error) { return nil, nil }, ask: func(context.Context, node.Request) <-chan node.Reply {
 		replies := make(chan node.Reply, 1)
-		replies <- node.Reply{Body: node.BlobsView{}}
+		replies <- node.Reply{Body: tasks.BlobsView{}}
 		return replies
 	}}}
 	file := make([]byte, 4<<20)

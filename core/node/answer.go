@@ -21,7 +21,7 @@ func (n *Node) statusView() StatusView {
 		ID: n.self.ID, Name: n.self.Name, Version: n.self.Version, Cluster: n.self.Info(),
 		Detector: n.self.Detector, Term: max(n.replog.Term(), leader.Term),
 		Commit: n.replog.Commit(), Applied: n.ledger.Applied(), Role: n.view.Role(n.self.ID),
-		Health: n.health(), Stress: n.load.Stress, Uptime: n.now.Sub(n.self.Started),
+		Health: n.health(), Stress: n.work.Load().Stress, Uptime: n.now.Sub(n.self.Started),
 	}
 	if leader.ID != 0 {
 		v.Leader = cluster.LeaderView{ID: leader.ID, Name: n.view.Name(leader.ID), Term: leader.Term, Self: leader.ID == n.self.ID}
@@ -129,7 +129,7 @@ func (n *Node) memberView(row member.Row) MemberView {
 		v.Load, v.Loaded, v.Applied = seen.Load, seen.HasLoad, seen.Applied
 	}
 	if v.Self {
-		v.Load, v.Loaded, v.Applied, v.RTT = n.load, true, n.ledger.Applied(), 0
+		v.Load, v.Loaded, v.Applied, v.RTT = n.work.Load(), true, n.ledger.Applied(), 0
 	}
 	// What the log has granted is exact, and the same wherever one asks.
 	v.Load.Running = uint16(len(n.ledger.OpenOn(row.ID)))

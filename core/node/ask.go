@@ -8,8 +8,12 @@ import (
 	"hb/core/node/admission"
 	"hb/core/node/commit"
 	"hb/core/node/keys"
+	"hb/core/node/locks"
 	"hb/core/node/probe"
 	"hb/core/node/requests"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -26,6 +30,14 @@ func (n *Node) asked(ev Asked) {
 // handle carries out a request that is open.
 func (n *Node) handle(ev Asked) {
 	switch q := ev.Body.(type) {
+	case tasks.Request:
+		n.tasks.Handle(ev.ID, q)
+	case work.Request:
+		n.work.Handle(ev.ID, q)
+	case locks.Request:
+		n.locks.Handle(ev.ID, q)
+	case values.Request:
+		n.values.Handle(ev.ID, q)
 	case probe.Request:
 		n.probe.Handle(ev.ID, q)
 	case admission.Request:
@@ -38,44 +50,8 @@ func (n *Node) handle(ev Asked) {
 		n.clients.Reply(ev.ID, n.statusView())
 	case GetFigures:
 		n.clients.Reply(ev.ID, n.figuresView())
-	case GetLoad:
-		n.clients.Reply(ev.ID, n.loadView())
 	case GetLeader:
 		n.askLeader(ev.ID, q)
-	case SubmitTask:
-		n.submit(ev.ID, q)
-	case GetTask:
-		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.clients.Reply(ev.ID, t) })
-	case WaitTask:
-		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.waitTask(ev.ID, t) })
-	case ListEnded:
-		n.listEnded(ev.ID, q)
-	case ListElements:
-		n.listElements(ev.ID, q)
-	case ListTasks:
-		n.listTasks(ev.ID, q.Query)
-	case AskRuns:
-		n.askRuns(ev.ID, q)
-	case ExplainTask:
-		if !q.Task.IsZero() {
-			n.explain(ev.ID, q)
-			break
-		}
-		n.runnable(ev.ID, q.Spec, func(*wire.Spec) { n.notInVain(ev.ID, q.Spec, func() { n.explain(ev.ID, q) }) })
-	case RetryTask:
-		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.retry(ev.ID, q, t) })
-	case CancelTask:
-		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.cancel(ev.ID, t) })
-	case FollowOutput:
-		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.clients.Wait(n.newFollower(ev.ID, q, t)) })
-	default:
-		n.askedOfNode(ev)
-	}
-}
-
-// askedOfNode answers requests about this node and its log.
-func (n *Node) askedOfNode(ev Asked) {
-	switch q := ev.Body.(type) {
 	case AppendNote:
 		n.appendNote(ev.ID, q.Text)
 	case FollowLog:
@@ -92,26 +68,8 @@ func (n *Node) askedOfNode(ev Asked) {
 		n.drain(ev.ID, q)
 	case SetTags:
 		n.setTags(ev.ID, q)
-	case GetBlobs:
-		n.commit.ReadFor(ev.ID, func() { n.clients.Reply(ev.ID, BlobsView{n.ledger.Blobs()}) })
-	case GetRetention:
-		n.clients.Reply(ev.ID, n.retentionView(q))
-	case DeleteTask:
-		n.withTask(ev.ID, q.Task, func(t *wire.Task) { n.deleteTask(ev.ID, t) })
-	case ListSchedules:
-		n.listSchedules(ev.ID, q)
-	case ChangeSchedule:
-		n.changeSchedule(ev.ID, q)
 	case Leave:
 		n.leave(ev.ID)
-	default:
-		n.askedOfQuorum(ev)
-	}
-}
-
-// askedOfQuorum answers requests about the voters and the members' logs.
-func (n *Node) askedOfQuorum(ev Asked) {
-	switch q := ev.Body.(type) {
 	case GetVoters:
 		n.askVoters(ev.ID)
 	case SetVoters:
@@ -120,22 +78,6 @@ func (n *Node) askedOfQuorum(ev Asked) {
 		n.setVote(ev.ID, q)
 	case GetPositions:
 		n.askPositions(ev.ID)
-	case HoldLock:
-		n.holdLock(ev.ID, q)
-	case RenewLock:
-		n.renewLock(ev.ID, q)
-	case MoveLock:
-		n.moveLock(ev.ID, q)
-	case EndLock:
-		n.endLock(ev.ID, q)
-	case GetValues:
-		n.getValues(ev.ID, q)
-	case SetValue:
-		n.setValue(ev.ID, q)
-	case WatchValues:
-		n.watchValues(ev.ID, q)
-	case ListLocks:
-		n.clients.Reply(ev.ID, LocksView{Locks: n.ledger.Locks()})
 	case Forget:
 		n.forget(ev.ID, q)
 	case GetSnapshot:

@@ -111,7 +111,7 @@ func (n *Node) judgeClocks() {
 	before := n.clocks.Last()
 	j := n.clocks.Judge(n.now, n.clockVoters())
 	if j.Verdict != before.Verdict || j.Offset != before.Offset {
-		n.timetables.Do(n.now, timetable.Clock{
+		n.tasks.ClockJudged(timetable.Clock{
 			Offset: j.Offset, Pending: j.Verdict == clocks.Pending, Confirmed: j.Verdict == clocks.Agrees || j.Verdict == clocks.Wrong,
 		})
 	}

@@ -5,7 +5,10 @@ import (
 
 	"hb/core"
 	"hb/core/node/admission"
+	"hb/core/node/locks"
 	"hb/core/node/requests"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -30,9 +33,9 @@ func (n *Node) raiseFeatures(coming []*wire.Row) {
 // ledger, which may be stale. Requests that begin with a quorum read do not.
 func (n *Node) dependsOnLevel(q Request) bool {
 	switch q := q.(type) {
-	case SubmitTask, ExplainTask, ChangeSchedule, SetValue, admission.ChangeToken:
+	case tasks.Submit, tasks.Explain, tasks.ChangeSchedule, values.Set, admission.ChangeToken:
 		return true
-	case HoldLock:
+	case locks.Hold:
 		return n.self.Joined && (q.Service != nil || q.Lease != 0)
 	}
 	return false
@@ -58,7 +61,7 @@ type awaitingLevel struct {
 
 func (w *awaitingLevel) Serve() core.Instant {
 	n := w.n
-	_, lock := w.request.Body.(HoldLock) // it may wait for a cluster without limit
+	_, lock := w.request.Body.(locks.Hold) // it may wait for a cluster without limit
 	switch pending := n.levelPending(); {
 	case pending && n.now < w.limit:
 		return w.limit

@@ -98,3 +98,11 @@ func (n *Node) figuresView() FiguresView {
 
 // States are those of Agreed.
 func States() []string { return []string{ledger.Up, ledger.Down, ledger.Left} }
+
+// countEnded counts a task that has ended, and not one that the log tells again at a
+// start.
+func (n *Node) countEnded(t *wire.Task) {
+	if t.Final != 0 && t.EndedNanos >= n.view.WallAt(n.self.Started) {
+		n.counted.ended[t.Status]++
+	}
+}

@@ -167,34 +167,34 @@ func (n *Node) taskFrame(from core.NodeID, e *wire.Envelope) {
 	switch body := e.Body.(type) {
 	case *wire.Envelope_Grant:
 		if !n.keys.HoldGrant(body.Grant) {
-			n.granted(body.Grant)
+			n.work.HandleGrant(body.Grant)
 		}
 	case *wire.Envelope_Kill:
-		n.killed(body.Kill)
+		n.work.HandleKill(body.Kill)
 	case *wire.Envelope_Done:
-		n.doneCame(from, body.Done)
+		n.work.HandleDone(from, body.Done)
 	case *wire.Envelope_DoneAck:
-		n.doneAcked(core.Fence(body.DoneAck.Fence))
+		n.work.HandleDoneAck(core.Fence(body.DoneAck.Fence))
 	case *wire.Envelope_Refused:
-		n.grantRefused(from, body.Refused)
+		n.work.HandleRefused(from, body.Refused)
 	case *wire.Envelope_Running:
-		n.runningCame(from, core.Instance(e.Instance), body.Running)
+		n.work.HandleRunning(from, core.Instance(e.Instance), body.Running)
 	case *wire.Envelope_LeaseAsk:
 		n.leaseAsked(from, body.LeaseAsk)
 	case *wire.Envelope_LeaseGiven:
 		n.leaseGiven(body.LeaseGiven)
 	case *wire.Envelope_Explain:
-		n.explainAsked(from, body.Explain)
+		n.work.HandleExplain(from, body.Explain)
 	case *wire.Envelope_Explained:
 		n.clients.Answered(body.Explained.Id, body.Explained.Leading, body.Explained)
 	case *wire.Envelope_RunsAsk:
-		n.runsAsked(from, body.RunsAsk)
+		n.work.HandleRunsAsk(from, body.RunsAsk)
 	case *wire.Envelope_Runs:
-		n.clients.Answered(body.Runs.Id, body.Runs.Leading, runsView(body.Runs))
+		n.work.HandleRuns(body.Runs)
 	case *wire.Envelope_OutputPull:
-		n.outputAsked(from, body.OutputPull)
+		n.tasks.HandleOutputPull(from, body.OutputPull)
 	case *wire.Envelope_OutputChunk:
-		n.outputCame(body.OutputChunk)
+		n.tasks.HandleOutputChunk(body.OutputChunk)
 	}
 }
 

@@ -27,7 +27,7 @@ const (
 	observeEvery = time.Second
 	// reportOverdue is when the leader misses a member's load reports: two in a
 	// row are lost by then.
-	reportOverdue = 2*loadIdle + loadIdle/2
+	reportOverdue = 2*cluster.LoadInterval + cluster.LoadInterval/2
 	// greetPatience is for how many periods a new member may not answer the leader's
 	// datagrams before a path to it is sought.
 	greetPatience = 3
@@ -215,7 +215,7 @@ func (n *Node) carryHealth(f health.Effect) {
 		if f.Verdict == health.NoSlots {
 			why = "" // the dispatcher counts slots itself, and sooner
 		}
-		n.dispatches.Do(n.now, dispatch.Impaired{Node: f.Node, Why: why})
+		n.work.StepDispatcher(dispatch.Impaired{Node: f.Node, Why: why})
 		n.peersChanged = n.now
 	case health.Down:
 		if n.agreement.flying > 0 {

@@ -1,82 +1,41 @@
 package node
 
 import (
-	"slices"
-	"time"
-
 	"hb/core"
-	"hb/core/membership/member"
-	"hb/core/node/requests"
+	"hb/core/consensus/ledger"
+	"hb/core/node/tasks"
+	"hb/core/wire"
 )
 
-// This file is what a node remembers of everybody's load, for people who come after
-// something has happened. It is in memory only.
+// Archive gives records to the history. They must be on disk before a later SaveSnapshot of
+// this node's own is.
+type Archive ledger.Moved
 
-// minutesKept is how many minutes a node remembers.
-const minutesKept = 60
-
-type (
-	// GetLoad is answered by a LoadView.
-	GetLoad struct{ requests.Base }
-
-	// LoadView is the load of the last hour, oldest first.
-	LoadView struct{ Minutes []MinuteView } // read only
-
-	// MinuteView is what a node knew at the end of a minute.
-	MinuteView struct {
-		Wall    int64 // Unix nanoseconds of that end
-		Queued  int   // tasks that waited for a member
-		Members []MinuteLoad
-	}
-
-	// MinuteLoad is the highest stress of a member that was heard of in a minute, and the
-	// tasks that it had at its end.
-	MinuteLoad struct {
-		ID              core.NodeID
-		Stress, Running uint16
-	}
-)
-
-// history is the load of the last hour.
-type history struct {
-	minutes []MinuteView
-	next    core.Instant           // when the minute ends that goes on
-	highest map[core.NodeID]uint16 // stress in it
+// Recall asks for a Recalled event, which Read makes.
+type Recall struct {
+	Ticket uint64
+	Tasks  []core.TaskID
 }
 
-// heard takes a load report into the minute that goes on.
-func (h *history) heard(id core.NodeID, load core.Load) {
-	if h.highest == nil {
-		h.highest = map[core.NodeID]uint16{}
-	}
-	h.highest[id] = max(h.highest[id], load.Stress)
-}
-
-// remember ends the minute when it is over. A node steps at least every ten seconds
-// (loadIdle), so that Next need not tell of it.
-func (n *Node) remember() {
-	h := &n.history
-	if h.next == 0 {
-		h.next = n.now.Add(time.Minute)
-	}
-	if n.now < h.next {
-		return
-	}
-	h.next = n.now.Add(time.Minute)
-	minute := MinuteView{Wall: n.view.Wall(), Queued: n.ledger.Waiting()}
-	n.membership.Table().Each(func(r member.Row) bool {
-		stress, heard := h.highest[r.ID]
-		if last := n.peers[r.ID]; !heard && last.HasLoad { // in a large cluster not everybody is heard each minute
-			stress, heard = last.Load.Stress, true
+// Read looks the tasks up. It may be called from any goroutine.
+func (f Recall) Read(h tasks.History) Recalled {
+	ev := Recalled{Ticket: f.Ticket, Tasks: make([]*wire.Task, len(f.Tasks)), Fetching: h.Fetching()}
+	for i, id := range f.Tasks {
+		if ev.Tasks[i], ev.Err = h.Task(id); ev.Err != nil {
+			return ev
 		}
-		if heard && r.Living() {
-			minute.Members = append(minute.Members, MinuteLoad{ID: r.ID, Stress: stress, Running: uint16(len(n.ledger.OpenOn(r.ID)))})
-		}
-		return true
-	})
-	h.minutes = append(h.minutes[max(0, len(h.minutes)-minutesKept+1):], minute)
-	clear(h.highest)
+	}
+	ev.Never = !ev.Fetching && h.Never(f.Tasks[0])
+	return ev
 }
 
-// loadView is what is remembered.
-func (n *Node) loadView() LoadView { return LoadView{slices.Clone(n.history.minutes)} }
+// Recalled answers a Recall.
+type Recalled tasks.Recalled
+
+func (Archive) effect() {}
+func (Recall) effect()  {}
+func (Recalled) event() {}
+
+// manyMoved is from how many records on a move shrinks the ledger, instead of making room for
+// those that have just ended.
+const manyMoved = 1000

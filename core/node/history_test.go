@@ -5,14 +5,17 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/tasks"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
 // Whoever looks after something has happened sees the worst of each minute, not only what
 // was when the minute ended.
 func TestANodeRemembersTheLoadOfTheLastHour(t *testing.T) {
+	const minutesKept = 60
 	s := found(t)
-	s.one(SubmitTask{Task: someTask, Spec: &wire.Spec{Name: "sleep", Argv: []string{"sleep", "inf"}}})
+	s.one(tasks.Submit{Task: someTask, Spec: &wire.Spec{Name: "sleep", Argv: []string{"sleep", "inf"}}})
 	began := s.n.view.Wall()
 	for minute := range minutesKept + 5 {
 		s.tell(Measured{Load: core.Load{Stress: uint16(100 + minute)}})
@@ -20,7 +23,7 @@ func TestANodeRemembersTheLoadOfTheLastHour(t *testing.T) {
 		s.tell(Measured{Load: core.Load{Stress: 7}})
 		s.pass(30 * time.Second)
 	}
-	minutes := s.one(GetLoad{}).(LoadView).Minutes
+	minutes := s.one(work.GetLoad{}).(work.LoadView).Minutes
 	if len(minutes) != minutesKept {
 		t.Fatalf("%d minutes are kept, want %d", len(minutes), minutesKept)
 	}

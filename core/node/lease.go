@@ -1,15 +1,16 @@
 package node
 
 import (
-	"bytes"
-	"slices"
-
 	"hb/core"
-	"hb/core/locks/lock"
+	"hb/core/node/cluster"
 	"hb/core/node/commit"
-	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
+
+// askLease sends a question about leases to the leader.
+func (n *Node) askLease(ask *wire.LeaseAsk) {
+	cluster.ToLeader(n.view, n.out, &wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}}, func() { n.leaseAsked(n.self.ID, ask) })
+}
 
 // leaseAsked answers a member which of its exclusive attempts may run on, or which
 // clients behind it keep their locks: those whose grant is open, or who are in
@@ -23,21 +24,8 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 		if !res.OK || !n.leading || res.Leader != n.self.ID {
 			return
 		}
-		given := &wire.LeaseGiven{Id: ask.Id}
-		for _, f := range ask.Fences {
-			if n.dispatcher.Renew(n.now, from, core.Fence(f)) {
-				given.Fences = append(given.Fences, f)
-			}
-		}
-		for _, id := range ask.Locks {
-			if n.locks.Renew(n.now, from, id) {
-				_, x, _ := n.ledger.Lock(lock.Session(id))
-				given.Locks, given.LockFences = append(given.Locks, id), append(given.LockFences, x.Fence)
-				if slices.ContainsFunc(ask.Ready, func(ready []byte) bool { return bytes.Equal(ready, id) }) {
-					n.locks.ReportReady(n.now, id)
-				}
-			}
-		}
+		given := &wire.LeaseGiven{Id: ask.Id, Fences: n.work.RenewLeases(from, ask)}
+		given.Locks, given.LockFences = n.locks.RenewLeases(from, ask)
 		if from == n.self.ID {
 			n.leaseGiven(given)
 			return
@@ -50,24 +38,8 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 // both.
 func (n *Node) leaseGiven(given *wire.LeaseGiven) {
 	if len(given.Locks) > 0 {
-		n.lockStep(lock.Leased{ID: given.Id, Sessions: given.Locks, Fences: given.LockFences})
+		n.locks.HandleLeaseGiven(given)
 		return
 	}
-	n.runners.Do(n.now, runner.Leased{ID: given.Id, Fences: fencesOf(given.Fences)})
-}
-
-func rawFences(fences []core.Fence) []uint64 {
-	raw := make([]uint64, len(fences))
-	for i, f := range fences {
-		raw[i] = uint64(f)
-	}
-	return raw
-}
-
-func fencesOf(raw []uint64) []core.Fence {
-	fences := make([]core.Fence, len(raw))
-	for i, f := range raw {
-		fences[i] = core.Fence(f)
-	}
-	return fences
+	n.work.HandleLeaseGiven(given)
 }

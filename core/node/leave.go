@@ -50,7 +50,7 @@ func (n *Node) leave(id uint64) {
 		m, _ := n.ledger.Member(n.self.ID)
 		n.life.leaving = &leaving{Pending: requests.Pending{ID: id}, n: n, vote: ledger.Vote(m.GetVote())}
 		n.clients.Wait(n.life.leaving)
-		n.reportLoad(true)
+		n.work.ReportLoad()
 	}
 }
 
@@ -83,7 +83,7 @@ func (l *leaving) Cancelled() {
 		return
 	}
 	n.life.leaving = nil
-	n.reportLoad(true)
+	n.work.ReportLoad()
 	if l.gave {
 		n.regainVote(l.vote)
 	}
@@ -150,7 +150,7 @@ func (l *leaving) ask(n *Node) {
 func (l *leaving) done(n *Node) bool {
 	switch l.phase {
 	case leaveDraining:
-		return len(n.runner.Fences()) == 0
+		return !n.work.HasAttempts()
 	case leaveYielding:
 		return !n.view.Votes()
 	case leaveDeposing:

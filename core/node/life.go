@@ -54,12 +54,12 @@ func (n *Node) shutdown(restart bool) {
 	n.stepping = 0
 	n.stepAside()
 	if restart {
-		n.runners.Do(n.now, runner.Parting{})
+		n.work.StepRunner(runner.Parting{})
 	} else {
-		if n.runner.Busy() {
+		if n.work.Busy() {
 			n.life.until = n.now.Add(longest)
 		}
-		n.runners.Do(n.now, runner.Stopping{})
+		n.work.StepRunner(runner.Stopping{})
 	}
 }
 
@@ -86,7 +86,7 @@ func (n *Node) advanceLife() {
 		return
 	}
 	n.sayGoodbye()
-	tasks := !n.life.restart && n.runner.Busy()
+	tasks := !n.life.restart && n.work.Busy()
 	if n.othersKnow() && !tasks && !n.replog.Unsynced() || n.now >= n.life.until {
 		n.stop(nil)
 	}

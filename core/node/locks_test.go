@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hb/core/consensus/ledger"
+	"hb/core/node/locks"
 	"hb/core/wire"
 )
 
@@ -13,7 +14,7 @@ func TestLocksCanBeAskedForFromAClustersFirstMoment(t *testing.T) {
 	asks := uint64(0)
 	s.until("leads and has its own features", func() bool {
 		asks++
-		s.tell(Asked{ID: asks, Body: HoldLock{Session: ledger.LockSession{byte(asks), byte(asks >> 8)}, Name: fmt.Sprint("l", asks), Wait: true}})
+		s.tell(Asked{ID: asks, Body: locks.Hold{Session: ledger.LockSession{byte(asks), byte(asks >> 8)}, Name: fmt.Sprint("l", asks), Wait: true}})
 		return s.n.leading && s.n.ledger.Features() == s.n.self.Features
 	})
 	s.until("gives every lock", func() bool {
@@ -23,7 +24,7 @@ func TestLocksCanBeAskedForFromAClustersFirstMoment(t *testing.T) {
 				return false
 			}
 			switch last := got[len(got)-1].Body.(type) {
-			case LockView:
+			case locks.View:
 				if !last.Held {
 					return false
 				}
@@ -39,7 +40,7 @@ func TestLocksCanBeAskedForFromAClustersFirstMoment(t *testing.T) {
 // come back: behind the new wish to have the lock it would give it to another.
 func TestAClientThatComesBackKeepsItsLock(t *testing.T) {
 	s := newcomer(t) // knows no leader, so that nothing is answered
-	hold := HoldLock{Session: ledger.LockSession{1}, Name: "deploy", Wait: true}
+	hold := locks.Hold{Session: ledger.LockSession{1}, Name: "deploy", Wait: true}
 	wishes := func() (ends int) {
 		s.n.commit.Withdraw(func(c *wire.Command) bool { // only to see the open proposals
 			if c.GetReleaseLock() != nil {

@@ -10,14 +10,9 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/links/health"
-	"hb/core/locks/lock"
 	"hb/core/membership/discover"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
-	"hb/core/tasks/dispatch"
-	"hb/core/tasks/rolling"
-	"hb/core/tasks/runner"
-	"hb/core/tasks/timetable"
 	"hb/core/wire"
 )
 
@@ -118,25 +113,22 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 	if len(list) == 0 {
 		return
 	}
-	scheduling, locking := false, false
 	for i := range list {
 		o := &list[i]
 		for _, ev := range o.Events {
 			n.emitAt(Record{Wall: wall, Index: index, Kind: ev.Kind, Subject: ev.Subject, Detail: ev.Detail, By: o.By})
 			n.notices.wanted = n.notices.wanted || urgent(ev.Kind)
-			scheduling = scheduling || ev.Kind == ledger.ScheduleRecovered // it can become overdue again
 		}
 		for _, m := range o.Members {
 			n.agreedChanged(m)
 		}
-		n.finishApplied(o)
+		n.work.Applied(o)
 		n.admission.Applied(o)
 		if o.Command.GetSetVoters() != nil {
 			n.peersChanged = n.now
 		}
 		n.condition.look = n.condition.look || o.Command.GetSetHealth() != nil
 		delete(n.losing, core.NodeID(o.Command.GetForget().GetNode()))
-		scheduling, locking = scheduling || isScheduling(o.Command), locking || o.Locked
 		n.keys.Applied(o)
 		if o.Task != nil && !slices.Contains(o.Also, o.Task) {
 			n.countEnded(o.Task)
@@ -146,34 +138,14 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		}
 		n.commit.Applied(o)
 	}
-	n.dispatches.Do(n.now, dispatch.Applied{Outcomes: list})
-	n.rollings.Do(n.now, rolling.Applied{Outcomes: list})
-	if due, _ := n.ledger.NextDue(); due != n.nextDue {
-		n.nextDue, scheduling = due, true
-	}
-	if scheduling {
-		n.timetables.Do(n.now, timetable.Changed{})
-	}
-	if locking {
-		n.lockStep(lock.Changed{})
-	}
+	n.work.EntryApplied(list)
+	n.turns.EntryApplied(list)
+	n.tasks.EntryApplied(list)
+	n.locks.EntryApplied(list)
 	for i := range list {
-		n.tellLoads(list[i].Members)
+		n.work.MembersChanged(list[i].Members)
 		if o := &list[i]; o.Command.GetUnpause() != nil && len(o.Events) > 0 && n.leading {
 			n.startWork()
-		}
-	}
-}
-
-// finishApplied tells the runner here that its report has arrived.
-func (n *Node) finishApplied(o *ledger.Outcome) {
-	f, ok := o.Command.Body.(*wire.Command_Finish)
-	if !ok || o.Task == nil {
-		return
-	}
-	for _, a := range o.Task.Attempts {
-		if a.Fence == f.Finish.Fence && core.NodeID(a.Node) == n.self.ID {
-			n.runners.Do(n.now, runner.Acked{Fence: core.Fence(a.Fence)})
 		}
 	}
 }
@@ -189,7 +161,7 @@ func (n *Node) led() {
 	n.counted.led++
 	n.beginAgreement()
 	n.keys.Led()
-	n.lockStep(lock.Led{})
+	n.locks.Led()
 	if !n.ledger.Paused() {
 		n.startWork()
 	}
@@ -201,11 +173,11 @@ func (n *Node) led() {
 func (n *Node) startWork() {
 	n.monitors.Do(n.now, health.Led{Report: n.ledger.Health()})
 	n.condition.observed = 0
-	n.dispatches.Do(n.now, dispatch.Led{})
-	n.timetables.Do(n.now, timetable.Led{})
-	n.rollings.Do(n.now, rolling.Led{})
-	n.peers[n.self.ID] = cluster.Peer{Load: n.load, HasLoad: true}
-	n.tellLoads(n.ledger.Members())
+	n.work.Led()
+	n.tasks.Led()
+	n.turns.Led()
+	n.peers[n.self.ID] = cluster.Peer{Load: n.work.Load(), HasLoad: true}
+	n.work.MembersChanged(n.ledger.Members())
 }
 
 // deposed ends it: whoever waits here is told to ask the next leader.
@@ -215,10 +187,10 @@ func (n *Node) deposed() {
 	n.monitors.Do(n.now, health.Deposed{})
 	n.routes.ExpectNothing(n.now)
 	n.peersChanged, n.condition.observed = n.now, 0
-	n.dispatches.Do(n.now, dispatch.Deposed{})
-	n.timetables.Do(n.now, timetable.Deposed{})
-	n.lockStep(lock.Deposed{})
-	n.rollings.Do(n.now, rolling.Deposed{})
+	n.work.Deposed()
+	n.tasks.Deposed()
+	n.locks.Deposed()
+	n.turns.Deposed()
 	n.discover(discover.Leading{})
 	n.commit.Deposed()
 }

@@ -17,6 +17,11 @@
 //	keys        the keys of datagrams and secrets
 //	admission   join tokens and certificates
 //	probe       tests of links, for hb probe
+//	values      shared values and secrets
+//	locks       the clients of locks, and their leases
+//	tasks       requests about tasks, their output, and schedules
+//	work        the dispatcher and the runner
+//	turns       rolling runs
 package node
 
 import (
@@ -31,7 +36,6 @@ import (
 	"hb/core/links/clocks"
 	"hb/core/links/health"
 	"hb/core/links/route"
-	"hb/core/locks/lock"
 	"hb/core/membership"
 	"hb/core/membership/detect/kinds"
 	"hb/core/membership/discover"
@@ -41,13 +45,14 @@ import (
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/node/keys"
+	"hb/core/node/locks"
 	"hb/core/node/part"
 	"hb/core/node/probe"
 	"hb/core/node/requests"
-	"hb/core/tasks/dispatch"
-	"hb/core/tasks/rolling"
-	"hb/core/tasks/runner"
-	"hb/core/tasks/timetable"
+	"hb/core/node/tasks"
+	"hb/core/node/turns"
+	"hb/core/node/values"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -70,8 +75,6 @@ type Node struct {
 	commit  *commit.Pipeline
 
 	events    *events.Journal
-	recalls   map[uint64]func(Recalled)
-	pulls     pulls
 	questions questions
 	agreement agreement
 	keys      *keys.Part
@@ -91,24 +94,19 @@ type parts struct {
 	discovery  *discover.Machine
 	replog     *replog.Log
 	ledger     *ledger.State
-	dispatcher *dispatch.Machine
-	timetable  *timetable.Machine
 	clocks     *clocks.Monitor
-	locks      *lock.Machine
-	rolling    *rolling.Machine
-	runner     *runner.Machine
 	probe      *probe.Part
+	values     *values.Part
+	locks      *locks.Part
+	tasks      *tasks.Part
+	work       *work.Part
+	turns      *turns.Part
 	routes     *route.Machine
 	monitor    *health.Monitor
 
 	memberships part.Stepper[membership.Event, membership.Effect]
 	discovers   part.Stepper[discover.Event, discover.Effect]
 	replogs     part.Stepper[replog.Event, replog.Effect]
-	dispatches  part.Stepper[dispatch.Event, dispatch.Effect]
-	timetables  part.Stepper[timetable.Event, timetable.Effect]
-	lockings    part.Stepper[lock.Event, lock.Effect]
-	rollings    part.Stepper[rolling.Event, rolling.Effect]
-	runners     part.Stepper[runner.Event, runner.Effect]
 	routings    part.Stepper[route.Event, route.Effect]
 	monitors    part.Stepper[health.Event, health.Effect]
 }
@@ -123,12 +121,7 @@ type shared struct {
 	byRaft       map[core.RaftID]core.NodeID
 	peers        map[core.NodeID]cluster.Peer
 	peersChanged core.Instant // when to tell the log of other peers; Never: nothing changed
-	sample, load core.Load    // as measured; as last reported
-	loadSent     core.Instant
-	finishing    map[core.Fence]bool
-	nextDue      int64        // of the ledger, as the timetable was last told
 	stepping     core.Instant // when a drained leader next asks another to lead
-	offering     offering     // its word on what it runs
 	complaints   map[complaint]int
 	told         map[core.NodeID]core.Instant // when somebody was told that he has no business here
 	sourceTold   core.Instant                 // when that was last said where nobody is known to be
@@ -145,7 +138,6 @@ type shared struct {
 	left         bool
 	disk         diskWatch
 	counted      counted
-	history      history
 	packet       wire.Packet // decoded into, over and over
 }
 
@@ -164,16 +156,14 @@ func New(o Options, from Restored) *Node {
 	n.byRaft = map[core.RaftID]core.NodeID{}
 	n.unmet = map[core.NodeID]*unmet{}
 	n.peers = map[core.NodeID]cluster.Peer{}
-	n.finishing = map[core.Fence]bool{}
 	n.counted = counted{ended: map[string]uint64{}, refused: map[string]uint64{}}
 	n.complaints = map[complaint]int{}
 	n.told = map[core.NodeID]core.Instant{}
 	n.doubted = map[core.NodeID]doubtful{}
 	n.losing = map[core.NodeID]bool{}
 	n.peersChanged, n.headlines.due = core.Never, core.Never
-	n.pulls.remote, n.questions.by = map[uint64]outputAsk{}, map[core.NodeID]netip.AddrPort{}
+	n.questions.by = map[core.NodeID]netip.AddrPort{}
 	n.refusals = refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}}
-	n.recalls = map[uint64]func(Recalled){}
 	n.events = events.Open(o.Events, o.Name, from.Instance)
 	env := part.Env{View: n.view, Out: n.out, Clients: n.clients, Commit: n.commit}
 	n.identify(from)
@@ -181,8 +171,6 @@ func New(o Options, from Restored) *Node {
 	n.checkWay()
 	n.waking.old = n.wakesElsewhere(from)
 	n.keys.Joined(n.opts.Rand)
-	n.load.Slots = uint16(o.Slots)
-	n.loadSent = -core.Instant(loadIdle)
 	return n
 }
 
@@ -253,31 +241,20 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 	n.routes, n.monitor = n.newRoutes(), health.New(n.linkMatters)
 	n.routings = part.NewStepper(n.routes.Step, n.carryRoute)
 	n.monitors = part.NewStepper(n.monitor.Step, n.carryHealth)
-	n.dispatcher = dispatch.New(dispatch.Options{
-		Self: n.self.ID, Ledger: func() *ledger.State { return n.ledger }, Rand: n.fork(),
-		Finishing: func(f core.Fence) bool { return n.finishing[f] }, Wall: n.view.ClusterWall,
-	})
-	n.timetable = timetable.New(timetable.Options{Ledger: func() *ledger.State { return n.ledger }})
 	n.clocks = clocks.New(n.self.ID)
-	n.locks = lock.New(lock.Options{Self: n.self.ID, Ledger: func() *ledger.State { return n.ledger }})
-	n.rolling = rolling.New(rolling.Options{
-		Self: n.self.ID, Ledger: func() *ledger.State { return n.ledger }, Voters: n.view.Voters, Quorum: n.quorumWithout,
-		Heir: func() bool { return n.successor(n.self.ID) != 0 }, Wall: n.view.Wall,
+	n.work = work.New(env, workHost{n}, work.Options{
+		Slots: n.opts.Slots, Boot: n.opts.Boot, Rand: n.fork(), Journal: from.Journal, JournalSince: n.journalTrusted(from),
 	})
-	n.runner = runner.New(runner.Options{
-		Boot: n.opts.Boot, Node: n.self.ID, Instance: n.self.Instance, Slots: n.opts.Slots, Has: n.self.Offer.GetHas(), Doubtful: n.journalTrusted(from),
-	}, from.Journal)
+	n.turns = turns.New(env, turnsHost{n})
+	n.tasks = tasks.New(env, tasksHost{n}, n.opts.History)
+	n.locks = locks.New(env, locksHost{n})
+	n.values = values.New(env, valuesHost{n})
 	n.keys = keys.New(env, keysHost{n}, n.opts.Vault)
 	n.admission = admission.New(env, admissionHost{n}, admission.Options{Notary: n.opts.Notary, CertifiedUntil: n.opts.CertifiedUntil, RenewBefore: n.opts.RenewBefore})
 	n.probe = probe.New(env, probeHost{n}, n.opts.Vault != nil)
 	n.memberships = part.NewStepper(n.membership.Step, n.carryView)
 	n.discovers = part.NewStepper(n.discovery.Step, n.carryDiscover)
 	n.replogs = part.NewStepper(n.replog.Step, n.carryLog)
-	n.dispatches = part.NewStepper(n.dispatcher.Step, n.carryDispatch)
-	n.timetables = part.NewStepper(n.timetable.Step, n.carryTimetable)
-	n.lockings = part.NewStepper(n.locks.Step, n.carryLock)
-	n.rollings = part.NewStepper(n.rolling.Step, n.carryRolling)
-	n.runners = part.NewStepper(n.runner.Step, n.carryRunner)
 }
 
 // ID is the node's identity.

@@ -15,6 +15,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -55,8 +56,8 @@ func TestEachNoteHasAnIndexOfItsOwn(t *testing.T) {
 func submitOne(s *solo, n byte) core.TaskID {
 	s.t.Helper()
 	task := core.MintTaskID(int64(n), [10]byte{n})
-	v := s.one(SubmitTask{Task: task, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}})
-	if sub, ok := v.(Submitted); !ok || sub.Task != task || sub.Index == 0 || sub.Name != "n1" {
+	v := s.one(tasks.Submit{Task: task, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}})
+	if sub, ok := v.(tasks.Submitted); !ok || sub.Task != task || sub.Index == 0 || sub.Name != "n1" {
 		s.t.Fatalf("submit was answered %+v", v)
 	}
 	return task
@@ -70,14 +71,14 @@ func TestATaskIsSubmittedRunAndRecordedOnce(t *testing.T) {
 	}
 	s.asked++
 	waiting := s.asked
-	s.tell(Asked{ID: waiting, Body: WaitTask{Task: task}})
+	s.tell(Asked{ID: waiting, Body: tasks.Wait{Task: task}})
 	s.ended(&wire.Result{Exit: 3})
 	s.until("told the end", func() bool { return len(s.replies[waiting]) == 1 })
 	if got := s.replies[waiting][0].Body.(*wire.Task); got.Status != ledger.Failed || got.Result.Exit != 3 {
 		t.Errorf("the task ended as %v", got)
 	}
-	again := s.one(SubmitTask{Task: task, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}})
-	if sub, ok := again.(Submitted); !ok || sub.Task != task {
+	again := s.one(tasks.Submit{Task: task, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}})
+	if sub, ok := again.(tasks.Submitted); !ok || sub.Task != task {
 		t.Errorf("the same submit again was answered %+v", again)
 	}
 	if len(s.execs) != 1 {
@@ -88,11 +89,11 @@ func TestATaskIsSubmittedRunAndRecordedOnce(t *testing.T) {
 func TestATaskNobodyKnowsIsUnheardOf(t *testing.T) {
 	s := found(t)
 	unknown := core.MintTaskID(1, [10]byte{9})
-	s.fault(GetTask{Task: unknown}, core.CodeUnheard)
-	s.fault(WaitTask{Task: unknown}, core.CodeUnheard)
-	s.fault(CancelTask{Task: unknown}, core.CodeUnheard)
-	s.fault(FollowOutput{Task: unknown}, core.CodeUnheard)
-	s.fault(SubmitTask{Task: unknown, Spec: &wire.Spec{Argv: []string{"a\xff"}}}, core.CodeBadInput)
+	s.fault(tasks.Get{Task: unknown}, core.CodeUnheard)
+	s.fault(tasks.Wait{Task: unknown}, core.CodeUnheard)
+	s.fault(tasks.Cancel{Task: unknown}, core.CodeUnheard)
+	s.fault(tasks.FollowOutput{Task: unknown}, core.CodeUnheard)
+	s.fault(tasks.Submit{Task: unknown, Spec: &wire.Spec{Argv: []string{"a\xff"}}}, core.CodeBadInput)
 }
 
 // spoolRecord lays one piece of output out as a spool does.
@@ -107,11 +108,11 @@ func TestOutputIsFollowedToTheEndOfTheTask(t *testing.T) {
 	task := submitOne(s, 1)
 	s.asked++
 	id := s.asked
-	s.tell(Asked{ID: id, Body: FollowOutput{Task: task, Follow: true}})
+	s.tell(Asked{ID: id, Body: tasks.FollowOutput{Task: task, Follow: true}})
 	out := append(spoolRecord(1, "one"), spoolRecord(2, "two")...)
 	half := spoolRecord(1, "three")
 	s.spool(append(out, half[:5]...), false) // a torn record waits for its rest
-	if at := s.waiters()[0].(*follower).from; at != uint64(len(out)) {
+	if at := s.reads[0].From; at != uint64(len(out)) {
 		t.Errorf("reads on from byte %d, not %d", at, len(out))
 	}
 	s.spool(half, true)
@@ -119,7 +120,7 @@ func TestOutputIsFollowedToTheEndOfTheTask(t *testing.T) {
 	s.until("ended the request", func() bool { got := s.replies[id]; return len(got) > 0 && got[len(got)-1].Last })
 	var text bytes.Buffer
 	for _, r := range s.replies[id] {
-		if o, ok := r.Body.(Output); ok {
+		if o, ok := r.Body.(tasks.Output); ok {
 			text.WriteByte('0' + byte(o.Stream))
 			text.Write(o.Data)
 		}
@@ -132,14 +133,15 @@ func TestOutputIsFollowedToTheEndOfTheTask(t *testing.T) {
 	}
 }
 
-// spool answers the one pull that is under way.
+// spool answers the one read of output that is under way.
 func (s *solo) spool(data []byte, eof bool) {
 	s.t.Helper()
-	for ticket := range s.n.pulls.remote { // one at most, so no order
-		s.tell(RunnerAnswer{&wire.FromRunner_Output{Output: &wire.RunnerOutput{Ticket: ticket, Data: data, Eof: eof}}})
-		return
+	if len(s.reads) != 1 {
+		s.t.Fatalf("%d reads of output are under way, want 1", len(s.reads))
 	}
-	s.t.Fatal("nothing asks for output")
+	ticket := s.reads[0].Ticket
+	s.reads = nil
+	s.tell(RunnerAnswer{&wire.FromRunner_Output{Output: &wire.RunnerOutput{Ticket: ticket, Data: data, Eof: eof}}})
 }
 
 func TestEventsAreKeptNumberedAndFollowed(t *testing.T) {

@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
 func TestANodeTakesOverAnotherConfigurationWhileItRuns(t *testing.T) {
 	s := found(t) // with two slots, for any command
 	for n := byte(1); n <= 3; n++ {
-		if v, ok := s.one(SubmitTask{Task: core.MintTaskID(int64(n), [10]byte{n}), Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}}).(Submitted); !ok {
+		if v, ok := s.one(tasks.Submit{Task: core.MintTaskID(int64(n), [10]byte{n}), Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}}).(tasks.Submitted); !ok {
 			t.Fatalf("submit was answered %+v", v)
 		}
 	}
@@ -23,7 +24,7 @@ func TestANodeTakesOverAnotherConfigurationWhileItRuns(t *testing.T) {
 		m, _ := s.n.ledger.Member(s.n.self.ID)
 		return !m.Offer.GetFree() && len(m.Offer.GetTasks()) == 1 && m.Offer.Tasks[0].Name == "greet"
 	})
-	f := s.fault(SubmitTask{Task: core.MintTaskID(9, [10]byte{9}), Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}}, core.CodeDenied)
+	f := s.fault(tasks.Submit{Task: core.MintTaskID(9, [10]byte{9}), Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}}, core.CodeDenied)
 	if len(s.execs) != 3 {
 		t.Errorf("what is no longer allowed was started, and answered %v", f)
 	}

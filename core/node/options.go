@@ -14,6 +14,7 @@ import (
 	"hb/core/membership/detect/kinds"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -68,7 +69,7 @@ type Options struct {
 	// datagrams are sealed then. nil: they are plain.
 	Vault keys.Vault
 	// History has what Archive effects gave it. The node reads it only in a Later.
-	History History
+	History tasks.History
 	// Events keeps events from one start to the next; nil: nothing does.
 	Events events.Store
 	// Rand is the node's only source of chance.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -12,15 +13,15 @@ func TestTasksWaitForOthersAndForTheirTime(t *testing.T) {
 	s := found(t)
 	begun := func(n int) func() bool { return func() bool { return len(s.execs) == n } }
 	spec := func() *wire.Spec { return &wire.Spec{Name: "true", Argv: []string{"true"}} }
-	first := s.one(SubmitTask{Task: core.TaskID{1}, Spec: spec()}).(Submitted).Task
+	first := s.one(tasks.Submit{Task: core.TaskID{1}, Spec: spec()}).(tasks.Submitted).Task
 	s.until("runs the first", begun(1))
 
 	next := spec()
 	next.After = [][]byte{first[:]}
-	second := s.one(SubmitTask{Task: core.TaskID{2}, Spec: next}).(Submitted).Task
+	second := s.one(tasks.Submit{Task: core.TaskID{2}, Spec: next}).(tasks.Submitted).Task
 	timed := spec()
 	timed.AtNanos = s.n.view.Wall() + int64(time.Hour)
-	s.one(SubmitTask{Task: core.TaskID{3}, Spec: timed})
+	s.one(tasks.Submit{Task: core.TaskID{3}, Spec: timed})
 	s.pass(time.Minute)
 	if len(s.execs) != 1 {
 		t.Fatalf("%d tasks have begun", len(s.execs))
@@ -29,7 +30,7 @@ func TestTasksWaitForOthersAndForTheirTime(t *testing.T) {
 	if got, _ := s.n.ledger.Task(second); got.GetReason() != "after "+first.String()+": failed" {
 		t.Fatalf("it is %v", got)
 	}
-	s.one(RetryTask{Task: second, As: core.TaskID{4}})
+	s.one(tasks.Retry{Task: second, As: core.TaskID{4}})
 	s.until("runs again what was cancelled", begun(2))
 	s.pass(time.Hour - 2*time.Minute)
 	if len(s.execs) != 2 {
@@ -44,5 +45,5 @@ func TestTasksWaitForOthersAndForTheirTime(t *testing.T) {
 func TestNothingWaitsWhileMembersDoNotKnowHow(t *testing.T) {
 	s := older(t, core.FeaturesOrder-1, nil, nil)
 	spec := &wire.Spec{Name: "true", Argv: []string{"true"}, AtNanos: s.n.view.Wall() + int64(time.Hour)}
-	s.fault(SubmitTask{Task: core.TaskID{1}, Spec: spec}, core.CodeBusy)
+	s.fault(tasks.Submit{Task: core.TaskID{1}, Spec: spec}, core.CodeBusy)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -18,9 +19,9 @@ func TestTheOutputOfShortWritesWaitsForItsReader(t *testing.T) {
 	task := submitOne(s, 1)
 	s.asked++
 	id := s.asked
-	s.tell(Asked{ID: id, Body: FollowOutput{Task: task, Follow: true}})
-	piece := bytes.Repeat(spoolRecord(1, "x"), outputChunk/len(spoolRecord(1, "x")))
-	for chunks := 0; len(s.n.pulls.remote) > 0; chunks++ {
+	s.tell(Asked{ID: id, Body: tasks.FollowOutput{Task: task, Follow: true}})
+	piece := bytes.Repeat(spoolRecord(1, "x"), int(s.reads[0].MaxBytes)/len(spoolRecord(1, "x")))
+	for chunks := 0; len(s.reads) > 0; chunks++ {
 		if chunks == 100 {
 			t.Fatal("it is read on, and nobody takes it")
 		}
@@ -30,9 +31,9 @@ func TestTheOutputOfShortWritesWaitsForItsReader(t *testing.T) {
 		t.Fatalf("%d answers wait", waits)
 	}
 	for _, r := range s.replies[id] {
-		s.tell(Taken{ID: id, Weight: r.Body.(Output).Weight()})
+		s.tell(Taken{ID: id, Weight: r.Body.(tasks.Output).Weight()})
 	}
-	if len(s.n.pulls.remote) == 0 {
+	if len(s.reads) == 0 {
 		t.Error("it is not read on when all has been taken")
 	}
 }
@@ -43,10 +44,10 @@ func TestAReaderForWhomATaskIsHeldBackIsAnnounced(t *testing.T) {
 	for _, noTruncate := range []bool{true, false} {
 		s := found(t)
 		task := core.MintTaskID(1, [10]byte{1})
-		s.one(SubmitTask{Task: task, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}, NoTruncate: noTruncate}})
+		s.one(tasks.Submit{Task: task, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}, NoTruncate: noTruncate}})
 		s.asked++
-		s.tell(Asked{ID: s.asked, Body: FollowOutput{Task: task, Follow: true}})
-		for len(s.n.pulls.remote) > 0 {
+		s.tell(Asked{ID: s.asked, Body: tasks.FollowOutput{Task: task, Follow: true}})
+		for len(s.reads) > 0 {
 			s.spool(spoolRecord(1, strings.Repeat("x", 32<<10)), false)
 		}
 		announced := func() (times int) {

@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/node/requests"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -41,84 +42,6 @@ type (
 		Stale bool
 	}
 
-	// SubmitTask is answered by a Submitted once the task is durable. The same
-	// ID again is answered as the first time.
-	SubmitTask struct {
-		requests.Base
-		Task core.TaskID
-		Spec *wire.Spec
-	}
-
-	// GetTask is answered by a *wire.Task, read linearizably.
-	GetTask struct {
-		requests.Base
-		Task core.TaskID
-	}
-
-	// WaitTask is answered by a *wire.Task when the task has ended.
-	WaitTask struct {
-		requests.Base
-		Task core.TaskID
-	}
-
-	// ListTasks is answered by a TasksView of what this node has applied.
-	ListTasks struct {
-		requests.Base
-		ledger.Query
-	}
-
-	// ListElements is answered by a TasksView of a task's elements, as this
-	// node has applied them: those after the first After, and at most Limit unless that is 0.
-	ListElements struct {
-		requests.Base
-		Task         core.TaskID
-		After, Limit int
-	}
-
-	// CancelTask is answered by a *wire.Task once the wish is in the log.
-	CancelTask struct {
-		requests.Base
-		Task core.TaskID
-	}
-
-	// RetryTask is answered by a Submitted: the content of a task that has
-	// ended is submitted anew, under another ID and without its key.
-	RetryTask struct {
-		requests.Base
-		Task, As core.TaskID
-	}
-
-	// AskRuns is answered by a RunsView: which of these tasks run, as the leader has
-	// heard. Where nobody says so in time, it is empty.
-	AskRuns struct {
-		requests.Base
-		Tasks []core.TaskID
-	}
-
-	// ExplainTask is answered by a *wire.Explained: how the leader would place
-	// the task now, and of a Task that waits (zero: none), why.
-	ExplainTask struct {
-		requests.Base
-		Spec *wire.Spec
-		Task core.TaskID
-	}
-
-	// ListSchedules is answered by a SchedulesView of what this node has applied,
-	// or, with a Name, of that one schedule, read linearizably.
-	ListSchedules struct {
-		requests.Base
-		Name string
-	}
-
-	// ChangeSchedule proposes a command about a schedule. It is answered by an
-	// empty Last once the log has it, a Fire by the Submitted of its task. With Dry a
-	// SetSchedule is only judged: the answer is a ScheduleChange.
-	ChangeSchedule struct {
-		requests.Base
-		Command *wire.Command
-		Dry     bool
-	}
-
 	// DrainNode is answered by an empty Last: with On once the log keeps new
 	// work from the member and, with Wait, nothing runs there any more and
 	// another leads; else once it is let in again. What still runs after
@@ -128,15 +51,6 @@ type (
 		Node      core.NodeID
 		On, Wait  bool
 		KillAfter time.Duration
-	}
-
-	// FollowOutput is answered by any number of Output and, Last, by the
-	// *wire.Task. With Follow it goes on, over attempts, until the task ends.
-	FollowOutput struct {
-		requests.Base
-		Task   core.TaskID
-		Follow bool
-		Paced  bool // a small chunk at a time, each after the one before is Taken
 	}
 
 	// AppendNote is answered by an Appended once the note is durable.
@@ -203,34 +117,6 @@ type (
 		Force bool
 	}
 
-	// HoldLock is answered by LockViews, each time that the lock is held longer
-	// than was told before, until the client goes, or a fault says that it has the
-	// lock no more or cannot have it. With Wait it queues behind those that have
-	// the lock, else they make it CodeNo. With Leader it is not about a named lock:
-	// it is held while this node leads. The same session again is the same wish. Lease is
-	// how long the lock outlives this machine; 0: core.Lease.
-	// A Remote client must send RenewLock. Service is nil for a plain command.
-	HoldLock struct {
-		requests.Base
-		Service *wire.LockService
-		Remote  bool
-		Lease   time.Duration
-		Session ledger.LockSession
-		Name    string
-		Wait    bool
-		Leader  bool
-	}
-
-	// EndLock is answered by an empty Last once the session has ended for all.
-	EndLock struct {
-		requests.Base
-		Session ledger.LockSession
-		Reason  string // for the events
-	}
-
-	// ListLocks is answered by a LocksView of what this node has applied.
-	ListLocks struct{ requests.Base }
-
 	// SetTags changes this node's own labels over those it was started with, for
 	// good; answered by a TagsView once the log has them. Set wins over Drop.
 	SetTags struct {
@@ -238,10 +124,6 @@ type (
 		Set  map[string]string
 		Drop []string
 	}
-
-	// GetBlobs is answered by a BlobsView, read linearizably: after a restart this node may
-	// not know the last tasks yet.
-	GetBlobs struct{ requests.Base }
 
 	// Leave is answered by an empty Last when the node has left; Stop follows.
 	Leave struct{ requests.Base }
@@ -288,9 +170,6 @@ type (
 		// LastContact is when a datagram last came from it, in Unix nanoseconds; 0: never.
 		LastContact int64
 	}
-
-	// BlobsView has the IDs of all that open tasks and schedules bring along.
-	BlobsView struct{ Wanted map[string]bool }
 
 	// StatusView is this node in one page.
 	StatusView struct {
@@ -380,59 +259,11 @@ type (
 		Meta   *raftpb.SnapshotMetadata
 		Ledger *ledger.Version
 		// History has the records that have left the ledger; nil: none have.
-		History History
+		History tasks.History
 	}
 
 	// TagsView is a node's labels.
 	TagsView struct{ Tags map[string]string }
-
-	// LockView is how a client stands to its lock: it waits, or has it until an
-	// instant of this machine, unless it is told a later one.
-	LockView struct {
-		Held  bool
-		Fence core.Fence
-		Until core.Instant
-		Left  time.Duration // until Until, when this was said
-		Yield string        // why the holder is asked to release the lock; only for RenewLock
-	}
-
-	// LocksView is all locks that somebody has, by name.
-	LocksView struct{ Locks []*wire.Lock }
-
-	// Submitted says where a task stands in the log, and on which member it
-	// starts if that was decided at once.
-	Submitted struct {
-		Task  core.TaskID
-		Index uint64
-		Node  core.NodeID // zero: still queued
-		Name  string
-	}
-
-	// TasksView is a list of tasks, oldest first. With More it goes on after Next.
-	TasksView struct {
-		Tasks []*wire.Task
-		Next  ledger.Cursor
-		More  bool
-		// Incomplete reports that older records are still to come from other members.
-		Incomplete bool
-	}
-
-	// RunsView is the attempts that run, by their tokens, and since when, as Unix time
-	// in nanoseconds; 0: not known.
-	RunsView map[core.Fence]int64
-
-	// SchedulesView is schedules by name.
-	SchedulesView struct{ Schedules []*wire.Schedule }
-
-	// Output is a piece of a task's output.
-	Output struct {
-		Attempt uint32
-		Stream  int // 1 stdout, 2 stderr
-		Data    []byte
-		// At is, behind a gap, how many bytes of the attempt's output come
-		// before the data, those that are missing counted; 0: no gap.
-		At uint64
-	}
 
 	// Appended is the index of a note.
 	Appended struct{ Index uint64 }

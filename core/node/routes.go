@@ -106,7 +106,7 @@ func (n *Node) sendProbe(to core.NodeID, p *wire.PathProbe, large bool) {
 		p.Padding = make([]byte, probePadding)
 	}
 	if to == n.leader().ID {
-		report := wire.Packet{Kind: wire.KindLoadReport, From: n.self.ID, Load: n.load, Applied: n.ledger.Applied()}
+		report := wire.Packet{Kind: wire.KindLoadReport, From: n.self.ID, Load: n.work.Load(), Applied: n.ledger.Applied()}
 		p.Links, p.Load = n.ownLinks(), wire.AppendPacket(nil, &report)
 	}
 	n.sendVia(netip.AddrPort{}, to, core.NodeID(p.Via), &wire.Envelope{Body: &wire.Envelope_PathProbe{PathProbe: p}})
@@ -145,7 +145,7 @@ func (n *Node) switched(f route.Switched) {
 	if f.Peer == n.leader().ID {
 		n.repeatToLeader()
 	}
-	n.repeatPulls(f.Peer)
+	n.tasks.PathChanged(f.Peer)
 	n.peersChanged = n.now
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/tasks"
 	"hb/core/text/cron"
 	"hb/core/wire"
 )
@@ -31,8 +32,8 @@ func older(t *testing.T, level core.Features, tags, kept map[string]string) *sol
 // any of them may lead.
 func TestALineIsReadAlikeByAllMembers(t *testing.T) {
 	s := older(t, core.FeaturesCronie-1, nil, nil)
-	set := func(line string) ChangeSchedule {
-		return ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: &wire.Schedule{
+	set := func(line string) tasks.ChangeSchedule {
+		return tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: &wire.Schedule{
 			Name: "x", Cron: line, Reading: uint32(cron.Cronie), Overlap: ledger.OverlapSkip, CatchUp: ledger.CatchUpOnce, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}},
 		}}}}}
 	}

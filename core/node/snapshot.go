@@ -10,7 +10,6 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
-	"hb/core/locks/lock"
 	"hb/core/node/commit"
 	"hb/core/wire"
 )
@@ -85,7 +84,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 		panic(fmt.Sprintf("node: a snapshot at %d is installed, and examined was %d", at.GetIndex(), n.decoded.Index))
 	}
 	known := n.ledger.Applied()
-	n.archive()
+	n.tasks.Archive()
 	if n.ledger = n.decoded.Ledger; n.tooOld() {
 		return
 	}
@@ -95,7 +94,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 		n.agreedChanged(m)
 	}
 	n.keys.LedgerReplaced()
-	n.lockStep(lock.Changed{})
+	n.locks.LedgerReplaced()
 	n.admission.LedgerReplaced()
 	n.put(SaveSnapshot{Index: at.GetIndex(), Term: at.GetTerm(), Meta: encodeMeta(at), Body: s.Data, Keep: at.GetIndex() + 1, Replace: true})
 }
@@ -103,7 +102,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 // makeSnapshot has the ledger written as it is now.
 func (n *Node) makeSnapshot(f replog.WantSnapshot) {
 	meta := &raftpb.SnapshotMetadata{Index: &f.Index, Term: &f.Term, ConfState: f.Conf}
-	n.archive()
+	n.tasks.Archive()
 	n.events.Reached(f.Index, n.ledger.Wall())
 	n.saving = saving{meta, n.ledger.Version()}
 	n.put(SaveSnapshot{Index: f.Index, Term: f.Term, Meta: encodeMeta(meta), Ledger: n.saving.ledger, Keep: f.Keep})
@@ -128,7 +127,7 @@ func (n *Node) askSnapshot(id uint64, q GetSnapshot) {
 			n.clients.Reply(id, core.Faultf(core.CodeBusy, "this node has received nothing from the log yet"))
 			return
 		}
-		history := n.archived()
+		history := n.tasks.History()
 		n.clients.Reply(id, SnapshotView{
 			Meta:   &raftpb.SnapshotMetadata{Index: &index, Term: &term, ConfState: n.replog.Conf()},
 			Ledger: n.ledger.Version(), History: history,

@@ -18,6 +18,7 @@ type solo struct {
 	asked   uint64
 	frames  []SendFrame
 	execs   []*wire.Grant
+	reads   []*wire.RunnerRead // of output, not answered yet
 	lines   []string
 	warned  []string // those of the lines that are warnings
 	barred  []core.NodeID
@@ -85,6 +86,9 @@ func (s *solo) carry(f Effect) []Event {
 	case DecodeSnapshot:
 		return []Event{f.Decode()}
 	case RunnerOrder:
+		if read, ok := f.Body.(*wire.ToRunner_Read); ok && read.Read.Ticket != 0 {
+			s.reads = append(s.reads, read.Read)
+		}
 		if f.Grant != nil {
 			s.execs = append(s.execs, f.Grant)
 			return []Event{RunnerAnswer{&wire.FromRunner_Started{Started: &wire.Started{Fence: f.Grant.Fence, Pid: 1}}}}

@@ -7,13 +7,10 @@ import (
 	"hb/core"
 	"hb/core/consensus/replog"
 	"hb/core/links/route"
-	"hb/core/locks/lock"
 	"hb/core/membership"
 	"hb/core/membership/discover"
-	"hb/core/tasks/dispatch"
-	"hb/core/tasks/rolling"
+	"hb/core/node/tasks"
 	"hb/core/tasks/runner"
-	"hb/core/tasks/timetable"
 	"hb/core/wire"
 )
 
@@ -73,7 +70,7 @@ func (n *Node) begin(now core.Instant) {
 	}
 	n.memberships.Do(now, membership.Tick{})
 	n.discover(discover.Tick{})
-	n.runners.Do(now, runner.Tick{})
+	n.work.StepRunner(runner.Tick{})
 }
 
 // outer hands an event on to the machine it concerns.
@@ -108,18 +105,19 @@ func (n *Node) outer(ev Event) {
 	case Clock:
 		n.setClock(ev.Offset)
 	case Measured:
-		n.measured(ev.Load)
+		n.work.Measured(ev.Load)
 	case Asked:
 		n.asked(ev)
 	case Gone:
 		n.clients.Cancel(ev.ID)
 	case Taken:
-		n.outputTaken(ev)
+		n.tasks.OutputTaken(ev.ID, ev.Weight)
 		n.logTaken(ev)
 	case Shutdown:
 		n.shutdown(ev.Restart)
 	case Reconfigured:
-		n.reconfigured(ev)
+		n.self.Offer = ev.Offer
+		n.work.Reconfigured(ev.Slots)
 	case Unfit:
 		n.condition.Obstacle = ev.Why
 	default:
@@ -138,19 +136,23 @@ func (n *Node) outerDisk(ev Event) {
 	case SnapshotDecoded:
 		n.snapshotDecoded(ev)
 	case Recalled:
-		n.recalled(ev)
+		n.tasks.HandleRecalled(tasks.Recalled(ev))
 	case IdentitySaved:
 		n.identitySaved()
 	case DiskFailed:
 		n.stop(core.Faultf(core.CodeIO, "this node cannot write to its disk: %v", ev.Err))
 	case Journaled:
-		n.runners.Do(n.now, runner.Journaled{Seq: ev.Seq})
+		n.work.StepRunner(runner.Journaled{Seq: ev.Seq})
 	case RunnerAnswer:
-		n.answered(ev)
+		if o, is := ev.Body.(*wire.FromRunner_Output); is {
+			n.tasks.OutputRead(o.Output)
+		} else {
+			n.work.StepRunner(runner.Answer(ev))
+		}
 	case FilesFetched:
-		n.runners.Do(n.now, runner.Fetched(ev))
+		n.work.StepRunner(runner.Fetched(ev))
 	case Orphaned:
-		n.runners.Do(n.now, runner.Orphaned{})
+		n.work.StepRunner(runner.Orphaned{})
 	default:
 		panic(fmt.Sprintf("node: no way to take %T", ev))
 	}
@@ -169,10 +171,9 @@ func (n *Node) settle() {
 	n.tellHeadlines()
 	n.tellPeers()
 	n.agree()
-	n.offer()
+	n.work.AdvanceOffer()
 	n.keepWards()
-	n.reportLoad(false)
-	n.remember()
+	n.work.AdvanceLoad()
 	n.commit.Advance()
 	n.clients.Advance()
 	n.admission.Advance()
@@ -183,9 +184,9 @@ func (n *Node) settle() {
 	n.keepClocks() // it may have come to lead meanwhile
 	n.commit.Flush()
 	n.membership.SetLog(wire.LogHint{Commit: n.replog.Commit(), Leader: n.leader().ID, Term: n.hintTerm()})
-	n.membership.SetLoad(n.load, n.ledger.Applied())
+	n.membership.SetLoad(n.work.Load(), n.ledger.Applied())
 	n.giveNotice()
-	n.archive()
+	n.tasks.Archive()
 }
 
 // tickParts ticks the machines that are due.
@@ -203,21 +204,11 @@ func (n *Node) tickParts() {
 	if n.now >= n.replog.Next() {
 		n.replogStep(replog.Tick{})
 	}
-	if n.now >= n.dispatcher.Next() {
-		n.dispatches.Do(n.now, dispatch.Tick{})
-	}
-	if n.now >= n.timetable.Next() {
-		n.timetables.Do(n.now, timetable.Tick{})
-	}
-	if n.now >= n.locks.Next() {
-		n.lockStep(lock.Tick{})
-	}
-	if n.now >= n.rolling.Next() {
-		n.rollings.Do(n.now, rolling.Tick{})
-	}
-	if n.now >= n.runner.Next() {
-		n.runners.Do(n.now, runner.Tick{})
-	}
+	n.work.AdvanceDispatcher()
+	n.tasks.Advance()
+	n.locks.Advance()
+	n.turns.Advance()
+	n.work.AdvanceRunner()
 }
 
 // Next is when Step must be called at the latest.
@@ -227,9 +218,9 @@ func (n *Node) Next() core.Instant {
 	}
 	next := core.Never
 	for _, t := range [...]core.Instant{
-		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.dispatcher.Next(), n.timetable.Next(), n.locks.Next(), n.rolling.Next(), n.runner.Next(),
-		n.commit.Next(), n.clients.Next(), n.nextLife(), n.nextAgree(), n.nextLoad(),
-		n.nextStepAside(), n.nextOffer(), n.nextWards(), n.keys.Next(), n.nextClocks(), n.admission.Next(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
+		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.work.Next(), n.tasks.Next(), n.locks.Next(), n.turns.Next(),
+		n.commit.Next(), n.clients.Next(), n.nextLife(), n.nextAgree(),
+		n.nextStepAside(), n.nextWards(), n.keys.Next(), n.nextClocks(), n.admission.Next(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
 	} {
 		next = core.Earlier(next, t)
 	}
@@ -243,9 +234,6 @@ func (n *Node) nextAgree() core.Instant {
 	}
 	return n.agreement.look
 }
-
-// nextLoad is when the next load report is due at the latest.
-func (n *Node) nextLoad() core.Instant { return n.loadSent.Add(loadIdle) }
 
 // noteAlone tells discovery when this node, a member, hears nobody.
 func (n *Node) noteAlone() {

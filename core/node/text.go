@@ -241,3 +241,42 @@ func (n *Node) admissionText(c *wire.Command) string {
 	}
 	return ""
 }
+
+// OfferText says in words what a member runs, behind its name and "runs".
+func OfferText(o *wire.Offer) string {
+	words := []string{}
+	if o.Free {
+		words = append(words, "any command")
+	}
+	for _, d := range o.Tasks {
+		words = append(words, d.Name)
+	}
+	if len(words) == 0 {
+		words = append(words, "nothing")
+	}
+	text := strings.Join(words, ", ")
+	for _, u := range o.Unable {
+		text += "; " + UnableText(u)
+	}
+	if len(o.UnknownUsers) > 0 {
+		text += "; no commands of " + strings.Join(o.UnknownUsers, ", ")
+	}
+	return text
+}
+
+// UnableText says what a member cannot run, and why, behind its name.
+func UnableText(u *wire.Unable) string {
+	words := []string{}
+	if u.GetFree() {
+		words = append(words, "any command")
+	}
+	return "cannot run " + strings.Join(append(words, u.GetTasks()...), ", ") + ": " + u.GetWhy()
+}
+
+// commandText is what a spec has run: a command, or a task and its arguments.
+func commandText(spec *wire.Spec) string {
+	if len(spec.GetArgv()) > 0 {
+		return strings.Join(spec.Argv, " ")
+	}
+	return strings.Join(append([]string{spec.GetName()}, spec.GetArgs()...), " ")
+}

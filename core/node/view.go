@@ -166,7 +166,7 @@ func (n *Node) rowChanged(f membership.Changed) {
 		n.emit("member-"+row.Status.String(), row.Name, f.Why)
 	}
 	if !row.Living() || row.Status == core.Suspect {
-		n.dispatches.Do(n.now, dispatch.Lost{Node: row.ID})
+		n.work.StepDispatcher(dispatch.Lost{Node: row.ID})
 	}
 }
 
@@ -311,7 +311,25 @@ func (n *Node) leaderChanged() {
 
 // repeatToLeader sends again what a new leader lacks, or what was lost on the way to it.
 func (n *Node) repeatToLeader() {
-	n.runnersNewLeader()
-	n.reportLoad(true)
+	n.work.Resend()
 	n.commit.Resend()
+}
+
+// heardLoad takes a load report, a member's or this node's own.
+func (n *Node) heardLoad(id core.NodeID, load core.Load) {
+	p := n.peers[id]
+	n.condition.look = n.condition.look || (load.Slots == 0) != (p.NoSlots())
+	p.Load, p.HasLoad = load, true
+	n.peers[id] = p
+	n.work.HeardLoad(id, load)
+}
+
+// sendLoad reports to a remote leader.
+func (n *Node) sendLoad(to core.NodeID, load core.Load) {
+	addr, ok := n.view.Addr(to)
+	if !ok {
+		return
+	}
+	n.membership.SetLoad(load, n.ledger.Applied())
+	n.memberships.Do(n.now, membership.Report{ID: to, To: addr})
 }

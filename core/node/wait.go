@@ -45,7 +45,7 @@ func (n *Node) holdAll(a *awaiting) bool {
 func (n *Node) holds(a *awaiting, c Condition) bool {
 	switch c.Kind {
 	case "ready":
-		return n.confirmQuorum(a) && n.view.IsUp() && n.ledger.Applied() >= a.target && n.offered()
+		return n.confirmQuorum(a) && n.view.IsUp() && n.ledger.Applied() >= a.target && n.work.OfferCommitted()
 	case "leader":
 		return n.confirmQuorum(a) && n.leader().ID != 0
 	case "quorum":

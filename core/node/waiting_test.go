@@ -20,8 +20,12 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
+	"hb/core/node/locks"
 	"hb/core/node/probe"
 	"hb/core/node/requests"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -34,23 +38,23 @@ func allRequests(self core.NodeID) []Request {
 	spec := &wire.Spec{Name: "true", Argv: []string{"true"}}
 	schedule := &wire.Schedule{Name: "nightly", Cron: "0 3 * * *", Spec: spec}
 	return []Request{
-		GetMembers{Agreed: true}, GetStatus{}, GetFigures{}, GetLoad{}, GetBlobs{}, GetLeader{}, SubmitTask{Task: core.TaskID{2}, Spec: spec},
-		GetTask{Task: someTask}, WaitTask{Task: someTask}, ListElements{Task: someTask}, ListEnded{Task: someTask}, ListTasks{}, GetRetention{}, DeleteTask{Task: someTask}, CancelTask{Task: someTask},
-		RetryTask{Task: someTask, As: core.TaskID{3}}, AskRuns{Tasks: []core.TaskID{someTask}}, ExplainTask{Spec: spec},
-		ListSchedules{Name: "nightly"}, ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule}}}},
-		DrainNode{Node: self, On: true, Wait: true, KillAfter: -1}, FollowOutput{Task: someTask, Follow: true},
+		GetMembers{Agreed: true}, GetStatus{}, GetFigures{}, work.GetLoad{}, tasks.GetBlobs{}, GetLeader{}, tasks.Submit{Task: core.TaskID{2}, Spec: spec},
+		tasks.Get{Task: someTask}, tasks.Wait{Task: someTask}, tasks.ListElements{Task: someTask}, tasks.ListEnded{Task: someTask}, tasks.List{}, tasks.GetRetention{}, tasks.Delete{Task: someTask}, tasks.Cancel{Task: someTask},
+		tasks.Retry{Task: someTask, As: core.TaskID{3}}, work.GetRuns{Tasks: []core.TaskID{someTask}}, tasks.Explain{Spec: spec},
+		tasks.ListSchedules{Name: "nightly"}, tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule}}}},
+		DrainNode{Node: self, On: true, Wait: true, KillAfter: -1}, tasks.FollowOutput{Task: someTask, Follow: true},
 		AppendNote{Text: []byte("x")}, FollowLog{Follow: true}, FollowEvents{Follow: true}, Await{Conditions: []Condition{{Kind: "members", N: 99}}},
 		probe.Target{Node: aVoter}, probe.Target{Node: self}, probe.Mesh{}, TransferLeader{}, GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: ledger.VoteWanted},
-		GetPositions{}, ResumeCluster{}, keys.Get{}, keys.Rotate{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, HoldLock{Session: ledger.LockSession{1}, Name: "a", Wait: true},
-		EndLock{Session: ledger.LockSession{2}}, ListLocks{}, RenewLock{}, MoveLock{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, Leave{},
+		GetPositions{}, ResumeCluster{}, keys.Get{}, keys.Rotate{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, locks.Hold{Session: ledger.LockSession{1}, Name: "a", Wait: true},
+		locks.End{Session: ledger.LockSession{2}}, locks.List{}, locks.Renew{}, locks.Move{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, Leave{},
 		admitOf(42, "n2"), admission.TryEnroll{Admit: admitOf(43, "n3").Admit}, admission.GetTokens{},
-		admission.Readmit{Admit: admitOf(44, "n4").Admit}, admission.Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, GetValues{Agreed: true}, SetValue{Command: &wire.SetValue{Key: "a"}}, WatchValues{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")},
+		admission.Readmit{Admit: admitOf(44, "n4").Admit}, admission.Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, values.Get{Agreed: true}, values.Set{Command: &wire.SetValue{Key: "a"}}, values.Watch{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")},
 		admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("token")}}}},
 	}
 }
 
 // patient are those that wait as long as their client does.
-var patient = []Request{WaitTask{}, ListEnded{}, DrainNode{}, FollowOutput{}, FollowLog{}, FollowEvents{}, Await{}, HoldLock{}, Leave{}, WatchValues{}}
+var patient = []Request{tasks.Wait{}, tasks.ListEnded{}, DrainNode{}, tasks.FollowOutput{}, FollowLog{}, FollowEvents{}, Await{}, locks.Hold{}, Leave{}, values.Watch{}}
 
 // worlds are a node that leads alone and runs a task, one whose disk hangs, one that hears
 // nobody of a cluster, and one whose leader falls silent.
@@ -72,7 +76,7 @@ var worlds = map[string]func(*testing.T) *solo{
 func leadsBusy(t *testing.T) *solo {
 	s, notary := chartered(t, 90*24*time.Hour)
 	notary.open = false // so that nobody gets a certificate
-	s.one(SubmitTask{Task: someTask, Spec: &wire.Spec{Name: "sleep", Argv: []string{"sleep", "inf"}}})
+	s.one(tasks.Submit{Task: someTask, Spec: &wire.Spec{Name: "sleep", Argv: []string{"sleep", "inf"}}})
 	return s
 }
 

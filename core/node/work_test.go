@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -12,7 +13,7 @@ func TestTheEndOfATaskSaysOnlyWhatAllMembersKnow(t *testing.T) {
 	for level, children := range map[core.Features]uint32{core.FeaturesEndDetails - 1: 0, core.FeaturesEndDetails: 2} {
 		s := older(t, level, nil, nil)
 		s.until("has that level", func() bool { return s.n.ledger.Features() == level })
-		s.one(SubmitTask{Task: someTask, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}})
+		s.one(tasks.Submit{Task: someTask, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}})
 		s.until("runs it", func() bool { return len(s.execs) > 0 })
 		result := &wire.Result{Exit: 3, Unlimited: []string{"memory"}, EndedChildren: 2}
 		s.tell(RunnerAnswer{&wire.FromRunner_Ended{Ended: &wire.Done{Fence: s.execs[0].Fence, Result: result}}})

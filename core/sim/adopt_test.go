@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -15,10 +15,10 @@ import (
 func onHost(t *testing.T, w *World, at, host int, once bool, words ...string) core.TaskID {
 	t.Helper()
 	id := w.mintTask()
-	c := w.Ask(at, node.SubmitTask{Task: id, Spec: &wire.Spec{
+	c := w.Ask(at, tasks.Submit{Task: id, Spec: &wire.Spec{
 		Name: "x", Argv: append([]string{Work}, words...), On: w.hosts[host].name, Once: once,
 	}})
-	answer[node.Submitted](t, w, c)
+	answer[tasks.Submitted](t, w, c)
 	until(t, w, 5*time.Second, func() bool { return runsOn(w, id) == host })
 	return id
 }
@@ -70,7 +70,7 @@ func TestOtherTasksOfACrashedMemberRunAgainAtOnce(t *testing.T) {
 	var ids []core.TaskID
 	for range w.options.Slots + 1 {
 		id, c := w.Submit(w.Leader(), Work, "5s")
-		answer[node.Submitted](t, w, c)
+		answer[tasks.Submitted](t, w, c)
 		ids = append(ids, id)
 	}
 	var id core.TaskID
@@ -89,7 +89,7 @@ func TestARunnerProcessThatDiesCostsOneAttempt(t *testing.T) {
 	for _, both := range []bool{false, true} {
 		w := startCluster(t, 65, 1)
 		id, c := w.Submit(0, Work, "2s")
-		answer[node.Submitted](t, w, c)
+		answer[tasks.Submitted](t, w, c)
 		until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })
 		if both {
 			w.Kill(0)

@@ -6,6 +6,7 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/requests"
+	"hb/core/node/tasks"
 )
 
 // Call is a client's request to one node and what came of it.
@@ -110,7 +111,7 @@ func (h *host) reply(e node.Reply) {
 		e.Body = later()
 		h.w.trace.effect(h, e)
 	}
-	if o, is := e.Body.(node.Output); is {
+	if o, is := e.Body.(tasks.Output); is {
 		h.later(0, node.Taken{ID: e.ID, Weight: o.Weight()})
 	}
 	if c.each != nil {

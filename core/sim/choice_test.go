@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -26,7 +27,7 @@ func runsOn(w *World, id core.TaskID) int {
 func TestATaskRunsAgainASecondAfterItsMemberIsFoundDeadHoweverOften(t *testing.T) {
 	w := startCluster(t, 11, 7)
 	id, c := w.Submit(0, Work, "1h")
-	answer[node.Submitted](t, w, c)
+	answer[tasks.Submitted](t, w, c)
 	for range 3 {
 		until(t, w, 10*time.Second, func() bool { return runsOn(w, id) >= 0 })
 		dead := runsOn(w, id)
@@ -53,7 +54,7 @@ func TestADrainHandsTheLeadOverAndReturnsWhenNothingRuns(t *testing.T) {
 	var ids []core.TaskID
 	for range 6 {
 		id, c := w.Submit(0, Work, "2s")
-		answer[node.Submitted](t, w, c)
+		answer[tasks.Submitted](t, w, c)
 		ids = append(ids, id)
 	}
 	drain := w.Ask((old+1)%3, node.DrainNode{Node: who, On: true, Wait: true, KillAfter: -1})
@@ -74,7 +75,7 @@ func TestADrainHandsTheLeadOverAndReturnsWhenNothingRuns(t *testing.T) {
 func TestADrainMayEndWhatStillRunsWhichRunsElsewhere(t *testing.T) {
 	w := startCluster(t, 13, 3)
 	id, c := w.Submit(0, Work, "5s")
-	answer[node.Submitted](t, w, c)
+	answer[tasks.Submitted](t, w, c)
 	until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })
 	first := runsOn(w, id)
 	drain := w.Ask(0, node.DrainNode{Node: w.referee.who[first], On: true, Wait: true, KillAfter: time.Second})
@@ -90,7 +91,7 @@ func TestAnyNodeExplainsWhatTheLeaderWouldDo(t *testing.T) {
 	w := startCluster(t, 14, 3)
 	pass(t, w, 2*time.Second)
 	for i := range 3 {
-		x := answer[*wire.Explained](t, w, w.Ask(i, node.ExplainTask{Spec: &wire.Spec{Name: "x", Argv: []string{Work}}}))
+		x := answer[*wire.Explained](t, w, w.Ask(i, tasks.Explain{Spec: &wire.Spec{Name: "x", Argv: []string{Work}}}))
 		if len(x.Candidates) != 3 || x.Choice == 0 {
 			t.Fatalf("node %d says %v", i, x)
 		}
@@ -100,14 +101,14 @@ func TestAnyNodeExplainsWhatTheLeaderWouldDo(t *testing.T) {
 func TestATaskIsTriedAgainUnderAnotherID(t *testing.T) {
 	w := startCluster(t, 15, 3)
 	id, c := w.Submit(0, Work, "50ms", "exit=3")
-	answer[node.Submitted](t, w, c)
-	early := w.Ask(1, node.RetryTask{Task: id, As: w.mintTask()})
+	answer[tasks.Submitted](t, w, c)
+	early := w.Ask(1, tasks.Retry{Task: id, As: w.mintTask()})
 	until(t, w, 5*time.Second, func() bool { return early.Done })
 	if early.Fault() == nil {
 		t.Fatal("a task that has not ended was retried")
 	}
 	ends(t, w, 10*time.Second, ledger.Failed, id)
-	again := answer[node.Submitted](t, w, w.Ask(1, node.RetryTask{Task: id, As: w.mintTask()}))
+	again := answer[tasks.Submitted](t, w, w.Ask(1, tasks.Retry{Task: id, As: w.mintTask()}))
 	if again.Task == id {
 		t.Fatal("it is the same")
 	}

@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/links/clocks"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -29,8 +30,8 @@ func newTimed(t *testing.T, seed uint64) *timed {
 	sc.CatchUp = ledger.CatchUpOnce
 	everyFewSeconds(t, c.World, sc)
 	held := &wire.Spec{Name: "later", Argv: []string{Work, "1ms"}, AtNanos: int64(epoch + 14*day)}
-	c.call = c.Ask(0, node.SubmitTask{Task: c.mintTask(), Spec: held})
-	answer[node.Submitted](t, c.World, c.call)
+	c.call = c.Ask(0, tasks.Submit{Task: c.mintTask(), Spec: held})
+	answer[tasks.Submitted](t, c.World, c.call)
 	return c
 }
 
@@ -48,7 +49,7 @@ func (c *timed) keepsFiring() {
 func (c *timed) unharmed() {
 	c.t.Helper()
 	c.keepsFiring()
-	if task := c.Task(c.call.Answer().(node.Submitted).Task); !task.Held {
+	if task := c.Task(c.call.Answer().(tasks.Submitted).Task); !task.Held {
 		c.t.Errorf("a task began two weeks early: %v", task)
 	}
 	for i := range c.hosts {
@@ -167,7 +168,7 @@ func TestAClockThatWasBehindMakesNoTimeRunTwice(t *testing.T) {
 	sc := tick("tick", "@every 2s")
 	sc.CatchUp = ledger.CatchUpAll
 	set := &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: sc}}}
-	answerNothing(t, w, w.Ask(0, node.ChangeSchedule{Command: set}))
+	answerNothing(t, w, w.Ask(0, tasks.ChangeSchedule{Command: set}))
 	for _, off := range []time.Duration{0, -day, 0} {
 		w.SetClock(0, off)
 		pass(t, w, 10*time.Second)

@@ -7,6 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -58,7 +60,7 @@ func (c *crowd) next(client int) {
 func (c *crowd) act(client int) {
 	body := c.choose()
 	c.doing[client] = fmt.Sprintf("%T", body)
-	if _, submit := body.(node.SubmitTask); submit && c.luck.IntN(100) < 5 {
+	if _, submit := body.(tasks.Submit); submit && c.luck.IntN(100) < 5 {
 		// Impatient: the same at another node before the first has answered.
 		other := c.w.hosts[c.luck.IntN(len(c.w.hosts))]
 		c.w.ask(other, body, func(call *Call) { c.settled(call) })
@@ -75,7 +77,7 @@ func (c *crowd) choose() node.Request {
 		return q
 	}
 	if dice < 55 || len(c.tasks) == 0 && dice >= 80 {
-		return node.SubmitTask{Task: c.w.mintTask(), Spec: c.spec()}
+		return tasks.Submit{Task: c.w.mintTask(), Spec: c.spec()}
 	}
 	switch {
 	case dice < 70:
@@ -84,17 +86,17 @@ func (c *crowd) choose() node.Request {
 	case dice < 80:
 		return node.GetLeader{}
 	case dice < 87:
-		return node.GetTask{Task: c.some()}
+		return tasks.Get{Task: c.some()}
 	case dice < 91:
-		return node.WaitTask{Task: c.some()}
+		return tasks.Wait{Task: c.some()}
 	case dice < 94:
-		return node.CancelTask{Task: c.some()}
+		return tasks.Cancel{Task: c.some()}
 	case dice < 95:
 		return c.drain()
 	case dice < 98:
-		return node.FollowOutput{Task: c.some(), Follow: true}
+		return tasks.FollowOutput{Task: c.some(), Follow: true}
 	}
-	return node.ListTasks{}
+	return tasks.List{}
 }
 
 // drain drains a member or resumes one. Whoever drains one waits at times, and
@@ -268,9 +270,9 @@ func (c *crowd) settled(call *Call) bool {
 	}
 	c.counted.answered++
 	switch a := call.Answer().(type) {
-	case node.Submitted:
+	case tasks.Submitted:
 		c.tasks = append(c.tasks, a.Task)
-	case node.ValuesView:
+	case values.View:
 		c.values.learn(a)
 	}
 	return true
@@ -280,7 +282,7 @@ func (c *crowd) settled(call *Call) bool {
 // rests, and a note must not be written twice.
 func (c *crowd) giveUp(call *Call) bool {
 	switch call.Body.(type) {
-	case node.SubmitTask, node.WaitTask, node.CancelTask:
+	case tasks.Submit, tasks.Wait, tasks.Cancel:
 		return false
 	}
 	return true

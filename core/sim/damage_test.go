@@ -9,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 // busy submits a few tasks and waits until they are acknowledged.
@@ -16,7 +17,7 @@ func busy(t *testing.T, w *World, host, n int) (ids []core.TaskID) {
 	t.Helper()
 	for range n {
 		id, c := w.Submit(host, Work, "100ms")
-		answer[node.Submitted](t, w, c)
+		answer[tasks.Submitted](t, w, c)
 		ids = append(ids, id)
 	}
 	return ids

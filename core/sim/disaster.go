@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -38,7 +39,7 @@ func (d *disaster) backUp() {
 	if d.host = w.Leader(); d.host >= 0 && !w.Task(d.waiting).GetHeld() && w.now < w.options.Time-w.options.Quiet {
 		d.waiting = w.mintTask()
 		spec := &wire.Spec{Name: "pay", Argv: []string{Work, "10ms"}, Once: true, AtNanos: int64(epoch + w.now + 3*time.Second)}
-		w.Ask(d.host, node.SubmitTask{Task: d.waiting, Spec: spec})
+		w.Ask(d.host, tasks.Submit{Task: d.waiting, Spec: spec})
 		w.after(time.Second, d.backUp)
 		return
 	}
@@ -85,7 +86,7 @@ func (d *disaster) beginEpoch() error {
 func (d *disaster) works() {
 	w := d.w
 	id := w.mintTask()
-	submit := node.SubmitTask{Task: id, Spec: &wire.Spec{Name: "job", Argv: []string{Work, "10ms"}, Priority: 1}}
+	submit := tasks.Submit{Task: id, Spec: &wire.Spec{Name: "job", Argv: []string{Work, "10ms"}, Priority: 1}}
 	for end := w.now + patience; w.broken == nil && w.Task(id).GetStatus() != ledger.Succeeded; {
 		if m, _ := w.referee.ledger.Member(w.Node(d.host).ID()); m.GetDrained() {
 			w.Ask(d.host, node.DrainNode{Node: core.NodeID(m.Row.Id), KillAfter: -1})

@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -14,7 +14,7 @@ import (
 func submitSpec(t *testing.T, w *World, host int, s *wire.Spec) core.TaskID {
 	t.Helper()
 	id := w.mintTask()
-	answer[node.Submitted](t, w, w.Ask(host, node.SubmitTask{Task: id, Spec: s}))
+	answer[tasks.Submitted](t, w, w.Ask(host, tasks.Submit{Task: id, Spec: s}))
 	return id
 }
 

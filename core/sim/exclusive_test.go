@@ -7,14 +7,14 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
 // exclusively submits a task that runs so long under one key.
 func (w *World) exclusively(host int, long time.Duration, key string) (core.TaskID, *Call) {
 	id := w.mintTask()
-	return id, w.Ask(host, node.SubmitTask{Task: id, Spec: &wire.Spec{
+	return id, w.Ask(host, tasks.Submit{Task: id, Spec: &wire.Spec{
 		Name: "x", Argv: []string{Work, long.String()}, Exclusive: key,
 	}})
 }
@@ -24,7 +24,7 @@ func TestExclusiveTasksRunOneAfterTheOther(t *testing.T) {
 	var ids []core.TaskID
 	for range 5 {
 		id, c := w.exclusively(0, 400*time.Millisecond, "k")
-		answer[node.Submitted](t, w, c)
+		answer[tasks.Submitted](t, w, c)
 		ids = append(ids, id)
 	}
 	ends(t, w, 15*time.Second, ledger.Succeeded, ids...)
@@ -33,7 +33,7 @@ func TestExclusiveTasksRunOneAfterTheOther(t *testing.T) {
 func TestALongExclusiveTaskOutlivesManyLeasesAndAChangeOfLeader(t *testing.T) {
 	w := startCluster(t, 22, 5)
 	id, c := w.exclusively(0, time.Minute, "k")
-	answer[node.Submitted](t, w, c)
+	answer[tasks.Submitted](t, w, c)
 	until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })
 	pass(t, w, 20*time.Second)
 	if old := w.Leader(); old != runsOn(w, id) {
@@ -65,12 +65,12 @@ func TestWhateverBecomesOfTheHolderNobodyElseRunsBesideIt(t *testing.T) {
 		t.Run(strings.ReplaceAll(what, " ", "-"), func(t *testing.T) {
 			w := startCluster(t, 23, 5)
 			first, c := w.exclusively(0, 3*time.Minute, "k")
-			answer[node.Submitted](t, w, c)
+			answer[tasks.Submitted](t, w, c)
 			until(t, w, 5*time.Second, func() bool { return runsOn(w, first) >= 0 })
 			holder := runsOn(w, first)
 			asker := others(w, holder)[0]
 			second, c := w.exclusively(asker, time.Second, "k")
-			answer[node.Submitted](t, w, c)
+			answer[tasks.Submitted](t, w, c)
 			pass(t, w, 3*time.Second)
 			upset(w, holder)
 			until(t, w, 2*time.Minute, func() bool { return len(w.Task(first).GetAttempts()) > 1 || ledger.IsFinal(w.Task(second).GetStatus()) })

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -37,7 +38,7 @@ func TestAMemberThatCannotBeginTasksGetsNoneAndWhatWaitsForItSaysSo(t *testing.T
 			var ids []core.TaskID
 			for range 20 {
 				id, c := w.Submit(w.Leader(), Work, "300ms")
-				answer[node.Submitted](t, w, c)
+				answer[tasks.Submitted](t, w, c)
 				ids = append(ids, id)
 				pass(t, w, 50*time.Millisecond)
 				if runsOn(w, id) == ill {
@@ -47,8 +48,8 @@ func TestAMemberThatCannotBeginTasksGetsNoneAndWhatWaitsForItSaysSo(t *testing.T
 			ends(t, w, 20*time.Second, ledger.Succeeded, ids...)
 			named := w.mintTask()
 			spec := &wire.Spec{Name: Work, Argv: []string{Work, "100ms"}, On: w.hosts[ill].name}
-			answer[node.Submitted](t, w, w.Ask(w.Leader(), node.SubmitTask{Task: named, Spec: spec}))
-			e := answer[*wire.Explained](t, w, w.Ask(w.Leader(), node.ExplainTask{Spec: spec, Task: named}))
+			answer[tasks.Submitted](t, w, w.Ask(w.Leader(), tasks.Submit{Task: named, Spec: spec}))
+			e := answer[*wire.Explained](t, w, w.Ask(w.Leader(), tasks.Explain{Spec: spec, Task: named}))
 			if !strings.Contains(e.GetWaits(), "takes no tasks for now") {
 				t.Errorf("it waits because: %s", e.GetWaits())
 			}

@@ -9,12 +9,14 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
 func setValue(t *testing.T, w *World, at int, value string) {
 	t.Helper()
-	answer[node.ValuesView](t, w, w.Ask(at, node.SetValue{Command: &wire.SetValue{Key: "x", Value: []byte(value)}}))
+	answer[values.View](t, w, w.Ask(at, values.Set{Command: &wire.SetValue{Key: "x", Value: []byte(value)}}))
 }
 
 func shown(v *Watcher) string {
@@ -111,7 +113,7 @@ func TestAOnceTaskDoesNotRunAgainOnADiskThatWasPutBack(t *testing.T) {
 	w := startCluster(t, 922, 4)
 	i := nonvoter(t, w, w.Leader())
 	backup, id := w.Backup(i), w.mintTask()
-	w.Ask(i, node.SubmitTask{Task: id, Spec: &wire.Spec{Name: "pay", Argv: []string{Work, "1m"}, Once: true, On: w.hosts[i].name}})
+	w.Ask(i, tasks.Submit{Task: id, Spec: &wire.Spec{Name: "pay", Argv: []string{Work, "1m"}, Once: true, On: w.hosts[i].name}})
 	until(t, w, 5*time.Second, func() bool { return w.referee.runs.once[id] != nil })
 	w.RollBack(i, backup)
 	w.Restart(i)
@@ -125,9 +127,9 @@ func TestANodeThatJoinsAgainShowsNoOldValues(t *testing.T) {
 	reach(t, w, 20*time.Second, node.Condition{Kind: "members", N: 2})
 	for n := range 5 {
 		setValue(t, w, 0, fmt.Sprint(n+1))
-		answer[node.ValuesView](t, w, w.Ask(0, node.SetValue{Command: &wire.SetValue{Key: "filler", Value: make([]byte, 20<<10)}}))
+		answer[values.View](t, w, w.Ask(0, values.Set{Command: &wire.SetValue{Key: "filler", Value: make([]byte, 20<<10)}}))
 	}
-	answer[node.ValuesView](t, w, w.Ask(1, node.GetValues{Agreed: true}))
+	answer[values.View](t, w, w.Ask(1, values.Get{Agreed: true}))
 	before := w.WatchValues(1, "x")
 	pass(t, w, time.Second)
 	halt(t, w, 1)
@@ -136,7 +138,7 @@ func TestANodeThatJoinsAgainShowsNoOldValues(t *testing.T) {
 	}
 	w.Partition([]int{0}, []int{1})
 	w.Restart(1)
-	meanwhile, get := w.WatchValues(1, "x"), w.Ask(1, node.GetValues{Keys: []string{"x"}})
+	meanwhile, get := w.WatchValues(1, "x"), w.Ask(1, values.Get{Keys: []string{"x"}})
 	until(t, w, 10*time.Second, func() bool { return get.Done })
 	if f := get.Fault(); f == nil || f.Code != core.CodeNoQuorum {
 		t.Errorf("without a log it answers %+v", get.Answer())
@@ -161,7 +163,7 @@ func TestARestoredClusterRepeatsNoOnceTaskAndNoValue(t *testing.T) {
 			once, again := w.mintTask(), w.mintTask()
 			for _, id := range []core.TaskID{once, again} {
 				spec := &wire.Spec{Name: "job", Argv: []string{Work, "1ms"}, Once: id == once, AtNanos: int64(epoch + w.now + 4*time.Second)}
-				answer[node.Submitted](t, w, w.Ask(0, node.SubmitTask{Task: id, Spec: spec}))
+				answer[tasks.Submitted](t, w, w.Ask(0, tasks.Submit{Task: id, Spec: spec}))
 			}
 			file := w.Snapshot()
 			setValue(t, w, 0, "2")

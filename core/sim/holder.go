@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/locks/hold"
-	"hb/core/node"
+	"hb/core/node/locks"
 )
 
 // holder is one hb lock: the machine of core/locks/hold, with simulated processes, watchdog and
@@ -15,7 +15,7 @@ import (
 type holder struct {
 	all     *lockers
 	host    int
-	ask     node.HoldLock
+	ask     locks.Hold
 	options hold.Options
 	machine *hold.Machine
 	zero    core.Instant // of its own clock
@@ -42,7 +42,7 @@ type troubles struct {
 // simProcess is a process tree.
 type simProcess struct{ told, killed bool } // told to stop
 
-func (l *lockers) newHolder(host int, ask node.HoldLock, o hold.Options, then func()) *holder {
+func (l *lockers) newHolder(host int, ask locks.Hold, o hold.Options, then func()) *holder {
 	k := &holder{all: l, host: host, ask: ask, options: o, machine: hold.New(o), then: then}
 	k.zero = core.Instant(1 + l.luck.Int64N(int64(1000*time.Hour)))
 	k.step(hold.Tick{})

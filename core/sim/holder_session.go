@@ -6,14 +6,14 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/locks/hold"
-	"hb/core/node"
+	"hb/core/node/locks"
 	"hb/core/wire"
 )
 
 // lockSession is a holder's stream to its node.
 type lockSession struct {
 	holder *holder
-	ask    node.HoldLock
+	ask    locks.Hold
 	call   *Call
 	closed bool
 	ready  bool // as it has said last
@@ -23,8 +23,8 @@ type lockSession struct {
 	tenure       Tenure
 }
 
-func serviceRequest(lease time.Duration, needsReady bool) node.HoldLock {
-	return node.HoldLock{Name: serviceLock, Wait: true, Lease: lease, Service: &wire.LockService{NeedsReady: needsReady}}
+func serviceRequest(lease time.Duration, needsReady bool) locks.Hold {
+	return locks.Hold{Name: serviceLock, Wait: true, Lease: lease, Service: &wire.LockService{NeedsReady: needsReady}}
 }
 
 func (k *holder) acquire() {
@@ -92,7 +92,7 @@ func (s *lockSession) dial() {
 		w.after(max(0, k.cutUntil-w.now), func() { s.hear(hold.Lost{Fault: f}) })
 	})
 	s.call.each = func(body any) {
-		if v, is := body.(node.LockView); is && v.Held && !s.closed {
+		if v, is := body.(locks.View); is && v.Held && !s.closed {
 			s.promised(v)
 			s.hear(hold.Granted{Fence: v.Fence, Left: v.Left})
 		}
@@ -101,7 +101,7 @@ func (s *lockSession) dial() {
 
 // promised checks that no other client has a lease of the same lock. This is stricter than
 // that no two work: a command may take until the end of its lease to stop.
-func (s *lockSession) promised(v node.LockView) {
+func (s *lockSession) promised(v locks.View) {
 	k, w := s.holder, s.holder.all.w
 	until := w.now + v.Until.Sub(w.hosts[k.host].clock())
 	if until <= w.now {
@@ -119,8 +119,8 @@ func (k *holder) renew(f hold.Renew) {
 	s, w := k.session, k.all.w
 	s.ready = f.Ready
 	k.travel(func() {
-		w.ask(w.hosts[k.host], node.RenewLock{Session: s.ask.Session, Ready: f.Ready}, func(c *Call) {
-			if v, is := c.Answer().(node.LockView); is && v.Held && !s.closed {
+		w.ask(w.hosts[k.host], locks.Renew{Session: s.ask.Session, Ready: f.Ready}, func(c *Call) {
+			if v, is := c.Answer().(locks.View); is && v.Held && !s.closed {
 				s.promised(v)
 				s.hear(hold.Renewed{Sent: f.Sent, Fence: v.Fence, Left: v.Left, Yield: v.Yield})
 			}
@@ -144,7 +144,7 @@ func (k *holder) release(f hold.Release) {
 	}
 	w.after(5*time.Second, finish)
 	k.travel(func() {
-		w.ask(w.hosts[k.host], node.EndLock{Session: s.ask.Session, Reason: f.Reason}, func(c *Call) {
+		w.ask(w.hosts[k.host], locks.End{Session: s.ask.Session, Reason: f.Reason}, func(c *Call) {
 			if !c.Lost && c.Fault() == nil {
 				s.tenure.Freed = w.now
 			}

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/locks"
 )
 
 func TestANodeIsTickedAtItsDeadline(t *testing.T) {
@@ -172,14 +173,14 @@ func TestACallWhoseClientHearsEachAnswerEndsWithItsRefusal(t *testing.T) {
 	w, _ := toys(t, Options{Nodes: 1}, func(m *toy, ev node.Event) []node.Effect {
 		if e, ok := ev.(node.Asked); ok {
 			return []node.Effect{
-				node.Reply{ID: e.ID, Body: node.LockView{Held: true}},
+				node.Reply{ID: e.ID, Body: locks.View{Held: true}},
 				node.Reply{ID: e.ID, Body: core.Faultf(core.CodeTaskLost, "lost"), Last: true},
 			}
 		}
 		return nil
 	})
 	heard := 0
-	c := w.ask(w.hosts[0], node.HoldLock{}, nil)
+	c := w.ask(w.hosts[0], locks.Hold{}, nil)
 	c.each = func(any) { heard++ }
 	pass(t, w, time.Second)
 	if !c.Done || heard != 2 || c.Fault() == nil || c.Fault().Code != core.CodeTaskLost {

@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"hb/core/node"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -13,6 +13,6 @@ func TestANewMemberDoesNotTakeTheClusterForOlder(t *testing.T) {
 	t.Cleanup(w.Close)
 	for i := range 3 {
 		w.Restart(i)
-		answer[node.ValuesView](t, w, w.Ask(i, node.SetValue{Command: &wire.SetValue{Key: "x"}}))
+		answer[values.View](t, w, w.Ask(i, values.Set{Command: &wire.SetValue{Key: "x"}}))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -315,11 +316,11 @@ func (w *World) startRun(host int) *runCall {
 	r := &runCall{w: w, host: host}
 	id := w.mintTask()
 	spec := &wire.Spec{Name: "live", Argv: []string{Work, "100ms", "out=hello"}, Priority: 1}
-	r.ask(node.SubmitTask{Task: id, Spec: spec}, func(*Call) {
-		r.ask(node.FollowOutput{Task: id, Follow: true}, func(c *Call) {
+	r.ask(tasks.Submit{Task: id, Spec: spec}, func(*Call) {
+		r.ask(tasks.FollowOutput{Task: id, Follow: true}, func(c *Call) {
 			r.output = nil
 			for _, reply := range c.Replies {
-				if o, ok := reply.(node.Output); ok {
+				if o, ok := reply.(tasks.Output); ok {
 					r.output = append(r.output, o.Data...)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -231,7 +232,7 @@ func TestTasksLeaveAMemberThatOnlyGossipReaches(t *testing.T) {
 	}
 	done := func() bool {
 		return !slices.ContainsFunc(calls, func(c *Call) bool {
-			return !c.Done || w.Task(c.Body.(node.SubmitTask).Task).GetStatus() != ledger.Succeeded
+			return !c.Done || w.Task(c.Body.(tasks.Submit).Task).GetStatus() != ledger.Succeeded
 		})
 	}
 	if err := w.Until(done, runLimit); err != nil {
@@ -283,7 +284,7 @@ func TestTasksLeaveAMemberThatStartsNone(t *testing.T) {
 		t.Errorf("another member says %s, %v", s.Health, s.Faults.Impaired)
 	}
 	for _, id := range ids {
-		output := w.Ask(0, node.FollowOutput{Task: id, Follow: true})
+		output := w.Ask(0, tasks.FollowOutput{Task: id, Follow: true})
 		if err := w.Until(func() bool { return output.Done }, runLimit); err != nil {
 			t.Fatal(err)
 		}

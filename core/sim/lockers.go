@@ -9,7 +9,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/locks/hold"
-	"hb/core/node"
+	"hb/core/node/locks"
 )
 
 const (
@@ -42,7 +42,7 @@ type lockers struct {
 	caughtUp map[int]bool // the hosts whose readiness check has passed
 }
 
-// Tenure is how somebody had a lock, as Seen.Answer of the node.HoldLock by which he got it.
+// Tenure is how somebody had a lock, as Seen.Answer of the locks.Hold by which he got it.
 type Tenure struct {
 	Fence core.Fence
 	// Ended is when he did nothing under it any more, and Freed when he was told that it is
@@ -82,7 +82,7 @@ func (l *lockers) forget() {
 			l.forget()
 			return
 		}
-		l.w.ask(l.w.hosts[l.luck.IntN(len(l.w.hosts))], node.MoveLock{Name: serviceLock, Forget: true}, func(c *Call) {
+		l.w.ask(l.w.hosts[l.luck.IntN(len(l.w.hosts))], locks.Move{Name: serviceLock, Forget: true}, func(c *Call) {
 			if f := c.Fault(); f == nil || f.Code != core.CodeUnheard {
 				l.forget()
 			}
@@ -106,7 +106,7 @@ func (l *lockers) next() {
 // begin runs a command under one of two locks, or under leadership.
 func (l *lockers) begin() {
 	o := hold.Options{Command: "job", Wait: l.luck.IntN(4) > 0, WaitLimit: 1 + l.about(5*time.Second), Remote: l.luck.IntN(3) == 0}
-	ask := node.HoldLock{Wait: o.Wait, Remote: o.Remote, Leader: l.luck.IntN(4) == 0}
+	ask := locks.Hold{Wait: o.Wait, Remote: o.Remote, Leader: l.luck.IntN(4) == 0}
 	if !ask.Leader {
 		ask.Name = fmt.Sprintf("lock-%d", l.luck.IntN(2))
 	}
@@ -117,7 +117,7 @@ func (l *lockers) begin() {
 // lead runs hb leader run --wait on a host, until the clients end.
 func (l *lockers) lead(host int) {
 	o := hold.Options{Command: "leader's service", Wait: true, Service: true}
-	k := l.newHolder(host, node.HoldLock{Leader: true, Wait: true}, o, func() {})
+	k := l.newHolder(host, locks.Hold{Leader: true, Wait: true}, o, func() {})
 	var watch func()
 	watch = func() {
 		if l.closed {
@@ -184,12 +184,12 @@ func (k *holder) watchService(waitsSince moment) {
 	}
 	var call *Call
 	if k.session != nil && k.fit() && !k.frozen {
-		call = w.ask(w.hosts[k.host], node.RenewLock{Session: k.session.ask.Session, Ready: k.session.ready}, nil)
+		call = w.ask(w.hosts[k.host], locks.Renew{Session: k.session.ask.Session, Ready: k.session.ready}, nil)
 	}
 	w.after(time.Second, func() {
 		if call == nil {
 			k.watchService(0)
-		} else if v, is := call.Answer().(node.LockView); !is || v.Left <= 0 {
+		} else if v, is := call.Answer().(locks.View); !is || v.Left <= 0 {
 			k.watchService(0)
 		} else if waitsSince == 0 {
 			k.watchService(w.now)
@@ -237,7 +237,7 @@ func (l *lockers) addressElsewhere(host int) int {
 	return -1
 }
 
-func lockName(q node.HoldLock) string {
+func lockName(q locks.Hold) string {
 	if q.Leader {
 		return "leadership"
 	}

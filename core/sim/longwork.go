@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -32,12 +33,12 @@ func (c *crowd) longWork() node.Request {
 			Name: "rolling", Argv: []string{Work, "100ms"}, All: true, Once: true, SkipDown: true, Parallel: uint32(1 + c.luck.IntN(2)),
 			TimeLimitNanos: int64(20 * time.Second), Turns: &wire.Turns{Check: []string{Work, "50ms"}},
 		}
-		return node.SubmitTask{Task: c.w.mintTask(), Spec: spec}
+		return tasks.Submit{Task: c.w.mintTask(), Spec: spec}
 	case dice <= 2:
 		spec := &wire.Spec{
 			Name: "each", Argv: []string{Work, "10ms"}, Array: uint32(2 + c.luck.IntN(20)), Items: &wire.Blob{Id: make([]byte, 32), Size: 9}, MaxFailures: -1,
 		}
-		return node.SubmitTask{Task: c.w.mintTask(), Spec: spec}
+		return tasks.Submit{Task: c.w.mintTask(), Spec: spec}
 	}
 	name := fmt.Sprint(crowdSchedule, c.luck.IntN(2))
 	sc := &wire.Schedule{
@@ -45,7 +46,7 @@ func (c *crowd) longWork() node.Request {
 		Overlap: []string{ledger.OverlapAllow, ledger.OverlapSkip, ledger.OverlapQueue}[c.luck.IntN(3)],
 		CatchUp: []string{ledger.CatchUpSkip, ledger.CatchUpOnce}[c.luck.IntN(2)],
 	}
-	return node.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: sc, Replace: true}}}}
+	return tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: sc, Replace: true}}}}
 }
 
 // inTurn reports whether a member is drained by a rolling run that goes on.
@@ -80,6 +81,6 @@ func (c *crowd) dropSchedules() {
 			c.tasks = append(c.tasks, core.TaskID(t.Id))
 		}
 		c.doing[client] = "removal of " + sc.Name
-		c.insist(client, node.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_DropSchedule{DropSchedule: &wire.DropSchedule{Name: sc.Name}}}})
+		c.insist(client, tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_DropSchedule{DropSchedule: &wire.DropSchedule{Name: sc.Name}}}})
 	}
 }

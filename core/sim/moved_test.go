@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 // readdress gives a running host another address, as DHCP does.
@@ -39,7 +40,7 @@ func TestAMemberThatMovesWhileItRunsIsFoundAtItsNewAddress(t *testing.T) {
 		}
 		reach(t, w, 20*time.Second, node.Condition{Kind: "members", N: 4}, node.Condition{Kind: "leader"})
 		id, c := w.Submit(3, Work, "200ms")
-		answer[node.Submitted](t, w, c)
+		answer[tasks.Submitted](t, w, c)
 		ends(t, w, 20*time.Second, ledger.Succeeded, id)
 		for i, h := range w.hosts {
 			if h.life != starts[i] {

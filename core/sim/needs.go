@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -95,6 +96,6 @@ func samePiece(has *wire.Share, others []*wire.Share) bool {
 
 // refusedForNow says whether a task was refused because its members have less for a while.
 func refusedForNow(body node.Request, f *core.Fault) bool {
-	q, submit := body.(node.SubmitTask)
+	q, submit := body.(tasks.Submit)
 	return submit && f.Code == core.CodeDenied && len(q.Spec.Need) > 0
 }

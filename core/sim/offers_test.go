@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -30,16 +31,16 @@ func TestTasksGoToMembersThatSayTheyRunThem(t *testing.T) {
 	configure(1, &wire.Offer{Tasks: []*wire.Definition{job}})
 	configure(2, &wire.Offer{Tasks: []*wire.Definition{job}})
 	ask := func(host int, spec *wire.Spec) *Call {
-		return w.Ask(host, node.SubmitTask{Task: w.mintTask(), Spec: spec})
+		return w.Ask(host, tasks.Submit{Task: w.mintTask(), Spec: spec})
 	}
 	named := func(args ...string) *wire.Spec { return &wire.Spec{Name: "job", Args: args} }
 
-	var tasks []core.TaskID
+	var ids []core.TaskID
 	for i := range 12 {
-		tasks = append(tasks, answer[node.Submitted](t, w, ask(i%4, named("200ms"))).Task)
+		ids = append(ids, answer[tasks.Submitted](t, w, ask(i%4, named("200ms"))).Task)
 	}
-	ends(t, w, 30*time.Second, ledger.Succeeded, tasks...)
-	for _, id := range tasks {
+	ends(t, w, 30*time.Second, ledger.Succeeded, ids...)
+	for _, id := range ids {
 		if at := w.Task(id).Attempts[0].Node; at != uint64(w.Node(1).ID()) && at != uint64(w.Node(2).ID()) {
 			t.Errorf("%v ran on %v", id, core.NodeID(at))
 		}
@@ -48,7 +49,7 @@ func TestTasksGoToMembersThatSayTheyRunThem(t *testing.T) {
 		t.Errorf("a name nobody has: %v", f)
 	}
 	id, c := w.Submit(0, Work, "100ms")
-	answer[node.Submitted](t, w, c)
+	answer[tasks.Submitted](t, w, c)
 	ends(t, w, 30*time.Second, ledger.Succeeded, id)
 	if at := w.Task(id).Attempts[0].Node; at != uint64(w.Node(3).ID()) {
 		t.Errorf("a command ran on %v, which runs none", core.NodeID(at))
@@ -60,7 +61,7 @@ func TestTasksGoToMembersThatSayTheyRunThem(t *testing.T) {
 	w.Configure(1, &wire.Offer{Free: true})
 	w.Restart(1)
 	reach(t, w, 30*time.Second, node.Condition{Kind: "ready"}) // the log has its word
-	late := answer[node.Submitted](t, w, ask(0, named("100ms"))).Task
+	late := answer[tasks.Submitted](t, w, ask(0, named("100ms"))).Task
 	pass(t, w, 20*time.Second)
 	w.Restart(2)
 	ends(t, w, 60*time.Second, ledger.Succeeded, late)

@@ -18,6 +18,9 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/locks"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -120,22 +123,22 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 		}
 	}
 	requests := map[string]node.Request{
-		"a value":                       node.SetValue{Command: &wire.SetValue{Key: "a", Value: []byte("b")}},
+		"a value":                       values.Set{Command: &wire.SetValue{Key: "a", Value: []byte("b")}},
 		"a schedule for some events":    scheduled(&wire.Schedule{Event: "agreed-down:overdue"}),
 		"a schedule for a value":        scheduled(&wire.Schedule{Event: "set:a"}),
 		"a schedule made good for long": scheduled(&wire.Schedule{Cron: "@daily", WithinNanos: int64(time.Hour)}),
 		"a schedule of a group":         scheduled(&wire.Schedule{Cron: "@daily", Group: "g"}),
 	}
 	for _, name := range slices.Sorted(maps.Keys(specs)) {
-		requests["a task with "+string(name)] = node.SubmitTask{Task: w.mintTask(), Spec: runnable(specs[name])}
+		requests["a task with "+string(name)] = tasks.Submit{Task: w.mintTask(), Spec: runnable(specs[name])}
 	}
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
 		refusedAsUnknown(t, w, name, requests[name])
 	}
 	for _, name := range slices.Sorted(maps.Keys(unsaid)) {
-		answer[node.Submitted](t, w, w.Ask(0, node.SubmitTask{Task: w.mintTask(), Spec: runnable(unsaid[name])}))
+		answer[tasks.Submitted](t, w, w.Ask(0, tasks.Submit{Task: w.mintTask(), Spec: runnable(unsaid[name])}))
 	}
-	short := w.Ask(1, node.HoldLock{Name: "a", Session: [16]byte{1}, Lease: 3 * time.Second})
+	short := w.Ask(1, locks.Hold{Name: "a", Session: [16]byte{1}, Lease: 3 * time.Second})
 	pass(t, w, 5*time.Second)
 	w.leave(short)
 
@@ -171,7 +174,7 @@ func runnable(s *wire.Spec) *wire.Spec {
 
 func scheduled(sc *wire.Schedule) node.Request {
 	sc.Name, sc.Overlap, sc.Spec = "s", "skip", runnable(nil)
-	return node.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: sc}}}}
+	return tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: sc}}}}
 }
 
 // refusedAsUnknown wants a request to be refused because of older members, and says which.

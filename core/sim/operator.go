@@ -10,7 +10,10 @@ import (
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
+	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/tasks"
+	"hb/core/node/work"
 	"hb/core/wire"
 )
 
@@ -54,7 +57,7 @@ func (o *operator) next() {
 	request := o.deck[0](h)
 	o.deck = o.deck[1:]
 	call := w.ask(h, request, func(c *Call) {
-		if a, ok := c.Answer().(node.Submitted); ok {
+		if a, ok := c.Answer().(tasks.Submitted); ok {
 			w.crowd.tasks = append(w.crowd.tasks, a.Task)
 		}
 		if f := c.Fault(); f != nil && f.Code == core.CodeInternal {
@@ -63,7 +66,7 @@ func (o *operator) next() {
 	})
 	patience := clientPatience
 	switch request.(type) {
-	case node.FollowLog, node.FollowEvents, node.Await, node.ListEnded:
+	case node.FollowLog, node.FollowEvents, node.Await, tasks.ListEnded:
 		patience = operatorPatience
 	}
 	w.after(patience, func() { w.leave(call) })
@@ -78,20 +81,20 @@ func (o *operator) queries() []func(*host) node.Request {
 	coin := func() bool { return o.luck.IntN(2) == 0 }
 	stranger := &wire.Admit{Node: 42, Name: "stranger", Token: []byte("guessed")}
 	return []func(*host) node.Request{
-		always(node.GetMembers{Agreed: coin()}), always(node.GetStatus{}), always(node.GetFigures{}), always(node.GetLoad{}),
+		always(node.GetMembers{Agreed: coin()}), always(node.GetStatus{}), always(node.GetFigures{}), always(work.GetLoad{}),
 		always(node.GetVoters{}), always(node.GetPositions{}), always(node.GetSnapshot{Stale: coin()}),
 		always(node.FollowEvents{FromNow: coin(), Follow: coin()}),
 		always(node.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "members", N: uint64(len(o.w.hosts))}}}),
-		always(keys.Get{}), always(admission.GetTokens{}), always(node.ListLocks{}), always(node.ListSchedules{}),
-		always(node.GetBlobs{}), always(node.GetRetention{Brief: coin()}), always(probe.Mesh{}),
+		always(keys.Get{}), always(admission.GetTokens{}), always(locks.List{}), always(tasks.ListSchedules{}),
+		always(tasks.GetBlobs{}), always(tasks.GetRetention{Brief: coin()}), always(probe.Mesh{}),
 		always(admission.Enroll{Admit: stranger, Unread: coin()}), always(admission.TryEnroll{Admit: stranger}), always(admission.Readmit{Admit: stranger}),
 		func(*host) node.Request { return node.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
 		func(*host) node.Request { return probe.Target{Node: o.member()} },
-		func(*host) node.Request { return node.ListElements{Task: o.task()} },
-		func(*host) node.Request { return node.ListEnded{Task: o.task()} },
-		func(*host) node.Request { return node.AskRuns{Tasks: []core.TaskID{o.task(), o.task()}} },
+		func(*host) node.Request { return tasks.ListElements{Task: o.task()} },
+		func(*host) node.Request { return tasks.ListEnded{Task: o.task()} },
+		func(*host) node.Request { return work.GetRuns{Tasks: []core.TaskID{o.task(), o.task()}} },
 		func(*host) node.Request {
-			return node.ExplainTask{Spec: &wire.Spec{Name: "job", Argv: []string{Work, "1s"}}}
+			return tasks.Explain{Spec: &wire.Spec{Name: "job", Argv: []string{Work, "1s"}}}
 		},
 	}
 }
@@ -105,7 +108,7 @@ func (o *operator) changes() []func(*host) node.Request {
 		always(keys.Rotate{}), always(node.ResumeCluster{}),
 		always(node.SetTags{Set: map[string]string{"shift": string(token)}}),
 		always(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
-		func(*host) node.Request { return node.RetryTask{Task: o.task(), As: o.w.mintTask()} },
+		func(*host) node.Request { return tasks.Retry{Task: o.task(), As: o.w.mintTask()} },
 		func(h *host) node.Request { return node.Moved{Addr: h.addr} },
 		func(h *host) node.Request { return admission.Certified{Until: h.until} },
 	}
@@ -142,7 +145,7 @@ func (o *operator) shrink() {
 	}
 	order := o.luck.Perm(len(w.hosts))
 	stays, leaves, forgotten := order[0], order[1], order[2]
-	o.request(stays, node.DeleteTask{Task: o.task()})
+	o.request(stays, tasks.Delete{Task: o.task()})
 	o.require(stays, node.SetVoters{Target: 3 + 2*o.luck.IntN(2)})
 	if w.broken != nil {
 		return

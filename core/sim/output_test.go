@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -16,15 +16,15 @@ func TestWhoFollowsAShortTaskSeesAllThatItPrinted(t *testing.T) {
 		var followers []*Call
 		for i := range 100 {
 			id, c := w.Submit(i%3, Work, "1ms", "out=hello")
-			answer[node.Submitted](t, w, c)
-			followers = append(followers, w.Ask((i+1)%3, node.FollowOutput{Task: id, Follow: true}))
+			answer[tasks.Submitted](t, w, c)
+			followers = append(followers, w.Ask((i+1)%3, tasks.FollowOutput{Task: id, Follow: true}))
 			if i%20 == 0 {
 				w.Submit(0, Work, "100ms")
 			}
 		}
 		for i, out := range followers {
 			answer[*wire.Task](t, w, out)
-			if o, ok := out.Replies[0].(node.Output); !ok || string(o.Data) != "hello" {
+			if o, ok := out.Replies[0].(tasks.Output); !ok || string(o.Data) != "hello" {
 				t.Fatalf("seed %d, task %d: the first answer is %+v", seed, i, out.Replies[0])
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 // voters are the hosts that vote, as one sees it.
@@ -38,7 +39,7 @@ func TestOneSurvivingVoterGoesOnWithWhatAnySurvivorHolds(t *testing.T) {
 			var ids []core.TaskID
 			for i := range 10 {
 				id, c := w.Submit(i%7, Work, "2s")
-				answer[node.Submitted](t, w, c)
+				answer[tasks.Submitted](t, w, c)
 				ids = append(ids, id)
 			}
 			// Two voters are lost for good, without warning.

@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -219,9 +220,9 @@ func bodyOf(e node.SaveSnapshot) []byte {
 // answered looks at the last answer of a call.
 func (r *referee) answered(c *Call) {
 	switch a := c.Answer().(type) {
-	case node.Submitted:
+	case tasks.Submitted:
 		key := ""
-		if s, is := c.Body.(node.SubmitTask); is {
+		if s, is := c.Body.(tasks.Submit); is {
 			key = s.Spec.GetKey()
 		}
 		r.check("a key names one task", r.promises.keep(promise{index: a.Index, task: a.Task, key: key}))
@@ -233,7 +234,7 @@ func (r *referee) answered(c *Call) {
 			r.check("a confirmed leader leads", r.reads.leader(c.seen, a.Term))
 		}
 	}
-	if ask, ok := c.Body.(node.GetTask); ok {
+	if ask, ok := c.Body.(tasks.Get); ok {
 		t, _ := c.Answer().(*wire.Task)
 		gone := c.Fault() != nil && c.Fault().Code == core.CodeUnheard
 		r.check("reads are linearizable", r.reads.task(c.seen, ask.Task, t, gone))
@@ -251,7 +252,7 @@ type glance struct {
 
 func (r *referee) glance(body node.Request) glance {
 	g := glance{term: max(r.log.term(), r.reads.confirmed), end: r.log.end()}
-	if ask, ok := body.(node.GetTask); ok {
+	if ask, ok := body.(tasks.Get); ok {
 		g.task = r.task(ask.Task)
 	}
 	return g

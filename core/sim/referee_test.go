@@ -12,6 +12,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -93,9 +94,9 @@ func TestTheRefereeSeesALostNote(t *testing.T) {
 
 func TestTheRefereeSeesALostTask(t *testing.T) {
 	mine, other := core.TaskID{1}, core.TaskID{2}
-	answers := func(node.Request) any { return node.Submitted{Task: mine, Index: 2} }
+	answers := func(node.Request) any { return tasks.Submitted{Task: mine, Index: 2} }
 	w := watched(t, 1, map[int]func(node.Request) any{0: answers})
-	w.Ask(0, node.SubmitTask{Task: mine, Spec: &wire.Spec{Argv: []string{Work}}})
+	w.Ask(0, tasks.Submit{Task: mine, Spec: &wire.Spec{Argv: []string{Work}}})
 	pass(t, w, time.Second)
 	tells(w, 0, 2, 1, submit(other))
 	broken(t, w, "what was acknowledged is in the log")
@@ -127,15 +128,15 @@ func TestTheRefereeSeesSnapshotsThatDiffer(t *testing.T) {
 }
 
 // settledOn are the answers of a node at the quiet end of a run.
-func settledOn(applied, term uint64, tasks ...*wire.Task) func(node.Request) any {
+func settledOn(applied, term uint64, list ...*wire.Task) func(node.Request) any {
 	return func(q node.Request) any {
 		switch q.(type) {
 		case node.GetStatus:
 			return node.StatusView{Applied: applied}
 		case node.GetLeader:
 			return cluster.LeaderView{ID: 5, Term: term, Confirmed: true}
-		case node.ListTasks:
-			return node.TasksView{Tasks: tasks}
+		case tasks.List:
+			return tasks.ListView{Tasks: list}
 		}
 		return nil
 	}

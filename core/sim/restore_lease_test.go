@@ -7,6 +7,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/locks"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -35,13 +37,13 @@ func TestANewEpochWaitsForTheLeasesOfTheOldOne(t *testing.T) {
 			reach(t, w, 5*time.Second, node.Condition{Kind: "ready"})
 
 			var granted []*bool
-			for i, q := range []node.HoldLock{{Name: "waits", Wait: true}, {Name: "does not wait"}, {Leader: true, Wait: true}} {
+			for i, q := range []locks.Hold{{Name: "waits", Wait: true}, {Name: "does not wait"}, {Leader: true, Wait: true}} {
 				q.Session[0] = byte(i + 1)
 				granted = append(granted, holds(w, q))
 			}
 			exclusive, _ := w.exclusively(0, time.Millisecond, "k")
 			bounded := w.mintTask()
-			w.Ask(0, node.SubmitTask{Task: bounded, Spec: &wire.Spec{Name: "x", Argv: []string{Work, "1ms"}, AtMost: []*wire.Amount{{Name: "n", Amount: 2}}}})
+			w.Ask(0, tasks.Submit{Task: bounded, Spec: &wire.Spec{Name: "x", Argv: []string{Work, "1ms"}, AtMost: []*wire.Amount{{Name: "n", Amount: 2}}}})
 			plain, _ := w.Submit(0, Work, "1ms")
 			ends(t, w, 5*time.Second, ledger.Succeeded, plain)
 
@@ -56,17 +58,17 @@ func TestANewEpochWaitsForTheLeasesOfTheOldOne(t *testing.T) {
 			w.Kill(0)
 			w.Restart(0)
 			reach(t, w, 5*time.Second, node.Condition{Kind: "ready"})
-			later := holds(w, node.HoldLock{Name: "later", Session: [16]byte{9}, Wait: true})
+			later := holds(w, locks.Hold{Name: "later", Session: [16]byte{9}, Wait: true})
 			until(t, w, 3*time.Second, func() bool { return *later })
 		})
 	}
 }
 
 // holds asks for a lock at host 0. The result becomes true when the lock is granted.
-func holds(w *World, q node.HoldLock) *bool {
+func holds(w *World, q locks.Hold) *bool {
 	held := new(bool)
 	w.Ask(0, q).each = func(answer any) {
-		v, _ := answer.(node.LockView)
+		v, _ := answer.(locks.View)
 		*held = *held || v.Held
 	}
 	return held

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -26,7 +26,7 @@ func (c *chaos) rollBack() {
 		return
 	}
 	backup, life, voters := w.Backup(i), h.life, h.part.Voters
-	w.Ask(i, node.SubmitTask{Task: w.mintTask(), Spec: &wire.Spec{Name: "pay", Argv: []string{Work, "3s"}, Once: true, On: h.name}})
+	w.Ask(i, tasks.Submit{Task: w.mintTask(), Spec: &wire.Spec{Name: "pay", Argv: []string{Work, "3s"}, Once: true, On: h.name}})
 	w.after(min(c.lasting(), c.end-w.now), func() {
 		if h.life != life || !h.up() || c.lost() || w.now >= c.end {
 			return

@@ -8,6 +8,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
@@ -179,7 +180,7 @@ const caughtUp = 5 * time.Second
 func (w *World) agree() {
 	w.followed()
 	leaders := w.askAll(node.GetLeader{})
-	lists := w.askAll(node.ListTasks{})
+	lists := w.askAll(tasks.List{})
 	if w.broken != nil {
 		return
 	}
@@ -191,7 +192,7 @@ func (w *World) agree() {
 		if !ok || view.ID != first.ID || view.Term != first.Term || !view.Confirmed {
 			w.fail("one leader in quiet times", "%s says %+v, %s says %+v", w.hosts[0].name, leaders[0], h.name, leaders[i])
 		}
-		list, _ := lists[i].(node.TasksView)
+		list, _ := lists[i].(tasks.ListView)
 		if digestTasks(list.Tasks) != want {
 			w.fail("all nodes agree in quiet times", "%s: its tasks differ from the agreed ledger's: %s",
 				h.name, firstDifference(list.Tasks, agreed))
@@ -208,8 +209,8 @@ func (w *World) agree() {
 func (w *World) agreeOnElements(parent core.TaskID) {
 	agreed := w.referee.elements(parent)
 	want := digestTasks(agreed)
-	for i, answer := range w.askAll(node.ListElements{Task: parent}) {
-		if view, _ := answer.(node.TasksView); w.broken == nil && digestTasks(view.Tasks) != want {
+	for i, answer := range w.askAll(tasks.ListElements{Task: parent}) {
+		if view, _ := answer.(tasks.ListView); w.broken == nil && digestTasks(view.Tasks) != want {
 			w.fail("all nodes agree in quiet times", "%s: the elements of its task %v differ from the agreed ledger's: %s",
 				w.hosts[i].name, parent, firstDifference(view.Tasks, agreed))
 		}

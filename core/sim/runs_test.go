@@ -6,13 +6,13 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/work"
 )
 
 // saidToRun asks a node whether a task runs, and since when.
 func saidToRun(t *testing.T, w *World, i int, id core.TaskID) (since int64, ok bool) {
 	t.Helper()
-	for _, since = range answer[node.RunsView](t, w, w.Ask(i, node.AskRuns{Tasks: []core.TaskID{id}})) {
+	for _, since = range answer[work.RunsView](t, w, w.Ask(i, work.GetRuns{Tasks: []core.TaskID{id}})) {
 		return since, true
 	}
 	return 0, false

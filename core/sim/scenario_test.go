@@ -8,6 +8,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -94,15 +95,15 @@ func ends(t *testing.T, w *World, limit time.Duration, status string, ids ...cor
 func TestNodesFindEachOtherAndRunATask(t *testing.T) {
 	w := startCluster(t, 1, 5)
 	id, c := w.Submit(3, Work, "200ms", "out=hello")
-	if s := answer[node.Submitted](t, w, c); s.Task != id {
+	if s := answer[tasks.Submitted](t, w, c); s.Task != id {
 		t.Fatalf("%+v", s)
 	}
 	ends(t, w, 5*time.Second, ledger.Succeeded, id)
-	out := w.Ask(1, node.FollowOutput{Task: id, Follow: true})
+	out := w.Ask(1, tasks.FollowOutput{Task: id, Follow: true})
 	if task := answer[*wire.Task](t, w, out); string(task.Result.StdoutTail) != "hello" {
 		t.Fatalf("%v", task)
 	}
-	if o, ok := out.Replies[0].(node.Output); !ok || string(o.Data) != "hello" || o.Stream != 1 {
+	if o, ok := out.Replies[0].(tasks.Output); !ok || string(o.Data) != "hello" || o.Stream != 1 {
 		t.Fatalf("%+v", out.Replies)
 	}
 }
@@ -112,7 +113,7 @@ func TestTheNextLeaderGoesOnWhereTheLastOneDied(t *testing.T) {
 	var ids []core.TaskID
 	for range 20 {
 		id, c := w.Submit(0, Work, "500ms")
-		answer[node.Submitted](t, w, c)
+		answer[tasks.Submitted](t, w, c)
 		ids = append(ids, id)
 	}
 	dead := w.Leader()
@@ -125,7 +126,7 @@ func TestAPowerCutOfAllLosesNothing(t *testing.T) {
 	w := startCluster(t, 3, 3)
 	note := answer[node.Appended](t, w, w.Ask(1, node.AppendNote{Text: []byte("kept")}))
 	id, c := w.Submit(2, Work, "1s")
-	answer[node.Submitted](t, w, c)
+	answer[tasks.Submitted](t, w, c)
 	w.PowerCut(0, 1, 2)
 	pass(t, w, 3*time.Second)
 	w.Start(3)
@@ -174,7 +175,7 @@ func TestTasksOfADeadNodeRunElsewhere(t *testing.T) {
 	var ids []core.TaskID
 	for range 10 {
 		id, c := w.Submit(0, Work, "3s")
-		answer[node.Submitted](t, w, c)
+		answer[tasks.Submitted](t, w, c)
 		ids = append(ids, id)
 	}
 	pass(t, w, time.Second)

@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -15,7 +15,7 @@ import (
 func everyFewSeconds(t *testing.T, w *World, sc *wire.Schedule) *wire.Schedule {
 	t.Helper()
 	set := &wire.SetSchedule{Schedule: sc}
-	answerNothing(t, w, w.Ask(w.Leader(), node.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: set}}}))
+	answerNothing(t, w, w.Ask(w.Leader(), tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: set}}}))
 	got, ok := w.referee.ledger.Schedule(sc.Name)
 	if !ok {
 		t.Fatal("the log does not have it")

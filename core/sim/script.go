@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -147,7 +148,7 @@ func (w *World) Fault(i int) *core.Fault { return w.hosts[i].fault }
 // Submit asks a node to run a task of these words (see Work) and gives its ID.
 func (w *World) Submit(host int, argv ...string) (core.TaskID, *Call) {
 	id := w.mintTask()
-	return id, w.Ask(host, node.SubmitTask{Task: id, Spec: &wire.Spec{Name: argv[0], Argv: argv}})
+	return id, w.Ask(host, tasks.Submit{Task: id, Spec: &wire.Spec{Name: argv[0], Argv: argv}})
 }
 
 // Node is the machine on a host, nil while its process is down. Scripts may

@@ -13,6 +13,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/keys"
+	"hb/core/node/tasks"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -76,7 +77,7 @@ func TestNodesWithCredentialsSealEveryDatagramAndRunATask(t *testing.T) {
 	w.Start(5)
 	reach(t, w, 10*time.Second, node.Condition{Kind: "members", N: 5}, node.Condition{Kind: "voters", N: 3})
 	id, c := w.Submit(3, Work, "200ms", "out=hello")
-	answer[node.Submitted](t, w, c)
+	answer[tasks.Submitted](t, w, c)
 	ends(t, w, 5*time.Second, ledger.Succeeded, id)
 	if plain > 0 {
 		t.Fatalf("%d datagrams were sent as they are", plain)
@@ -281,6 +282,6 @@ func TestAHostileNeighbourGetsNothingAndChangesNothing(t *testing.T) {
 		t.Errorf("the tables were\n%s and are\n%s", before, after)
 	}
 	id, c := w.Submit(3, Work, "200ms")
-	answer[node.Submitted](t, w, c)
+	answer[tasks.Submitted](t, w, c)
 	ends(t, w, 5*time.Second, ledger.Succeeded, id)
 }

@@ -9,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -31,7 +32,7 @@ func secretAt(t *testing.T, w *World, key, want string) {
 
 func setSecret(t *testing.T, w *World, at int, key, value string) *wire.Value {
 	t.Helper()
-	v := answer[node.ValuesView](t, w, w.Ask(at, node.SetValue{Command: &wire.SetValue{Key: key, Value: []byte(value)}, Secret: true}))
+	v := answer[values.View](t, w, w.Ask(at, values.Set{Command: &wire.SetValue{Key: key, Value: []byte(value)}, Secret: true}))
 	if len(v.Values) != 1 || v.Values[0].Generation == 0 || len(v.Values[0].Value) > 0 {
 		t.Fatalf("whoever sets a secret is shown %v", v.Values)
 	}
@@ -66,7 +67,7 @@ func TestSecretsOutliveTheKeysThatTheyAreSealedWith(t *testing.T) {
 	if again := setSecret(t, w, 3, "newer", "sesame"); again.Index != before.Index {
 		t.Errorf("set to what it is, it is at %d after %d", again.Index, before.Index)
 	}
-	plain := w.Ask(1, node.SetValue{Command: &wire.SetValue{Key: "newer", Value: []byte("plain")}})
+	plain := w.Ask(1, values.Set{Command: &wire.SetValue{Key: "newer", Value: []byte("plain")}})
 	until(t, w, 10*time.Second, func() bool { return plain.Done })
 	if f := plain.Fault(); f == nil || f.Code != core.CodeBadInput || !strings.Contains(f.Message, "is a secret") {
 		t.Errorf("a secret is made plain: %+v", plain.Answer())

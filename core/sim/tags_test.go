@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -15,14 +16,14 @@ import (
 func TestTagsAreToldAndKept(t *testing.T) {
 	w := startCluster(t, 41, 3)
 	big := func(host int) *Call {
-		return w.Ask(host, node.SubmitTask{Task: w.mintTask(), Spec: &wire.Spec{Argv: []string{Work, "100ms"}, Where: []string{"disk=big"}}})
+		return w.Ask(host, tasks.Submit{Task: w.mintTask(), Spec: &wire.Spec{Argv: []string{Work, "100ms"}, Where: []string{"disk=big"}}})
 	}
 	if f := answer[*core.Fault](t, w, big(0)); f.Code != core.CodeDenied {
 		t.Fatalf("while nobody has a big disk: %v", f)
 	}
 	answer[node.TagsView](t, w, w.Ask(1, node.SetTags{Set: map[string]string{"disk": "big"}}))
 	w.Kill(1)
-	early := answer[node.Submitted](t, w, big(0)).Task // who has one is down: it waits
+	early := answer[tasks.Submitted](t, w, big(0)).Task // who has one is down: it waits
 	got := answer[node.TagsView](t, w, w.Ask(2, node.SetTags{Set: map[string]string{"disk": "big", "zone": "x"}}))
 	if got.Tags["disk"] != "big" || got.Tags["zone"] != "x" {
 		t.Fatalf("it has the tags %v", got.Tags)
@@ -33,7 +34,7 @@ func TestTagsAreToldAndKept(t *testing.T) {
 	answer[node.TagsView](t, w, w.Ask(1, node.SetTags{Drop: []string{"disk"}}))
 	runsOn := func(by, on int) {
 		t.Helper()
-		id := answer[node.Submitted](t, w, big(by)).Task
+		id := answer[tasks.Submitted](t, w, big(by)).Task
 		ends(t, w, 60*time.Second, ledger.Succeeded, id)
 		if at := w.Task(id).Attempts[0].Node; at != uint64(w.Node(on).ID()) {
 			t.Errorf("it ran on %v", core.NodeID(at))

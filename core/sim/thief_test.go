@@ -13,6 +13,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -101,7 +102,7 @@ func (f *thief) well() {
 	n := uint64(len(f.w.hosts))
 	reach(f.t, f.w, time.Minute, node.Condition{Kind: "members", N: n}, node.Condition{Kind: "leader"})
 	id, c := f.w.Submit(0, Work, "200ms")
-	answer[node.Submitted](f.t, f.w, c)
+	answer[tasks.Submitted](f.t, f.w, c)
 	ends(f.t, f.w, 20*time.Second, ledger.Succeeded, id)
 }
 

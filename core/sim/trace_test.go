@@ -14,6 +14,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -81,11 +82,11 @@ func allEffects() []node.Effect {
 		node.Journal{Seq: 1, Records: []*wire.Record{done}}, node.Journal{Seq: 1}, ordered(&wire.ToRunner_Exec{Exec: &wire.RunnerExec{Fence: 1}}),
 		node.RunnerOrder{Body: &wire.ToRunner_Exec{Exec: &wire.RunnerExec{Fence: 1}}, Grant: &wire.Grant{Fence: 1}},
 		ordered(&wire.ToRunner_Recall{Recall: 1}), ordered(&wire.ToRunner_Recall{Recall: 2}), ordered(&wire.ToRunner_Release{Release: 1}), ordered(&wire.ToRunner_Read{Read: &wire.RunnerRead{Ticket: 1}}), node.ResolveSeeds{}, node.Bar{Node: 1}, node.Bar{Node: 2},
-		node.Reply{ID: 1}, node.Reply{ID: 1, Body: node.Submitted{Index: 1}}, node.Reply{ID: 1, Body: node.Submitted{Index: 2}},
+		node.Reply{ID: 1}, node.Reply{ID: 1, Body: tasks.Submitted{Index: 1}}, node.Reply{ID: 1, Body: tasks.Submitted{Index: 2}},
 		node.Reply{ID: 1, Body: core.Faultf(core.CodeBusy, "later")}, node.Reply{ID: 1, Body: core.Faultf(core.CodeNo, "later")},
 		node.Reply{ID: 1, Body: &wire.Task{Status: "queued"}}, node.Reply{ID: 1, Body: &wire.Task{Status: "failed"}},
-		node.Reply{ID: 1, Body: node.LogRecord{Index: 1}}, node.Reply{ID: 1, Body: node.TasksView{Tasks: []*wire.Task{{}}}},
-		node.Reply{ID: 1, Body: node.Output{Data: []byte("o")}},
+		node.Reply{ID: 1, Body: node.LogRecord{Index: 1}}, node.Reply{ID: 1, Body: tasks.ListView{Tasks: []*wire.Task{{}}}},
+		node.Reply{ID: 1, Body: tasks.Output{Data: []byte("o")}},
 		node.LogLine{Text: "a"}, node.LogLine{Text: "b"}, node.Stop{}, node.Stop{Fault: core.Faultf(core.CodeIO, "no")},
 		node.LogLine{Text: "a", Warn: true}, node.Reply{ID: 1, Last: true}, node.Reply{ID: 1, Body: core.Faultf(core.CodeNo, "later").WithHint("wait")},
 		node.SendFrame{To: a}, node.SendFrame{To: a, Key: [32]byte{1}}, node.SendFrame{To: a, Via: a}, node.SendFrame{To: a, On: a}, node.SendFrame{To: a, Stranger: true},

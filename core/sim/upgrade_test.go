@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 // level is the feature level of the cluster as a host sees it.
@@ -31,11 +32,11 @@ func TestARollingUpgradeRaisesTheLevelWithItsLastMember(t *testing.T) {
 	w := startCluster(t, 5, 5)
 	old, next := core.FeaturesNow, core.FeaturesNow+1
 	until(t, w, 10*time.Second, func() bool { return level(t, w, 4).Cluster == old })
-	var tasks []core.TaskID
+	var ids []core.TaskID
 	for i := range 5 {
 		id, c := w.Submit((i+1)%5, Work, "500ms")
-		answer[node.Submitted](t, w, c)
-		tasks = append(tasks, id)
+		answer[tasks.Submitted](t, w, c)
+		ids = append(ids, id)
 		if at := level(t, w, 4); at.Cluster != old {
 			t.Fatalf("the log is at %+v after %d of 5 upgrades", at, i)
 		}
@@ -44,7 +45,7 @@ func TestARollingUpgradeRaisesTheLevelWithItsLastMember(t *testing.T) {
 	for i := range w.hosts {
 		until(t, w, 10*time.Second, func() bool { return level(t, w, i).Cluster == next })
 	}
-	ends(t, w, 30*time.Second, ledger.Succeeded, tasks...)
+	ends(t, w, 30*time.Second, ledger.Succeeded, ids...)
 }
 
 func TestWhoHoldsAnUpgradeBackIsNamed(t *testing.T) {

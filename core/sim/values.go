@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"hb/core/node"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -22,7 +23,7 @@ func (v *valuers) choose(luck *rand.Rand) node.Request {
 	i := luck.IntN(len(v.seen))
 	dice := luck.IntN(10)
 	if dice < 4 {
-		return node.GetValues{Keys: []string{keyOf(i)}, Agreed: true}
+		return values.Get{Keys: []string{keyOf(i)}, Agreed: true}
 	}
 	v.count++
 	c := &wire.SetValue{Key: keyOf(i), Value: fmt.Appendf(nil, "%d", v.count)}
@@ -34,11 +35,11 @@ func (v *valuers) choose(luck *rand.Rand) node.Request {
 	case dice < 8:
 		c.IfAbsent = true
 	}
-	return node.SetValue{Command: c}
+	return values.Set{Command: c}
 }
 
 // learn takes in what somebody was shown.
-func (v *valuers) learn(a node.ValuesView) {
+func (v *valuers) learn(a values.View) {
 	for _, value := range a.Values {
 		for i := range v.seen {
 			if value.Key == keyOf(i) {

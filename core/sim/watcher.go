@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/values"
 	"hb/core/wire"
 )
 
@@ -34,14 +34,14 @@ func (v *Watcher) connect() {
 		again(nil)
 		return
 	}
-	w.ask(h, node.WatchValues{Keys: v.keys, Follow: true}, again).each = func(body any) {
-		if view, ok := body.(node.ValuesView); ok {
+	w.ask(h, values.Watch{Keys: v.keys, Follow: true}, again).each = func(body any) {
+		if view, ok := body.(values.View); ok {
 			v.take(view)
 		}
 	}
 }
 
-func (v *Watcher) take(view node.ValuesView) {
+func (v *Watcher) take(view values.View) {
 	if !v.mark.View(view.Cluster.String(), view.Applied) {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/tasks"
 )
 
 // These are the faults that the first seeds with failing disks and moving hosts
@@ -20,7 +21,7 @@ func TestTheSuccessorOfAWipedNodeRunsNothingThatWasItsPredecessors(t *testing.T)
 			var ids []core.TaskID
 			for i := range 20 {
 				id, c := w.Submit(i%5, Work, "1s")
-				answer[node.Submitted](t, w, c)
+				answer[tasks.Submitted](t, w, c)
 				ids = append(ids, id)
 			}
 			gone := nonvoter(t, w, w.Leader())
@@ -83,7 +84,7 @@ func TestANodeWhoseDiskIsFullWaitsForRoomAndLosesNothing(t *testing.T) {
 	for range 400 {
 		id, c := w.Submit(other, Work, "1ms", "out="+fmt.Sprint(make([]byte, 100)))
 		until(t, w, 20*time.Second, func() bool { return c.Done })
-		if _, ok := c.Answer().(node.Submitted); ok {
+		if _, ok := c.Answer().(tasks.Submitted); ok {
 			ids = append(ids, id)
 		}
 		if w.Leader() != full {

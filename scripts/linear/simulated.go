@@ -8,6 +8,9 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/locks"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/sim"
 	"hb/core/wire"
 )
@@ -38,11 +41,11 @@ func (r *Recorder) Watch(s sim.Seen) {
 	switch q := s.Body.(type) {
 	case nil:
 		r.told(s)
-	case node.SubmitTask:
+	case tasks.Submit:
 		r.submit(s, q)
-	case node.GetTask:
+	case tasks.Get:
 		r.read(s, q.Task)
-	case node.WaitTask:
+	case tasks.Wait:
 		r.read(s, q.Task)
 	case node.AppendNote:
 		if a, ok := s.Answer.(node.Appended); ok {
@@ -52,11 +55,11 @@ func (r *Recorder) Watch(s sim.Seen) {
 		if v, ok := s.Answer.(cluster.LeaderView); ok && v.Confirmed {
 			r.add(s, Operation{Object: "the leader", Do: Lead, Number: v.Term})
 		}
-	case node.SetValue:
+	case values.Set:
 		r.set(s, q.Command)
-	case node.GetValues:
+	case values.Get:
 		r.get(s, q)
-	case node.HoldLock:
+	case locks.Hold:
 		if t, ok := s.Answer.(sim.Tenure); ok && !q.Leader { // all of one machine lead together
 			r.had(s, q, t)
 		}
@@ -64,7 +67,7 @@ func (r *Recorder) Watch(s sim.Seen) {
 }
 
 // had is how somebody had a lock.
-func (r *Recorder) had(s sim.Seen, q node.HoldLock, t sim.Tenure) {
+func (r *Recorder) had(s sim.Seen, q locks.Hold, t sim.Tenure) {
 	o := Operation{Object: "lock " + q.Name, Do: Lock, Holder: fmt.Sprintf("%x", q.Session), Number: uint64(t.Fence)}
 	r.add(s, o)
 	o.Do, o.Number = Unlock, 0
@@ -85,7 +88,7 @@ func (r *Recorder) set(s sim.Seen, c *wire.SetValue) {
 		o.If = new(r.values[version{c.Key, c.IfIndex}])
 	}
 	switch a := s.Answer.(type) {
-	case node.ValuesView:
+	case values.View:
 		r.learn(a)
 	case *core.Fault:
 		switch a.Code {
@@ -103,8 +106,8 @@ func (r *Recorder) set(s sim.Seen, c *wire.SetValue) {
 }
 
 // get is a client's look at values, as far as a quorum has confirmed it.
-func (r *Recorder) get(s sim.Seen, q node.GetValues) {
-	a, ok := s.Answer.(node.ValuesView)
+func (r *Recorder) get(s sim.Seen, q values.Get) {
+	a, ok := s.Answer.(values.View)
 	if !ok {
 		return
 	}
@@ -122,7 +125,7 @@ func (r *Recorder) get(s sim.Seen, q node.GetValues) {
 	}
 }
 
-func (r *Recorder) learn(a node.ValuesView) {
+func (r *Recorder) learn(a values.View) {
 	if r.values == nil {
 		r.values = map[version]string{}
 	}
@@ -136,7 +139,7 @@ func (r *Recorder) add(s sim.Seen, o Operation) {
 	r.history = append(r.history, o)
 }
 
-func (r *Recorder) submit(s sim.Seen, q node.SubmitTask) {
+func (r *Recorder) submit(s sim.Seen, q tasks.Submit) {
 	task := q.Task.String()
 	o := Operation{Object: "task " + task, Do: Submit, Task: task}
 	if key := q.Spec.GetKey(); key != "" {
@@ -148,7 +151,7 @@ func (r *Recorder) submit(s sim.Seen, q node.SubmitTask) {
 	if first, known := r.submitted[task]; !o.Keyed && (!known || s.Asked < first) {
 		r.submitted[task] = s.Asked
 	}
-	if a, ok := s.Answer.(node.Submitted); ok {
+	if a, ok := s.Answer.(tasks.Submitted); ok {
 		o.Got = a.Task.String()
 		r.add(s, o)
 		return

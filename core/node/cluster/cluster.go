@@ -95,6 +95,17 @@ type Out interface {
 	Log(warn bool, text string)
 }
 
+// ToLeader sends e to the leader, or calls local if this node leads. Without a leader,
+// e is lost.
+func ToLeader(v View, out Out, e *wire.Envelope, local func()) {
+	switch leader := v.Leader().ID; {
+	case v.Leading():
+		local()
+	case leader != 0 && leader != v.ID():
+		out.Send(leader, e)
+	}
+}
+
 // Self is a node's identity and configuration.
 type Self struct {
 	ID       core.NodeID
@@ -152,6 +163,9 @@ type LeaderView struct {
 	Age       time.Duration // of an answer that is not confirmed
 	Self      bool
 }
+
+// LoadInterval is the longest time between two load reports of a member.
+const LoadInterval = 10 * time.Second
 
 // A Peer is what a member last reported about itself.
 type Peer struct {

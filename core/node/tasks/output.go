@@ -1,4 +1,4 @@
-package node
+package tasks
 
 import (
 	"encoding/binary"
@@ -47,7 +47,7 @@ func (o Output) Weight() int { return len(o.Data) + outputEach }
 // follower reads one task's output for one client, attempt by attempt.
 type follower struct {
 	requests.Pending
-	n         *Node
+	n         *Part
 	last      *wire.Task // see record
 	recalling bool
 	follow    bool
@@ -67,11 +67,11 @@ type follower struct {
 }
 
 // record returns the task as it is now, or as it was last seen if the ledger has it no more.
-func (f *follower) record(n *Node) *wire.Task {
+func (f *follower) record(n *Part) *wire.Task {
 	if ended(f.last) {
 		return f.last
 	}
-	if t, ok := n.ledger.Task(core.TaskID(f.last.Id)); ok {
+	if t, ok := n.view.Ledger().Task(core.TaskID(f.last.Id)); ok {
 		f.last = t
 	} else if !f.recalling {
 		f.recalling = true
@@ -80,7 +80,7 @@ func (f *follower) record(n *Node) *wire.Task {
 	return f.last
 }
 
-func (n *Node) newFollower(id uint64, q FollowOutput, t *wire.Task) *follower {
+func (n *Part) newFollower(id uint64, q FollowOutput, t *wire.Task) *follower {
 	return &follower{Pending: requests.Pending{ID: id}, n: n, last: t, follow: q.Follow, paced: q.Paced}
 }
 
@@ -102,14 +102,14 @@ type outputAsk struct {
 // log says that its attempt is over.
 func (f *follower) Serve() core.Instant {
 	n := f.n
-	if f.pull != 0 && (n.now >= f.again || f.repeats >= outputRepeats) {
+	if f.pull != 0 && (n.view.Now() >= f.again || f.repeats >= outputRepeats) {
 		switch t := f.record(n); {
 		case f.pull == pausedPull || f.attempt >= len(t.Attempts):
 			f.pull = 0
 		case n.unreachableRunner(t.Attempts[f.attempt]), f.repeats >= outputRepeats && n.stuckRunner(t.Attempts[f.attempt]):
 			f.pull, f.repeats, f.attempt, f.from = 0, 0, f.attempt+1, 0
-		case n.now >= f.again: // under the same ID, so that a late answer counts
-			if n.routes.Unreachable(n.now, core.NodeID(t.Attempts[f.attempt].Node)) == 0 {
+		case n.view.Now() >= f.again: // under the same ID, so that a late answer counts
+			if n.view.PathDown(core.NodeID(t.Attempts[f.attempt].Node)) == 0 {
 				f.repeats++ // one that had no path says nothing of the runner
 			}
 			n.sendPull(f, t.Attempts[f.attempt])
@@ -124,7 +124,7 @@ func (f *follower) Serve() core.Instant {
 
 // advanceOutput asks for what comes next, or ends the request when the task
 // has ended and all its output was given.
-func (n *Node) advanceOutput(f *follower) {
+func (n *Part) advanceOutput(f *follower) {
 	t := f.record(n)
 	if f.pull != 0 {
 		return
@@ -145,16 +145,16 @@ func (n *Node) advanceOutput(f *follower) {
 
 // holdOutput tells the runner of a task that is to lose no output that its reader is there, and
 // has not taken yet what he was given.
-func (n *Node) holdOutput(f *follower, t *wire.Task) {
-	if f.holds = t.Spec.GetNoTruncate() && f.attempt < len(t.Attempts); !f.holds || n.now < f.again {
+func (n *Part) holdOutput(f *follower, t *wire.Task) {
+	if f.holds = t.Spec.GetNoTruncate() && f.attempt < len(t.Attempts); !f.holds || n.view.Now() < f.again {
 		return
 	}
-	f.again = n.now.Add(outputAgain)
+	f.again = n.view.Now().Add(outputAgain)
 	n.askOutput(t.Attempts[f.attempt], &wire.OutputPull{Task: f.last.Id, From: f.from, Reader: f.ID, Later: true})
 }
 
 // pullOutput asks the attempt's runner for the next piece of its spool.
-func (n *Node) pullOutput(f *follower, a *wire.Attempt) {
+func (n *Part) pullOutput(f *follower, a *wire.Attempt) {
 	n.pulls.next++
 	f.pull, f.over, f.repeats = n.pulls.next, a.Outcome != "", 0
 	n.sendPull(f, a)
@@ -165,8 +165,8 @@ const pausedPull = ^uint64(0)
 
 // sendPull sends the pull under way. Repeats slow down, or a link that is slower than they
 // are would fill with copies of one piece.
-func (n *Node) sendPull(f *follower, a *wire.Attempt) {
-	f.again = n.now.Add(outputAgain<<min(f.repeats/3, 2) + cluster.TimeoutTrips*n.routes.RTT(core.NodeID(a.Node)))
+func (n *Part) sendPull(f *follower, a *wire.Attempt) {
+	f.again = n.view.Now().Add(outputAgain<<min(f.repeats/3, 2) + cluster.TimeoutTrips*n.host.PathRTT(core.NodeID(a.Node)))
 	pull := &wire.OutputPull{Id: f.pull, Task: f.last.Id, From: f.from, MaxBytes: outputChunk, Reader: f.ID}
 	if f.paced {
 		pull.MaxBytes = pacedChunk
@@ -174,31 +174,31 @@ func (n *Node) sendPull(f *follower, a *wire.Attempt) {
 	n.askOutput(a, pull)
 }
 
-// repeatPulls has the pulls from a member repeated at once, on a new path.
-func (n *Node) repeatPulls(from core.NodeID) {
+// PathChanged has the pulls from a member repeated at once, on a new path.
+func (n *Part) PathChanged(from core.NodeID) {
 	for f := range requests.Waiting[*follower](n.clients) {
 		if t := f.record(n); f.pull != 0 && f.attempt < len(t.Attempts) && core.NodeID(t.Attempts[f.attempt].Node) == from {
-			f.again, f.repeats = n.now, 0
+			f.again, f.repeats = n.view.Now(), 0
 		}
 	}
 }
 
 // askOutput gives a question to the runner of an attempt.
-func (n *Node) askOutput(a *wire.Attempt, pull *wire.OutputPull) {
+func (n *Part) askOutput(a *wire.Attempt, pull *wire.OutputPull) {
 	pull.Fence = a.Fence
-	if runner := core.NodeID(a.Node); runner != n.self.ID {
-		n.sendTo(runner, &wire.Envelope{Body: &wire.Envelope_OutputPull{OutputPull: pull}})
+	if runner := core.NodeID(a.Node); runner != n.view.ID() {
+		n.out.Send(runner, &wire.Envelope{Body: &wire.Envelope_OutputPull{OutputPull: pull}})
 		return
 	}
 	n.readSpool(outputAsk{pull: pull, local: true})
 }
 
-// outputAsked is another node's question for a spool of this one.
-func (n *Node) outputAsked(from core.NodeID, pull *wire.OutputPull) {
+// HandleOutputPull is another node's question for a spool of this one.
+func (n *Part) HandleOutputPull(from core.NodeID, pull *wire.OutputPull) {
 	n.readSpool(outputAsk{from: from, pull: pull})
 }
 
-func (n *Node) readSpool(ask outputAsk) {
+func (n *Part) readSpool(ask outputAsk) {
 	// Members count their clients each for itself.
 	read := &wire.RunnerRead{Fence: ask.pull.Fence, From: ask.pull.From, MaxBytes: outputChunk, Reader: uint64(ask.from) + ask.pull.Reader}
 	if ask.pull.MaxBytes == pacedChunk {
@@ -209,11 +209,11 @@ func (n *Node) readSpool(ask outputAsk) {
 		n.pulls.remote[n.pulls.next] = ask
 		read.Ticket = n.pulls.next
 	}
-	n.put(RunnerOrder{Body: &wire.ToRunner_Read{Read: read}})
+	n.host.ReadOutput(read)
 }
 
-// outputRead is what the runner process has read.
-func (n *Node) outputRead(o *wire.RunnerOutput) {
+// OutputRead is what the runner process has read.
+func (n *Part) OutputRead(o *wire.RunnerOutput) {
 	ask, ok := n.pulls.remote[o.Ticket]
 	if !ok {
 		return
@@ -221,14 +221,14 @@ func (n *Node) outputRead(o *wire.RunnerOutput) {
 	delete(n.pulls.remote, o.Ticket)
 	c := &wire.OutputChunk{Id: ask.pull.Id, Fence: ask.pull.Fence, From: ask.pull.From, Data: o.Data, Eof: o.Eof, Error: o.Error, Skipped: o.Skipped, At: o.At}
 	if ask.local {
-		n.outputCame(c)
+		n.HandleOutputChunk(c)
 		return
 	}
-	n.answerTo(ask.from, &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: c}})
+	n.out.Answer(ask.from, &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: c}})
 }
 
-// outputCame gives a piece of output to the client that waits for it.
-func (n *Node) outputCame(c *wire.OutputChunk) {
+// HandleOutputChunk gives a piece of output to the client that waits for it.
+func (n *Part) HandleOutputChunk(c *wire.OutputChunk) {
 	for f := range requests.Waiting[*follower](n.clients) {
 		if f.pull != 0 && f.pull == c.Id {
 			f.pull = 0
@@ -238,7 +238,7 @@ func (n *Node) outputCame(c *wire.OutputChunk) {
 	}
 }
 
-func (n *Node) outputPiece(f *follower, c *wire.OutputChunk) {
+func (n *Part) outputPiece(f *follower, c *wire.OutputChunk) {
 	t := f.record(n)
 	if f.attempt >= len(t.Attempts) {
 		n.advanceOutput(f)
@@ -260,7 +260,7 @@ func (n *Node) outputPiece(f *follower, c *wire.OutputChunk) {
 	case c.Eof, c.Error != "" && f.over:
 		f.attempt, f.from = f.attempt+1, 0
 	case c.Error != "": // granted, but not started when asked
-		f.pull, f.again = pausedPull, n.now.Add(outputPause)
+		f.pull, f.again = pausedPull, n.view.Now().Add(outputPause)
 		return
 	case !f.follow && len(c.Data) == 0:
 		f.attempt = len(t.Attempts)
@@ -268,11 +268,11 @@ func (n *Node) outputPiece(f *follower, c *wire.OutputChunk) {
 	n.advanceOutput(f)
 }
 
-// outputTaken goes on with a client that has read what waited for it.
-func (n *Node) outputTaken(ev Taken) {
+// OutputTaken goes on with a client that has read what waited for it.
+func (n *Part) OutputTaken(client uint64, weight int) {
 	for f := range requests.Waiting[*follower](n.clients) {
-		if f.ID == ev.ID {
-			f.unread -= ev.Weight
+		if f.ID == client {
+			f.unread -= weight
 			n.advanceOutput(f)
 			return
 		}
@@ -280,20 +280,39 @@ func (n *Node) outputTaken(ev Taken) {
 }
 
 // unreachableRunner says whether the rest of an attempt's output can't be had.
-func (n *Node) unreachableRunner(a *wire.Attempt) bool {
+func (n *Part) unreachableRunner(a *wire.Attempt) bool {
 	if a.Outcome == "" {
 		return false
 	}
-	m, ok := n.ledger.Member(core.NodeID(a.Node))
-	return !ok || m.State != ledger.Up || n.routes.Unreachable(n.now, core.NodeID(a.Node)) >= outputUnreachable
+	m, ok := n.view.Ledger().Member(core.NodeID(a.Node))
+	return !ok || m.State != ledger.Up || n.view.PathDown(core.NodeID(a.Node)) >= outputUnreachable
 }
 
 // stuckRunner reports whether there is no use in waiting longer for the output of a closed
 // attempt: it was taken back without a result, or its member cannot run anything.
-func (n *Node) stuckRunner(a *wire.Attempt) bool {
-	p := n.peers[core.NodeID(a.Node)]
-	if core.NodeID(a.Node) == n.self.ID {
-		p = cluster.Peer{Load: n.load, HasLoad: true}
+func (n *Part) stuckRunner(a *wire.Attempt) bool {
+	p := n.view.Peer(core.NodeID(a.Node))
+	if core.NodeID(a.Node) == n.view.ID() {
+		p = cluster.Peer{Load: n.host.Load(), HasLoad: true}
 	}
 	return a.Outcome != "" && (a.Result == nil || p.NoSlots())
+}
+
+// FollowOutput is answered by any number of Output and, Last, by the
+// *wire.Task. With Follow it goes on, over attempts, until the task ends.
+type FollowOutput struct {
+	request
+	Task   core.TaskID
+	Follow bool
+	Paced  bool // a small chunk at a time, each after the one before is Taken
+}
+
+// Output is a piece of a task's output.
+type Output struct {
+	Attempt uint32
+	Stream  int // 1 stdout, 2 stderr
+	Data    []byte
+	// At is, behind a gap, how many bytes of the attempt's output come
+	// before the data, those that are missing counted; 0: no gap.
+	At uint64
 }

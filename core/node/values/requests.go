@@ -1,4 +1,4 @@
-package node
+package values
 
 import (
 	"maps"
@@ -12,38 +12,36 @@ import (
 	"hb/core/wire"
 )
 
-// This file is the values that people share, as clients of this node see them.
-
 type (
-	// GetValues is answered by a ValuesView: of what this node has applied or, Agreed, of
+	// Get is answered by a ValuesView: of what this node has applied or, Agreed, of
 	// all that a quorum had agreed on when asked. Without keys it is of all values.
-	GetValues struct {
-		requests.Base
+	Get struct {
+		request
 		Keys   []string
 		Agreed bool
 	}
 
-	// SetValue is answered by a ValuesView of that value once the log has it; one that was
+	// Set is answered by a View of that value once the log has it; one that was
 	// unset is not in it. A Secret is sealed before it goes into the log.
-	SetValue struct {
-		requests.Base
+	Set struct {
+		request
 		Command *wire.SetValue
 		Secret  bool
 		// Admin and OwnersOnly are as in wire.Command.
 		Admin, OwnersOnly bool
 	}
 
-	// WatchValues is answered by a ValuesView at once and, with Follow, by another each time
+	// Watch is answered by a View at once and, with Follow, by another each time
 	// that one of the keys is set or unset, until the client goes.
-	WatchValues struct {
-		requests.Base
+	Watch struct {
+		request
 		Keys   []string
 		Follow bool
 	}
 
-	// ValuesView is some values by key. Those that are not set are not in it, and of secrets
+	// View is some values by key. Those that are not set are not in it, and of secrets
 	// (Generation) not what they are.
-	ValuesView struct {
+	View struct {
 		Values []*wire.Value // read only
 		// Applied is how far the node has applied the log of Cluster.
 		Applied uint64
@@ -52,14 +50,14 @@ type (
 	}
 )
 
-func (n *Node) valuesView(keys []string) ValuesView {
-	v := ValuesView{Age: n.view.LastLeaderView().Age, Applied: n.ledger.Applied(), Cluster: n.self.Cluster}
+func (n *Part) valuesView(keys []string) View {
+	v := View{Age: n.view.LastLeaderView().Age, Applied: n.view.Ledger().Applied(), Cluster: n.view.Self().Cluster}
 	if len(keys) == 0 {
-		v.Values = veiled(n.ledger.Values())
+		v.Values = veiled(n.view.Ledger().Values())
 		return v
 	}
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
-		if found, ok := n.ledger.Value(key); ok {
+		if found, ok := n.view.Ledger().Value(key); ok {
 			v.Values = append(v.Values, found)
 		}
 	}
@@ -67,7 +65,7 @@ func (n *Node) valuesView(keys []string) ValuesView {
 	return v
 }
 
-func (n *Node) getValues(id uint64, q GetValues) {
+func (n *Part) getValues(id uint64, q Get) {
 	if !q.Agreed && n.view.HasLog() {
 		n.clients.Reply(id, n.valuesView(q.Keys))
 		return
@@ -75,15 +73,15 @@ func (n *Node) getValues(id uint64, q GetValues) {
 	n.commit.ReadFor(id, func() { n.clients.Reply(id, n.valuesView(q.Keys)) })
 }
 
-func (n *Node) setValue(id uint64, q SetValue) {
-	if n.ledger.Features() < core.FeaturesValues {
+func (n *Part) setValue(id uint64, q Set) {
+	if n.view.Ledger().Features() < core.FeaturesValues {
 		n.clients.Reply(id, cluster.Unsupported("shared values"))
 		return
 	}
 	set := q.Command
 	if q.Secret {
 		var f *core.Fault
-		if set, f = n.keys.SealValue(set); f != nil {
+		if set, f = n.host.Seal(set); f != nil {
 			n.clients.Reply(id, f)
 			return
 		}
@@ -102,15 +100,15 @@ func (n *Node) setValue(id uint64, q SetValue) {
 // valueWatch is a client that is told of changes.
 type valueWatch struct {
 	requests.Pending
-	n    *Node
+	n    *Part
 	keys []string
 	seen map[string]uint64 // the index of each that it was told of
 	at   uint64            // up to where it has seen the changes
 }
 
-func (n *Node) watchValues(id uint64, q WatchValues) {
+func (n *Part) watchValues(id uint64, q Watch) {
 	if !q.Follow {
-		n.getValues(id, GetValues{Keys: q.Keys})
+		n.getValues(id, Get{Keys: q.Keys})
 		return
 	}
 	n.clients.Wait(&valueWatch{Pending: requests.Pending{ID: id}, n: n, keys: q.Keys})
@@ -118,10 +116,10 @@ func (n *Node) watchValues(id uint64, q WatchValues) {
 
 func (w *valueWatch) Serve() core.Instant {
 	n := w.n
-	if w.seen == nil && !n.view.HasLog() || w.seen != nil && w.at == n.ledger.ValuesChanged() {
+	if w.seen == nil && !n.view.HasLog() || w.seen != nil && w.at == n.view.Ledger().ValuesChanged() {
 		return core.Never
 	}
-	w.at = n.ledger.ValuesChanged()
+	w.at = n.view.Ledger().ValuesChanged()
 	view, now := n.valuesView(w.keys), map[string]uint64{}
 	for _, v := range view.Values {
 		now[v.Key] = v.Index

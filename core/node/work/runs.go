@@ -1,4 +1,4 @@
-package node
+package work
 
 import (
 	"time"
@@ -18,14 +18,14 @@ const (
 
 // askRuns answers a client which of some tasks run. That is no entry of the log: the
 // runners tell the leader.
-func (n *Node) askRuns(client uint64, q AskRuns) {
+func (n *Part) askRuns(client uint64, q GetRuns) {
 	ask := &wire.RunsAsk{Id: n.clients.Ticket()}
 	for _, task := range q.Tasks[:min(len(q.Tasks), runsMost)] {
 		ask.Tasks = append(ask.Tasks, task[:])
 	}
 	limit := n.view.Deadline(runsLimit)
-	if n.leader().ID == 0 {
-		limit = n.now // there is nobody to wait for
+	if n.view.Leader().ID == 0 {
+		limit = n.view.Now() // there is nobody to wait for
 	}
 	n.clients.AskLeader(n.view, n.out, requests.Question{
 		Client: client, Ticket: ask.Id, Deadline: limit,
@@ -35,15 +35,15 @@ func (n *Node) askRuns(client uint64, q AskRuns) {
 	})
 }
 
-// runsAsked answers another node.
-func (n *Node) runsAsked(from core.NodeID, q *wire.RunsAsk) {
-	n.sendTo(from, &wire.Envelope{Body: &wire.Envelope_Runs{Runs: n.runs(q)}})
+// HandleRunsAsk answers another node.
+func (n *Part) HandleRunsAsk(from core.NodeID, q *wire.RunsAsk) {
+	n.out.Send(from, &wire.Envelope{Body: &wire.Envelope_Runs{Runs: n.runs(q)}})
 }
 
 // runs is what the runners have told this node, if it leads.
-func (n *Node) runs(q *wire.RunsAsk) *wire.Runs {
-	out := &wire.Runs{Id: q.Id, Leading: n.leading}
-	if !n.leading {
+func (n *Part) runs(q *wire.RunsAsk) *wire.Runs {
+	out := &wire.Runs{Id: q.Id, Leading: n.view.Leading()}
+	if !n.view.Leading() {
 		return out
 	}
 	for _, id := range q.Tasks[:min(len(q.Tasks), runsMost)] {
@@ -73,3 +73,14 @@ func at(list []int64, i int) int64 {
 	}
 	return 0
 }
+
+// GetRuns is answered by a RunsView: which of these tasks run, as the leader has
+// heard. Where nobody says so in time, it is empty.
+type GetRuns struct {
+	request
+	Tasks []core.TaskID
+}
+
+// RunsView is the attempts that run, by their tokens, and since when, as Unix time
+// in nanoseconds; 0: not known.
+type RunsView map[core.Fence]int64

@@ -1,21 +1,21 @@
-package node
+package locks
 
 import (
 	"fmt"
 	"strings"
 
+	"time"
+
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/locks/lock"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
-// lockStep tells the locks something and carries out what they want.
-func (n *Node) lockStep(ev lock.Event) { n.lockings.Do(n.now, ev) }
-
 // carryLock carries out one effect of the locks.
-func (n *Node) carryLock(f lock.Effect) {
+func (n *Part) carryLock(f lock.Effect) {
 	switch f := f.(type) {
 	case lock.Acquire:
 		n.keepSession(f.Session)
@@ -25,17 +25,16 @@ func (n *Node) carryLock(f lock.Effect) {
 			}
 		}
 		n.commit.Propose(f.Command, func(a commit.Result) {
-			n.lockStep(lock.Answered{Session: f.Session, Fence: a.Fence, Fault: a.Err()})
+			n.step(lock.Answered{Session: f.Session, Fence: a.Fence, Fault: a.Err()})
 		})
 	case lock.End:
 		n.commit.Propose(f.Command, func(commit.Result) {}) // what the log does not take ends with its lease
 	case lock.AskLease:
-		ask := &wire.LeaseAsk{Id: f.ID, Locks: f.Sessions, Ready: f.Ready}
-		n.toLeader(&wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}}, func() { n.leaseAsked(n.self.ID, ask) })
+		n.host.AskLease(&wire.LeaseAsk{Id: f.ID, Locks: f.Sessions, Ready: f.Ready})
 	case lock.Waiting:
-		n.clients.Stream(f.Client, LockView{})
+		n.clients.Stream(f.Client, View{})
 	case lock.Held:
-		n.clients.Stream(f.Client, LockView{Held: true, Fence: f.Fence, Until: f.Until, Left: f.Until.Sub(n.now)})
+		n.clients.Stream(f.Client, View{Held: true, Fence: f.Fence, Until: f.Until, Left: f.Until.Sub(n.view.Now())})
 	case lock.Lost:
 		n.clients.Reply(f.Client, f.Fault)
 	default:
@@ -46,7 +45,7 @@ func (n *Node) carryLock(f lock.Effect) {
 // keepSession takes back this node's wishes to end a session whose client has come back.
 // Sent once more, as nobody has answered, such a wish could reach the log behind the new one
 // to have the lock, and another would get it while the client believes to have it.
-func (n *Node) keepSession(id lock.Session) {
+func (n *Part) keepSession(id lock.Session) {
 	n.commit.Withdraw(func(c *wire.Command) bool {
 		end := c.GetReleaseLock()
 		return end != nil && lock.Session(end.Session) == id
@@ -54,55 +53,55 @@ func (n *Node) keepSession(id lock.Session) {
 }
 
 // holdLock begins what a client has of a lock, or goes on with it.
-func (n *Node) holdLock(id uint64, q HoldLock) {
+func (n *Part) holdLock(id uint64, q Hold) {
 	if f := n.mayLock(q); f != nil {
 		n.clients.Reply(id, f)
 		return
 	}
 	n.clients.Wait(&locking{Pending: requests.Pending{ID: id}, n: n, session: q.Session})
 	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease, Remote: q.Remote}
-	if n.ledger.Features() >= core.FeaturesServices {
+	if n.view.Ledger().Features() >= core.FeaturesServices {
 		open.Service = q.Service
 	}
-	if n.ledger.Features() < core.FeaturesShortLease {
+	if n.view.Ledger().Features() < core.FeaturesShortLease {
 		open.Lease = 0 // members that lead next know no other
 	}
-	n.lockStep(open)
+	n.step(open)
 }
 
 // locking is one client of the locks, which know when it has something to hear.
 type locking struct {
 	requests.Pending
-	n       *Node
+	n       *Part
 	session lock.Session
 }
 
 func (*locking) Serve() core.Instant { return core.Never }
-func (l *locking) NeedsLog() bool    { return l.n.locks.Waits() }
-func (l *locking) Cancelled()        { l.n.lockStep(lock.Close{Client: l.ID}) }
+func (l *locking) NeedsLog() bool    { return l.n.machine.Waits() }
+func (l *locking) Cancelled()        { l.n.step(lock.Close{Client: l.ID}) }
 
-func (n *Node) mayLock(q HoldLock) *core.Fault {
+func (n *Part) mayLock(q Hold) *core.Fault {
 	switch {
-	case !n.self.Joined:
+	case !n.view.Self().Joined:
 		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet")
-	case len(n.ledger.Members()) > 0 && n.ledger.Features() < core.FeaturesLocks:
+	case len(n.view.Ledger().Members()) > 0 && n.view.Ledger().Features() < core.FeaturesLocks:
 		return core.Faultf(core.CodeBusy, "not every member's hb supports locks yet").WithHint("hb status names the members that run an older hb")
-	case q.Service.GetNeedsReady() && n.ledger.Features() < core.FeaturesServices:
+	case q.Service.GetNeedsReady() && n.view.Ledger().Features() < core.FeaturesServices:
 		return olderMembers("a lock for ready waiters only")
 	case !q.Leader && strings.HasPrefix(q.Name, lock.Reserved):
 		return core.Faultf(core.CodeUsage, "lock %q: names that begin with %s are reserved for hb", q.Name, lock.Reserved)
-	case q.Leader && !q.Wait && n.leader().ID == 0: // it is not so that another leads
-		return n.noQuorum()
+	case q.Leader && !q.Wait && n.view.Leader().ID == 0: // it is not so that another leads
+		return n.commit.NoQuorum()
 	}
 	return nil
 }
 
 // endLock ends a session for its client, who waits until nobody thinks any more
 // that it has the lock.
-func (n *Node) endLock(id uint64, q EndLock) {
-	n.lockStep(lock.Ended{Session: q.Session})
-	release := lock.Release(q.Session, n.self.ID)
-	if n.ledger.Features() >= core.FeaturesServices {
+func (n *Part) endLock(id uint64, q End) {
+	n.step(lock.Ended{Session: q.Session})
+	release := lock.Release(q.Session, n.view.ID())
+	if n.view.Ledger().Features() >= core.FeaturesServices {
 		release.GetReleaseLock().Reason = q.Reason
 	}
 	n.commit.Propose(release, func(a commit.Result) { // also when the client has gone
@@ -112,4 +111,39 @@ func (n *Node) endLock(id uint64, q EndLock) {
 		}
 		n.clients.Reply(id, nil)
 	})
+}
+
+// Hold is answered by LockViews, each time that the lock is held longer
+// than was told before, until the client goes, or a fault says that it has the
+// lock no more or cannot have it. With Wait it queues behind those that have
+// the lock, else they make it CodeNo. With Leader it is not about a named lock:
+// it is held while this node leads. The same session again is the same wish. Lease is
+// how long the lock outlives this machine; 0: core.Lease.
+// A Remote client must send Renew. Service is nil for a plain command.
+type Hold struct {
+	request
+	Service *wire.LockService
+	Remote  bool
+	Lease   time.Duration
+	Session ledger.LockSession
+	Name    string
+	Wait    bool
+	Leader  bool
+}
+
+// End is answered by an empty Last once the session has ended for all.
+type End struct {
+	request
+	Session ledger.LockSession
+	Reason  string // for the events
+}
+
+// View is how a client stands to its lock: it waits, or has it until an
+// instant of this machine, unless it is told a later one.
+type View struct {
+	Held  bool
+	Fence core.Fence
+	Until core.Instant
+	Left  time.Duration // until Until, when this was said
+	Yield string        // why the holder is asked to release the lock; only for Renew
 }

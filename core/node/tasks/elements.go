@@ -1,7 +1,10 @@
-package node
+package tasks
 
 import (
 	"time"
+
+	"cmp"
+	"math"
 
 	"hb/core"
 	"hb/core/node/requests"
@@ -21,7 +24,7 @@ type (
 	// ends, but for the first After of them. It is answered by an EndedView: with some of
 	// them, or, when there is none left, once the task has ended, too.
 	ListEnded struct {
-		requests.Base
+		request
 		Task  core.TaskID
 		After int
 	}
@@ -35,7 +38,7 @@ type (
 )
 
 // listEnded answers it. That the task is known is asked of a quorum once.
-func (n *Node) listEnded(id uint64, q ListEnded) {
+func (n *Part) listEnded(id uint64, q ListEnded) {
 	w := &endedWait{Pending: requests.Pending{ID: id}, n: n, ListEnded: q, due: core.Never}
 	if q.After > 0 {
 		n.clients.Wait(w)
@@ -47,7 +50,7 @@ func (n *Node) listEnded(id uint64, q ListEnded) {
 // endedWait is one client that waits for elements to end.
 type endedWait struct {
 	requests.Pending
-	n *Node
+	n *Part
 	ListEnded
 	seen  uint64       // how far the log was when this was last looked at
 	due   core.Instant // when the client gets what there is; core.Never: there is nothing
@@ -56,11 +59,11 @@ type endedWait struct {
 
 func (w *endedWait) Serve() core.Instant {
 	n := w.n
-	if w.moved || w.seen == n.ledger.Applied() && n.now < w.due {
+	if w.moved || w.seen == n.view.Ledger().Applied() && n.view.Now() < w.due {
 		return w.due
 	}
-	w.seen = n.ledger.Applied()
-	count, over, known := n.ledger.Ended(w.Task)
+	w.seen = n.view.Ledger().Applied()
+	count, over, known := n.view.Ledger().Ended(w.Task)
 	switch {
 	case !known:
 		w.moved, w.due = true, core.Never
@@ -68,15 +71,49 @@ func (w *endedWait) Serve() core.Instant {
 		return core.Never
 	case count <= w.After && !over:
 		w.due = core.Never
-	case over, count-w.After >= endedMost, n.now >= w.due:
-		v := EndedView{Elements: n.ledger.EndedElements(w.Task, w.After, endedMost)}
+	case over, count-w.After >= endedMost, n.view.Now() >= w.due:
+		v := EndedView{Elements: n.view.Ledger().EndedElements(w.Task, w.After, endedMost)}
 		if over && w.After+len(v.Elements) >= count {
-			v.Task, _ = n.ledger.Task(w.Task)
+			v.Task, _ = n.view.Ledger().Task(w.Task)
 		}
 		n.clients.Reply(w.ID, v)
 		return core.Never
 	case w.due == core.Never:
-		w.due = n.now.Add(endedTogether)
+		w.due = n.view.Now().Add(endedTogether)
 	}
 	return w.due
+}
+
+// ListElements is answered by a ListView of a task's elements, as this
+// node has applied them: those after the first After, and at most Limit unless that is 0.
+type ListElements struct {
+	request
+	Task         core.TaskID
+	After, Limit int
+}
+
+func (n *Part) listElements(client uint64, q ListElements) {
+	most := cmp.Or(q.Limit, math.MaxInt32)
+	_, _, known := n.view.Ledger().Ended(q.Task)
+	list := n.view.Ledger().ElementsLater(q.Task, q.After, most)
+	n.later(client, func(h History) (any, error) {
+		if known || h == nil {
+			return ListView{Tasks: list()}, nil
+		}
+		elements, err := h.Elements(q.Task, q.After, most)
+		return ListView{Tasks: elements}, err
+	})
+}
+
+// listArchivedEnds answers a ListEnded about a task that the ledger does not have.
+func (n *Part) listArchivedEnds(client uint64, q ListEnded) {
+	n.findTask(client, q.Task, func(t *wire.Task) {
+		n.later(client, func(h History) (_ any, err error) {
+			var v EndedView
+			if v.Elements, err = h.Ended(q.Task, q.After, endedMost); q.After+len(v.Elements) >= int(t.Elements) {
+				v.Task = t
+			}
+			return v, err
+		})
+	})
 }

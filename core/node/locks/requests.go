@@ -1,42 +1,41 @@
-package node
+package locks
 
 import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/locks/lock"
 	"hb/core/node/commit"
-	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
 type (
-	// RenewLock says that the client of a session is alive, and whether it is ready to
-	// take over. It is answered by a LockView.
-	RenewLock struct {
-		requests.Base
+	// Renew says that the client of a session is alive, and whether it is ready to
+	// take over. It is answered by a View.
+	Renew struct {
+		request
 		Session ledger.LockSession
 		Ready   bool
 	}
 
-	// MoveLock makes a member, by name or ID, the next holder of a lock: with Force
+	// Move makes a member, by name or ID, the next holder of a lock: with Force
 	// even if it is not ready. With Forget it drops what the log remembers of a lock that
 	// is not in use. It is answered by an empty Last once the log has that.
-	MoveLock struct {
-		requests.Base
+	Move struct {
+		request
 		Name, To      string
 		Force, Forget bool
 	}
 )
 
-func (n *Node) renewLock(id uint64, q RenewLock) {
-	n.lockStep(lock.Heard{Session: q.Session, Ready: q.Ready})
-	until, open := n.locks.Lease(q.Session)
+func (n *Part) renewLock(id uint64, q Renew) {
+	n.step(lock.Heard{Session: q.Session, Ready: q.Ready})
+	until, open := n.machine.Lease(q.Session)
 	if !open {
 		n.clients.Reply(id, core.Faultf(core.CodeUnheard, "no client of this node has the session %x open", q.Session))
 		return
 	}
-	v := LockView{Until: until, Left: until.Sub(n.now)}
-	if l, x, known := n.ledger.Lock(q.Session); known && n.locks.Told(q.Session) {
+	v := View{Until: until, Left: until.Sub(n.view.Now())}
+	if l, x, known := n.view.Ledger().Lock(q.Session); known && n.machine.Told(q.Session) {
 		if v.Held, v.Fence = true, core.Fence(x.Fence); l.Move != nil {
 			v.Yield = "an administrator moves the lock to " + n.view.Name(core.NodeID(l.Move.Node))
 		}
@@ -44,14 +43,14 @@ func (n *Node) renewLock(id uint64, q RenewLock) {
 	n.clients.Reply(id, v)
 }
 
-func (n *Node) moveLock(id uint64, q MoveLock) {
+func (n *Part) moveLock(id uint64, q Move) {
 	n.commit.ReadFor(id, func() {
-		if n.ledger.Features() < core.FeaturesServices {
+		if n.view.Ledger().Features() < core.FeaturesServices {
 			n.clients.Reply(id, olderMembers("moving a lock"))
 			return
 		}
 		move := &wire.MoveLock{Name: q.Name, Force: q.Force, Forget: q.Forget}
-		for _, m := range n.ledger.Members() {
+		for _, m := range n.view.Ledger().Members() {
 			if m.State != ledger.Left && (m.Row.Name == q.To || core.NodeID(m.Row.Id).String() == q.To) {
 				move.Node = m.Row.Id
 			}
@@ -73,3 +72,9 @@ func (n *Node) moveLock(id uint64, q MoveLock) {
 func olderMembers(what string) *core.Fault {
 	return core.Faultf(core.CodeBusy, "%s needs hb 0.3 on every member", what).WithHint("hb status names the members that run an older hb")
 }
+
+// List is answered by a ListView of what this node has applied.
+type List struct{ request }
+
+// ListView is all locks that somebody has, by name.
+type ListView struct{ Locks []*wire.Lock }

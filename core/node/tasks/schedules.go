@@ -1,4 +1,4 @@
-package node
+package tasks
 
 import (
 	"cmp"
@@ -15,11 +15,11 @@ import (
 )
 
 // carryTimetable carries out one effect of the timetable.
-func (n *Node) carryTimetable(f timetable.Effect) {
+func (n *Part) carryTimetable(f timetable.Effect) {
 	if f.Note != "" {
-		n.log(true, f.Note)
+		n.out.Log(true, f.Note)
 	}
-	if f.Propose != nil && n.leading {
+	if f.Propose != nil && n.view.Leading() {
 		n.commit.Enqueue(f.Propose)
 	}
 }
@@ -30,13 +30,13 @@ func isScheduling(c *wire.Command) bool {
 }
 
 // listSchedules answers with all, or with one.
-func (n *Node) listSchedules(id uint64, q ListSchedules) {
+func (n *Part) listSchedules(id uint64, q ListSchedules) {
 	if q.Name == "" {
-		n.clients.Reply(id, SchedulesView{Schedules: n.ledger.Schedules()})
+		n.clients.Reply(id, SchedulesView{Schedules: n.view.Ledger().Schedules()})
 		return
 	}
 	n.commit.ReadFor(id, func() {
-		if sc, known := n.ledger.Schedule(q.Name); known {
+		if sc, known := n.view.Ledger().Schedule(q.Name); known {
 			n.clients.Reply(id, SchedulesView{Schedules: []*wire.Schedule{sc}})
 			return
 		}
@@ -45,7 +45,7 @@ func (n *Node) listSchedules(id uint64, q ListSchedules) {
 }
 
 // changeSchedule puts a command in the log.
-func (n *Node) changeSchedule(id uint64, q ChangeSchedule) {
+func (n *Part) changeSchedule(id uint64, q ChangeSchedule) {
 	if err := wire.CheckText(q.Command); err != nil || !isScheduling(q.Command) {
 		n.clients.Reply(id, core.Faultf(core.CodeBadInput, "the schedule's %v", err))
 		return
@@ -61,7 +61,7 @@ func (n *Node) changeSchedule(id uint64, q ChangeSchedule) {
 		})
 		return
 	}
-	if sc, known := n.ledger.Schedule(q.Command.GetFire().GetName()); known { // by hand
+	if sc, known := n.view.Ledger().Schedule(q.Command.GetFire().GetName()); known { // by hand
 		n.runnable(id, sc.Spec, func(*wire.Spec) { n.proposeSchedule(id, q) })
 		return
 	}
@@ -76,8 +76,8 @@ type ScheduleChange struct {
 }
 
 // replyChange tells what a definition would change.
-func (n *Node) replyChange(id uint64, set *wire.SetSchedule) {
-	what, refused := n.ledger.Changes(set)
+func (n *Part) replyChange(id uint64, set *wire.SetSchedule) {
+	what, refused := n.view.Ledger().Changes(set)
 	if refused != nil {
 		n.clients.Reply(id, refused.Fault())
 		return
@@ -86,8 +86,8 @@ func (n *Node) replyChange(id uint64, set *wire.SetSchedule) {
 }
 
 // unknownSchedule refuses a schedule with something that members of an older hb would leave out.
-func (n *Node) unknownSchedule(sc *wire.Schedule) *core.Fault {
-	switch level := n.ledger.Features(); {
+func (n *Part) unknownSchedule(sc *wire.Schedule) *core.Fault {
+	switch level := n.view.Ledger().Features(); {
 	case strings.Contains(sc.Event, ":") && level < core.FeaturesDownDetails:
 		return cluster.Unsupported("how to tell events by their details")
 	case sc.WithinNanos != 0 && level < core.FeaturesWithin:
@@ -103,8 +103,8 @@ func (n *Node) unknownSchedule(sc *wire.Schedule) *core.Fault {
 // readable has a schedule's line read as every member can, as long as the cluster has
 // members that know only the first way. A line that they cannot read at all is refused:
 // one of them may lead, and would never make a task.
-func (n *Node) readable(sc *wire.Schedule) *core.Fault {
-	if sc.Cron == "" || n.ledger.Features() >= core.FeaturesCronie {
+func (n *Part) readable(sc *wire.Schedule) *core.Fault {
+	if sc.Cron == "" || n.view.Ledger().Features() >= core.FeaturesCronie {
 		return nil
 	}
 	sc.Reading = uint32(cron.First)
@@ -114,7 +114,7 @@ func (n *Node) readable(sc *wire.Schedule) *core.Fault {
 	return nil
 }
 
-func (n *Node) proposeSchedule(id uint64, q ChangeSchedule) {
+func (n *Part) proposeSchedule(id uint64, q ChangeSchedule) {
 	if q.Dry {
 		n.commit.ReadFor(id, func() { n.replyChange(id, q.Command.GetSetSchedule()) })
 		return
@@ -126,4 +126,23 @@ func (n *Node) proposeSchedule(id uint64, q ChangeSchedule) {
 		}
 		n.clients.Reply(id, Submitted{Task: core.TaskID(a.Task), Index: a.Fence.Index(), Node: a.Node, Name: n.view.Name(a.Node)})
 	})
+}
+
+// ListSchedules is answered by a SchedulesView of what this node has applied,
+// or, with a Name, of that one schedule, read linearizably.
+type ListSchedules struct {
+	request
+	Name string
+}
+
+// SchedulesView is schedules by name.
+type SchedulesView struct{ Schedules []*wire.Schedule }
+
+// ChangeSchedule proposes a command about a schedule. It is answered by an
+// empty Last once the log has it, a Fire by the Submitted of its task. With Dry a
+// SetSchedule is only judged: the answer is a ScheduleChange.
+type ChangeSchedule struct {
+	request
+	Command *wire.Command
+	Dry     bool
 }
