@@ -17,7 +17,9 @@ import (
 	"hb/core/control"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/lifecycle"
 	"hb/core/node/probe"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/work"
 	"hb/core/wire"
@@ -128,13 +130,13 @@ func (f *fake) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 			f.output(out)
 			out <- node.Reply{Body: f.tasks[q.Task], Last: true}
 		}
-	case node.FollowEvents:
+	case status.FollowEvents:
 		if f.mode == "chatty" {
 			go chatter(ctx, out)
 		} else {
 			f.events(q, out)
 		}
-	case node.FollowLog:
+	case status.FollowLog:
 		f.log(q, out)
 	case tasks.Submit:
 		if f.mode == "forgetful" && !f.lost {
@@ -157,13 +159,13 @@ func typeName(r node.Request) string {
 		return "CancelTask"
 	case tasks.FollowOutput:
 		return "FollowOutput"
-	case node.FollowLog:
+	case status.FollowLog:
 		return "FollowLog"
 	case tasks.Wait:
 		return "WaitTask"
-	case node.FollowEvents:
+	case status.FollowEvents:
 		return "FollowEvents"
-	case node.Await:
+	case status.Await:
 		return "Await"
 	}
 	return "other"
@@ -171,9 +173,9 @@ func typeName(r node.Request) string {
 
 // refusal is what some modes answer to some requests.
 func (f *fake) refusal(r node.Request) *core.Fault {
-	_, leader := r.(node.GetLeader)
+	_, leader := r.(status.GetLeader)
 	_, submit := r.(tasks.Submit)
-	stale := leader && r.(node.GetLeader).Stale
+	stale := leader && r.(status.GetLeader).Stale
 	_, get := r.(tasks.Get)
 	_, wait := r.(tasks.Wait)
 	_, read := r.(tasks.FollowOutput)
@@ -205,16 +207,16 @@ const instant = 1_700_000_000_000_000_000
 
 func (f *fake) answer(r node.Request) any {
 	switch q := r.(type) {
-	case node.GetMembers:
+	case status.GetMembers:
 		return f.members()
-	case node.GetStatus:
+	case status.Get:
 		return f.status()
-	case node.GetLeader:
+	case status.GetLeader:
 		if f.mode == "no-quorum" {
 			return cluster.LeaderView{}
 		}
 		return f.leader()
-	case node.TransferLeader:
+	case lifecycle.TransferLeader:
 		return f.leader()
 	case tasks.Submit:
 		return f.submit(q)
@@ -235,7 +237,7 @@ func (f *fake) answer(r node.Request) any {
 			e.Waits = "c is down"
 		}
 		return e
-	case node.DrainNode:
+	case lifecycle.Drain:
 		return nil
 	case node.SetTags:
 		return node.TagsView{Tags: q.Set}
@@ -262,15 +264,15 @@ func (f *fake) leader() cluster.LeaderView {
 	}
 }
 
-func (f *fake) members() node.MembersView {
+func (f *fake) members() status.MembersView {
 	if n := f.crowd(); n > 0 {
 		return crowdMembers(n)
 	}
-	v := node.MembersView{Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}}
-	add := func(id core.NodeID, name string, status core.Status, agreed, role string) *node.MemberView {
-		v.Members = append(v.Members, node.MemberView{
+	v := status.MembersView{Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}}
+	add := func(id core.NodeID, name string, believed core.Status, agreed, role string) *status.MemberView {
+		v.Members = append(v.Members, status.MemberView{
 			ID: id, Name: name, Addr: netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), 7000+uint16(id)),
-			Status: status, Agreed: agreed, Role: role, RTT: -1, Version: "0.1.0", Instance: 1, Since: instant,
+			Status: believed, Agreed: agreed, Role: role, RTT: -1, Version: "0.1.0", Instance: 1, Since: instant,
 		})
 		return &v.Members[len(v.Members)-1]
 	}
@@ -287,10 +289,10 @@ func (f *fake) members() node.MembersView {
 	return v
 }
 
-func (f *fake) status() node.StatusView {
-	v := node.StatusView{
+func (f *fake) status() status.View {
+	v := status.View{
 		ID: 1, Name: "a", Version: "0.1.0", Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}, Detector: "swim",
-		Features: node.FeaturesView{Cluster: 1, Here: 2, Holding: []string{"b (hb 0.0.9)"}}, Leader: f.leader(), Term: 4, Commit: 20, Applied: 19, Voters: []core.NodeID{1, 2, 3}, Role: "voter", Health: "degraded",
+		Features: status.FeaturesView{Cluster: 1, Here: 2, Holding: []string{"b (hb 0.0.9)"}}, Leader: f.leader(), Term: 4, Commit: 20, Applied: 19, Voters: []core.NodeID{1, 2, 3}, Role: "voter", Health: "degraded",
 		Stress: 120, Uptime: 90 * time.Second, MembersAlive: 2, Members: 4, Unconfined: "the whole of cgroup v2 is not to be seen here",
 	}
 	if n := f.crowd(); n > 0 {
@@ -446,7 +448,7 @@ func (f *fake) follow(ctx context.Context, id core.TaskID, out chan<- node.Reply
 	}
 }
 
-func (f *fake) events(q node.FollowEvents, out chan<- node.Reply) {
+func (f *fake) events(q status.FollowEvents, out chan<- node.Reply) {
 	all := []node.Record{
 		{Cursor: 1, Wall: instant, Kind: "member-alive", Subject: "b", Detail: "first heard of"},
 		{Cursor: 2, Wall: instant + 1e9, Kind: "leader", Subject: "b", Detail: "term 4"},
@@ -476,13 +478,13 @@ func chatter(ctx context.Context, out chan<- node.Reply) {
 	}
 }
 
-func (f *fake) log(q node.FollowLog, out chan<- node.Reply) {
+func (f *fake) log(q status.FollowLog, out chan<- node.Reply) {
 	if n := f.crowd(); n > 0 {
 		out <- node.Reply{Body: crowdLog(n)}
 		out <- node.Reply{Last: true}
 		return
 	}
-	for _, r := range []node.LogRecord{
+	for _, r := range []status.LogRecord{
 		{Index: 1, Term: 1, Kind: "empty", Text: "a leader begins its term"},
 		{Index: 2, Term: 1, Wall: instant, Kind: "commands", Text: "note: hi\nthere", Commands: []*wire.Command{
 			{Proposer: 1, Body: &wire.Command_Note{Note: &wire.Note{Text: []byte("hi\nthere")}}},

@@ -12,6 +12,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/probe"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -23,10 +24,10 @@ func (f *fake) crowd() int {
 
 // crowdMembers are many machines, all well but a few: of the last ten, two are dead, one is
 // suspected, one takes no tasks, one is overloaded and one is drained.
-func crowdMembers(count int) node.MembersView {
-	v := node.MembersView{Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}}
+func crowdMembers(count int) status.MembersView {
+	v := status.MembersView{Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}}
 	for i := range count {
-		m := node.MemberView{
+		m := status.MemberView{
 			ID: core.NodeID(i + 1), Name: fmt.Sprintf("web%04d", i+1), Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}), 7117),
 			Status: core.Alive, Agreed: "up", Role: "member", RTT: time.Duration(200+i%700) * time.Microsecond, Version: "0.1.0", Instance: 1, Since: instant,
 			Loaded: true, Load: core.Load{Stress: uint16(i % 300), Running: uint16(i % 3), Slots: 4}, Applied: 20,
@@ -55,7 +56,7 @@ func crowdMembers(count int) node.MembersView {
 	return v
 }
 
-func crowdStatus(s node.StatusView, count int) node.StatusView {
+func crowdStatus(s status.View, count int) status.View {
 	s.Name, s.Leader.Name, s.Members, s.MembersAlive, s.Voters = "web0001", "web0002", count, count-3, []core.NodeID{1, 2, 3, 4, 5}
 	s.Features.Holding = nil
 	for i := range count / 2 {
@@ -108,10 +109,10 @@ func crowdEvents(count int) []node.Record {
 }
 
 // crowdPositions has all logs up to nine entries behind, by their place, and one far more.
-func crowdPositions(count int) node.PositionsView {
-	v := node.PositionsView{Commit: 1000}
+func crowdPositions(count int) status.PositionsView {
+	v := status.PositionsView{Commit: 1000}
 	for i, m := range crowdMembers(count).Members {
-		p := node.PositionView{ID: m.ID, Name: m.Name, Role: m.Role, Status: m.Status, OK: true, Term: 4, Commit: 1000, Applied: 1000 - uint64(i%10)}
+		p := status.PositionView{ID: m.ID, Name: m.Name, Role: m.Role, Status: m.Status, OK: true, Term: 4, Commit: 1000, Applied: 1000 - uint64(i%10)}
 		if i == 100 {
 			p.Applied = 12
 		}
@@ -121,12 +122,12 @@ func crowdPositions(count int) node.PositionsView {
 }
 
 // crowdLog is the entry by which all came.
-func crowdLog(count int) node.LogRecord {
+func crowdLog(count int) status.LogRecord {
 	var names []string
 	for _, m := range crowdMembers(count).Members {
 		names = append(names, m.Name)
 	}
-	return node.LogRecord{Index: 7, Term: 1, Wall: instant, Kind: "commands", Text: "up: " + strings.Join(names, " ")}
+	return status.LogRecord{Index: 7, Term: 1, Wall: instant, Kind: "commands", Text: "up: " + strings.Join(names, " ")}
 }
 
 // crowdChoice is how a task would be placed among them: every third member is full.

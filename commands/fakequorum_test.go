@@ -8,6 +8,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -16,7 +17,7 @@ import (
 // there is nobody who knows.
 func (f *fake) quorum(r node.Request) any {
 	switch q := r.(type) {
-	case node.GetVoters:
+	case status.GetVoters:
 		return f.voters()
 	case node.SetVoters:
 		f.target = q.Target
@@ -33,7 +34,7 @@ func (f *fake) quorum(r node.Request) any {
 		}
 	case keys.Get, keys.Rotate:
 		return f.keys(q)
-	case node.GetPositions:
+	case status.GetPositions:
 		return f.positions()
 	case admission.GetTokens:
 		return f.tokens(nil)
@@ -59,8 +60,8 @@ func (f *fake) keys(r node.Request) any {
 	return keys.View{Keys: []keys.Key{third, second, first}}
 }
 
-func (f *fake) voters() node.VotersView {
-	v := node.VotersView{Target: 3, Leader: 2, Known: f.mode != "leaderless", Settled: f.mode != "slow", Changing: f.mode == "slow"}
+func (f *fake) voters() status.VotersView {
+	v := status.VotersView{Target: 3, Leader: 2, Known: f.mode != "leaderless", Settled: f.mode != "slow", Changing: f.mode == "slow"}
 	if f.target != 0 {
 		v.Target = f.target
 	}
@@ -70,7 +71,7 @@ func (f *fake) voters() node.VotersView {
 		} else if wish >= ledger.VoteUnwanted {
 			role, why = "member", "demoted: never chosen"
 		}
-		v.Members = append(v.Members, node.VoterView{
+		v.Members = append(v.Members, status.VoterView{
 			ID: id, Name: name, Role: role, State: "up", Status: core.Alive, Vote: f.wishes[id].String(), Match: match,
 			Applied: match, Since: instant, Why: why,
 		})
@@ -89,11 +90,11 @@ func (f *fake) voters() node.VotersView {
 	return v
 }
 
-func (f *fake) positions() node.PositionsView {
+func (f *fake) positions() status.PositionsView {
 	if n := f.crowd(); n > 0 {
 		return crowdPositions(n)
 	}
-	return node.PositionsView{Commit: 20, Members: []node.PositionView{
+	return status.PositionsView{Commit: 20, Members: []status.PositionView{
 		{ID: 2, Name: "b", Role: "leader", Status: core.Alive, OK: true, Term: 4, Commit: 20, Applied: 20, First: 2, Last: 21, Snapshot: 1, Match: 21},
 		{ID: 1, Name: "a", Role: "voter", Status: core.Alive, OK: true, Self: true, Term: 4, Commit: 20, Applied: 19, First: 2, Last: 20, Snapshot: 1, Match: 20},
 		{ID: 4, Name: "d", Role: "member", Status: core.Suspect, Applied: 12},

@@ -22,6 +22,7 @@ import (
 	"hb/core/node/cluster"
 	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/work"
 	"hb/core/wire"
@@ -37,7 +38,7 @@ type scene struct {
 
 	version string // of the hb that is tested: another one on the node would be pointed out
 	now     time.Time
-	view    node.MembersView
+	view    status.MembersView
 	list    []*wire.Task
 }
 
@@ -71,7 +72,7 @@ func (s *scene) gather() {
 	random := rand.New(rand.NewPCG(1, 2))
 	s.view.Cluster = cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}
 	for i := range s.members {
-		m := node.MemberView{
+		m := status.MemberView{
 			ID: core.NodeID(i + 1), Name: fmt.Sprintf("web%d", i+1), Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), 7117),
 			Status: core.Alive, Agreed: "up", Role: "member", Self: i == 0, Loaded: true, Applied: 5000, Version: s.version, Since: s.ago(9 * time.Hour),
 			Load: core.Load{Stress: uint16(random.IntN(400)), Running: uint16(random.IntN(6)), Slots: 8}, RTT: time.Duration(200+random.IntN(900)) * time.Microsecond,
@@ -141,13 +142,13 @@ func (s *scene) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 	out := make(chan node.Reply, 300)
 	last := func(body any) { out <- node.Reply{Body: body, Last: true} }
 	switch q := r.(type) {
-	case node.GetMembers:
+	case status.GetMembers:
 		last(s.view)
-	case node.GetStatus:
+	case status.Get:
 		last(s.status())
 	case work.GetLoad:
 		last(s.load())
-	case node.FollowEvents:
+	case status.FollowEvents:
 		for _, e := range s.events() {
 			if e.Cursor > q.Since {
 				out <- node.Reply{Body: e}
@@ -210,8 +211,8 @@ func (s *scene) task(id core.TaskID) *wire.Task {
 	return s.list[at]
 }
 
-func (s *scene) status() node.StatusView {
-	v := node.StatusView{
+func (s *scene) status() status.View {
+	v := status.View{
 		ID: 1, Name: s.view.Members[0].Name, Version: s.version, Cluster: s.view.Cluster, Detector: "swim", Term: 4, Commit: 5000, Applied: 5000, Role: "voter", Health: "healthy",
 		Stress: 120, Uptime: 9 * time.Hour, Members: s.members,
 	}

@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/text/hostlist"
 	"hb/core/wire"
 )
@@ -26,7 +26,7 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 	if fault != nil {
 		return nil, fault
 	}
-	view, err := one[node.MembersView](ctx, s, node.GetMembers{})
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{})
 	if err != nil {
 		return nil, core.Faultf(core.CodeBusy, "cannot list the members: %v", err)
 	}
@@ -44,7 +44,7 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 
 // findListed returns the member that a word of a list names. The word @leader names the member
 // that leads now.
-func findListed(view *node.MembersView, word string) (core.NodeID, *core.Fault) {
+func findListed(view *status.MembersView, word string) (core.NodeID, *core.Fault) {
 	if word != ledger.OnLeader {
 		return view.Find(word)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 )
 
@@ -166,9 +167,9 @@ func TestAWaitForATaskOutlivesTheNode(t *testing.T) {
 }
 
 func TestEventsGoOnAfterTheLastOneSeen(t *testing.T) {
-	var asked []node.FollowEvents
+	var asked []status.FollowEvents
 	path := serve(t, adminServer(backend(func(r node.Request) []node.Reply {
-		q := r.(node.FollowEvents)
+		q := r.(status.FollowEvents)
 		asked = append(asked, q)
 		n := uint64(len(asked))
 		replies := []node.Reply{{Body: node.Record{Cursor: 10 * n, Kind: "leader"}}, {Body: node.Record{Cursor: 10*n + 1, Kind: "leader"}}}
@@ -222,11 +223,11 @@ func TestTheLogGoesOnAtTheNextIndex(t *testing.T) {
 	asked := 0
 	path := serve(t, adminServer(backend(func(r node.Request) []node.Reply {
 		switch q := r.(type) {
-		case node.FollowLog:
+		case status.FollowLog:
 			if asked++; asked == 1 {
-				return []node.Reply{{Body: node.LogRecord{Index: 7}}}
+				return []node.Reply{{Body: status.LogRecord{Index: 7}}}
 			}
-			return []node.Reply{{Body: node.LogRecord{Index: q.From}}, {Last: true}}
+			return []node.Reply{{Body: status.LogRecord{Index: q.From}}, {Last: true}}
 		}
 		return example(r)
 	})))

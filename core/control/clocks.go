@@ -1,8 +1,8 @@
 package control
 
-import "hb/core/node"
+import "hb/core/node/status"
 
-func wrongClocksOf(views []node.ClockView) []WrongClock {
+func wrongClocksOf(views []status.ClockView) []WrongClock {
 	list := []WrongClock{}
 	for _, v := range views {
 		list = append(list, WrongClock{Name: v.Name, Ahead: v.Ahead.Seconds()})

@@ -8,13 +8,13 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
 // defined lists what the members define, as the log has it.
 func (s server) defined(r *http.Request) (any, error) {
-	view, err := one[node.MembersView](r.Context(), s, node.GetMembers{})
+	view, err := one[status.MembersView](r.Context(), s, status.GetMembers{})
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/node"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 )
 
 func (s server) drain(r *http.Request) (any, error)  { return s.drainNode(r, true) }
@@ -22,9 +23,9 @@ func (s server) drainNode(r *http.Request, on bool) (any, error) {
 		if on || want.Node != "" {
 			return nil, core.Faultf(core.CodeUsage, "cluster is for /v1/resume, without a node")
 		}
-		return one[api.Empty](r.Context(), s, node.ResumeCluster{})
+		return one[api.Empty](r.Context(), s, lifecycle.ResumeCluster{})
 	}
-	q := node.DrainNode{On: on, Wait: want.Wait, KillAfter: -1}
+	q := lifecycle.Drain{On: on, Wait: want.Wait, KillAfter: -1}
 	if want.KillAfter != nil {
 		nanos, fault := nanosOf("to wait", *want.KillAfter)
 		if fault != nil {
@@ -44,6 +45,6 @@ func (s server) memberOrSelf(ctx context.Context, word string) (core.NodeID, err
 	if word != "" {
 		return s.resolve(ctx, word)
 	}
-	status, err := one[node.StatusView](ctx, s, node.GetStatus{})
+	status, err := one[status.View](ctx, s, status.Get{})
 	return status.ID, err
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // TestWhatTheLogSaysIsToldOnceOverARestartOfTheNode: a node that starts again tells
@@ -17,7 +18,7 @@ func TestWhatTheLogSaysIsToldOnceOverARestartOfTheNode(t *testing.T) {
 	}
 	asked := 0
 	path := serve(t, adminServer(backend(func(r node.Request) []node.Reply {
-		if _, is := r.(node.FollowEvents); !is {
+		if _, is := r.(status.FollowEvents); !is {
 			return nil
 		}
 		asked++
@@ -56,11 +57,11 @@ func TestWhatTheLogSaysIsToldOnceOverARestartOfTheNode(t *testing.T) {
 // TestAFollowerThatHasHeardNothingMissesNothing: not over a restart of the node either,
 // after which the log is told once more, with what went before.
 func TestAFollowerThatHasHeardNothingMissesNothing(t *testing.T) {
-	var asked []node.FollowEvents
+	var asked []status.FollowEvents
 	path := serve(t, adminServer(backend(func(r node.Request) []node.Reply {
-		asked = append(asked, r.(node.FollowEvents))
+		asked = append(asked, r.(status.FollowEvents))
 		if len(asked) == 1 { // and the node ends
-			return []node.Reply{{Body: node.Position{Cursor: 1<<40 + 4, Index: 8}}}
+			return []node.Reply{{Body: status.Position{Cursor: 1<<40 + 4, Index: 8}}}
 		}
 		return []node.Reply{
 			{Body: node.Record{Cursor: 2<<40 + 1, Index: 8, Detail: "before"}},

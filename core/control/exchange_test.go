@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // dialsOf counts the connections that a client makes from now on.
@@ -97,7 +98,7 @@ func TestAConnectionThatTheNodeClosedIsReplacedBeforeAnythingIsLost(t *testing.T
 
 func TestAnAnswerThatIsNotReadToItsEndTakesItsConnectionAlong(t *testing.T) {
 	c := NewClient(serve(t, adminServer(backend(func(r node.Request) []node.Reply {
-		if _, is := r.(node.FollowEvents); !is {
+		if _, is := r.(status.FollowEvents); !is {
 			return example(r)
 		}
 		many := make([]node.Reply, 10_000) // more than is read at once

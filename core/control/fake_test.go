@@ -16,8 +16,10 @@ import (
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/keys"
+	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/node/work"
@@ -116,10 +118,10 @@ func exampleTask() *wire.Task {
 func example(r node.Request) []node.Reply {
 	leader := cluster.LeaderView{ID: 2, Name: "b", Addr: netip.MustParseAddrPort("127.0.0.1:7002"), Term: 4, Confirmed: true}
 	switch q := r.(type) {
-	case node.GetMembers:
-		return last(node.MembersView{
+	case status.GetMembers:
+		return last(status.MembersView{
 			Cluster: cluster.Info{ID: core.ClusterID{1, 2}, Name: "lab"},
-			Members: []node.MemberView{
+			Members: []status.MemberView{
 				{
 					ID: 1, Name: "a", Addr: netip.MustParseAddrPort("127.0.0.1:7001"), Status: core.Alive, Agreed: "up", Role: "voter", Self: true,
 					Load: core.Load{Stress: 10, Running: 1, Slots: 4}, Loaded: true, RTT: 1500 * time.Microsecond, Applied: 9,
@@ -128,7 +130,7 @@ func example(r node.Request) []node.Reply {
 				{ID: 2, Name: "b", Status: core.Suspect, Role: "leader", RTT: -1, Blame: "a: no ack"},
 			},
 		})
-	case node.GetLeader:
+	case status.GetLeader:
 		if q.Stale {
 			return last(cluster.LeaderView{})
 		}
@@ -150,11 +152,11 @@ func example(r node.Request) []node.Reply {
 			{Body: locks.View{Held: true, Fence: 7 << 20, Until: 1e12, Left: 9500 * time.Millisecond}},
 			{Last: true},
 		}
-	case node.TransferLeader:
+	case lifecycle.TransferLeader:
 		return last(leader)
-	case node.GetStatus:
-		return last(node.StatusView{
-			ID: 1, Name: "a", Version: "0.1.0", Cluster: cluster.Info{ID: core.ClusterID{1, 2}, Name: "lab"}, Features: node.FeaturesView{Cluster: 1, Here: 2, Holding: []string{"b (hb 0.1.0)"}}, Detector: "swim", Leader: leader,
+	case status.Get:
+		return last(status.View{
+			ID: 1, Name: "a", Version: "0.1.0", Cluster: cluster.Info{ID: core.ClusterID{1, 2}, Name: "lab"}, Features: status.FeaturesView{Cluster: 1, Here: 2, Holding: []string{"b (hb 0.1.0)"}}, Detector: "swim", Leader: leader,
 			Term: 4, Commit: 20, Applied: 19, Voters: []core.NodeID{1, 2, 77}, Role: "voter", Health: "healthy", Stress: 12,
 			Uptime: 90 * time.Second, MembersAlive: 3, Members: 4,
 		})
@@ -174,12 +176,12 @@ func example(r node.Request) []node.Reply {
 			Members: []probe.MeshMember{{ID: 1, Name: "a", Self: true, Answered: true}, {ID: 2, Name: "b"}},
 			Pairs:   []probe.MeshPair{{From: 1, To: 2, Known: true, Arrives: true, RTT: time.Millisecond, Status: core.Alive}, {From: 2, To: 1, RTT: -1}},
 		})
-	case node.Await, node.Leave, node.Forget:
+	case status.Await, lifecycle.Leave, node.Forget:
 		return last(nil)
-	case node.GetVoters:
-		return last(node.VotersView{Target: 3, Voting: 1, Members: []node.VoterView{{ID: 1, Name: "a", Role: "voter", Vote: "auto"}}})
+	case status.GetVoters:
+		return last(status.VotersView{Target: 3, Voting: 1, Members: []status.VoterView{{ID: 1, Name: "a", Role: "voter", Vote: "auto"}}})
 	case node.SetVoters, node.SetVote:
-		return last(node.VotersView{Target: 5, Voting: 2, Leader: 2, Known: true, Settled: true, Members: []node.VoterView{
+		return last(status.VotersView{Target: 5, Voting: 2, Leader: 2, Known: true, Settled: true, Members: []status.VoterView{
 			{ID: 2, Name: "b", Role: "leader", State: "up", Status: core.Alive, Vote: "promoted", Match: 20, Applied: 19, Zone: "x", Since: noon, Why: "promoted"},
 		}})
 	case keys.Get:
@@ -197,8 +199,8 @@ func example(r node.Request) []node.Reply {
 			{Wall: noon - 60e9, Queued: 3, Members: []work.MinuteLoad{{ID: 1, Stress: 900, Running: 4}}},
 			{Wall: noon, Members: []work.MinuteLoad{{ID: 1, Stress: 10}, {ID: 2, Running: 1}, {ID: 99, Stress: 5}}},
 		}})
-	case node.GetPositions:
-		return last(node.PositionsView{Commit: 20, Members: []node.PositionView{
+	case status.GetPositions:
+		return last(status.PositionsView{Commit: 20, Members: []status.PositionView{
 			{ID: 2, Name: "b", Role: "leader", Status: core.Alive, OK: true, Term: 4, Commit: 20, Applied: 18, First: 2, Last: 21, Snapshot: 1, Match: 21},
 			{ID: 1, Name: "a", Role: "member", Status: core.Dead, Self: true},
 		}})
@@ -209,17 +211,17 @@ func example(r node.Request) []node.Reply {
 			{Body: tasks.Output{Attempt: 2, Stream: 1, Data: []byte("three\n")}},
 			{Body: exampleTask(), Last: true},
 		}
-	case node.FollowEvents:
+	case status.FollowEvents:
 		return []node.Reply{
 			{Body: node.Record{Cursor: 5, Wall: noon, Kind: "leader", Subject: "b", Detail: "term 4"}},
 			{Body: node.Record{Cursor: 6, Wall: noon, Kind: "member-alive", Subject: "c"}},
 			{Last: true},
 		}
-	case node.FollowLog:
+	case status.FollowLog:
 		task := exampleTask().Id
 		return []node.Reply{
-			{Body: node.LogRecord{Index: 1, Term: 1, Kind: "empty", Text: "a new term"}},
-			{Body: node.LogRecord{Index: 2, Term: 1, Wall: noon, Kind: "commands", Text: "submit, note", Commands: []*wire.Command{
+			{Body: status.LogRecord{Index: 1, Term: 1, Kind: "empty", Text: "a new term"}},
+			{Body: status.LogRecord{Index: 2, Term: 1, Wall: noon, Kind: "commands", Text: "submit, note", Commands: []*wire.Command{
 				{Proposer: 1, Body: &wire.Command_Submit{Submit: &wire.Submit{Task: task}}},
 				{Proposer: 99, Body: &wire.Command_Finish{Finish: &wire.Finish{Task: task}}},
 				{Body: &wire.Command_Note{Note: &wire.Note{Text: []byte("hello")}}},

@@ -2,11 +2,11 @@ package control
 
 import (
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // setFaults fills in what is broken, and how many voters may fail in spite of it.
-func setFaults(s *Status, v node.FaultsView, members node.MembersView) {
+func setFaults(s *Status, v status.FaultsView, members status.MembersView) {
 	who := namesOf(members)
 	named := func(id uint64) Named {
 		return Named{ID: text(core.NodeID(id).String()), Name: text(who.of(core.NodeID(id)))}

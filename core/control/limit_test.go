@@ -16,6 +16,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // serveAtMost is serve with a limit.
@@ -49,10 +50,10 @@ func request(t *testing.T, path, text string) (net.Conn, *bufio.Reader) {
 func TestOneClientTooManyIsToldToTryAgain(t *testing.T) {
 	const most = 3
 	b := backend(func(r node.Request) []node.Reply {
-		if _, is := r.(node.FollowEvents); is {
+		if _, is := r.(status.FollowEvents); is {
 			return []node.Reply{{}} // begins a stream, and breaks it off at its end
 		}
-		return last(node.MembersView{})
+		return last(status.MembersView{})
 	})
 	hold := make(chan struct{})
 	path := serveAtMost(t, most, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/work"
 )
 
@@ -18,7 +18,7 @@ func (s server) load(r *http.Request) (any, error) {
 }
 
 // loadOf turns minutes with members into members with minutes, in the order of the members.
-func loadOf(v work.LoadView, known node.MembersView) Load {
+func loadOf(v work.LoadView, known status.MembersView) Load {
 	out := Load{Schema: "hb.load/1", Times: []time.Time{}, Queued: []int{}, Members: []MemberLoad{}}
 	place := map[core.NodeID]int{}
 	for i, m := range known.Members {

@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/metric"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // Meter is a Backend that has figures of its own, besides the node's.
@@ -39,7 +40,7 @@ func (s server) metrics(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s server) families(ctx context.Context) ([]metric.Family, error) {
-	v, err := one[node.FiguresView](ctx, s, node.GetFigures{})
+	v, err := one[status.FiguresView](ctx, s, status.GetFigures{})
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +55,7 @@ func (s server) families(ctx context.Context) ([]metric.Family, error) {
 
 // clusterFigures are about the cluster, as this node sees it: to be compared
 // between nodes, not summed.
-func clusterFigures(v *node.FiguresView) []metric.Family {
+func clusterFigures(v *status.FiguresView) []metric.Family {
 	st := &v.Status
 	believed := []string{core.Alive.String(), core.Suspect.String(), core.Dead.String(), core.Left.String(), core.Unreachable.String()}
 	return []metric.Family{
@@ -62,7 +63,7 @@ func clusterFigures(v *node.FiguresView) []metric.Family {
 		metric.Gauge("hb_cluster_voters", "Members that vote.", float64(len(st.Voters))),
 		metric.Gauge("hb_cluster_survives_voters", "Voters that may be lost without losing the majority, when all are there.", float64(max(0, (len(st.Voters)-1)/2))),
 		metric.By("hb_members", "Members by what this node believes of them.", "gauge", "status", believed, v.Believed),
-		metric.By("hb_members_agreed", "Members by what the log says of them.", "gauge", "state", node.States(), v.Agreed),
+		metric.By("hb_members_agreed", "Members by what the log says of them.", "gauge", "state", status.States(), v.Agreed),
 		metric.Gauge("hb_links_broken", "Broken links between living members, bypassed or not.", float64(len(st.Faults.Links))),
 		metric.Gauge("hb_members_impaired", "Members that are up, but do not start their tasks or do not keep up with the log.", float64(len(st.Faults.Impaired))),
 		metric.Gauge("hb_round_trip_seconds", "Round trip to the leader, or to a majority of the voters.", st.RoundTrip.Seconds()),
@@ -80,7 +81,7 @@ func clusterFigures(v *node.FiguresView) []metric.Family {
 }
 
 // nodeFigures are about this node.
-func nodeFigures(v *node.FiguresView) []metric.Family {
+func nodeFigures(v *status.FiguresView) []metric.Family {
 	st := &v.Status
 	health := map[string]int{st.Health: 1}
 	info := metric.Gauge("hb_build_info", "Always 1; the label says which version of hb this is.", 1)

@@ -9,7 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -79,7 +79,7 @@ func scheduleFor(ctx context.Context, sc *wire.Schedule) Schedule {
 }
 
 // logRecordFor returns an entry of the log without the scripts that the caller may not see.
-func logRecordFor(ctx context.Context, v node.LogRecord) node.LogRecord {
+func logRecordFor(ctx context.Context, v status.LogRecord) status.LogRecord {
 	c := callerOf(ctx)
 	if !c.restricted() {
 		return v

@@ -5,7 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -50,7 +50,7 @@ func atMostWords(keys []*wire.Amount) []string {
 }
 
 // thingsOf is what a member has, and how much of that is taken.
-func thingsOf(v *node.MemberView) []Thing {
+func thingsOf(v *status.MemberView) []Thing {
 	things := []Thing{}
 	for _, has := range v.Offer.GetHas() {
 		t := Thing{Name: has.Name, Amount: plain(has)}

@@ -15,6 +15,7 @@ import (
 
 	"hb/core/node"
 	"hb/core/node/locks"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/wire"
@@ -87,10 +88,10 @@ func alices(spec *wire.Spec, changed *int) Backend {
 			return last(task)
 		case tasks.List:
 			return last(tasks.ListView{Tasks: []*wire.Task{task}})
-		case node.FollowLog:
+		case status.FollowLog:
 			text := "submit " + taskID(task.Id) + ": " + strings.Join(spec.Argv, " ")
 			submit := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: task.Id, Spec: spec}}}
-			return last(node.LogRecord{Text: text, Commands: []*wire.Command{submit}})
+			return last(status.LogRecord{Text: text, Commands: []*wire.Command{submit}})
 		case tasks.ListSchedules:
 			return last(tasks.SchedulesView{Schedules: []*wire.Schedule{{Name: "x", Spec: spec}}})
 		case values.Get:
@@ -99,9 +100,9 @@ func alices(spec *wire.Spec, changed *int) Backend {
 			return last(values.View{})
 		case locks.List:
 			return last(locks.ListView{Locks: []*wire.Lock{{Name: "x", Sessions: []*wire.LockSession{{Session: []byte("\xabcdefghijklmnopq"), User: "alice"}}}}})
-		case node.GetMembers:
+		case status.GetMembers:
 			offer := &wire.Offer{Tasks: []*wire.Definition{{Name: "backup", Who: []string{"alice", "@ops"}}}}
-			return last(node.MembersView{Members: []node.MemberView{{ID: 1, Name: "a", Offer: offer}}})
+			return last(status.MembersView{Members: []status.MemberView{{ID: 1, Name: "a", Offer: offer}}})
 		case values.Set:
 			*changed++
 			return last(values.View{})
@@ -228,7 +229,7 @@ func (endless) Ask(_ context.Context, r node.Request) <-chan node.Reply {
 	switch r.(type) {
 	case tasks.FollowOutput:
 		out <- node.Reply{Body: tasks.Output{Data: []byte("x")}}
-	case node.FollowEvents:
+	case status.FollowEvents:
 		out <- node.Reply{Body: node.Record{Kind: "leader"}}
 	}
 	return out

@@ -9,8 +9,8 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/node"
 	"hb/core/node/probe"
+	"hb/core/node/status"
 	"hb/netutil"
 )
 
@@ -25,7 +25,7 @@ func (s server) probe(r *http.Request) (any, error) {
 	if n := len(want.Targets); n == 0 || n > api.MaxProbeTargets {
 		return nil, core.Faultf(core.CodeUsage, "%d targets: expected 1 to %d", n, api.MaxProbeTargets)
 	}
-	members, err := one[node.MembersView](r.Context(), s, node.GetMembers{}) // once for all targets
+	members, err := one[status.MembersView](r.Context(), s, status.GetMembers{}) // once for all targets
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (s server) probe(r *http.Request) (any, error) {
 	return out, nil
 }
 
-func (s server) probeOne(ctx context.Context, members *node.MembersView, target string, among int) (Probe, error) {
+func (s server) probeOne(ctx context.Context, members *status.MembersView, target string, among int) (Probe, error) {
 	ask, fault := probeTarget(ctx, members, target)
 	if fault != nil {
 		return Probe{}, fault
@@ -55,7 +55,7 @@ func (s server) probeOne(ctx context.Context, members *node.MembersView, target 
 }
 
 // probeTarget tells a member from a bare HOST:PORT.
-func probeTarget(ctx context.Context, members *node.MembersView, target string) (probe.Target, *core.Fault) {
+func probeTarget(ctx context.Context, members *status.MembersView, target string) (probe.Target, *core.Fault) {
 	host, port, err := net.SplitHostPort(target)
 	if err != nil {
 		id, fault := members.Find(target)
@@ -78,7 +78,7 @@ func (s server) probeMesh(r *http.Request) (any, error) {
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
-	members, err := one[node.MembersView](r.Context(), s, node.GetMembers{})
+	members, err := one[status.MembersView](r.Context(), s, status.GetMembers{})
 	if err != nil {
 		return nil, err
 	}

@@ -7,16 +7,17 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // This file is the voters' and the log's part of the API: both halves of it.
 
 func (s server) voters(r *http.Request) (any, error) {
-	return s.aboutVoters(r, node.GetVoters{})
+	return s.aboutVoters(r, status.GetVoters{})
 }
 
 func (s server) aboutVoters(r *http.Request, q node.Request) (any, error) {
-	v, err := one[node.VotersView](r.Context(), s, q)
+	v, err := one[status.VotersView](r.Context(), s, q)
 	if err != nil {
 		return nil, err
 	}
@@ -66,6 +67,6 @@ func (s server) forget(r *http.Request) (any, error) {
 }
 
 func (s server) positions(r *http.Request) (any, error) {
-	v, err := one[node.PositionsView](r.Context(), s, node.GetPositions{})
+	v, err := one[status.PositionsView](r.Context(), s, status.GetPositions{})
 	return positionsOf(v), err
 }

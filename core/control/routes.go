@@ -12,6 +12,8 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -24,12 +26,12 @@ func (s server) members(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	v, err := one[node.MembersView](r.Context(), s, node.GetMembers{Agreed: agreed})
+	v, err := one[status.MembersView](r.Context(), s, status.GetMembers{Agreed: agreed})
 	return membersOf(v), err
 }
 
 func (s server) status(r *http.Request) (any, error) {
-	v, err := one[node.StatusView](r.Context(), s, node.GetStatus{})
+	v, err := one[status.View](r.Context(), s, status.Get{})
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +54,7 @@ func (s server) leader(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	v, err := one[cluster.LeaderView](r.Context(), s, node.GetLeader{Stale: stale})
+	v, err := one[cluster.LeaderView](r.Context(), s, status.GetLeader{Stale: stale})
 	return leaderOf(v), err
 }
 
@@ -68,7 +70,7 @@ func (s server) transfer(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	v, err := one[cluster.LeaderView](r.Context(), s, node.TransferLeader{To: to})
+	v, err := one[cluster.LeaderView](r.Context(), s, lifecycle.TransferLeader{To: to})
 	return leaderOf(v), err
 }
 
@@ -290,7 +292,7 @@ func ParseCondition(s string) (node.Condition, error) {
 }
 
 func (s server) wait(r *http.Request) (any, error) {
-	var await node.Await
+	var await status.Await
 	for _, word := range r.URL.Query()["for"] {
 		c, err := ParseCondition(word)
 		if err != nil {
@@ -305,5 +307,5 @@ func (s server) wait(r *http.Request) (any, error) {
 }
 
 func (s server) leave(r *http.Request) (any, error) {
-	return one[api.Empty](r.Context(), s, node.Leave{})
+	return one[api.Empty](r.Context(), s, lifecycle.Leave{})
 }

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 )
 
@@ -54,7 +55,7 @@ func TestATaskThatIsRefusedIsNotWaitedFor(t *testing.T) {
 func TestWhoAsksForATaskHasOnlyItsMembersLookedUp(t *testing.T) {
 	id := taskID(exampleTask().Id)
 	b := backend(func(r node.Request) []node.Reply {
-		if q, is := r.(node.GetMembers); is && !slices.Equal(q.Of, []core.NodeID{2, 99}) {
+		if q, is := r.(status.GetMembers); is && !slices.Equal(q.Of, []core.NodeID{2, 99}) {
 			t.Errorf("the members %v of %q are asked for", q.Of, q.Called)
 		}
 		return example(r)

@@ -16,6 +16,7 @@ import (
 	"hb/core/api"
 	"hb/core/node"
 	"hb/core/node/requests"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -154,10 +155,10 @@ func one[T any](ctx context.Context, s server, q node.Request) (T, error) {
 }
 
 // known asks who there is. A node that cannot say leaves nobody.
-func (s server) known(ctx context.Context) node.MembersView {
-	view, err := one[node.MembersView](ctx, s, node.GetMembers{})
+func (s server) known(ctx context.Context) status.MembersView {
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{})
 	if err != nil {
-		return node.MembersView{}
+		return status.MembersView{}
 	}
 	return view
 }
@@ -181,7 +182,7 @@ func (s server) namesIn(ctx context.Context, tasks ...*wire.Task) names {
 		return nil
 	}
 	slices.Sort(of)
-	view, err := one[node.MembersView](ctx, s, node.GetMembers{Of: slices.Compact(of)})
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{Of: slices.Compact(of)})
 	if err != nil {
 		return nil
 	}
@@ -190,7 +191,7 @@ func (s server) namesIn(ctx context.Context, tasks ...*wire.Task) names {
 
 // resolve finds the one member that goes by a name or an ID.
 func (s server) resolve(ctx context.Context, word string) (core.NodeID, error) {
-	view, err := one[node.MembersView](ctx, s, node.GetMembers{Called: word})
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{Called: word})
 	if err != nil {
 		return 0, err
 	}
@@ -204,7 +205,7 @@ func (s server) resolve(ctx context.Context, word string) (core.NodeID, error) {
 // everCalled finds all members that go by a name or an ID, or did when they left or were
 // forgotten: a machine that was replaced has the name of the one before it.
 func (s server) everCalled(ctx context.Context, word string) ([]core.NodeID, error) {
-	view, err := one[node.MembersView](ctx, s, node.GetMembers{Called: word})
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{Called: word})
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 	"hb/core/wire/alloctest"
@@ -165,8 +166,8 @@ func TestASubmitSaysToTheNodeWhatTheClientSaid(t *testing.T) {
 
 func TestAnAmbiguousNameIsNotGuessed(t *testing.T) {
 	b := backend(func(r node.Request) []node.Reply {
-		if _, is := r.(node.GetMembers); is {
-			return last(node.MembersView{Members: []node.MemberView{{ID: 1, Name: "a", Status: core.Alive}, {ID: 2, Name: "a", Status: core.Dead}, {ID: 3, Name: "b", Status: core.Left}}})
+		if _, is := r.(status.GetMembers); is {
+			return last(status.MembersView{Members: []status.MemberView{{ID: 1, Name: "a", Status: core.Alive}, {ID: 2, Name: "a", Status: core.Dead}, {ID: 3, Name: "b", Status: core.Left}}})
 		}
 		return example(r)
 	})

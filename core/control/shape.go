@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -27,7 +28,7 @@ func (n names) of(id core.NodeID) string {
 	return id.String()
 }
 
-func namesOf(v node.MembersView) names {
+func namesOf(v status.MembersView) names {
 	who := names{}
 	for i := range v.Members {
 		who[v.Members[i].ID] = v.Members[i].Name
@@ -68,7 +69,7 @@ func list(s []string) []string {
 	return s
 }
 
-func membersOf(v node.MembersView) Members {
+func membersOf(v status.MembersView) Members {
 	out := Members{Schema: "hb.members/1", Cluster: clusterOf(v.Cluster), Members: []Member{}, Isolated: v.Isolated}
 	for i := range v.Members {
 		out.Members = append(out.Members, memberOf(&v.Members[i]))
@@ -81,7 +82,7 @@ func clusterOf(v cluster.Info) Cluster {
 	return Cluster{ID: known(v.ID.String(), in), Name: known(v.Name, in), Epoch: known(v.Epoch.String(), in)}
 }
 
-func memberOf(v *node.MemberView) Member {
+func memberOf(v *status.MemberView) Member {
 	tags := v.Tags
 	if tags == nil {
 		tags = map[string]string{}
@@ -127,7 +128,7 @@ func leaderOf(v cluster.LeaderView) Leader {
 	}
 }
 
-func statusOf(v node.StatusView, members node.MembersView) Status {
+func statusOf(v status.View, members status.MembersView) Status {
 	who := namesOf(members)
 	out := Status{
 		Schema:       "hb.status/1",
@@ -167,7 +168,7 @@ func statusOf(v node.StatusView, members node.MembersView) Status {
 }
 
 // workOf names every way to end, so that none appears only once it has happened.
-func workOf(v node.WorkView) Work {
+func workOf(v status.WorkView) Work {
 	out := Work{Queued: v.Queued, Held: v.Held, Assigned: v.Granted, Ended: map[string]uint64{}}
 	for _, status := range ledger.Finals() {
 		out.Ended[status] = v.Ended[status]
@@ -176,7 +177,7 @@ func workOf(v node.WorkView) Work {
 }
 
 // survives is how many of some voters may still be lost.
-func survives(voters []core.NodeID, faults node.FaultsView, members node.MembersView) int {
+func survives(voters []core.NodeID, faults status.FaultsView, members status.MembersView) int {
 	s := Status{}
 	for _, id := range voters {
 		s.Voters = append(s.Voters, Named{ID: text(id.String())})
@@ -188,7 +189,7 @@ func survives(voters []core.NodeID, faults node.FaultsView, members node.Members
 	return s.Survives
 }
 
-func votersOf(v node.VotersView, members node.MembersView) Voters {
+func votersOf(v status.VotersView, members status.MembersView) Voters {
 	who, voting := namesOf(members), []core.NodeID{}
 	out := Voters{
 		Schema: "hb.voters/1", Target: v.Target, Voting: v.Voting,
@@ -209,7 +210,7 @@ func votersOf(v node.VotersView, members node.MembersView) Voters {
 	return out
 }
 
-func positionsOf(v node.PositionsView) Positions {
+func positionsOf(v status.PositionsView) Positions {
 	out := Positions{Schema: "hb.positions/1", Commit: position(v.Commit), Members: []Position{}}
 	for i := range v.Members {
 		m := &v.Members[i]
@@ -259,7 +260,7 @@ func eventOf(v node.Record) Event {
 	}
 }
 
-func entryOf(v node.LogRecord, who names) Entry {
+func entryOf(v status.LogRecord, who names) Entry {
 	out := Entry{
 		Schema:   "hb.entry/1",
 		Index:    number(v.Index),

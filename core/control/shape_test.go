@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files in testdata/api")
@@ -91,7 +92,7 @@ func compare(t *testing.T, name string, got []byte) {
 }
 
 func TestBeforeAClusterNothingIsMadeUp(t *testing.T) {
-	_, body := raw(t, func(node.Request) []node.Reply { return last(node.MembersView{}) }, "GET", "/v1/members", "")
+	_, body := raw(t, func(node.Request) []node.Reply { return last(status.MembersView{}) }, "GET", "/v1/members", "")
 	if want := `{"schema":"hb.members/1","cluster":{"id":null,"name":null,"epoch":null},"members":[],"isolated":false}` + "\n"; body != want {
 		t.Errorf("got %s, want %s", body, want)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -35,7 +35,7 @@ func (s server) whoLists(ctx context.Context, spec *wire.Spec) (lists [][]string
 	if !named && spec.GetOnFailure() == "" {
 		return nil, nil
 	}
-	view, err := one[node.MembersView](ctx, s, node.GetMembers{})
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{})
 	for i := range view.Members {
 		for _, d := range view.Members[i].Offer.GetTasks() {
 			started := named && d.Name == spec.GetName() || d.Name == spec.GetOnFailure()

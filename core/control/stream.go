@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -66,7 +67,7 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 		}
 		return false
 	}
-	if at, is := reply.Body.(node.Position); is && !l.begun {
+	if at, is := reply.Body.(status.Position); is && !l.begun {
 		l.w.Header().Set(api.CursorHeader, number(at.Cursor))
 		l.w.Header().Set(api.IndexHeader, number(at.Index))
 	}
@@ -226,7 +227,7 @@ func (s server) events(r *http.Request) (node.Request, func(any) any, error) {
 		}
 		return nil
 	}
-	return node.FollowEvents{Since: since, FromNow: !given, Follow: follow}, line, nil
+	return status.FollowEvents{Since: since, FromNow: !given, Follow: follow}, line, nil
 }
 
 func (s server) log(r *http.Request) (node.Request, func(any) any, error) {
@@ -240,10 +241,10 @@ func (s server) log(r *http.Request) (node.Request, func(any) any, error) {
 	}
 	who := s.names(r.Context())
 	line := func(body any) any {
-		if v, is := body.(node.LogRecord); is {
+		if v, is := body.(status.LogRecord); is {
 			return entryOf(logRecordFor(r.Context(), v), who)
 		}
 		return nil
 	}
-	return node.FollowLog{From: from, Follow: follow, Paced: Frugal(r.Context())}, line, nil
+	return status.FollowLog{From: from, Follow: follow, Paced: Frugal(r.Context())}, line, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/wire"
@@ -61,7 +62,7 @@ func newClient(room int, held *atomic.Int64, serve func(*client)) *client {
 // ahead returns how many replies may wait in a client's channel, where their size is not counted.
 func ahead(ctx context.Context, r node.Request) int {
 	switch r.(type) {
-	case tasks.FollowOutput, node.FollowLog, node.FollowEvents:
+	case tasks.FollowOutput, status.FollowLog, status.FollowEvents:
 		if !control.Frugal(ctx) {
 			return replyAhead
 		}
@@ -159,7 +160,7 @@ func (d *daemon) answer(ctx context.Context, id uint64, c *client) {
 				switch body := r.Body.(type) {
 				case tasks.Output:
 					taken += body.Weight()
-				case node.LogRecord:
+				case status.LogRecord:
 					taken += body.Weight
 				}
 				if taken >= due {
@@ -189,7 +190,7 @@ func size(r node.Reply) int64 {
 	switch body := r.Body.(type) {
 	case tasks.Output:
 		bytes += len(body.Data)
-	case node.LogRecord:
+	case status.LogRecord:
 		bytes += len(body.Text)
 		for _, c := range body.Commands {
 			bytes += aboutAnyOther + proto.Size(c)

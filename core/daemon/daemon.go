@@ -17,6 +17,7 @@ import (
 	"hb/core/consensus/store"
 	"hb/core/control"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/netutil"
 )
 
@@ -276,20 +277,20 @@ func (d *daemon) announce(ctx context.Context) {
 }
 
 // settled is the status once the node is in its cluster, or has tried for a moment.
-func (d *daemon) settled(ctx context.Context) (node.StatusView, bool) {
+func (d *daemon) settled(ctx context.Context) (status.View, bool) {
 	moment, cancel := context.WithTimeout(ctx, readyPatience)
 	defer cancel()
 	select {
-	case <-d.Ask(moment, node.Await{Conditions: []node.Condition{{Kind: "ready"}}}):
+	case <-d.Ask(moment, status.Await{Conditions: []node.Condition{{Kind: "ready"}}}):
 	case <-moment.Done():
 	}
 	return d.status(ctx)
 }
 
 // status asks the node; false when it stops.
-func (d *daemon) status(ctx context.Context) (node.StatusView, bool) {
-	reply, ok := <-d.Ask(ctx, node.GetStatus{})
-	status, is := reply.Body.(node.StatusView)
+func (d *daemon) status(ctx context.Context) (status.View, bool) {
+	reply, ok := <-d.Ask(ctx, status.Get{})
+	status, is := reply.Body.(status.View)
 	return status, ok && is
 }
 

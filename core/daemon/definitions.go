@@ -18,6 +18,7 @@ import (
 	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 	"hb/netutil"
@@ -82,7 +83,7 @@ func openDefinitions(o *Options, log func(bool, string)) definitions {
 	}
 	d = d.lookedUp()
 	for _, u := range d.offer().Unable {
-		log(true, "this node "+node.UnableText(u))
+		log(true, "this node "+status.UnableText(u))
 	}
 	return d
 }

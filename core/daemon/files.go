@@ -23,6 +23,7 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/files/space"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 	"hb/netutil"
@@ -111,8 +112,8 @@ type member struct {
 // All is false where one that may have it is not up. Holder says whether this one is of
 // those that keep it.
 func (f *files) others(ctx context.Context, id blobs.ID) (up []member, all, holder bool, err error) {
-	reply, ok := <-f.ask(ctx, node.GetMembers{})
-	view, is := reply.Body.(node.MembersView)
+	reply, ok := <-f.ask(ctx, status.GetMembers{})
+	view, is := reply.Body.(status.MembersView)
 	if !ok || !is {
 		return nil, false, false, core.Faultf(core.CodeBusy, "the node is stopping")
 	}

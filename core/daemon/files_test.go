@@ -16,20 +16,21 @@ import (
 	"hb/core/control"
 	"hb/core/files/blobs"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
 // someFiles is a node's part that keeps files. Of the members it hears what view says, and
 // they can be called by dial.
-func someFiles(t *testing.T, view func() node.MembersView, dial func(context.Context, netip.AddrPort) (net.Conn, error)) *files {
+func someFiles(t *testing.T, view func() status.MembersView, dial func(context.Context, netip.AddrPort) (net.Conn, error)) *files {
 	var group sync.WaitGroup
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &files{dataDir: t.TempDir(), ctx: ctx, spawn: group.Go, under: map[core.Fence]context.CancelFunc{}}
 	f.ask = func(_ context.Context, q node.Request) <-chan node.Reply {
 		out := make(chan node.Reply, 1)
 		switch q.(type) {
-		case node.GetMembers:
+		case status.GetMembers:
 			out <- node.Reply{Body: view(), Last: true}
 		case tasks.GetBlobs:
 			out <- node.Reply{Body: tasks.BlobsView{}, Last: true}
@@ -50,14 +51,14 @@ func someFiles(t *testing.T, view func() node.MembersView, dial func(context.Con
 // A member whose process hangs answers nothing, and its kernel keeps the stream open.
 func TestNobodyWaitsForEverForAMemberThatHangs(t *testing.T) {
 	var down atomic.Bool
-	hangs := node.MemberView{ID: 2, Addr: netip.MustParseAddrPort("127.0.0.1:1"), Status: core.Alive}
+	hangs := status.MemberView{ID: 2, Addr: netip.MustParseAddrPort("127.0.0.1:1"), Status: core.Alive}
 	called := make(chan struct{}, 9)
-	f := someFiles(t, func() node.MembersView {
+	f := someFiles(t, func() status.MembersView {
 		now := hangs
 		if down.Load() {
 			now.Status = core.Dead
 		}
-		return node.MembersView{Members: []node.MemberView{{ID: 1, Self: true}, now}}
+		return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}, now}}
 	}, func(context.Context, netip.AddrPort) (net.Conn, error) {
 		here, there := net.Pipe()
 		t.Cleanup(func() { there.Close() })
@@ -87,8 +88,8 @@ func TestNobodyWaitsForEverForAMemberThatHangs(t *testing.T) {
 
 func TestAMemberWithoutTheFilesDoesNotDrawAllTasksThatOthersCouldRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		alone := func() node.MembersView {
-			return node.MembersView{Members: []node.MemberView{{ID: 1, Self: true}}, Isolated: true}
+		alone := func() status.MembersView {
+			return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}, Isolated: true}
 		}
 		f, told, began := someFiles(t, alone, nil), make(chan node.FilesFetched, 9), time.Now()
 		f.tell = func(ev node.Event) bool {
@@ -110,7 +111,9 @@ func TestAMemberWithoutTheFilesDoesNotDrawAllTasksThatOthersCouldRun(t *testing.
 }
 
 func TestATaskGetsNoDamagedInput(t *testing.T) {
-	f := someFiles(t, func() node.MembersView { return node.MembersView{Members: []node.MemberView{{ID: 1, Self: true}}} }, nil)
+	f := someFiles(t, func() status.MembersView {
+		return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}}
+	}, nil)
 	id, size, err := f.store.Put(bytes.NewReader([]byte("input")), 5)
 	if err != nil {
 		t.Fatal(err)

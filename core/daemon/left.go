@@ -18,7 +18,7 @@ import (
 	"hb/core/bundle"
 	"hb/core/control"
 	"hb/core/files/blobs"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 	"hb/netutil"
@@ -59,8 +59,8 @@ func (f *files) left(ctx context.Context, at core.NodeID, fence core.Fence, q co
 	}
 	there := slices.IndexFunc(others, func(m member) bool { return m.id == at })
 	if there < 0 {
-		reply := <-f.ask(ctx, node.GetStatus{})
-		if status, is := reply.Body.(node.StatusView); !is || status.ID != at {
+		reply := <-f.ask(ctx, status.Get{})
+		if status, is := reply.Body.(status.View); !is || status.ID != at {
 			return nil, f.missing(ctx, at)
 		}
 		return f.openLeft(fence, q)
@@ -95,8 +95,8 @@ func (f *files) left(ctx context.Context, at core.NodeID, fence core.Fence, q co
 
 // missing says why a member does not give what it has left: it is down, or will not come back.
 func (f *files) missing(ctx context.Context, at core.NodeID) *core.Fault {
-	reply := <-f.ask(ctx, node.GetMembers{})
-	view, _ := reply.Body.(node.MembersView)
+	reply := <-f.ask(ctx, status.GetMembers{})
+	view, _ := reply.Body.(status.MembersView)
 	for _, m := range view.Members {
 		if m.ID == at && m.Status != core.Left {
 			return core.Faultf(core.CodeBusy, "the files are on %s, which is down", m.Name).WithHint("try again when that member is up")

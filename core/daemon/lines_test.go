@@ -14,7 +14,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/files/blobs"
 	"hb/core/items"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
@@ -100,7 +100,9 @@ func TestTheFilesOfALineAreTheirUsers(t *testing.T) {
 // A task may have thousands of lines: if each read the files of all, they would take the square of
 // their number.
 func TestOnlyTheFilesOfItsLineAreReadForAnElement(t *testing.T) {
-	f := someFiles(t, func() node.MembersView { return node.MembersView{Members: []node.MemberView{{ID: 1, Self: true}}} }, nil)
+	f := someFiles(t, func() status.MembersView {
+		return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}}
+	}, nil)
 	name := f.dataDir + "/in"
 	var all bytes.Buffer
 	if err := os.WriteFile(name, make([]byte, blobs.PieceSize), 0o600); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 )
 
@@ -170,7 +171,7 @@ func echo(n int) func(node.Event) []node.Effect {
 func TestAClientGetsItsRepliesInOrderAndThenTheEnd(t *testing.T) {
 	const n = 5000
 	r := startLoop(t, newFake(echo(n)))
-	replies := r.Ask(context.Background(), node.FollowLog{})
+	replies := r.Ask(context.Background(), status.FollowLog{})
 	for i := range n {
 		got := await(t, replies, "a reply")
 		if got.Body.(node.Appended).Index != uint64(i) || got.Last != (i == n-1) {
@@ -185,14 +186,14 @@ func TestAClientGetsItsRepliesInOrderAndThenTheEnd(t *testing.T) {
 func TestTheMachineHearsThatAClientIsGoneAndOnlyThen(t *testing.T) {
 	m := newFake(func(ev node.Event) []node.Effect {
 		if q, is := ev.(node.Asked); is {
-			_, ends := q.Body.(node.GetStatus)
-			return []node.Effect{node.Reply{ID: q.ID, Body: node.StatusView{}, Last: ends}}
+			_, ends := q.Body.(status.Get)
+			return []node.Effect{node.Reply{ID: q.ID, Body: status.View{}, Last: ends}}
 		}
 		return nil
 	})
 	r := startLoop(t, m)
 	ctx, leave := context.WithCancel(context.Background())
-	done := r.Ask(ctx, node.GetStatus{})
+	done := r.Ask(ctx, status.Get{})
 	waits := r.Ask(ctx, tasks.Wait{})
 	await(t, done, "the answer")
 	await(t, waits, "the first reply")
@@ -218,18 +219,18 @@ func TestASlowClientIsDroppedAndHoldsNobodyUp(t *testing.T) {
 		if !is {
 			return nil
 		}
-		if _, log := q.Body.(node.FollowLog); !log {
-			return []node.Effect{node.Reply{ID: q.ID, Body: node.StatusView{}, Last: true}}
+		if _, log := q.Body.(status.FollowLog); !log {
+			return []node.Effect{node.Reply{ID: q.ID, Body: status.View{}, Last: true}}
 		}
 		var flood []node.Effect
 		for range maxReplies + 2*replyAhead + 10 {
-			flood = append(flood, node.Reply{ID: q.ID, Body: node.LogRecord{}})
+			flood = append(flood, node.Reply{ID: q.ID, Body: status.LogRecord{}})
 		}
 		return flood
 	})
 	r := startLoop(t, m)
-	slow := r.Ask(context.Background(), node.FollowLog{Follow: true})
-	await(t, r.Ask(context.Background(), node.GetStatus{}), "another client's answer")
+	slow := r.Ask(context.Background(), status.FollowLog{Follow: true})
+	await(t, r.Ask(context.Background(), status.Get{}), "another client's answer")
 	awaitEvent[node.Gone](t, m.told)
 	n := 0
 	for got := range slow {
@@ -261,7 +262,7 @@ func TestAFrugalClientIsDroppedBeforeOthers(t *testing.T) {
 	held := new(atomic.Int64)
 	cs := clients{1: newClient(1, held, func(*client) {}), 2: newClient(replyAhead, held, func(*client) {})}
 	cs[1].mayHold = maxFrugalBytes
-	piece := node.LogRecord{Text: string(make([]byte, 1<<20))}
+	piece := status.LogRecord{Text: string(make([]byte, 1<<20))}
 	for cs.reply(node.Reply{ID: 1, Body: piece}) {
 		if !cs.reply(node.Reply{ID: 2, Body: piece}) {
 			t.Fatal("the other client was dropped first")
@@ -334,7 +335,7 @@ func TestAfterTheEndAQuestionIsAnsweredByNothing(t *testing.T) {
 	await(t, r.ended, "the end")
 	for range queueLength + 1 {
 		ctx, cancel := context.WithCancel(context.Background())
-		c := r.Ask(ctx, node.GetStatus{})
+		c := r.Ask(ctx, status.Get{})
 		cancel()
 		if got, open := <-c; open {
 			t.Fatalf("got %+v", got)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/netutil"
 )
 
@@ -129,7 +129,7 @@ func (d *daemon) keepStatus(ctx context.Context, said string) {
 }
 
 // statusLine is a node in a line.
-func statusLine(s node.StatusView) string {
+func statusLine(s status.View) string {
 	if s.Cluster.ID.IsZero() {
 		return "in no cluster yet"
 	}

@@ -17,6 +17,7 @@ import (
 	"hb/core/control"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/status"
 	"hb/netutil"
 )
 
@@ -139,7 +140,7 @@ func TestAnIdleLoopFeedsTheWatchdogInTime(t *testing.T) {
 
 func TestTheStatusLineSaysHowTheNodeFares(t *testing.T) {
 	in := cluster.Info{ID: core.ClusterID{1}}
-	for want, s := range map[string]node.StatusView{
+	for want, s := range map[string]status.View{
 		"in no cluster yet":                    {},
 		"leader, term 7, 5/5 alive":            {Cluster: in, Role: "leader", Leader: cluster.LeaderView{ID: 1, Self: true}, Term: 7, Members: 5, MembersAlive: 5},
 		"voter led by web1, term 7, 4/5 alive": {Cluster: in, Role: "voter", Leader: cluster.LeaderView{ID: 1, Name: "web1"}, Term: 7, Members: 5, MembersAlive: 4},

@@ -12,6 +12,7 @@ import (
 	"hb/core/enroll"
 	"hb/core/node"
 	"hb/core/node/admission"
+	"hb/core/node/status"
 	"hb/core/trust/pki"
 )
 
@@ -85,16 +86,16 @@ func (d *daemon) askForCertificate(own *pki.Credentials) (why error) {
 // forgotten while it was off. Then nobody takes a stream from it, and only those who know its
 // address could tell it.
 func (d *daemon) hearsNobody() bool {
-	reply := <-d.Ask(d.ctx, node.GetStatus{})
-	v, is := reply.Body.(node.StatusView)
+	reply := <-d.Ask(d.ctx, status.Get{})
+	v, is := reply.Body.(status.View)
 	return is && v.Leader.ID == 0 && v.MembersAlive <= 1 && v.Uptime >= outcastEvery
 }
 
 // elsewhere is where other members may be: where the log or others have them, and the
 // seeds.
 func (d *daemon) elsewhere() (addrs []string) {
-	reply := <-d.Ask(d.ctx, node.GetMembers{})
-	view, _ := reply.Body.(node.MembersView)
+	reply := <-d.Ask(d.ctx, status.GetMembers{})
+	view, _ := reply.Body.(status.MembersView)
 	for i := range view.Members {
 		if m := &view.Members[i]; !m.Self && m.Status != core.Left && m.Addr != (netip.AddrPort{}) {
 			addrs = append(addrs, m.Addr.String())

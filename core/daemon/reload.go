@@ -10,6 +10,7 @@ import (
 	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // usersEvery is how often a user that tasks need and that was not there is looked
@@ -105,7 +106,7 @@ func (d *daemon) takeOver(conf *config.Config, holds *Options, may *definitions)
 func (d *daemon) awaitOffer() {
 	ctx, cancel := context.WithTimeout(d.ctx, offerTime)
 	defer cancel()
-	<-d.Ask(ctx, node.Await{Conditions: []node.Condition{{Kind: "ready"}}})
+	<-d.Ask(ctx, status.Await{Conditions: []node.Condition{{Kind: "ready"}}})
 }
 
 // lookAgain looks for users, and for the group of the socket, that were missing.
@@ -120,7 +121,7 @@ func (d *daemon) lookAgain(o *Options, may *definitions) {
 		return
 	}
 	*may = next
-	d.logger.line(false, "the users that tasks run as have changed; this node now runs "+node.OfferText(next.offer()))
+	d.logger.line(false, "the users that tasks run as have changed; this node now runs "+status.OfferText(next.offer()))
 	_ = d.reconfigure(o.Config.Node.Slots, next) // it fails only when the node stops
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/netutil"
 )
 
@@ -102,8 +103,8 @@ func (c *routedConn) Close() error {
 
 // memberAt returns the address of the member that hears at an address, which has no zone.
 func (d *daemon) memberAt(ctx context.Context, addr netip.AddrPort) (netip.AddrPort, bool) {
-	reply := <-d.Ask(ctx, node.GetMembers{})
-	view, _ := reply.Body.(node.MembersView)
+	reply := <-d.Ask(ctx, status.GetMembers{})
+	view, _ := reply.Body.(status.MembersView)
 	for _, m := range view.Members {
 		if m.Addr.Addr().WithZone("") == addr.Addr() && m.Addr.Port() == addr.Port() {
 			return m.Addr, true

@@ -14,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/files/blobs"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -87,14 +88,14 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 	s.of.mu.Lock()
 	defer s.of.mu.Unlock()
 	switch q.(type) {
-	case node.GetMembers:
-		view := node.MembersView{}
+	case status.GetMembers:
+		view := status.MembersView{}
 		for _, one := range s.of.all {
-			status := core.Alive
+			believed := core.Alive
 			if one.plug == nil {
-				status = core.Dead
+				believed = core.Dead
 			}
-			view.Members = append(view.Members, node.MemberView{ID: one.id, Addr: one.at, Status: status, Self: one == s})
+			view.Members = append(view.Members, status.MemberView{ID: one.id, Addr: one.at, Status: believed, Self: one == s})
 		}
 		out <- node.Reply{Body: view, Last: true}
 	case tasks.GetBlobs:

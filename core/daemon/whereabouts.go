@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/netutil"
 )
 
@@ -133,8 +134,8 @@ func (d *daemon) lookAround() {
 
 // neighbours are the addresses of the other living members, as far as this node knows.
 func (d *daemon) neighbours() (addrs []netip.Addr) {
-	reply := <-d.Ask(d.ctx, node.GetMembers{})
-	view, _ := reply.Body.(node.MembersView)
+	reply := <-d.Ask(d.ctx, status.GetMembers{})
+	view, _ := reply.Body.(status.MembersView)
 	for i := range view.Members {
 		if m := &view.Members[i]; !m.Self && (m.Status == core.Alive || m.Status == core.Suspect) {
 			addrs = append(addrs, m.Addr.Addr())

@@ -10,10 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"slices"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/admission"
 	"hb/core/node/commit"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -226,9 +229,11 @@ func TestAMachineWithAMadeUpTokenLeavesNothingInTheLog(t *testing.T) {
 	if v, ok := s.one(admission.Enroll{Admit: admitOf(42, "n2").Admit, Unread: true}).(admission.Enrolled); !ok {
 		t.Errorf("whoever has a token is not let in where others were refused: %v", v)
 	}
-	text := s.n.admissionText(&wire.Command{Body: &wire.Command_Admit{Admit: admitOf(42, "n2").Admit}})
-	if !strings.Contains(text, "asks to be let in") {
-		t.Errorf("the log says %q", text)
+	if log := s.ask(status.FollowLog{}); !slices.ContainsFunc(log, func(r Reply) bool {
+		record, _ := r.Body.(status.LogRecord)
+		return strings.Contains(record.Text, "asks to be let in")
+	}) {
+		t.Errorf("the log says %v", log)
 	}
 }
 

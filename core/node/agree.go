@@ -66,7 +66,7 @@ func (n *Node) agree() {
 		m, known := n.ledger.Member(row.ID)
 		stands := known && m.State != ledger.Left && core.Instance(m.Row.Instance) <= row.Instance
 		// A suspicion that nobody confirms may last for as long as a link is broken.
-		alive := row.Status == core.Alive || row.Status == core.Suspect && n.membership.Unreachable(row.ID) && n.routes.Confirmed(n.now, row.ID)
+		alive := row.Status == core.Alive || row.Status == core.Suspect && n.membership.Unreachable(row.ID) && n.paths.Confirmed(row.ID)
 		switch {
 		case row.Status == core.Left && stands:
 			left.Ids, left.Instances = append(left.Ids, uint64(row.ID)), append(left.Instances, m.Row.Instance)
@@ -77,7 +77,7 @@ func (n *Node) agree() {
 			if r := member.ToWire(n.now, row); n.ledger.CheckRow(r) == nil {
 				up.Rows = append(up.Rows, r)
 			}
-		case n.routes.Bypassed(n.now, row.ID): // it answers, whatever gossip says
+		case n.paths.Bypassed(row.ID): // it answers, whatever gossip says
 		case stands && m.State == ledger.Up && (row.Status != core.Alive || n.membership.Steadiness(n.now, row.ID) != membership.Steady):
 			silent = append(silent, row)
 		}
@@ -206,9 +206,9 @@ func (n *Node) stale(m *wire.Agreed, row member.Row) bool {
 	case core.Instance(m.Row.Instance) < row.Instance:
 		return true
 	case m.State == ledger.Down && m.Reason == reasonUnsteady:
-		return n.steadyAgain(row.ID) && n.routes.Unreachable(n.now, row.ID) == 0
+		return n.steadyAgain(row.ID) && n.view.PathDown(row.ID) == 0
 	case m.State == ledger.Down && m.Reason == ledger.Unreachable:
-		return n.routes.Confirmed(n.now, row.ID)
+		return n.paths.Confirmed(row.ID)
 	case m.State == ledger.Down:
 		return !cluster.Graceful(m.Reason)
 	case m.State == ledger.Left:
@@ -257,7 +257,8 @@ func (n *Node) agreedChanged(m *wire.Agreed) {
 	if m.State == ledger.Up {
 		n.met(id, core.Instance(m.Row.Instance))
 	}
-	n.peersChanged, n.condition.look = n.now, true
+	n.fitness.MembersChanged()
+	n.peersChanged = n.now
 	n.agreement.look = n.now
 }
 
@@ -285,11 +286,11 @@ func (n *Node) tellPeers() {
 	for _, m := range n.ledger.Members() {
 		id := core.NodeID(m.Row.Id)
 		row, ok := n.membership.Table().Get(id)
-		verdict := n.monitor.Verdict(id)
+		verdict := n.fitness.Verdict(id)
 		list = append(list, replog.Peer{
 			Raft: core.RaftID(m.Row.Raft), Node: id,
-			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.routes.Bypassed(n.now, id)) && verdict < health.Behind,
-			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.routes.Via(id) != 0,
+			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,
+			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0,
 			Zone: m.Row.Tags["zone"], Wish: replog.Wish(m.Vote),
 		})
 		if ok && row.Status == core.Alive && row.Instance > core.Instance(m.Row.Instance) && uint64(row.Raft) != m.Row.Raft {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,41 +15,11 @@ import (
 // their clocks and their histories. A leader acts on the clock of the majority, and hands
 // over (drain.go) if that is not its own.
 
-// ClockView says how far a member's clock is ahead of the majority's, or of this node's if
-// no clock has a majority. It is negative if the clock is behind.
-type ClockView struct {
-	Name  string
-	Ahead time.Duration
-}
-
-// String describes the clock for people, like "b is 2h ahead".
-func (v ClockView) String() string {
-	way := "ahead"
-	if v.Ahead < 0 {
-		way = "behind"
-	}
-	return fmt.Sprintf("%s is %s %s", v.Name, core.FormatDuration(v.Ahead.Abs().Round(time.Second)), way)
-}
-
 // setClock takes the driver's word for the wall clock.
 func (n *Node) setClock(offset time.Duration) {
 	n.clock = offset
 	n.clocks.Set(n.now, offset)
 	n.judgeClocks()
-}
-
-// clockWrong reports whether most voters disagree with this node's clock.
-func (n *Node) clockWrong() bool { return n.clocks.Last().Verdict == clocks.Wrong }
-
-// clockMayLead reports whether this node may hand over to a voter, as far as clocks go.
-func (n *Node) clockMayLead(id core.NodeID) bool {
-	switch j := n.clocks.Last(); j.Verdict {
-	case clocks.Wrong:
-		return slices.Contains(j.Heirs, id)
-	case clocks.Agrees:
-		return !slices.ContainsFunc(j.Skews, func(s clocks.Skew) bool { return s.Node == id })
-	}
-	return true
 }
 
 // readsClocks reports whether this node asks the voters for their clocks by itself.
@@ -119,7 +88,7 @@ func (n *Node) judgeClocks() {
 		return
 	}
 	var skews []string
-	for _, v := range n.wrongClocks() {
+	for _, v := range n.status.WrongClocks() {
 		skews = append(skews, v.String())
 	}
 	switch {
@@ -130,15 +99,6 @@ func (n *Node) judgeClocks() {
 	case j.Verdict == clocks.Agrees && before.Verdict == clocks.Wrong:
 		n.log(false, "this machine's clock agrees with most voters again")
 	}
-}
-
-// wrongClocks returns the clocks that the last judgement found wrong, by name.
-func (n *Node) wrongClocks() (list []ClockView) {
-	for _, s := range n.clocks.Last().Skews {
-		list = append(list, ClockView{Name: n.view.Name(s.Node), Ahead: s.Ahead})
-	}
-	slices.SortFunc(list, func(a, b ClockView) int { return strings.Compare(a.Name, b.Name) })
-	return list
 }
 
 // describeSelf adds this node's clock and history to its answer to a question.
@@ -160,4 +120,9 @@ func (n *Node) compareWith(from core.NodeID, p *wire.Position) {
 		n.clocks.Record(n.now, clocks.Reading{From: from, Asked: core.Instant(p.Asked), Wall: p.WallNanos})
 		n.judgeClocks()
 	}
+}
+
+// positionAsked answers another member's question.
+func (n *Node) positionAsked(from core.NodeID, m *wire.PositionAsk) {
+	n.sendTo(from, &wire.Envelope{Body: &wire.Envelope_Position{Position: n.describeSelf(n.status.OwnPosition(m.Nonce), m)}})
 }

@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
 	"hb/core/node/keys"
+	"hb/core/node/lifecycle"
+	"hb/core/node/part"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -34,7 +36,7 @@ func (s *solo) askAs(user string, q Request) {
 // admin gives what was done to the cluster, as events tell it.
 func (s *solo) admin() (told []string) {
 	s.t.Helper()
-	for _, r := range s.ask(FollowEvents{}) {
+	for _, r := range s.ask(status.FollowEvents{}) {
 		if rec, is := r.Body.(Record); is && ledger.IsDeed(rec.Kind, rec.By) {
 			told = append(told, rec.Kind+" "+rec.Subject+" "+rec.Detail)
 		}
@@ -55,7 +57,7 @@ func TestWhatAUserHasDoneIsToldWithHisNameAlsoAfterARestart(t *testing.T) {
 	s.askAs("alice", SetVoters{Target: 5})
 	s.askAs("bob", SetTags{Set: map[string]string{"zone": "a"}, Drop: []string{"old"}})
 	s.askAs("", SetVoters{Target: 3})
-	s.askAs("alice", DrainNode{Node: s.n.self.ID, On: true})
+	s.askAs("alice", lifecycle.Drain{Node: s.n.self.ID, On: true})
 	want := []string{"admin test voters set to 5 by alice@n1", "admin n1 tagged zone=a, no old by bob@n1", "drained n1 by alice@n1"}
 	if got := s.admin(); !slices.Equal(got, want) {
 		t.Errorf("told is %q", got)
@@ -67,13 +69,15 @@ func TestWhatAUserHasDoneIsToldWithHisNameAlsoAfterARestart(t *testing.T) {
 	}
 
 	// As a node that begins with a snapshot of all this, or is given one.
-	s.n.events = events.Open(nil, "n1", 2)
-	s.n.tellActs(0)
+	restart := func(known uint64) {
+		s.n.status = status.New(part.Env{View: s.n.view, Out: s.n.out, Clients: s.n.clients, Commit: s.n.commit}, statusHost{s.n}, status.Options{})
+		s.n.status.LedgerReplaced(known)
+	}
+	restart(0)
 	if got := s.admin(); !slices.Equal(got, want) {
 		t.Errorf("told again is %q", got)
 	}
-	s.n.events = events.Open(nil, "n1", 3)
-	s.n.tellActs(s.n.ledger.Acts()[1].Index)
+	restart(s.n.ledger.Acts()[1].Index)
 	if got := s.admin(); !slices.Equal(got, want[2:]) {
 		t.Errorf("told of what is new is %q", got)
 	}

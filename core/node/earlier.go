@@ -80,7 +80,7 @@ func startRefusal(why string, start core.Instance) *wire.Refusal {
 
 // outrun ends this node, unless it is about to end anyway.
 func (n *Node) outrun(r *wire.Refusal) {
-	if !n.life.stopping {
+	if !n.lifecycle.Stopping() {
 		n.stop(core.Faultf(core.CodeBadInput, "%s", r.Reason).WithHint("%s", r.Hint))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"hb/core"
+	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
@@ -154,3 +155,9 @@ func (ResolveSeeds) effect()    {}
 func (Reply) effect()           {}
 func (LogLine) effect()         {}
 func (Stop) effect()            {}
+
+// A Record is one event for hb events.
+type Record = events.Record
+
+// StartOf returns the start of a node that a cursor is of.
+func StartOf(cursor uint64) core.Instance { return core.Instance(cursor >> events.InstanceBits) }

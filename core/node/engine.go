@@ -31,10 +31,10 @@ func (n *Node) sendRaft(f replog.Send) {
 	}
 	kind, beat, ok := beatOf(f.Msg)
 	// A heartbeat takes both ways while datagrams go unanswered, and is answered the way it came.
-	overdue := ok && kind == wire.KindEngineBeat && n.routes.ExpectDatagram(n.now, id)
+	overdue := ok && kind == wire.KindEngineBeat && n.paths.ExpectDatagram(id)
 	streamed := kind == wire.KindEngineAnswer && n.questions.now.IsValid()
 	// Datagrams alone must not keep a leader in office that can send no entries.
-	streamed = streamed || kind == wire.KindEngineBeat && n.routes.Unreachable(n.now, id) >= beatsWithoutPath
+	streamed = streamed || kind == wire.KindEngineBeat && n.view.PathDown(id) >= beatsWithoutPath
 	if ok && !streamed && n.sendBeat(id, wire.Packet{Kind: kind, Engine: beat}) && !overdue {
 		return
 	}
@@ -75,7 +75,7 @@ func (n *Node) beatCame(from netip.AddrPort, p *wire.Packet) {
 		n.complainOnce(from.Addr(), errForeign)
 	default:
 		if p.Kind == wire.KindEngineAnswer {
-			n.routes.GotDatagram(n.now, p.From)
+			n.paths.GotDatagram(p.From)
 		}
 		n.engineSaid(p.From, messageOf(p))
 	}

@@ -166,3 +166,9 @@ func (FilesFetched) event()    {}
 func (Orphaned) event()        {}
 func (Shutdown) event()        {}
 func (Reconfigured) event()    {}
+
+// Unfit says why this machine cannot begin tasks for now, as seen from outside the node;
+// an empty Why that it can.
+type Unfit struct{ Why string }
+
+func (Unfit) event() {}

@@ -4,8 +4,11 @@ import (
 	"slices"
 	"testing"
 
+	"fmt"
+
 	"hb/core"
 	"hb/core/node/commit"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -18,11 +21,11 @@ func TestWhoIsForgottenDidNotLeaveOnItsOwnWish(t *testing.T) {
 	} {
 		applied := false
 		s.n.commit.Propose(c, func(commit.Result) { applied = true })
-		s.until("applies "+s.n.commandText(c), func() bool { return applied })
+		s.until(fmt.Sprintf("applies %T", c.Body), func() bool { return applied })
 	}
 	var told []string
-	for _, rec := range s.n.events.After(0, 0) {
-		if rec.Kind == "member-left" {
+	for _, r := range s.ask(status.FollowEvents{}) {
+		if rec, _ := r.Body.(Record); rec.Kind == "member-left" {
 			told = append(told, rec.Subject+" "+rec.Detail)
 		}
 	}

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"fmt"
-
 	"hb/core"
 	"hb/core/node/admission"
 	"hb/core/node/locks"
@@ -82,24 +80,4 @@ func (n *Node) tooOld() bool {
 	n.stop(core.Faultf(core.CodeConfig, "the cluster's log is at feature level %d, but this hb (%s) supports only %d", level, n.self.Version, n.self.Features).
 		WithHint("install the version of hb that the other members run"))
 	return true
-}
-
-// FeaturesView is the feature level of the cluster and of this program; Holding are
-// the members with a lower one than this program's.
-type FeaturesView struct {
-	Cluster, Here core.Features
-	Holding       []string
-}
-
-// featuresView says what the cluster can carry out, and who holds it back.
-func (n *Node) featuresView() FeaturesView {
-	v := FeaturesView{Cluster: n.ledger.Features(), Here: n.self.Features}
-	level, holding := n.ledger.Attainable()
-	if level >= n.self.Features {
-		return v
-	}
-	for _, m := range holding {
-		v.Holding = append(v.Holding, fmt.Sprintf("%s (hb %s)", m.Row.Name, m.Row.Version))
-	}
-	return v
 }

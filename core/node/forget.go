@@ -46,7 +46,7 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 		return core.Faultf(core.CodeNo, "%s is %s", m.Row.Name, row.Status).
 			WithHint("to remove a member that runs, type hb leave on its machine; --force forgets it at once, and its node stops")
 	case !q.Force && m.State == ledger.Up && n.leader().ID == 0:
-		return n.noQuorum() // nothing can be agreed
+		return n.status.NoQuorum() // nothing can be agreed
 	case !q.Force && m.State == ledger.Up:
 		return core.Faultf(core.CodeBusy, "the members have not yet agreed that %s is down", m.Row.Name).WithHint("try again in a moment")
 	}
@@ -150,4 +150,12 @@ func (n *Node) forgotten(reason, hint string) {
 type Forgotten struct {
 	requests.Base
 	Why *core.Fault
+}
+
+// Forget takes a member out for good; answered by an empty Last once the
+// log has it. Force takes out even one that lives.
+type Forget struct {
+	requests.Base
+	Node  core.NodeID
+	Force bool
 }

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/commit"
+	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 
@@ -17,7 +18,7 @@ func (n *Node) sendTo(id core.NodeID, e *wire.Envelope) { n.sendOn(netip.AddrPor
 
 // sendOn is sendTo for the answer to a question that came on some stream.
 func (n *Node) sendOn(on netip.AddrPort, id core.NodeID, e *wire.Envelope) {
-	n.sendVia(on, id, n.routes.Use(n.now, id), e)
+	n.sendVia(on, id, n.paths.Use(id), e)
 }
 
 // sendVia is sendOn through a given relay, or on the direct link if that is 0.
@@ -126,7 +127,7 @@ func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
 	switch body := e.Body.(type) {
 	case *wire.Envelope_Watch: // that the stream is open is all
 	case *wire.Envelope_PathProbe:
-		n.probeCame(from, body.PathProbe)
+		n.paths.HandleProbe(from, body.PathProbe)
 	case *wire.Envelope_Raft:
 		n.raftCame(from, body.Raft)
 	case *wire.Envelope_Pull:
@@ -142,13 +143,16 @@ func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
 	case *wire.Envelope_ReadIndexed:
 		n.commit.HandleReadIndexed(body.ReadIndexed)
 	case *wire.Envelope_Transfer:
-		n.transferAsked(core.NodeID(body.Transfer.To))
+		n.lifecycle.HandleTransfer(core.NodeID(body.Transfer.To))
 	case *wire.Envelope_Rows:
 		n.rowsCame(from, body.Rows)
 	case *wire.Envelope_PositionAsk:
 		n.positionAsked(from, body.PositionAsk)
 	case *wire.Envelope_Position:
-		n.positionCame(from, body.Position)
+		if !n.paths.HandlePosition(from, body.Position) {
+			n.compareWith(from, body.Position)
+			n.status.HandlePosition(from, body.Position)
+		}
 	case *wire.Envelope_MeshAsk:
 		n.probe.HandleMeshAsk(from, body.MeshAsk)
 	case *wire.Envelope_Mesh:
@@ -220,4 +224,28 @@ const complaintsMost = 1000
 type complaint struct {
 	from netip.Addr
 	what string
+}
+
+// Refusals are the reasons for which input from outside is dropped.
+func Refusals() []string {
+	return []string{"malformed", "version", "unsealed", "forged", "generation", "replayed", "over", "other"}
+}
+
+// countRefused counts a datagram or frame that was dropped.
+func (n *Node) countRefused(err error) {
+	reason := "other"
+	for _, r := range []struct {
+		err  error
+		name string
+	}{
+		{wire.ErrMalformed, "malformed"}, {seal.ErrMalformed, "malformed"}, {wire.ErrVersion, "version"},
+		{errPlain, "unsealed"}, {errNotPair, "forged"}, {seal.ErrForged, "forged"},
+		{seal.ErrGeneration, "generation"}, {seal.ErrReplayed, "replayed"}, {seal.ErrOver, "over"},
+	} {
+		if errors.Is(err, r.err) {
+			reason = r.name
+			break
+		}
+	}
+	n.status.CountRefused(reason)
 }

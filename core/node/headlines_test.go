@@ -5,15 +5,20 @@ import (
 	"slices"
 	"testing"
 
+	"time"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 
+// How long the first events, and those that follow, are gathered for a line.
+const headlinePause, headlineEvery = time.Second, 5 * time.Second
+
 // happened has the node take in an event about each of some subjects.
 func (s *solo) happened(kind, detail string, subjects ...string) {
 	for _, subject := range subjects {
-		s.n.emitAt(Record{Wall: s.n.view.Wall(), Index: s.n.ledger.Applied(), Kind: kind, Subject: subject, Detail: detail})
+		s.n.status.Record(Record{Wall: s.n.view.Wall(), Index: s.n.ledger.Applied(), Kind: kind, Subject: subject, Detail: detail})
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"hb/core/consensus/replog"
 	"hb/core/links/health"
 	"hb/core/membership"
+	"hb/core/membership/member"
+	"hb/core/node/status"
 	"hb/core/tasks/dispatch"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
@@ -22,7 +24,7 @@ import (
 type commitHost struct{ n *Node }
 
 func (h commitHost) StepLog(ev replog.Event) { h.n.replogStep(ev) }
-func (h commitHost) NoQuorum() *core.Fault   { return h.n.noQuorum() }
+func (h commitHost) NoQuorum() *core.Fault   { return h.n.status.NoQuorum() }
 
 func (h commitHost) MayPropose(from core.NodeID, c *wire.Command) bool {
 	return h.n.has(from, commandRight(from, c))
@@ -54,7 +56,7 @@ func (h commitHost) SeeksRelay() bool {
 	n := h.n
 	leader := n.leader().ID
 	row, known := n.membership.Table().Get(leader)
-	return known && leader != n.self.ID && row.Living() && n.routes.Changing(n.now, leader)
+	return known && leader != n.self.ID && row.Living() && n.paths.Changing(leader)
 }
 
 type keysHost struct{ n *Node }
@@ -97,7 +99,7 @@ func (h tasksHost) Recall(ticket uint64, ids []core.TaskID) {
 	h.n.put(Recall{Ticket: ticket, Tasks: ids})
 }
 func (h tasksHost) Explain(q *wire.Explain) *wire.Explained { return h.n.work.Explain(q) }
-func (h tasksHost) PathRTT(id core.NodeID) time.Duration    { return h.n.routes.RTT(id) }
+func (h tasksHost) PathRTT(id core.NodeID) time.Duration    { return h.n.paths.RTT(id) }
 func (h tasksHost) Load() core.Load                         { return h.n.work.Load() }
 
 func (h tasksHost) Archive(moved ledger.Moved) {
@@ -112,13 +114,13 @@ func (h tasksHost) ReadOutput(read *wire.RunnerRead) {
 }
 
 func (h tasksHost) CheckMember(word string) *core.Fault {
-	view := h.n.membersView(h.n.view.Lookup(word))
+	view := h.n.status.Members(h.n.view.Lookup(word))
 	_, f := view.Find(word)
 	return f
 }
 
 func (h tasksHost) Labels(id core.NodeID) *wire.Row {
-	if m, ok := h.n.viewOf(id); ok && m.Status != core.Left {
+	if m, ok := h.n.status.Member(id); ok && m.Status != core.Left {
 		return &wire.Row{Id: uint64(m.ID), Name: m.Name, Tags: m.Tags}
 	}
 	return nil
@@ -127,10 +129,10 @@ func (h tasksHost) Labels(id core.NodeID) *wire.Row {
 type workHost struct{ n *Node }
 
 func (h workHost) AskLease(ask *wire.LeaseAsk)      { h.n.askLease(ask) }
-func (h workHost) Started(s dispatch.Start)         { h.n.monitors.Do(h.n.now, health.Start(s)) }
-func (h workHost) Obstacle() string                 { return h.n.unfit() }
-func (h workHost) Leaving() bool                    { return h.n.life.leaving != nil }
-func (h workHost) Stopping() bool                   { return h.n.life.stopping }
+func (h workHost) Started(s dispatch.Start)         { h.n.fitness.Started(health.Start(s)) }
+func (h workHost) Obstacle() string                 { return h.n.fitness.CheckObstacle() }
+func (h workHost) Leaving() bool                    { return h.n.lifecycle.Leaving() }
+func (h workHost) Stopping() bool                   { return h.n.lifecycle.Stopping() }
 func (h workHost) TurnWaits(run core.TaskID) string { return h.n.turns.Waits(run) }
 
 func (h workHost) Perform(f runner.Effect) {
@@ -156,6 +158,123 @@ func (h workHost) ReportLoad(load core.Load) {
 
 type turnsHost struct{ n *Node }
 
-func (h turnsHost) QuorumWithout(away func(core.NodeID) bool) bool { return h.n.quorumWithout(away) }
-func (h turnsHost) Successor() core.RaftID                         { return h.n.successor(h.n.self.ID) }
-func (h turnsHost) HandOver(to core.RaftID)                        { h.n.replogStep(replog.Transfer{To: to}) }
+func (h turnsHost) QuorumWithout(away func(core.NodeID) bool) bool {
+	return h.n.fitness.QuorumWithout(away)
+}
+func (h turnsHost) Successor() core.RaftID  { return h.n.lifecycle.Successor(h.n.self.ID) }
+func (h turnsHost) HandOver(to core.RaftID) { h.n.replogStep(replog.Transfer{To: to}) }
+
+type pathsHost struct{ n *Node }
+
+func (h pathsHost) SetRoute(to, via netip.AddrPort) { h.n.put(SetRoute{To: to, Via: via}) }
+func (h pathsHost) ReturnCall(to netip.AddrPort, call uint64) {
+	h.n.put(ReturnCall{To: to, Call: call})
+}
+func (h pathsHost) DatagramRTT(row member.Row) time.Duration  { return h.n.probe.RTT(row) }
+func (h pathsHost) IsMember(id core.NodeID) bool              { return h.n.has(id, members) }
+func (h pathsHost) AwaitsLog() bool                           { return h.n.keys.AwaitsLog() }
+func (h pathsHost) Load() core.Load                           { return h.n.work.Load() }
+func (h pathsHost) Heard(id core.NodeID, start core.Instance) { h.n.met(id, start) }
+
+func (h pathsHost) SendVia(to, relay core.NodeID, e *wire.Envelope) {
+	h.n.sendVia(netip.AddrPort{}, to, relay, e)
+}
+
+func (h pathsHost) SendDatagram(to netip.AddrPort, id core.NodeID, data []byte) {
+	h.n.sendDatagram(to, id, false, data)
+}
+
+// Switched repeats what may have been lost on the old path.
+func (h pathsHost) Switched(id core.NodeID) {
+	n := h.n
+	if raft, ok := n.view.RaftOf(id); ok && (n.leading || !n.view.Votes()) {
+		n.replogStep(replog.Lost{Raft: raft})
+	}
+	if id == n.leader().ID {
+		n.repeatToLeader()
+	}
+	n.tasks.PathChanged(id)
+	n.peersChanged = n.now
+}
+
+func (h pathsHost) LinksChanged() {
+	h.n.fitness.LinksChanged()
+	h.n.agreement.look = h.n.now
+}
+
+func (h pathsHost) Reported(from core.NodeID, load core.Load, applied uint64, broken []*wire.BrokenLink) {
+	h.n.loaded(membership.Loaded{Node: from, Load: load, Applied: applied})
+	h.n.fitness.ReportLinks(from, broken)
+}
+
+type fitnessHost struct{ n *Node }
+
+func (h fitnessHost) BrokenLinks() []*wire.BrokenLink     { return h.n.paths.BrokenLinks() }
+func (h fitnessHost) LinkMatters(l *wire.BrokenLink) bool { return h.n.paths.LinkMatters(l) }
+func (h fitnessHost) ExpectDatagram(id core.NodeID)       { h.n.paths.ExpectDatagram(id) }
+func (h fitnessHost) WatchLinks()                         { h.n.paths.WatchLinks(h.n.silentNewcomers()) }
+func (h fitnessHost) Matches() map[core.RaftID]uint64     { return h.n.replog.Matches() }
+func (h fitnessHost) LeadingSince() core.Instant          { return h.n.agreement.begun }
+
+func (h fitnessHost) MeasureRoundTrip() {
+	if quorum := h.n.paths.MeasureRoundTrip(); h.n.view.Votes() && h.n.replog.WantsRoundTrip(quorum) {
+		h.n.replogStep(replog.RoundTrip{Quorum: quorum})
+	}
+}
+
+func (h fitnessHost) Judged(id core.NodeID, why string) {
+	h.n.work.StepDispatcher(dispatch.Impaired{Node: id, Why: why})
+	h.n.peersChanged = h.n.now
+}
+
+func (h fitnessHost) ProposeDown(down *wire.MemberDown) {
+	if h.n.agreement.flying == 0 {
+		h.n.proposeAgreed(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: down}})
+	}
+}
+
+func (h fitnessHost) HealthChanged(word string) {
+	h.n.status.RecordState(Record{Wall: h.n.view.Wall(), Kind: "health", Subject: h.n.self.Name, Detail: word})
+}
+
+type lifecycleHost struct{ n *Node }
+
+func (h lifecycleHost) HandOver(to core.RaftID) { h.n.replogStep(replog.Transfer{To: to}) }
+func (h lifecycleHost) TasksBusy() bool         { return h.n.work.Busy() }
+func (h lifecycleHost) HasAttempts() bool       { return h.n.work.HasAttempts() }
+func (h lifecycleHost) ReportLoad()             { h.n.work.ReportLoad() }
+func (h lifecycleHost) AnnounceLeave()          { h.n.memberships.Do(h.n.now, membership.Leave{}) }
+func (h lifecycleHost) SetAside()               { h.n.put(SetAside{}) }
+func (h lifecycleHost) Stop()                   { h.n.stop(nil) }
+func (h lifecycleHost) Stopped() bool           { return h.n.stopped }
+
+func (h lifecycleHost) StopTasks(restart bool) {
+	if restart {
+		h.n.work.StepRunner(runner.Parting{})
+	} else {
+		h.n.work.StepRunner(runner.Stopping{})
+	}
+}
+
+type statusHost struct{ n *Node }
+
+func (h statusHost) Log() status.Log                          { return h.n.replog }
+func (h statusHost) AskPosition(id core.NodeID, nonce uint64) { h.n.askPosition(id, nonce) }
+func (h statusHost) Health() string                           { return h.n.fitness.Health() }
+func (h statusHost) HealthReport() *wire.Health               { return h.n.fitness.Report() }
+func (h statusHost) BrokenLinks() []*wire.BrokenLink          { return h.n.paths.BrokenLinks() }
+func (h statusHost) Obstacle() string                         { return h.n.fitness.Obstacle() }
+func (h statusHost) DiskStalled() bool                        { return h.n.fitness.DiskStalled() }
+func (h statusHost) Load() core.Load                          { return h.n.work.Load() }
+func (h statusHost) OfferCommitted() bool                     { return h.n.work.OfferCommitted() }
+func (h statusHost) Unmet(id core.NodeID) bool                { return h.n.unmet[id] != nil }
+
+func (h statusHost) Certificate() (until int64, expired, hint string) {
+	expired, hint = h.n.admission.Expired()
+	return h.n.admission.CertifiedUntil(), expired, hint
+}
+
+func (h statusHost) Contact(row member.Row) (rtt time.Duration, last core.Instant, heard bool) {
+	last, heard = h.n.probe.LastContact(row.ID)
+	return h.n.probe.RTT(row), last, heard
+}

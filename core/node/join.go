@@ -104,7 +104,7 @@ func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 	switch {
 	case was && string(j.Cluster) == string(n.self.Cluster[:]):
 		return n.forgottenRefusal(t)
-	case !n.self.Joined || n.life.leaving != nil || n.life.stopping:
+	case !n.self.Joined || n.lifecycle.Leaving() || n.lifecycle.Stopping():
 		return &wire.Refusal{Reason: fmt.Sprintf("%s is not in a cluster itself yet", n.self.Name)}
 	case n.keys.AwaitsLog() && len(j.Cluster) == 0:
 		return &wire.Refusal{Reason: fmt.Sprintf("%s has only just joined itself", n.self.Name)}
@@ -226,9 +226,8 @@ func (n *Node) refused(e *wire.Envelope, r *wire.Refusal) {
 			n.tellEpoch(core.NodeID(e.From), from) // it refuses, but has not heard
 		}
 	}
-	if l := n.life.leaving; l != nil && l.bound && strings.HasSuffix(r.Reason, notAMember) && slices.Contains(n.view.Voters(), core.NodeID(e.From)) {
-		l.left = true // the answer to its leave was lost
-		return
+	if strings.HasSuffix(r.Reason, notAMember) && slices.Contains(n.view.Voters(), core.NodeID(e.From)) && n.lifecycle.ConfirmLeft() {
+		return // the answer to its leave was lost
 	}
 	text := "this node was not let in: " + r.Reason
 	if r.Hint != "" {

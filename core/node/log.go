@@ -9,7 +9,6 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
-	"hb/core/links/health"
 	"hb/core/membership/discover"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
@@ -23,7 +22,7 @@ func (n *Node) replogStep(ev replog.Event) { n.replogs.Do(n.now, ev) }
 func (n *Node) carryLog(f replog.Effect) {
 	switch f := f.(type) {
 	case replog.Append:
-		n.disk.append(n.now, f.Seq)
+		n.fitness.Appending(f.Seq)
 		n.put(Append{Seq: f.Seq, Records: f.Records})
 	case replog.Send:
 		n.sendRaft(f)
@@ -116,7 +115,7 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 	for i := range list {
 		o := &list[i]
 		for _, ev := range o.Events {
-			n.emitAt(Record{Wall: wall, Index: index, Kind: ev.Kind, Subject: ev.Subject, Detail: ev.Detail, By: o.By})
+			n.status.Record(Record{Wall: wall, Index: index, Kind: ev.Kind, Subject: ev.Subject, Detail: ev.Detail, By: o.By})
 			n.notices.wanted = n.notices.wanted || urgent(ev.Kind)
 		}
 		for _, m := range o.Members {
@@ -127,15 +126,10 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		if o.Command.GetSetVoters() != nil {
 			n.peersChanged = n.now
 		}
-		n.condition.look = n.condition.look || o.Command.GetSetHealth() != nil
+		n.fitness.Applied(o)
 		delete(n.losing, core.NodeID(o.Command.GetForget().GetNode()))
 		n.keys.Applied(o)
-		if o.Task != nil && !slices.Contains(o.Also, o.Task) {
-			n.countEnded(o.Task)
-		}
-		for _, t := range o.Also {
-			n.countEnded(t)
-		}
+		n.status.Applied(o)
 		n.commit.Applied(o)
 	}
 	n.work.EntryApplied(list)
@@ -154,11 +148,8 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 func (n *Node) led() {
 	n.leading = true
 	n.admission.Led()
-	if !n.life.stopping {
-		// The leader before may be the only successor, and stop: let it say goodbye first.
-		n.stepping = n.now.Add(stepAsideEvery)
-	}
-	n.counted.led++
+	n.lifecycle.Led()
+	n.status.Led()
 	n.beginAgreement()
 	n.keys.Led()
 	n.locks.Led()
@@ -171,8 +162,7 @@ func (n *Node) led() {
 
 // startWork has this leader place tasks and fire schedules.
 func (n *Node) startWork() {
-	n.monitors.Do(n.now, health.Led{Report: n.ledger.Health()})
-	n.condition.observed = 0
+	n.fitness.Led()
 	n.work.Led()
 	n.tasks.Led()
 	n.turns.Led()
@@ -184,9 +174,9 @@ func (n *Node) startWork() {
 func (n *Node) deposed() {
 	n.leading = false
 	clear(n.losing)
-	n.monitors.Do(n.now, health.Deposed{})
-	n.routes.ExpectNothing(n.now)
-	n.peersChanged, n.condition.observed = n.now, 0
+	n.fitness.Deposed()
+	n.paths.Deposed()
+	n.peersChanged = n.now
 	n.work.Deposed()
 	n.tasks.Deposed()
 	n.locks.Deposed()
@@ -224,6 +214,6 @@ func (n *Node) tellVoters() {
 	slices.Sort(names)
 	if text := fmt.Sprint(names); text != n.voterNames {
 		n.voterNames, n.notices.wanted = text, true
-		n.emitState(Record{Wall: n.view.Wall(), Kind: "voters", Subject: n.self.Name, Detail: text})
+		n.status.RecordState(Record{Wall: n.view.Wall(), Kind: "voters", Subject: n.self.Name, Detail: text})
 	}
 }

@@ -22,6 +22,10 @@
 //	tasks       requests about tasks, their output, and schedules
 //	work        the dispatcher and the runner
 //	turns       rolling runs
+//	paths       the path of the streams to each member
+//	fitness     whether this node and the members can work
+//	lifecycle   stopping, leaving, draining, handing over
+//	status      views, events and log lines
 package node
 
 import (
@@ -30,12 +34,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/links/clocks"
-	"hb/core/links/health"
-	"hb/core/links/route"
 	"hb/core/membership"
 	"hb/core/membership/detect/kinds"
 	"hb/core/membership/discover"
@@ -44,11 +45,15 @@ import (
 	"hb/core/node/admission"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
+	"hb/core/node/fitness"
 	"hb/core/node/keys"
+	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
 	"hb/core/node/part"
+	"hb/core/node/paths"
 	"hb/core/node/probe"
 	"hb/core/node/requests"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/turns"
 	"hb/core/node/values"
@@ -63,9 +68,9 @@ type Node struct {
 	effects []Effect
 	clock   time.Duration // Unix time minus Instant
 
-	self   self
-	life   life
-	waking waking
+	self    self
+	waking  waking
+	stopped bool
 	parts
 	shared
 
@@ -74,17 +79,13 @@ type Node struct {
 	clients *requests.Table
 	commit  *commit.Pipeline
 
-	events    *events.Journal
 	questions questions
 	agreement agreement
 	keys      *keys.Part
 	refusals  refusals
 	unmet     map[core.NodeID]*unmet
-	wards     wards
 	admission *admission.Part
 	tags      tags
-	condition condition
-	headlines headlines
 	notices   notices
 }
 
@@ -101,14 +102,14 @@ type parts struct {
 	tasks      *tasks.Part
 	work       *work.Part
 	turns      *turns.Part
-	routes     *route.Machine
-	monitor    *health.Monitor
+	paths      *paths.Part
+	fitness    *fitness.Part
+	lifecycle  *lifecycle.Part
+	status     *status.Part
 
 	memberships part.Stepper[membership.Event, membership.Effect]
 	discovers   part.Stepper[discover.Event, discover.Effect]
 	replogs     part.Stepper[replog.Event, replog.Effect]
-	routings    part.Stepper[route.Event, route.Effect]
-	monitors    part.Stepper[health.Event, health.Effect]
 }
 
 // shared is what the machines' news leave behind.
@@ -121,7 +122,6 @@ type shared struct {
 	byRaft       map[core.RaftID]core.NodeID
 	peers        map[core.NodeID]cluster.Peer
 	peersChanged core.Instant // when to tell the log of other peers; Never: nothing changed
-	stepping     core.Instant // when a drained leader next asks another to lead
 	complaints   map[complaint]int
 	told         map[core.NodeID]core.Instant // when somebody was told that he has no business here
 	sourceTold   core.Instant                 // when that was last said where nobody is known to be
@@ -132,12 +132,8 @@ type shared struct {
 	votersMoved  bool                         // since then, perhaps
 	saidAlone    bool
 	saidAmong    int
-	saidPlight   string
 	knownSince   core.Instant // when another member last gave this one its table
 	following    bool
-	left         bool
-	disk         diskWatch
-	counted      counted
 	packet       wire.Packet // decoded into, over and over
 }
 
@@ -156,16 +152,15 @@ func New(o Options, from Restored) *Node {
 	n.byRaft = map[core.RaftID]core.NodeID{}
 	n.unmet = map[core.NodeID]*unmet{}
 	n.peers = map[core.NodeID]cluster.Peer{}
-	n.counted = counted{ended: map[string]uint64{}, refused: map[string]uint64{}}
 	n.complaints = map[complaint]int{}
 	n.told = map[core.NodeID]core.Instant{}
 	n.doubted = map[core.NodeID]doubtful{}
 	n.losing = map[core.NodeID]bool{}
-	n.peersChanged, n.headlines.due = core.Never, core.Never
+	n.peersChanged = core.Never
 	n.questions.by = map[core.NodeID]netip.AddrPort{}
 	n.refusals = refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}}
-	n.events = events.Open(o.Events, o.Name, from.Instance)
 	env := part.Env{View: n.view, Out: n.out, Clients: n.clients, Commit: n.commit}
+	n.status = status.New(env, statusHost{n}, status.Options{Events: o.Events, Unconfined: o.Unconfined, Unlimited: o.Unlimited})
 	n.identify(from)
 	n.makeParts(env, from)
 	n.checkWay()
@@ -238,9 +233,9 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,
 		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex, Damaged: from.Damaged != nil,
 	})
-	n.routes, n.monitor = n.newRoutes(), health.New(n.linkMatters)
-	n.routings = part.NewStepper(n.routes.Step, n.carryRoute)
-	n.monitors = part.NewStepper(n.monitor.Step, n.carryHealth)
+	n.paths = paths.New(env, pathsHost{n})
+	n.fitness = fitness.New(env, fitnessHost{n})
+	n.lifecycle = lifecycle.New(env, lifecycleHost{n})
 	n.clocks = clocks.New(n.self.ID)
 	n.work = work.New(env, workHost{n}, work.Options{
 		Slots: n.opts.Slots, Boot: n.opts.Boot, Rand: n.fork(), Journal: from.Journal, JournalSince: n.journalTrusted(from),

@@ -15,20 +15,22 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
 func TestAFounderLeadsAtOnceAndConfirmsIt(t *testing.T) {
 	s := found(t)
-	v := s.one(GetLeader{}).(cluster.LeaderView)
+	v := s.one(status.GetLeader{}).(cluster.LeaderView)
 	if !v.Confirmed || !v.Self || v.Name != "n1" || v.Term == 0 {
 		t.Errorf("leader %+v", v)
 	}
-	if st := s.one(GetStatus{}).(StatusView); st.Health != "healthy" || len(st.Voters) != 1 || st.Role != "leader" {
+	if st := s.one(status.Get{}).(status.View); st.Health != "healthy" || len(st.Voters) != 1 || st.Role != "leader" {
 		t.Errorf("status %+v", st)
 	}
-	if m := s.one(GetMembers{}).(MembersView).Members; len(m) != 1 || m[0].Agreed != ledger.Up || !m[0].Self {
+	if m := s.one(status.GetMembers{}).(status.MembersView).Members; len(m) != 1 || m[0].Agreed != ledger.Up || !m[0].Self {
 		t.Errorf("members %+v", m)
 	}
 }
@@ -148,9 +150,9 @@ func TestEventsAreKeptNumberedAndFollowed(t *testing.T) {
 	s := found(t)
 	s.asked++
 	id := s.asked
-	s.tell(Asked{ID: id, Body: FollowEvents{FromNow: true, Follow: true}})
+	s.tell(Asked{ID: id, Body: status.FollowEvents{FromNow: true, Follow: true}})
 	submitOne(s, 1)
-	from, is := s.replies[id][0].Body.(Position)
+	from, is := s.replies[id][0].Body.(status.Position)
 	if !is || from.Cursor == 0 || from.Index == 0 || from.Index >= s.n.ledger.Applied() {
 		t.Errorf("from now on is %+v", s.replies[id][0])
 	}
@@ -164,7 +166,7 @@ func TestEventsAreKeptNumberedAndFollowed(t *testing.T) {
 	if got := strings.Join(kinds, " "); got != "task-submitted task-assigned" {
 		t.Errorf("followed %q", got)
 	}
-	all := s.ask(FollowEvents{})
+	all := s.ask(status.FollowEvents{})
 	last := uint64(0)
 	for _, r := range all[:len(all)-1] {
 		rec := r.Body.(Record)
@@ -173,7 +175,7 @@ func TestEventsAreKeptNumberedAndFollowed(t *testing.T) {
 		}
 		last = rec.Cursor
 	}
-	if rest := s.ask(FollowEvents{Since: last}); len(rest) != 1 {
+	if rest := s.ask(status.FollowEvents{Since: last}); len(rest) != 1 {
 		t.Errorf("after the last cursor there are %d records", len(rest)-1)
 	}
 	s.tell(Gone{ID: id})
@@ -186,12 +188,12 @@ func TestEventsAreKeptNumberedAndFollowed(t *testing.T) {
 func TestWhatBeginsHasTheTimeAtWhichItBegan(t *testing.T) {
 	began := (1_000_001 * time.Hour).Nanoseconds() // found's clock and offset
 	s := found(t)
-	for _, r := range s.ask(FollowEvents{}) {
+	for _, r := range s.ask(status.FollowEvents{}) {
 		if rec, is := r.Body.(Record); is && rec.Wall < began {
 			t.Errorf("%s %s happened at %v", rec.Kind, rec.Detail, time.Unix(0, rec.Wall))
 		}
 	}
-	view := s.one(GetMembers{}).(MembersView)
+	view := s.one(status.GetMembers{}).(status.MembersView)
 	if got := view.Members[0].Since; got != began {
 		t.Errorf("alive since %v, began at %v", time.Unix(0, got), time.Unix(0, began))
 	}
@@ -282,7 +284,7 @@ func TestRubbishIsDroppedAndToldOncePerSource(t *testing.T) {
 
 func TestTheLastVoterDoesNotLeave(t *testing.T) {
 	s := found(t)
-	f := s.fault(Leave{}, core.CodeNo)
+	f := s.fault(lifecycle.Leave{}, core.CodeNo)
 	if !strings.Contains(f.Message, "last voter") || s.stopped != nil || s.aside {
 		t.Errorf("%v, stopped %v", f, s.stopped)
 	}
@@ -315,16 +317,16 @@ func TestAFailedDiskStopsTheNodeAtOnce(t *testing.T) {
 
 func TestConditionsAreAnsweredWhenTheyAllHold(t *testing.T) {
 	s := found(t)
-	s.one(Await{Conditions: []Condition{{Kind: "ready"}, {Kind: "leader"}, {Kind: "quorum"}, {Kind: "members", N: 1}}})
+	s.one(status.Await{Conditions: []Condition{{Kind: "ready"}, {Kind: "leader"}, {Kind: "quorum"}, {Kind: "members", N: 1}}})
 	s.asked++
 	typo := s.asked
-	s.tell(Asked{ID: typo, Body: Await{Conditions: []Condition{{Kind: "gone", Node: "n9"}}}})
+	s.tell(Asked{ID: typo, Body: status.Await{Conditions: []Condition{{Kind: "gone", Node: "n9"}}}})
 	if fault, is := s.replies[typo][0].Body.(*core.Fault); !is || fault.Code != core.CodeUnheard {
 		t.Errorf("the end of somebody nobody has heard of: %v", s.replies[typo])
 	}
 	s.asked++
 	id := s.asked
-	s.tell(Asked{ID: id, Body: Await{Conditions: []Condition{{Kind: "applied", N: s.n.ledger.Applied() + 1}}}})
+	s.tell(Asked{ID: id, Body: status.Await{Conditions: []Condition{{Kind: "applied", N: s.n.ledger.Applied() + 1}}}})
 	if len(s.replies[id]) != 0 {
 		t.Fatal("answered too early")
 	}
@@ -338,49 +340,28 @@ func TestWhoIsInNoClusterKnowsNoLeader(t *testing.T) {
 	s := &solo{t: t, now: core.Instant(time.Hour), replies: map[uint64][]Reply{}}
 	s.n = New(Options{Name: "n1", Addr: netip.MustParseAddrPort("10.0.0.1:7117"), Seeds: true, Rand: rand.New(rand.NewPCG(1, 2))}, Restored{Instance: 1})
 	s.tell(Tick{})
-	f := s.fault(GetLeader{}, core.CodeNoQuorum)
+	f := s.fault(status.GetLeader{}, core.CodeNoQuorum)
 	if !strings.Contains(f.Message, "not in a cluster") {
 		t.Errorf("%v", f)
 	}
-	s.fault(Leave{}, core.CodeNo)
-}
-
-func TestADiskThatDoesNotFinishDegradesTheNode(t *testing.T) {
-	var d diskWatch
-	at := core.Instant(time.Hour)
-	d.append(at, 1)
-	if d.stalled(at.Add(diskStall)) {
-		t.Error("called stalled too early")
-	}
-	if !d.stalled(at.Add(diskStall + 1)) {
-		t.Error("an append outstanding for long is not noticed")
-	}
-	d.append(at.Add(time.Second), 2)
-	d.synced(at.Add(diskStall), 1)
-	if d.stalled(at.Add(diskStall + time.Second)) {
-		t.Error("progress does not count")
-	}
-	d.synced(at.Add(2*diskStall), 2)
-	if d.stalled(at.Add(time.Hour)) {
-		t.Error("an idle disk is called stalled")
-	}
+	s.fault(lifecycle.Leave{}, core.CodeNo)
 }
 
 func TestSomeMembersCanBeAskedFor(t *testing.T) {
 	s := crowded(t)
 	name := func(id core.NodeID) string { return "m" + id.String() }
 	for _, c := range []struct {
-		ask  GetMembers
+		ask  status.GetMembers
 		want []core.NodeID
 	}{
-		{GetMembers{Of: []core.NodeID{aVoter, aMember, 12345}}, []core.NodeID{aVoter, aMember}},
-		{GetMembers{Called: name(aVoter)}, []core.NodeID{aVoter}},
-		{GetMembers{Called: aMember.String()}, []core.NodeID{aMember}},
-		{GetMembers{Called: name(aForgotten)}, nil},
-		{GetMembers{Called: "nobody"}, nil},
+		{status.GetMembers{Of: []core.NodeID{aVoter, aMember, 12345}}, []core.NodeID{aVoter, aMember}},
+		{status.GetMembers{Called: name(aVoter)}, []core.NodeID{aVoter}},
+		{status.GetMembers{Called: aMember.String()}, []core.NodeID{aMember}},
+		{status.GetMembers{Called: name(aForgotten)}, nil},
+		{status.GetMembers{Called: "nobody"}, nil},
 	} {
 		var got []core.NodeID
-		for _, m := range s.one(c.ask).(MembersView).Members {
+		for _, m := range s.one(c.ask).(status.MembersView).Members {
 			got = append(got, m.ID)
 		}
 		slices.Sort(got)
@@ -389,8 +370,8 @@ func TestSomeMembersCanBeAskedFor(t *testing.T) {
 			t.Errorf("%+v is answered with %v, not %v", c.ask, got, c.want)
 		}
 	}
-	for _, ask := range []GetMembers{{Of: []core.NodeID{aVoter, aForgotten}}, {Called: name(aForgotten)}, {Called: aForgotten.String()}} {
-		if gone := s.one(ask).(MembersView).Gone; len(gone) != 1 || gone[aForgotten] != name(aForgotten) {
+	for _, ask := range []status.GetMembers{{Of: []core.NodeID{aVoter, aForgotten}}, {Called: name(aForgotten)}, {Called: aForgotten.String()}} {
+		if gone := s.one(ask).(status.MembersView).Gone; len(gone) != 1 || gone[aForgotten] != name(aForgotten) {
 			t.Errorf("%+v: those that were forgotten are %v", ask, gone)
 		}
 	}

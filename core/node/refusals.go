@@ -52,7 +52,7 @@ func (n *Node) tryConnection(id core.NodeID) {
 		return
 	}
 	n.refusals.asked[id] = n.now
-	n.sendWatch(id)
+	n.paths.OpenStream(id)
 }
 
 // refusedBy says whether a member is accused because its host refuses, and that

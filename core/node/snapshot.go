@@ -11,6 +11,8 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/node/commit"
+	"hb/core/node/requests"
+	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
@@ -89,7 +91,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 		return
 	}
 	n.barForgotten()
-	n.skipEvents(known)
+	n.status.LedgerReplaced(known)
 	for _, m := range n.ledger.Members() {
 		n.agreedChanged(m)
 	}
@@ -103,7 +105,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 func (n *Node) makeSnapshot(f replog.WantSnapshot) {
 	meta := &raftpb.SnapshotMetadata{Index: &f.Index, Term: &f.Term, ConfState: f.Conf}
 	n.tasks.Archive()
-	n.events.Reached(f.Index, n.ledger.Wall())
+	n.status.Snapshotting(f.Index)
 	n.saving = saving{meta, n.ledger.Version()}
 	n.put(SaveSnapshot{Index: f.Index, Term: f.Term, Meta: encodeMeta(meta), Ledger: n.saving.ledger, Keep: f.Keep})
 }
@@ -139,7 +141,7 @@ func (n *Node) askSnapshot(id uint64, q GetSnapshot) {
 	}
 	n.commit.Read(func(res commit.ReadIndex) {
 		if !res.OK {
-			n.clients.Reply(id, n.noQuorum().WithHint("hb snapshot save --stale saves what this node has"))
+			n.clients.Reply(id, n.status.NoQuorum().WithHint("hb snapshot save --stale saves what this node has"))
 			return
 		}
 		give()
@@ -152,4 +154,19 @@ func encodeMeta(m *raftpb.SnapshotMetadata) []byte {
 		panic(fmt.Sprintf("node: the metadata of a snapshot do not encode: %v", err))
 	}
 	return b
+}
+
+// GetSnapshot is answered by a SnapshotView: of everything that was agreed
+// when asked, or (Stale) of what this node has applied.
+type GetSnapshot struct {
+	requests.Base
+	Stale bool
+}
+
+// SnapshotView is the log's meaning up to an index, for people to keep.
+type SnapshotView struct {
+	Meta   *raftpb.SnapshotMetadata
+	Ledger *ledger.Version
+	// History has the records that have left the ledger; nil: none have.
+	History tasks.History
 }

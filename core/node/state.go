@@ -26,8 +26,8 @@ func (s state) Members() cluster.Members                    { return s.n.members
 func (s state) Status(id core.NodeID) core.Status           { return s.n.believed(id) }
 func (s state) Peer(id core.NodeID) cluster.Peer            { return s.n.peers[id] }
 func (s state) NodeOf(raft core.RaftID) (core.NodeID, bool) { return s.n.nodeOf(raft) }
-func (s state) PathDown(id core.NodeID) time.Duration       { return s.n.routes.Unreachable(s.n.now, id) }
-func (s state) RoundTrip() time.Duration                    { return s.n.condition.roundTrip }
+func (s state) PathDown(id core.NodeID) time.Duration       { return s.n.paths.Down(id) }
+func (s state) RoundTrip() time.Duration                    { return s.n.paths.RoundTrip() }
 
 // outlet implements [cluster.Out].
 type outlet struct{ n *Node }
@@ -47,7 +47,7 @@ func (n *Node) leader() cluster.Leader {
 	if n.view.Votes() {
 		return cluster.Leader{}
 	}
-	if row, ok := n.membership.Table().Get(n.hint.ID); !ok || !row.Living() && !n.routes.Bypassed(n.now, n.hint.ID) {
+	if row, ok := n.membership.Table().Get(n.hint.ID); !ok || !row.Living() && !n.paths.Bypassed(n.hint.ID) {
 		return cluster.Leader{}
 	}
 	return n.hint

@@ -6,7 +6,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/replog"
-	"hb/core/links/route"
 	"hb/core/membership"
 	"hb/core/membership/discover"
 	"hb/core/node/tasks"
@@ -20,7 +19,7 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 	switch {
 	case n.self.Started != 0:
 		n.effects = n.effects[:0]
-	case n.life.stopped: // what its disk holds is nothing to begin with
+	case n.stopped: // what its disk holds is nothing to begin with
 		n.self.Started = now
 	default:
 		if n.waking.until != 0 {
@@ -41,7 +40,7 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 			n.waking, ev = waking{}, Tick{}
 		}
 	}
-	if n.life.stopped {
+	if n.stopped {
 		return n.effects
 	}
 	n.now = max(n.now, now)
@@ -62,7 +61,7 @@ func (n *Node) begin(now core.Instant) {
 		}
 		n.log(false, fmt.Sprintf("%s cluster %s (%s)", what, n.self.ClusterName, n.self.Cluster))
 	}
-	n.beginEvents()
+	n.status.Start()
 	n.replogStep(replog.Tick{})
 	n.barForgotten()
 	for _, m := range n.ledger.Members() {
@@ -87,17 +86,13 @@ func (n *Node) outer(ev Event) {
 	case StreamLost:
 		n.streamLost(ev)
 	case Dialled:
-		if row, ok := n.livingAt(ev.To); ok {
-			n.routings.Do(n.now, route.Dialled{Peer: row.ID})
-		}
+		n.paths.Dialled(ev.To)
 	case Undialled:
-		n.undialled(ev)
+		n.paths.Undialled(ev.To, ev.Call)
 	case Calling:
-		if row, ok := n.livingAt(ev.To); ok {
-			n.routes.Use(n.now, row.ID)
-		}
+		n.paths.Calling(ev.To)
 	case Stalled:
-		n.pathTrouble(ev.To, ev.Via, false)
+		n.paths.Trouble(ev.To, ev.Via, false)
 	case Unreachable:
 		n.datagramRefused(ev.To)
 	case Seeds:
@@ -112,14 +107,14 @@ func (n *Node) outer(ev Event) {
 		n.clients.Cancel(ev.ID)
 	case Taken:
 		n.tasks.OutputTaken(ev.ID, ev.Weight)
-		n.logTaken(ev)
+		n.status.LogTaken(ev.ID, ev.Weight)
 	case Shutdown:
-		n.shutdown(ev.Restart)
+		n.lifecycle.Shutdown(ev.Restart)
 	case Reconfigured:
 		n.self.Offer = ev.Offer
 		n.work.Reconfigured(ev.Slots)
 	case Unfit:
-		n.condition.Obstacle = ev.Why
+		n.fitness.SetObstacle(ev.Why)
 	default:
 		n.outerDisk(ev)
 	}
@@ -129,7 +124,7 @@ func (n *Node) outer(ev Event) {
 func (n *Node) outerDisk(ev Event) {
 	switch ev := ev.(type) {
 	case Synced:
-		n.disk.synced(n.now, ev.Seq)
+		n.fitness.Synced(ev.Seq)
 		n.replogStep(replog.Synced{Seq: ev.Seq})
 	case SnapshotSaved:
 		n.snapshotSaved(ev)
@@ -166,20 +161,20 @@ func (n *Node) settle() {
 	n.leaderChanged()
 	n.tellVoters()
 	n.noteAlone()
-	n.tellPlight()
-	n.tellHealth()
-	n.tellHeadlines()
+	n.status.LogNoLeader()
+	n.fitness.Advance()
+	n.status.Advance()
 	n.tellPeers()
 	n.agree()
 	n.work.AdvanceOffer()
-	n.keepWards()
+	n.paths.AdvanceWatches()
 	n.work.AdvanceLoad()
 	n.commit.Advance()
 	n.clients.Advance()
 	n.admission.Advance()
-	n.stepAside()
+	n.lifecycle.StepAside()
 	n.keys.Advance()
-	n.advanceLife()
+	n.lifecycle.Advance()
 	n.follow()
 	n.keepClocks() // it may have come to lead meanwhile
 	n.commit.Flush()
@@ -198,9 +193,7 @@ func (n *Node) tickParts() {
 	if n.now >= n.discovery.Next() {
 		n.discover(discover.Tick{})
 	}
-	if n.now >= n.routes.Next() {
-		n.routings.Do(n.now, route.Tick{})
-	}
+	n.paths.Advance()
 	if n.now >= n.replog.Next() {
 		n.replogStep(replog.Tick{})
 	}
@@ -218,9 +211,9 @@ func (n *Node) Next() core.Instant {
 	}
 	next := core.Never
 	for _, t := range [...]core.Instant{
-		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.routes.Next(), n.replog.Next(), n.work.Next(), n.tasks.Next(), n.locks.Next(), n.turns.Next(),
-		n.commit.Next(), n.clients.Next(), n.nextLife(), n.nextAgree(),
-		n.nextStepAside(), n.nextWards(), n.keys.Next(), n.nextClocks(), n.admission.Next(), n.nextHealth(), n.peersChanged, n.headlines.due, n.nextNotice(),
+		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.paths.Next(), n.replog.Next(), n.work.Next(), n.tasks.Next(), n.locks.Next(), n.turns.Next(),
+		n.commit.Next(), n.clients.Next(), n.lifecycle.Next(), n.nextAgree(),
+		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.peersChanged, n.status.Next(), n.nextNotice(),
 	} {
 		next = core.Earlier(next, t)
 	}
@@ -264,7 +257,7 @@ func (n *Node) knowsNobody() bool {
 // follow has a member that is no voter keep up closely while somebody waits, or
 // while the log may say any moment that somebody is up who has not been heard.
 func (n *Node) follow() {
-	want := n.commit.NeedsLog() || len(n.unmet) > 0 || n.life.leaving != nil || n.clients.NeedsLog()
+	want := n.commit.NeedsLog() || len(n.unmet) > 0 || n.lifecycle.Leaving() || n.clients.NeedsLog()
 	if want != n.following {
 		n.following = want
 		n.replogStep(replog.Follow{On: want})
@@ -277,4 +270,14 @@ func (n *Node) hintTerm() uint64 {
 		return leader.Term
 	}
 	return 0
+}
+
+// stop ends the node; nothing is done any more.
+func (n *Node) stop(f *core.Fault) {
+	if n.stopped {
+		return
+	}
+	n.stopped = true
+	n.status.Flush()
+	n.put(Stop{Fault: f})
 }

@@ -149,3 +149,14 @@ func (n *Node) saveIdentity(cluster core.ClusterID, name string) {
 	n.self.saves++
 	n.put(SaveIdentity{Identity: n.identity(cluster, name)})
 }
+
+// SetTags changes this node's own labels over those it was started with, for
+// good; answered by a TagsView once the log has them. Set wins over Drop.
+type SetTags struct {
+	requests.Base
+	Set  map[string]string
+	Drop []string
+}
+
+// TagsView is a node's labels.
+type TagsView struct{ Tags map[string]string }

@@ -5,15 +5,16 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/node/lifecycle"
 )
 
 func TestWhoeverAsksForAnotherLeaderLearnsAtOnceThatNobodyCanLead(t *testing.T) {
 	s := found(t)
 	asked := s.now
-	if f := s.fault(TransferLeader{}, core.CodeNo); !strings.Contains(f.Message, "n1 is the only voter") {
+	if f := s.fault(lifecycle.TransferLeader{}, core.CodeNo); !strings.Contains(f.Message, "n1 is the only voter") {
 		t.Errorf("answered %q", f.Message)
 	}
-	s.fault(TransferLeader{To: unheardOf}, core.CodeNo)
+	s.fault(lifecycle.TransferLeader{To: unheardOf}, core.CodeNo)
 	if s.now != asked {
 		t.Errorf("it took %v", s.now.Sub(asked))
 	}

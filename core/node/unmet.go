@@ -3,6 +3,10 @@ package node
 import (
 	"cmp"
 
+	"maps"
+	"slices"
+	"time"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/membership"
@@ -44,7 +48,7 @@ func (n *Node) met(id core.NodeID, instance core.Instance) {
 	delete(n.unmet, id)
 	n.agreement.look = n.now
 	if row, known := n.membership.Table().Get(id); known && row.Status == core.Alive {
-		n.emit("member-"+row.Status.String(), row.Name, u.why)
+		n.status.Emit("member-"+row.Status.String(), row.Name, u.why)
 	}
 }
 
@@ -63,4 +67,32 @@ func (n *Node) firstHand(p *wire.Packet) {
 	if len(n.unmet) > 0 && p.Cluster == n.self.Tag() {
 		n.met(p.From, p.Instance)
 	}
+}
+
+const (
+	// greetPatience is for how many periods a new member may not answer the leader's
+	// datagrams before a path to it is sought.
+	greetPatience = 3
+	// soughtAtOnce is to how many of them paths are sought at a time, and soughtFor
+	// when the next ones have their turn.
+	soughtAtOnce = 8
+	soughtFor    = 10 * time.Second
+)
+
+// silentNewcomers returns the new members that have not answered this leader's
+// datagrams in time. Of more than soughtAtOnce, it returns some in turn: a leader
+// that hears from so few is more likely overloaded than cut off.
+func (n *Node) silentNewcomers() (ids []core.NodeID) {
+	for _, id := range slices.Sorted(maps.Keys(n.unmet)) {
+		if greeted := n.unmet[id].first; greeted != 0 && n.now.Sub(greeted) >= greetPatience*n.self.Period {
+			ids = append(ids, id)
+		}
+	}
+	if len(ids) <= soughtAtOnce {
+		return ids
+	}
+	// Each turn begins at another point on the ring of IDs, a golden section further.
+	turn := uint64(time.Duration(n.now) / soughtFor)
+	first, _ := slices.BinarySearch(ids, core.NodeID(turn*0x9e3779b97f4a7c15))
+	return slices.Concat(ids[first:], ids[:first])[:soughtAtOnce]
 }

@@ -52,7 +52,7 @@ func (n *Node) datagram(ev Datagram) {
 			return
 		}
 		if p.Kind == wire.KindConnect {
-			n.dialBack(p)
+			n.paths.HandleConnect(p)
 			return
 		}
 		n.memberships.Do(n.now, membership.Packet{From: ev.From, P: p, Cast: ev.Beacon})
@@ -96,7 +96,7 @@ func (n *Node) carryView(f membership.Effect) {
 	case membership.Note:
 		n.log(f.Warn, f.Text)
 	case membership.Left:
-		n.left = true
+		n.lifecycle.LeaveAnnounced()
 	default:
 		panic(fmt.Sprintf("node: no way to carry out %T", f))
 	}
@@ -142,13 +142,12 @@ func (n *Node) rowChanged(f membership.Changed) {
 		n.byRaft[row.Raft] = row.ID
 	}
 	n.peerChanged(row)
-	n.condition.look = true
+	n.fitness.MembersChanged()
 	n.agreement.look = n.now
-	n.wardsChanged()
+	n.paths.RowChanged(f.Before, row)
 	if row.ID == n.self.ID {
 		return
 	}
-	n.routeRowChanged(f.Before, row)
 	if m, known := n.ledger.Member(row.ID); known && row.Status == core.Dead {
 		n.sayLeft(m) // it went on for a while without knowing that it had left
 	}
@@ -163,7 +162,7 @@ func (n *Node) rowChanged(f membership.Changed) {
 		delete(n.refusals.asked, row.ID)
 	}
 	if n.unmet[row.ID] == nil && (f.Before.Status != row.Status || f.Before.Instance != row.Instance) && !n.isReplayed(row) {
-		n.emit("member-"+row.Status.String(), row.Name, f.Why)
+		n.status.Emit("member-"+row.Status.String(), row.Name, f.Why)
 	}
 	if !row.Living() || row.Status == core.Suspect {
 		n.work.StepDispatcher(dispatch.Lost{Node: row.ID})
@@ -172,13 +171,13 @@ func (n *Node) rowChanged(f membership.Changed) {
 
 // unreachable tells of a member that does not answer and that nobody may judge.
 func (n *Node) unreachable(f membership.Unreachable) {
-	n.condition.look = true
+	n.fitness.MembersChanged()
 	kind := "member-unreachable"
 	if f.Again {
 		kind = "member-" + f.Row.Status.String()
 	}
-	n.emit(kind, f.Row.Name, f.Why)
-	n.headline(Record{Wall: n.view.Wall(), Kind: kind, Subject: f.Row.Name, Detail: f.Why})
+	n.status.Emit(kind, f.Row.Name, f.Why)
+	n.status.Headline(Record{Wall: n.view.Wall(), Kind: kind, Subject: f.Row.Name, Detail: f.Why})
 }
 
 // heard follows what a heartbeat says of the log. The log asks those who have more for it:
@@ -213,16 +212,16 @@ func (n *Node) loadDatagramCame(id core.NodeID) {
 	p.Datagram = n.now
 	n.peers[id] = p
 	if !n.leading || n.view.Role(id) == "member" {
-		n.routes.GotDatagram(n.now, id)
+		n.paths.GotDatagram(id)
 	}
 }
 
 // streamLost tells everybody whom it concerns that frames may be lost.
 func (n *Node) streamLost(ev StreamLost) {
-	n.pathTrouble(ev.To, ev.Via, true)
-	if row, ok := n.livingAt(ev.To); ev.Via.IsValid() || ok && n.routes.Via(row.ID) != 0 {
+	n.paths.Trouble(ev.To, ev.Via, true)
+	if row, ok := n.paths.MemberAt(ev.To); ev.Via.IsValid() || ok && n.paths.Via(row.ID) != 0 {
 		// A relay's refusal says nothing of the peer, nor does the direct link while it is bypassed.
-		if via, _ := n.view.Addr(n.routes.Via(row.ID)); ok && via == ev.Via && row.Raft != 0 {
+		if via, _ := n.view.Addr(n.paths.Via(row.ID)); ok && via == ev.Via && row.Raft != 0 {
 			n.replogStep(replog.Lost{Raft: row.Raft})
 		}
 		if !ev.Via.IsValid() {
@@ -237,7 +236,7 @@ func (n *Node) streamLost(ev StreamLost) {
 	if row, ok := n.rowAt(ev.To); ok && row.Raft != 0 {
 		if ev.Refused {
 			n.refusals.seen[row.ID] = n.now
-			n.wardLost(row.ID)
+			n.paths.StreamRefused(row.ID)
 		}
 		n.replogStep(replog.Lost{Raft: row.Raft, Refused: ev.Refused})
 	}
@@ -267,41 +266,13 @@ func (n *Node) raftTaken(raft core.RaftID, by core.NodeID) bool {
 	return agreed && core.RaftID(m.Row.Raft) == raft
 }
 
-// aliveCount is how many members this node believes alive, itself included.
-func (n *Node) aliveCount() int {
-	_, alive := n.counts()
-	return alive
-}
-
-// counts are how many members there are, those that have left not among them, and
-// how many of them live.
-func (n *Node) counts() (all, alive int) {
-	n.membership.Table().Each(func(r member.Row) bool {
-		switch n.believed(r.ID) {
-		case core.Left:
-			return true
-		case core.Alive:
-			alive++
-		}
-		all++
-		return true
-	})
-	return all, alive
-}
-
-// leaderRecord tells who leads.
-func (n *Node) leaderRecord(leader cluster.Leader) Record {
-	return Record{Wall: n.view.Wall(), Kind: "leader", Subject: n.view.Name(leader.ID), Detail: fmt.Sprintf("term %d", leader.Term)}
-}
-
 // leaderChanged follows a new leader: whatever waits for one goes on.
 func (n *Node) leaderChanged() {
 	leader := n.leader()
 	if leader.ID != 0 && (leader.ID != n.lastLeader.ID || leader.Term != n.lastLeader.Term) {
-		n.emitState(n.leaderRecord(leader))
+		n.status.LeaderChanged(leader)
 		n.notices.wanted = true
-		n.counted.leaders++
-		n.condition.look, n.condition.observed = true, 0 // other members may be watched now
+		n.fitness.LinksChanged()
 		n.repeatToLeader()
 	}
 	if leader.ID != 0 {
@@ -318,7 +289,9 @@ func (n *Node) repeatToLeader() {
 // heardLoad takes a load report, a member's or this node's own.
 func (n *Node) heardLoad(id core.NodeID, load core.Load) {
 	p := n.peers[id]
-	n.condition.look = n.condition.look || (load.Slots == 0) != (p.NoSlots())
+	if (load.Slots == 0) != p.NoSlots() {
+		n.fitness.MembersChanged()
+	}
 	p.Load, p.HasLoad = load, true
 	n.peers[id] = p
 	n.work.HeardLoad(id, load)
@@ -332,4 +305,14 @@ func (n *Node) sendLoad(to core.NodeID, load core.Load) {
 	}
 	n.membership.SetLoad(load, n.ledger.Applied())
 	n.memberships.Do(n.now, membership.Report{ID: to, To: addr})
+}
+
+// isReplayed reports whether a row only repeats what the log said before it knew of this start of
+// the node. The log's own event has the true time.
+func (n *Node) isReplayed(row member.Row) bool {
+	m, known := n.ledger.Member(row.ID)
+	if !known || core.Instance(m.Row.Instance) != row.Instance || n.view.IsUp() {
+		return false
+	}
+	return row.Status == core.Alive && m.State == ledger.Up || row.Status == core.Left && m.State != ledger.Up
 }

@@ -20,9 +20,11 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
+	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
 	"hb/core/node/probe"
 	"hb/core/node/requests"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/node/work"
@@ -38,15 +40,15 @@ func allRequests(self core.NodeID) []Request {
 	spec := &wire.Spec{Name: "true", Argv: []string{"true"}}
 	schedule := &wire.Schedule{Name: "nightly", Cron: "0 3 * * *", Spec: spec}
 	return []Request{
-		GetMembers{Agreed: true}, GetStatus{}, GetFigures{}, work.GetLoad{}, tasks.GetBlobs{}, GetLeader{}, tasks.Submit{Task: core.TaskID{2}, Spec: spec},
+		status.GetMembers{Agreed: true}, status.Get{}, status.GetFigures{}, work.GetLoad{}, tasks.GetBlobs{}, status.GetLeader{}, tasks.Submit{Task: core.TaskID{2}, Spec: spec},
 		tasks.Get{Task: someTask}, tasks.Wait{Task: someTask}, tasks.ListElements{Task: someTask}, tasks.ListEnded{Task: someTask}, tasks.List{}, tasks.GetRetention{}, tasks.Delete{Task: someTask}, tasks.Cancel{Task: someTask},
 		tasks.Retry{Task: someTask, As: core.TaskID{3}}, work.GetRuns{Tasks: []core.TaskID{someTask}}, tasks.Explain{Spec: spec},
 		tasks.ListSchedules{Name: "nightly"}, tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule}}}},
-		DrainNode{Node: self, On: true, Wait: true, KillAfter: -1}, tasks.FollowOutput{Task: someTask, Follow: true},
-		AppendNote{Text: []byte("x")}, FollowLog{Follow: true}, FollowEvents{Follow: true}, Await{Conditions: []Condition{{Kind: "members", N: 99}}},
-		probe.Target{Node: aVoter}, probe.Target{Node: self}, probe.Mesh{}, TransferLeader{}, GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: ledger.VoteWanted},
-		GetPositions{}, ResumeCluster{}, keys.Get{}, keys.Rotate{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, locks.Hold{Session: ledger.LockSession{1}, Name: "a", Wait: true},
-		locks.End{Session: ledger.LockSession{2}}, locks.List{}, locks.Renew{}, locks.Move{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, Leave{},
+		lifecycle.Drain{Node: self, On: true, Wait: true, KillAfter: -1}, tasks.FollowOutput{Task: someTask, Follow: true},
+		AppendNote{Text: []byte("x")}, status.FollowLog{Follow: true}, status.FollowEvents{Follow: true}, status.Await{Conditions: []Condition{{Kind: "members", N: 99}}},
+		probe.Target{Node: aVoter}, probe.Target{Node: self}, probe.Mesh{}, lifecycle.TransferLeader{}, status.GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: ledger.VoteWanted},
+		status.GetPositions{}, lifecycle.ResumeCluster{}, keys.Get{}, keys.Rotate{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, locks.Hold{Session: ledger.LockSession{1}, Name: "a", Wait: true},
+		locks.End{Session: ledger.LockSession{2}}, locks.List{}, locks.Renew{}, locks.Move{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, lifecycle.Leave{},
 		admitOf(42, "n2"), admission.TryEnroll{Admit: admitOf(43, "n3").Admit}, admission.GetTokens{},
 		admission.Readmit{Admit: admitOf(44, "n4").Admit}, admission.Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, values.Get{Agreed: true}, values.Set{Command: &wire.SetValue{Key: "a"}}, values.Watch{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")},
 		admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("token")}}}},
@@ -54,7 +56,7 @@ func allRequests(self core.NodeID) []Request {
 }
 
 // patient are those that wait as long as their client does.
-var patient = []Request{tasks.Wait{}, tasks.ListEnded{}, DrainNode{}, tasks.FollowOutput{}, FollowLog{}, FollowEvents{}, Await{}, locks.Hold{}, Leave{}, values.Watch{}}
+var patient = []Request{tasks.Wait{}, tasks.ListEnded{}, lifecycle.Drain{}, tasks.FollowOutput{}, status.FollowLog{}, status.FollowEvents{}, status.Await{}, locks.Hold{}, lifecycle.Leave{}, values.Watch{}}
 
 // worlds are a node that leads alone and runs a task, one whose disk hangs, one that hears
 // nobody of a cluster, and one whose leader falls silent.

@@ -15,6 +15,8 @@ import (
 	"hb/core/node/admission"
 	"hb/core/node/cluster"
 	"hb/core/node/keys"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -291,18 +293,18 @@ func TestWhoSleptWhileAStrangerTookTheLeadFollowsIt(t *testing.T) {
 	}
 	reach(t, w, time.Minute, node.Condition{Kind: "members", N: 4}, node.Condition{Kind: "voters", N: 3})
 	vote := func(i int, v ledger.Vote) {
-		answer[node.VotersView](t, w, w.Ask(0, node.SetVote{Node: c.id(i), Vote: v}))
+		answer[status.VotersView](t, w, w.Ask(0, node.SetVote{Node: c.id(i), Vote: v}))
 	}
 	const voter, stranger, member = 2, 4, 3
 	vote(voter, ledger.VoteWanted)
 	vote(member, ledger.VoteUnwanted)
-	settle(t, w, 0, func(v node.VotersView) bool { return voting(v, c.id(voter)) && !voting(v, c.id(member)) })
+	settle(t, w, 0, func(v status.VotersView) bool { return voting(v, c.id(voter)) && !voting(v, c.id(member)) })
 	w.PowerCut(voter, member)
 	enter(stranger)
 	vote(stranger, ledger.VoteWanted)
 	vote(1, ledger.VoteUnwanted)
-	settle(t, w, 0, func(v node.VotersView) bool { return voting(v, c.id(stranger)) && voting(v, c.id(voter)) })
-	answer[cluster.LeaderView](t, w, w.Ask(0, node.TransferLeader{To: c.id(stranger)}))
+	settle(t, w, 0, func(v status.VotersView) bool { return voting(v, c.id(stranger)) && voting(v, c.id(voter)) })
+	answer[cluster.LeaderView](t, w, w.Ask(0, lifecycle.TransferLeader{To: c.id(stranger)}))
 	w.Restart(voter)
 	w.Restart(member)
 	from := w.Now()

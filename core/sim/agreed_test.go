@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -18,10 +19,10 @@ func downs(t *testing.T, w *World, host int) []int { return downsFor(t, w, host,
 // downsFor are the same for any of some reasons.
 func downsFor(t *testing.T, w *World, host int, reasons ...string) (sizes []int) {
 	t.Helper()
-	c := w.Ask(host, node.FollowLog{})
+	c := w.Ask(host, status.FollowLog{})
 	until(t, w, 10*time.Second, func() bool { return c.Done })
 	for _, r := range c.Replies {
-		record, ok := r.(node.LogRecord)
+		record, ok := r.(status.LogRecord)
 		size := 0
 		for i := 0; ok && i < len(record.Commands); i++ {
 			if d, ok := record.Commands[i].Body.(*wire.Command_MemberDown); ok && slices.Contains(reasons, d.MemberDown.Reason) {
@@ -39,7 +40,7 @@ func downsFor(t *testing.T, w *World, host int, reasons ...string) (sizes []int)
 func countDown(t *testing.T, w *World, host int) int {
 	t.Helper()
 	n := 0
-	for _, m := range answer[node.MembersView](t, w, w.Ask(host, node.GetMembers{})).Members {
+	for _, m := range answer[status.MembersView](t, w, w.Ask(host, status.GetMembers{})).Members {
 		if m.Agreed == ledger.Down {
 			n++
 		}
@@ -51,7 +52,7 @@ func countDown(t *testing.T, w *World, host int) int {
 func spared(t *testing.T, w *World, n int) (chosen []int) {
 	t.Helper()
 	voters := map[string]bool{}
-	for _, m := range answer[node.MembersView](t, w, w.Ask(0, node.GetMembers{})).Members {
+	for _, m := range answer[status.MembersView](t, w, w.Ask(0, status.GetMembers{})).Members {
 		voters[m.Name] = m.Role == "leader" || m.Role == "voter"
 	}
 	for i := len(w.hosts) - 1; i > 0 && len(chosen) < n; i-- {
@@ -123,8 +124,8 @@ func TestOneMembersWordGetsNobodyAgreedDown(t *testing.T) {
 	pass(t, w, 5*time.Second)
 	leader := w.Leader()
 	liar := (leader + 1) % 7
-	view := answer[node.MembersView](t, w, w.Ask(liar, node.GetMembers{}))
-	c := w.Ask(leader, node.FollowEvents{FromNow: true, Follow: true})
+	view := answer[status.MembersView](t, w, w.Ask(liar, status.GetMembers{}))
+	c := w.Ask(leader, status.FollowEvents{FromNow: true, Follow: true})
 	for round := range core.Incarnation(20) {
 		p := wire.Packet{Kind: wire.KindBulletin, Cluster: wire.TagOf(view.Cluster.ID, 0)}
 		for _, m := range view.Members {
@@ -174,7 +175,7 @@ func TestAMemberThatLosesMostPacketsIsAgreedDownAndComesBack(t *testing.T) {
 		if got := downsFor(t, w, 0, "crash", "unsteady"); len(got) != 1 || got[0] != 1 {
 			t.Errorf("seed %d: entries of %v members", seed, got)
 		}
-		for _, m := range answer[node.MembersView](t, w, w.Ask(0, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(0, status.GetMembers{})).Members {
 			if (m.Agreed == ledger.Down) != (m.Name == w.hosts[bad].name) {
 				t.Errorf("seed %d: %s is agreed %v", seed, m.Name, m.Agreed)
 			}

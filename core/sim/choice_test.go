@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -57,7 +58,7 @@ func TestADrainHandsTheLeadOverAndReturnsWhenNothingRuns(t *testing.T) {
 		answer[tasks.Submitted](t, w, c)
 		ids = append(ids, id)
 	}
-	drain := w.Ask((old+1)%3, node.DrainNode{Node: who, On: true, Wait: true, KillAfter: -1})
+	drain := w.Ask((old+1)%3, lifecycle.Drain{Node: who, On: true, Wait: true, KillAfter: -1})
 	until(t, w, 20*time.Second, func() bool { return drain.Done })
 	if drain.Fault() != nil || w.Leader() == old || len(w.referee.ledger.OpenOn(who)) > 0 {
 		t.Fatalf("the drain is answered by %v; %d leads; %d run there", drain.Answer(), w.Leader(), len(w.referee.ledger.OpenOn(who)))
@@ -78,7 +79,7 @@ func TestADrainMayEndWhatStillRunsWhichRunsElsewhere(t *testing.T) {
 	answer[tasks.Submitted](t, w, c)
 	until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })
 	first := runsOn(w, id)
-	drain := w.Ask(0, node.DrainNode{Node: w.referee.who[first], On: true, Wait: true, KillAfter: time.Second})
+	drain := w.Ask(0, lifecycle.Drain{Node: w.referee.who[first], On: true, Wait: true, KillAfter: time.Second})
 	until(t, w, 4*time.Second, func() bool { return drain.Done })
 	until(t, w, 2*time.Second, func() bool { return runsOn(w, id) >= 0 })
 	if drain.Fault() != nil || runsOn(w, id) == first {

@@ -10,6 +10,8 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/links/clocks"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -63,8 +65,8 @@ func (c *timed) said(i int, words string) bool {
 	return slices.ContainsFunc(c.hosts[i].lines, func(line string) bool { return strings.Contains(line, words) })
 }
 
-func (c *timed) wrongClocks(at int) []node.ClockView {
-	return answer[node.VotersView](c.t, c.World, c.Ask(at, node.GetVoters{})).Clocks
+func (c *timed) wrongClocks(at int) []status.ClockView {
+	return answer[status.VotersView](c.t, c.World, c.Ask(at, status.GetVoters{})).Clocks
 }
 
 func aheadAndBehind(t *testing.T, test func(c *timed, off time.Duration)) {
@@ -117,10 +119,10 @@ func TestTheClockOfAVoterThatHasJustDiedStillCounts(t *testing.T) {
 		c.SetClock(wrong, off)
 		pass(c.t, c.World, clocks.AskEvery)
 		c.PowerCut(leader)
-		reachOn := c.Ask(right, node.Await{Conditions: []node.Condition{{Kind: "leader"}}})
+		reachOn := c.Ask(right, status.Await{Conditions: []node.Condition{{Kind: "leader"}}})
 		until(c.t, c.World, 10*time.Second, func() bool { return reachOn.Done && c.Leader() == right })
 		pass(c.t, c.World, 10*time.Second)
-		c.Ask(right, node.TransferLeader{To: c.Node(wrong).ID()})
+		c.Ask(right, lifecycle.TransferLeader{To: c.Node(wrong).ID()})
 		until(c.t, c.World, 5*time.Second, func() bool { return c.Leader() == wrong })
 		until(c.t, c.World, 5*time.Second, func() bool { return c.Leader() == right })
 		c.unharmed()
@@ -131,7 +133,7 @@ func TestALeaderWithoutAnHeirGoesByTheMajoritysClock(t *testing.T) {
 	aheadAndBehind(t, func(c *timed, off time.Duration) {
 		wrong := c.Leader()
 		for _, i := range others(c.World, wrong) {
-			drain := c.Ask(i, node.DrainNode{Node: c.Node(i).ID(), On: true, KillAfter: -1})
+			drain := c.Ask(i, lifecycle.Drain{Node: c.Node(i).ID(), On: true, KillAfter: -1})
 			until(c.t, c.World, 5*time.Second, func() bool { return drain.Done })
 		}
 		c.SetClock(wrong, off)
@@ -188,11 +190,11 @@ func TestVotersOfAnOlderReleaseHoldUpNoLeader(t *testing.T) {
 	reach(t, w, 10*time.Second, node.Condition{Kind: "members", N: 3}, node.Condition{Kind: "voters", N: 3})
 	upgrade(t, w, 0, 0)
 	pass(t, w, 2*time.Second)
-	w.Ask(0, node.TransferLeader{To: w.Node(0).ID()})
+	w.Ask(0, lifecycle.TransferLeader{To: w.Node(0).ID()})
 	until(t, w, 5*time.Second, func() bool { return w.Leader() == 0 })
 	began := w.Now()
 	answer[node.Appended](t, w, w.Ask(0, node.AppendNote{Text: []byte("x")}))
-	if v := answer[node.VotersView](t, w, w.Ask(0, node.GetVoters{})); w.Now()-began > 200*time.Millisecond || len(v.Clocks) > 0 {
+	if v := answer[status.VotersView](t, w, w.Ask(0, status.GetVoters{})); w.Now()-began > 200*time.Millisecond || len(v.Clocks) > 0 {
 		t.Errorf("after %v it finds %v", w.Now()-began, v.Clocks)
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/wire"
@@ -84,7 +86,7 @@ func (c *crowd) choose() node.Request {
 		c.notes++
 		return node.AppendNote{Text: fmt.Appendf(nil, "note %d", c.notes)}
 	case dice < 80:
-		return node.GetLeader{}
+		return status.GetLeader{}
 	case dice < 87:
 		return tasks.Get{Task: c.some()}
 	case dice < 91:
@@ -104,11 +106,11 @@ func (c *crowd) choose() node.Request {
 func (c *crowd) drain() node.Request {
 	r := c.w.referee
 	if r.ledger == nil {
-		return node.GetLeader{}
+		return status.GetLeader{}
 	}
 	members := r.ledger.Members()
 	m := members[c.luck.IntN(len(members))]
-	q := node.DrainNode{Node: core.NodeID(m.Row.Id), On: !m.Drained && !c.calm && c.luck.IntN(2) == 0, KillAfter: -1}
+	q := lifecycle.Drain{Node: core.NodeID(m.Row.Id), On: !m.Drained && !c.calm && c.luck.IntN(2) == 0, KillAfter: -1}
 	if q.On && c.luck.IntN(2) == 0 {
 		q.Wait, q.KillAfter = true, time.Duration(c.luck.Int64N(int64(3*time.Second)))
 	}
@@ -135,7 +137,7 @@ func (c *crowd) resumeAll() {
 	for i, m := range c.w.referee.ledger.Members() {
 		if client := c.w.options.Clients + i; m.Drained && !c.inTurn(m) && c.doing[client] == "" {
 			c.doing[client] = "resume"
-			c.insist(client, node.DrainNode{Node: core.NodeID(m.Row.Id), KillAfter: -1})
+			c.insist(client, lifecycle.Drain{Node: core.NodeID(m.Row.Id), KillAfter: -1})
 		}
 	}
 }

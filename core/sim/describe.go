@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -103,7 +104,7 @@ func describeAnswer(body any) string {
 		return "end"
 	case *core.Fault:
 		return fmt.Sprintf("fault %d: %s", a.Code, a.Message)
-	case node.LogRecord:
+	case status.LogRecord:
 		return clip(fmt.Sprintf("log %d/%d %s %v", a.Index, a.Term, a.Kind, a.Commands))
 	}
 	return clip(fmt.Sprintf("%T %+v", body, body))

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // ways are the detectors and disseminations besides those of every other test.
@@ -21,14 +22,14 @@ func ways() []Options {
 func (o Options) way() string { return o.Detector + " " + o.Spread }
 
 // views gives what each running host believes of one other.
-func views(t *testing.T, w *World, about int) map[int]node.MemberView {
+func views(t *testing.T, w *World, about int) map[int]status.MemberView {
 	t.Helper()
-	found := map[int]node.MemberView{}
+	found := map[int]status.MemberView{}
 	for i, h := range w.hosts {
 		if !h.up() || i == about {
 			continue
 		}
-		for _, m := range answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})).Members {
 			if m.Name == w.hosts[about].name {
 				found[i] = m
 			}

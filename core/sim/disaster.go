@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/lifecycle"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -89,7 +89,7 @@ func (d *disaster) works() {
 	submit := tasks.Submit{Task: id, Spec: &wire.Spec{Name: "job", Argv: []string{Work, "10ms"}, Priority: 1}}
 	for end := w.now + patience; w.broken == nil && w.Task(id).GetStatus() != ledger.Succeeded; {
 		if m, _ := w.referee.ledger.Member(w.Node(d.host).ID()); m.GetDrained() {
-			w.Ask(d.host, node.DrainNode{Node: core.NodeID(m.Row.Id), KillAfter: -1})
+			w.Ask(d.host, lifecycle.Drain{Node: core.NodeID(m.Row.Id), KillAfter: -1})
 		} else if w.Task(id) == nil {
 			w.Ask(d.host, submit)
 		}

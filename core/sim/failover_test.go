@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // BenchmarkLeaderFrozen is, in virtual time, how long after a leader of three fell
@@ -21,7 +22,7 @@ func BenchmarkLeaderFrozen(b *testing.B) {
 		if n := len(took); n%10 == 0 {
 			w = New(Options{Seed: uint64(5000 + n), Nodes: 3})
 			w.Start(3)
-			follow(b, w, 30*time.Second, node.Await{Conditions: []node.Condition{{Kind: "members", N: 3}, {Kind: "voters", N: 3}}})
+			follow(b, w, 30*time.Second, status.Await{Conditions: []node.Condition{{Kind: "members", N: 3}, {Kind: "voters", N: 3}}})
 		}
 		leader := w.Leader()
 		if err := w.For(time.Duration(len(took)%10*17) * time.Millisecond); err != nil {
@@ -33,7 +34,7 @@ func BenchmarkLeaderFrozen(b *testing.B) {
 		if err := w.Until(func() bool { return !w.hosts[leader].paused }, 30*time.Second); err != nil {
 			b.Fatal(err)
 		}
-		follow(b, w, 30*time.Second, node.Await{Conditions: []node.Condition{{Kind: "members", N: 3}, {Kind: "ready"}}})
+		follow(b, w, 30*time.Second, status.Await{Conditions: []node.Condition{{Kind: "members", N: 3}, {Kind: "ready"}}})
 	}
 	w.Close()
 	slices.Sort(took)

@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // TestFaultsEndWithTheRightTableAndNobodyWronglyDead lets happen in virtual time
@@ -53,7 +54,7 @@ func TestFaultsEndWithTheRightTableAndNobodyWronglyDead(t *testing.T) {
 			pass(t, w, 5*time.Second)
 			var stories []*Call
 			for i := range w.hosts {
-				stories = append(stories, w.Ask(i, node.FollowEvents{FromNow: true, Follow: true}))
+				stories = append(stories, w.Ask(i, status.FollowEvents{FromNow: true, Follow: true}))
 			}
 			at := (w.Leader() + int(seed)) % 5
 			f.do(w, at)
@@ -69,11 +70,11 @@ func TestFaultsEndWithTheRightTableAndNobodyWronglyDead(t *testing.T) {
 						t.Errorf("%s, host %d, seed %d: host %d has %s of %s: %s", f.name, at, seed, i, e.Kind, e.Subject, e.Detail)
 					}
 				}
-				view, right := node.MembersView{}, false
+				view, right := status.MembersView{}, false
 				for limit := w.Now() + 3*time.Minute; !right && w.Now() < limit; { // who wavered must be steady for a while
 					pass(t, w, time.Second)
-					view = answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{}))
-					right = !slices.ContainsFunc(view.Members, func(m node.MemberView) bool { return m.Status != core.Alive || m.Agreed != "up" })
+					view = answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{}))
+					right = !slices.ContainsFunc(view.Members, func(m status.MemberView) bool { return m.Status != core.Alive || m.Agreed != "up" })
 				}
 				if !right {
 					t.Errorf("%s, host %d, seed %d: host %d shows %s", f.name, at, seed, i, statuses(view))
@@ -84,7 +85,7 @@ func TestFaultsEndWithTheRightTableAndNobodyWronglyDead(t *testing.T) {
 	}
 }
 
-func statuses(v node.MembersView) string {
+func statuses(v status.MembersView) string {
 	var words []string
 	for _, m := range v.Members {
 		words = append(words, m.Name+" "+m.Status.String()+" "+m.Agreed)

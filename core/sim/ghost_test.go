@@ -10,15 +10,16 @@ import (
 	"hb/core"
 	table "hb/core/membership/member"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
 // forge lets a host get a bulletin as if another had sent it.
 func (w *World) forge(t *testing.T, from, to int, news ...wire.News) {
 	t.Helper()
-	view := answer[node.MembersView](t, w, w.Ask(from, node.GetMembers{}))
+	view := answer[status.MembersView](t, w, w.Ask(from, status.GetMembers{}))
 	p := wire.Packet{Kind: wire.KindBulletin, Cluster: wire.TagOf(view.Cluster.ID, 0), News: news}
-	own := view.Members[slices.IndexFunc(view.Members, func(m node.MemberView) bool { return m.Self })]
+	own := view.Members[slices.IndexFunc(view.Members, func(m status.MemberView) bool { return m.Self })]
 	p.From, p.Instance = own.ID, own.Instance
 	for i := range p.News {
 		p.News[i].Accuser = own.ID
@@ -27,12 +28,12 @@ func (w *World) forge(t *testing.T, from, to int, news ...wire.News) {
 }
 
 // never runs while nobody shows a member with a status, nor as agreed to be so.
-func (w *World) never(t *testing.T, name string, status core.Status, d time.Duration, agreed string) {
+func (w *World) never(t *testing.T, name string, believed core.Status, d time.Duration, agreed string) {
 	t.Helper()
 	for end := w.Now() + d; w.Now() < end; pass(t, w, 100*time.Millisecond) {
 		for i := range w.hosts {
-			for _, m := range answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members {
-				if m.Name == name && (m.Status == status || agreed != "" && m.Agreed == agreed) {
+			for _, m := range answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})).Members {
+				if m.Name == name && (m.Status == believed || agreed != "" && m.Agreed == agreed) {
 					t.Fatalf("%s: n%d shows %s as %s, agreed %q", w.Now(), i+1, name, m.Status, m.Agreed)
 				}
 			}
@@ -52,7 +53,7 @@ func TestAnInventedMemberIsNeverAlive(t *testing.T) {
 		ghost := table.ToNews(table.Row{
 			ID: 0xdead, Name: "ghost", Addr: netip.MustParseAddrPort("10.9.9.9:7117"), Version: "sim", Instance: 3, Status: core.Alive,
 		})
-		events := w.Ask(leader, node.FollowEvents{FromNow: true, Follow: true})
+		events := w.Ask(leader, status.FollowEvents{FromNow: true, Follow: true})
 		for i := range w.hosts {
 			w.forge(t, (i+1)%5, i, ghost)
 		}
@@ -63,7 +64,7 @@ func TestAnInventedMemberIsNeverAlive(t *testing.T) {
 			}
 		}
 		named := false
-		for _, m := range answer[node.MembersView](t, w, w.Ask(leader, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(leader, status.GetMembers{})).Members {
 			named = named || m.Name == "ghost" && m.Status == core.Dead
 			if m.Name != "ghost" && (m.Status != core.Alive || m.Agreed != "up") {
 				t.Errorf("%s: %s is %s and agreed %s", kind, m.Name, m.Status, m.Agreed)
@@ -83,8 +84,8 @@ func TestAnAccusationAtTheHighestIncarnationKillsNobody(t *testing.T) {
 	w := startCluster(t, 501, 5)
 	pass(t, w, 3*time.Second)
 	victim := w.hosts[3].name
-	view := answer[node.MembersView](t, w, w.Ask(3, node.GetMembers{}))
-	own := view.Members[slices.IndexFunc(view.Members, func(m node.MemberView) bool { return m.Self })]
+	view := answer[status.MembersView](t, w, w.Ask(3, status.GetMembers{}))
+	own := view.Members[slices.IndexFunc(view.Members, func(m status.MemberView) bool { return m.Self })]
 	for _, status := range []core.Status{core.Suspect, core.Dead} {
 		for i := range w.hosts {
 			w.forge(t, (i+1)%5, i, wire.News{ID: own.ID, Status: status, Instance: own.Instance, Incarnation: math.MaxUint32})
@@ -92,7 +93,7 @@ func TestAnAccusationAtTheHighestIncarnationKillsNobody(t *testing.T) {
 		w.never(t, victim, core.Dead, 8*time.Second, "")
 	}
 	for i := range w.hosts {
-		for _, m := range answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})).Members {
 			if m.Status != core.Alive || m.Agreed != "up" {
 				t.Errorf("n%d holds %s %s, agreed %s", i+1, m.Name, m.Status, m.Agreed)
 			}

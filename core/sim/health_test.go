@@ -7,12 +7,14 @@ import (
 
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 )
 
 // healths are the words that a host has told of its health, in order.
 func healths(t *testing.T, w *World, host int) string {
 	t.Helper()
-	c := w.Ask(host, node.FollowEvents{})
+	c := w.Ask(host, status.FollowEvents{})
 	until(t, w, 10*time.Second, func() bool { return c.Done })
 	var words []string
 	for _, r := range c.Replies {
@@ -40,7 +42,7 @@ func TestHealthIsToldWhenItHasBecomeAnotherAndStaysSo(t *testing.T) {
 			tells(i, "healthy")
 		}
 		first := w.Leader()
-		answer[cluster.LeaderView](t, w, w.Ask(first, node.TransferLeader{}))
+		answer[cluster.LeaderView](t, w, w.Ask(first, lifecycle.TransferLeader{}))
 		pass(t, w, 10*time.Second)
 		for i := range 3 { // a change of leader is none of health
 			tells(i, "healthy")

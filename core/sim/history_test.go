@@ -9,6 +9,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/wire"
@@ -62,7 +64,7 @@ func TestMembersWithAnotherHistoryStop(t *testing.T) {
 			backup, body, index := w.Backup(rest[0]), w.referee.ledger.Encode(), w.referee.log.end()
 			w.PowerCut(rest[1])
 			for range c.elections {
-				w.Ask(a, node.TransferLeader{To: w.Node(rest[0]).ID()})
+				w.Ask(a, lifecycle.TransferLeader{To: w.Node(rest[0]).ID()})
 				until(t, w, 5*time.Second, func() bool { return w.Leader() == rest[0] })
 			}
 			for range c.lost {
@@ -193,10 +195,10 @@ func staysPaused(t *testing.T, w *World) {
 	runs := len(w.referee.runs.runs)
 	pass(t, w, 10*time.Second)
 	_, refused := w.Submit(0, Work, "1ms")
-	status := answer[node.StatusView](t, w, w.Ask(0, node.GetStatus{}))
+	status := answer[status.View](t, w, w.Ask(0, status.Get{}))
 	until(t, w, 10*time.Second, func() bool { return refused.Done })
 	if f := refused.Fault(); len(w.referee.runs.runs) > runs || !status.Paused || f == nil || !strings.Contains(f.Hint, "hb resume --cluster") {
 		t.Errorf("%d tasks ran; paused is %t; a new task gets %+v", len(w.referee.runs.runs)-runs, status.Paused, refused.Answer())
 	}
-	w.Ask(0, node.ResumeCluster{})
+	w.Ask(0, lifecycle.ResumeCluster{})
 }

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/locks"
+	"hb/core/node/status"
 )
 
 func TestANodeIsTickedAtItsDeadline(t *testing.T) {
@@ -138,7 +139,7 @@ func TestClocksOfHostsDiffer(t *testing.T) {
 
 func TestACallIsLostWithItsNode(t *testing.T) {
 	w, _ := toys(t, Options{Nodes: 1}, nil)
-	c := w.Ask(0, node.GetStatus{})
+	c := w.Ask(0, status.Get{})
 	pass(t, w, time.Second)
 	if c.Done {
 		t.Fatal("answered by nobody")
@@ -147,7 +148,7 @@ func TestACallIsLostWithItsNode(t *testing.T) {
 	if !c.Done || !c.Lost {
 		t.Fatalf("%+v", c)
 	}
-	if c := w.Ask(0, node.GetStatus{}); !c.Lost {
+	if c := w.Ask(0, status.Get{}); !c.Lost {
 		t.Fatal("a node that is down has a socket")
 	}
 }
@@ -162,7 +163,7 @@ func TestACallGetsItsAnswers(t *testing.T) {
 		}
 		return nil
 	})
-	c := w.Ask(0, node.FollowEvents{})
+	c := w.Ask(0, status.FollowEvents{})
 	pass(t, w, time.Second)
 	if !c.Done || c.Lost || len(c.Replies) != 2 || c.Answer() != any(node.Record{Kind: "two"}) {
 		t.Fatalf("%+v", c)

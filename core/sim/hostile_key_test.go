@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -44,7 +45,7 @@ func TestAMemberCannotGiveTheOthersAKeyThatTheLogHasNot(t *testing.T) {
 	pass(t, w, 15*time.Second)
 	liar := nonvoter(t, w, w.Leader())
 	me := w.Node(liar).ID()
-	id := answer[node.StatusView](t, w, w.Ask(0, node.GetStatus{})).Cluster.ID
+	id := answer[status.View](t, w, w.Ask(0, status.Get{})).Cluster.ID
 	before := w.Node(liar).Part().Key
 	for _, g := range []uint32{before, before + 1, 0xfffffff0} {
 		for range 3 {
@@ -79,7 +80,7 @@ func TestAMemberCannotGiveTheOthersAKeyThatTheLogHasNot(t *testing.T) {
 	}
 	pass(t, w, seal.Grace+time.Second)
 	for _, i := range others(w, liar) {
-		for _, m := range answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})).Members {
 			if m.ID != me && m.Status != core.Alive {
 				t.Errorf("%s holds %s to be %s", w.hosts[i].name, m.Name, m.Status)
 			}

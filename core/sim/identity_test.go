@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // wholly waits until every host that is up shows so many members, all of them alive
@@ -20,7 +21,7 @@ func wholly(t *testing.T, w *World, members int) {
 			continue
 		}
 		until(t, w, 30*time.Second, func() bool {
-			view := answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{}))
+			view := answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{}))
 			well := 0
 			for _, m := range view.Members {
 				if m.Status == core.Alive && m.Agreed == "up" {
@@ -52,7 +53,7 @@ func TestWhoComesByAMembersNameStaysOut(t *testing.T) {
 		pass(t, w, 3*time.Second)
 		var stories []*Call
 		for i := range 5 {
-			stories = append(stories, w.Ask(i, node.FollowEvents{FromNow: true, Follow: true}))
+			stories = append(stories, w.Ask(i, status.FollowEvents{FromNow: true, Follow: true}))
 		}
 		const thief = 5
 		own := w.hosts[thief].name
@@ -60,7 +61,7 @@ func TestWhoComesByAMembersNameStaysOut(t *testing.T) {
 		w.Restart(thief)
 		pass(t, w, 30*time.Second)
 		for i := range 5 {
-			if view := answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})); statuses(view) != allWell(5) {
+			if view := answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})); statuses(view) != allWell(5) {
 				t.Errorf("seed %d: host %d shows %s", seed, i, statuses(view))
 			}
 		}
@@ -96,7 +97,7 @@ func TestAMemberThatMovedIsTheSameMemberElsewhere(t *testing.T) {
 		var stories []*Call
 		for i := range w.hosts {
 			if i != moved {
-				stories = append(stories, w.Ask(i, node.FollowEvents{FromNow: true, Follow: true}))
+				stories = append(stories, w.Ask(i, status.FollowEvents{FromNow: true, Follow: true}))
 			}
 		}
 		w.PowerCut(moved)
@@ -104,7 +105,7 @@ func TestAMemberThatMovedIsTheSameMemberElsewhere(t *testing.T) {
 		w.Restart(moved)
 		for i := range w.hosts {
 			until(t, w, 30*time.Second, func() bool {
-				return slices.ContainsFunc(answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members, func(m node.MemberView) bool {
+				return slices.ContainsFunc(answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})).Members, func(m status.MemberView) bool {
 					return m.Name == w.hosts[moved].name && m.Addr == w.hosts[moved].addr
 				})
 			})

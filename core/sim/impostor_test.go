@@ -9,6 +9,7 @@ import (
 
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -35,7 +36,7 @@ func TestAMemberCannotTakeTheLeadByTalking(t *testing.T) {
 	reach(t, w, 30*time.Second, node.Condition{Kind: "members", N: 5}, node.Condition{Kind: "voters", N: 3}, node.Condition{Kind: "leader"})
 	pass(t, w, 3*time.Second)
 	leader := w.Leader()
-	before := answer[cluster.LeaderView](t, w, w.Ask(leader, node.GetLeader{}))
+	before := answer[cluster.LeaderView](t, w, w.Ask(leader, status.GetLeader{}))
 	liar := -1
 	for i := range w.hosts {
 		voter := false
@@ -46,7 +47,7 @@ func TestAMemberCannotTakeTheLeadByTalking(t *testing.T) {
 			liar = i
 		}
 	}
-	clusterID := answer[node.MembersView](t, w, w.Ask(leader, node.GetMembers{})).Cluster.ID
+	clusterID := answer[status.MembersView](t, w, w.Ask(leader, status.GetMembers{})).Cluster.ID
 	lead := func(raft uint64, kind raftpb.MessageType) *wire.Envelope_Raft {
 		term := before.Term + 100
 		b, err := proto.Marshal(&raftpb.Message{Type: &kind, From: &raft, Term: &term})
@@ -70,7 +71,7 @@ func TestAMemberCannotTakeTheLeadByTalking(t *testing.T) {
 		}
 	}
 	pass(t, w, 5*time.Second)
-	after := answer[cluster.LeaderView](t, w, w.Ask(leader, node.GetLeader{}))
+	after := answer[cluster.LeaderView](t, w, w.Ask(leader, status.GetLeader{}))
 	if after.ID != before.ID || after.Term != before.Term || !after.Confirmed {
 		t.Errorf("%s led in term %d, and now %s in term %d", before.Name, before.Term, after.Name, after.Term)
 	}

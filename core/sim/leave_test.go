@@ -8,13 +8,14 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
 )
 
 // leave has a host's node leave its cluster for good, and waits until it has.
 func leave(t *testing.T, w *World, i int) {
 	t.Helper()
 	w.hosts[i].asked = true // to stop
-	c := w.Ask(i, node.Leave{})
+	c := w.Ask(i, lifecycle.Leave{})
 	until(t, w, 30*time.Second, func() bool { return c.Done && !w.hosts[i].up() })
 	if f := c.Fault(); f != nil || c.Lost {
 		t.Fatalf("host %d does not leave: %+v, lost %v", i, f, c.Lost)
@@ -46,7 +47,7 @@ func TestAVoterLeavesAndTheClusterGoesOn(t *testing.T) {
 func TestTheOnlyMemberDoesNotLeave(t *testing.T) {
 	w := startCluster(t, 904, 2)
 	leave(t, w, 0)
-	c := w.Ask(1, node.Leave{})
+	c := w.Ask(1, lifecycle.Leave{})
 	until(t, w, 10*time.Second, func() bool { return c.Done })
 	if f := c.Fault(); f == nil || f.Code != core.CodeNo || f.Hint == "" {
 		t.Fatalf("it is answered %+v", c.Answer())
@@ -56,7 +57,7 @@ func TestTheOnlyMemberDoesNotLeave(t *testing.T) {
 // giveUp has a client ask a node to leave, and go away after a time.
 func giveUp(t *testing.T, w *World, i int, after time.Duration) {
 	t.Helper()
-	c := w.Ask(i, node.Leave{})
+	c := w.Ask(i, lifecycle.Leave{})
 	pass(t, w, after)
 	if c.Done {
 		t.Fatalf("host %d answers %+v", i, c.Answer())

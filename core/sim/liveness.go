@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -294,8 +295,8 @@ func (w *World) checkHealthTold() {
 			}
 		}
 	}
-	for i, answer := range w.askAll(node.GetStatus{}) {
-		if s, _ := answer.(node.StatusView); cut != "" && s.Health == "healthy" && w.near(i) {
+	for i, answer := range w.askAll(status.Get{}) {
+		if s, _ := answer.(status.View); cut != "" && s.Health == "healthy" && w.near(i) {
 			w.fail("a broken link between voters is told", "%s says healthy; the link from %s is broken", w.hosts[i].name, cut)
 		}
 	}

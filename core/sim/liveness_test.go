@@ -9,8 +9,9 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -45,13 +46,13 @@ func setBoth(w *World, a, b int, l Link) {
 	w.SetLink(b, a, l)
 }
 
-func statusOn(t *testing.T, w *World, host int) node.StatusView {
+func statusOn(t *testing.T, w *World, host int) status.View {
 	t.Helper()
-	call := w.Ask(host, node.GetStatus{})
+	call := w.Ask(host, status.Get{})
 	if err := w.Until(func() bool { return call.Done }, time.Second); err != nil {
 		t.Fatal(err)
 	}
-	return call.Answer().(node.StatusView)
+	return call.Answer().(status.View)
 }
 
 // judgeShape checks a cluster of voters whose links have just been broken.
@@ -205,7 +206,7 @@ func TestEverythingWorksOnLongLinks(t *testing.T) {
 			}
 			passes(t, w, 30*time.Second)
 			w.CheckLiveness()
-			for _, answer := range w.askAll(node.GetLeader{}) {
+			for _, answer := range w.askAll(status.GetLeader{}) {
 				if v, _ := answer.(cluster.LeaderView); !v.Confirmed {
 					t.Errorf("hb leader gets %v", answer)
 				}
@@ -362,7 +363,7 @@ func TestAMemberBehindABrokenLinkReadsAndLeaves(t *testing.T) {
 		setBoth(w, 0, idle, cutLink)
 		passes(t, w, time.Duration(1+2*seed)*time.Second)
 		if seed%4 < 2 {
-			c := w.Ask(idle, node.GetLeader{})
+			c := w.Ask(idle, status.GetLeader{})
 			until(t, w, runLimit, func() bool { return c.Done })
 			if c.Fault() != nil {
 				t.Errorf("seed %d: the first read fails: %v", seed, c.Fault())
@@ -382,7 +383,7 @@ func TestAMemberLeavesThoughTheAnswerIsLost(t *testing.T) {
 	idle := slices.IndexFunc(w.hosts, func(h *host) bool { return !slices.Contains(voting, slices.Index(w.hosts, h)) })
 	id := w.hosts[idle].identity()
 	w.hosts[idle].asked = true // to stop
-	c := w.Ask(idle, node.Leave{})
+	c := w.Ask(idle, lifecycle.Leave{})
 	until(t, w, runLimit, func() bool {
 		m, _ := w.referee.ledger.Member(id)
 		return m.State == ledger.Left

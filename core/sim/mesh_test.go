@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/probe"
+	"hb/core/node/status"
 )
 
 // meshOf asks a host for the mesh, and gives what became of packets between
@@ -116,16 +117,16 @@ func TestAMeshOfBusyMachinesFindsNoCutButOneThatIsThere(t *testing.T) {
 
 func TestMembersShowsNoStaleRoundTripTime(t *testing.T) {
 	w := startCluster(t, 413, 3)
-	other := func() node.MemberView {
-		for _, m := range answer[node.MembersView](t, w, w.Ask(0, node.GetMembers{})).Members {
+	other := func() status.MemberView {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(0, status.GetMembers{})).Members {
 			if m.Name == w.hosts[1].name {
 				return m
 			}
 		}
 		t.Fatal("the member is not listed")
-		return node.MemberView{}
+		return status.MemberView{}
 	}
-	soon := func(what string, holds func(node.MemberView) bool) {
+	soon := func(what string, holds func(status.MemberView) bool) {
 		t.Helper()
 		for range 8 {
 			if err := w.For(time.Second); err != nil {
@@ -137,15 +138,15 @@ func TestMembersShowsNoStaleRoundTripTime(t *testing.T) {
 		}
 		t.Fatalf("%s: %+v", what, other())
 	}
-	soon("a fast link", func(m node.MemberView) bool { return m.RTT > 0 && m.RTT < 10*time.Millisecond && m.LastContact != 0 })
+	soon("a fast link", func(m status.MemberView) bool { return m.RTT > 0 && m.RTT < 10*time.Millisecond && m.LastContact != 0 })
 	w.SetNetwork(Network{Delay: 300 * time.Millisecond, Jitter: time.Millisecond})
-	soon("a slow link", func(m node.MemberView) bool { return m.RTT >= 600*time.Millisecond && m.RTT < 650*time.Millisecond })
+	soon("a slow link", func(m status.MemberView) bool { return m.RTT >= 600*time.Millisecond && m.RTT < 650*time.Millisecond })
 	p := answer[probe.View](t, w, w.Ask(0, probe.Target{Node: other().ID}))
 	if !p.TCP.OK || p.Link.Answered != p.Link.Sent || p.UDP.RTT < 600*time.Millisecond || len(p.Via) != 1 || !p.Via[0].OK {
 		t.Errorf("a probe of the slow link: %+v", p)
 	}
 	w.Cut(1, 0)
-	soon("a cut link", func(m node.MemberView) bool { return m.RTT < 0 })
+	soon("a cut link", func(m status.MemberView) bool { return m.RTT < 0 })
 	last := other().LastContact
 	if err := w.For(5 * time.Second); err != nil || other().LastContact != last {
 		t.Errorf("contact goes on across a cut: %v", err)

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -32,11 +32,11 @@ func TestUnderFaultsAMixedClusterWritesOnlyWhat3efe48beReads(t *testing.T) {
 				t.Errorf("seed %d: 3efe48be does not know all of %v", seed, more)
 			}
 		}
-		log := w.Ask(w.Leader(), node.FollowLog{})
+		log := w.Ask(w.Leader(), status.FollowLog{})
 		until(t, w, 10*time.Second, func() bool { return log.Done })
 		all := &wire.Entry{}
 		for _, r := range log.Replies {
-			all.Commands = append(all.Commands, r.(node.LogRecord).Commands...)
+			all.Commands = append(all.Commands, r.(status.LogRecord).Commands...)
 		}
 		if len(all.Commands) < 10 {
 			t.Errorf("seed %d: the log has only %d commands", seed, len(all.Commands))

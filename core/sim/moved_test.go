@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 )
 
@@ -29,7 +30,7 @@ func TestAMemberThatMovesWhileItRunsIsFoundAtItsNewAddress(t *testing.T) {
 			w.readdress(i)
 			until(t, w, 20*time.Second, func() bool {
 				for j := range w.hosts {
-					for _, m := range answer[node.MembersView](t, w, w.Ask(j, node.GetMembers{})).Members {
+					for _, m := range answer[status.MembersView](t, w, w.Ask(j, status.GetMembers{})).Members {
 						if m.ID == w.Node(i).ID() && (m.Addr != w.hosts[i].addr || m.Status != core.Alive || m.Agreed != ledger.Up) {
 							return false
 						}

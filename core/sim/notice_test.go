@@ -8,6 +8,8 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
+	"hb/core/node/status"
 )
 
 // told is when each host told its client of an event, by kind and subject.
@@ -21,7 +23,7 @@ func listen(w *World) told {
 		for _, id := range sortedKeys(h.calls) {
 			w.leave(h.calls[id])
 		}
-		w.Ask(i, node.FollowEvents{Follow: true, FromNow: true}).each = func(body any) {
+		w.Ask(i, status.FollowEvents{Follow: true, FromNow: true}).each = func(body any) {
 			if rec, is := body.(node.Record); is {
 				key := [2]string{rec.Kind, rec.Subject}
 				all[key] = append(all[key], w.now)
@@ -63,10 +65,10 @@ func TestAllMembersTellOfAnEventAtTheSameTime(t *testing.T) {
 		}
 		pass(t, w, 10*time.Second)
 	}
-	happens("drained", reader, all, func() { w.Ask(lead, node.DrainNode{Node: id(reader), On: true, KillAfter: -1}) })
+	happens("drained", reader, all, func() { w.Ask(lead, lifecycle.Drain{Node: id(reader), On: true, KillAfter: -1}) })
 	happens("agreed-down", reader, all-1, func() { w.Kill(reader) })
 	happens("agreed-up", reader, all-1, func() { w.Restart(reader) })
-	happens("leader", voter, all-1, func() { w.Ask(lead, node.TransferLeader{To: id(voter)}) })
+	happens("leader", voter, all-1, func() { w.Ask(lead, lifecycle.TransferLeader{To: id(voter)}) })
 	happens("agreed-down", voter, all-2, func() { w.Kill(voter) })
 }
 
@@ -81,7 +83,7 @@ func TestTheVotersAreToldByTheirNamesAndNotInTheMidstOfAChange(t *testing.T) {
 	}
 	for i := range w.hosts {
 		told := 0
-		for _, reply := range w.Ask(i, node.FollowEvents{}).all(t, w) {
+		for _, reply := range w.Ask(i, status.FollowEvents{}).all(t, w) {
 			if rec, is := reply.(node.Record); is && rec.Kind == "voters" {
 				if names := strings.Fields(strings.Trim(rec.Detail, "[]")); len(names) != 3 || len(rec.Detail) > len("[n1 n2 n3]") {
 					t.Errorf("%s tells of the voters %s", w.hosts[i].name, rec.Detail)

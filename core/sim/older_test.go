@@ -19,6 +19,7 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/locks"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/wire"
@@ -143,11 +144,11 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 	w.leave(short)
 
 	command := releasedSchema(t, "bf44150", "Command")
-	log := w.Ask(0, node.FollowLog{})
+	log := w.Ask(0, status.FollowLog{})
 	until(t, w, 10*time.Second, func() bool { return log.Done })
 	looked := 0
 	for _, r := range log.Replies {
-		for _, c := range r.(node.LogRecord).Commands {
+		for _, c := range r.(status.LogRecord).Commands {
 			old := dynamicpb.NewMessage(command)
 			if err := proto.Unmarshal(wire.Marshal(c), old); err != nil {
 				t.Fatal(err)

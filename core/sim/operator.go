@@ -10,8 +10,10 @@ import (
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
+	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/work"
 	"hb/core/wire"
@@ -66,7 +68,7 @@ func (o *operator) next() {
 	})
 	patience := clientPatience
 	switch request.(type) {
-	case node.FollowLog, node.FollowEvents, node.Await, tasks.ListEnded:
+	case status.FollowLog, status.FollowEvents, status.Await, tasks.ListEnded:
 		patience = operatorPatience
 	}
 	w.after(patience, func() { w.leave(call) })
@@ -81,14 +83,14 @@ func (o *operator) queries() []func(*host) node.Request {
 	coin := func() bool { return o.luck.IntN(2) == 0 }
 	stranger := &wire.Admit{Node: 42, Name: "stranger", Token: []byte("guessed")}
 	return []func(*host) node.Request{
-		always(node.GetMembers{Agreed: coin()}), always(node.GetStatus{}), always(node.GetFigures{}), always(work.GetLoad{}),
-		always(node.GetVoters{}), always(node.GetPositions{}), always(node.GetSnapshot{Stale: coin()}),
-		always(node.FollowEvents{FromNow: coin(), Follow: coin()}),
-		always(node.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "members", N: uint64(len(o.w.hosts))}}}),
+		always(status.GetMembers{Agreed: coin()}), always(status.Get{}), always(status.GetFigures{}), always(work.GetLoad{}),
+		always(status.GetVoters{}), always(status.GetPositions{}), always(node.GetSnapshot{Stale: coin()}),
+		always(status.FollowEvents{FromNow: coin(), Follow: coin()}),
+		always(status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "members", N: uint64(len(o.w.hosts))}}}),
 		always(keys.Get{}), always(admission.GetTokens{}), always(locks.List{}), always(tasks.ListSchedules{}),
 		always(tasks.GetBlobs{}), always(tasks.GetRetention{Brief: coin()}), always(probe.Mesh{}),
 		always(admission.Enroll{Admit: stranger, Unread: coin()}), always(admission.TryEnroll{Admit: stranger}), always(admission.Readmit{Admit: stranger}),
-		func(*host) node.Request { return node.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
+		func(*host) node.Request { return status.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
 		func(*host) node.Request { return probe.Target{Node: o.member()} },
 		func(*host) node.Request { return tasks.ListElements{Task: o.task()} },
 		func(*host) node.Request { return tasks.ListEnded{Task: o.task()} },
@@ -105,7 +107,7 @@ func (o *operator) changes() []func(*host) node.Request {
 	token := fmt.Appendf(nil, "%05x", o.luck.IntN(1<<20))
 	create := &wire.CreateToken{Id: token, Hash: make([]byte, 32), TtlNanos: int64(time.Minute)}
 	list := []func(*host) node.Request{
-		always(keys.Rotate{}), always(node.ResumeCluster{}),
+		always(keys.Rotate{}), always(lifecycle.ResumeCluster{}),
 		always(node.SetTags{Set: map[string]string{"shift": string(token)}}),
 		always(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
 		func(*host) node.Request { return tasks.Retry{Task: o.task(), As: o.w.mintTask()} },
@@ -113,7 +115,7 @@ func (o *operator) changes() []func(*host) node.Request {
 		func(h *host) node.Request { return admission.Certified{Until: h.until} },
 	}
 	if !o.w.options.Faults.none() { // without faults, a run must keep its leader
-		list = append(list, always(node.TransferLeader{}))
+		list = append(list, always(lifecycle.TransferLeader{}))
 	}
 	return list
 }
@@ -152,7 +154,7 @@ func (o *operator) shrink() {
 	}
 	o.require(stays, node.SetVote{Node: w.Node(stays).ID(), Vote: ledger.VoteWanted})
 	w.hosts[leaves].asked = true
-	o.require(leaves, node.Leave{})
+	o.require(leaves, lifecycle.Leave{})
 	if w.broken != nil {
 		return
 	}

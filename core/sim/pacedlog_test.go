@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/replog"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // appendNotes appends n notes of 4 KiB to the log.
@@ -22,7 +23,7 @@ func appendNotes(t *testing.T, w *World, n int) {
 func takeRecords(t *testing.T, w *World, c *Call, from int) (weight int) {
 	t.Helper()
 	for _, r := range c.Replies[from:] {
-		weight += r.(node.LogRecord).Weight
+		weight += r.(status.LogRecord).Weight
 	}
 	w.hosts[0].later(0, node.Taken{ID: c.id, Weight: weight})
 	pass(t, w, time.Millisecond)
@@ -35,7 +36,7 @@ func TestAPacedReaderGetsTheWholeLogALittleAtATime(t *testing.T) {
 	w.Start(1)
 	reach(t, w, 10*time.Second, node.Condition{Kind: "members", N: 1})
 	appendNotes(t, w, 40)
-	all, paced := w.Ask(0, node.FollowLog{}), w.Ask(0, node.FollowLog{Paced: true})
+	all, paced := w.Ask(0, status.FollowLog{}), w.Ask(0, status.FollowLog{Paced: true})
 	pass(t, w, time.Second)
 	batches := 0
 	for read := 0; !paced.Done; batches++ {
@@ -55,7 +56,7 @@ func TestAPacedReaderIsToldWhenTheLogIsGone(t *testing.T) {
 	t.Cleanup(w.Close)
 	w.Start(1)
 	reach(t, w, 10*time.Second, node.Condition{Kind: "members", N: 1})
-	paced := w.Ask(0, node.FollowLog{Follow: true, Paced: true})
+	paced := w.Ask(0, status.FollowLog{Follow: true, Paced: true})
 	appendNotes(t, w, 200)
 	pass(t, w, time.Second)
 	if f := paced.Fault(); f == nil || f.Code != core.CodeBusy {

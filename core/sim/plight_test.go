@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // torn makes a cluster of three in which one voter has missed the last entries,
@@ -47,11 +48,11 @@ func TestATornLogBesideAVoterLostForGoodSaysWhatIsMissingAndIsRecovered(t *testi
 		lost := w.hosts[gone].name
 		want := "a crash cut short the last write of " + w.hosts[ill].name + ", and only " + lost + " could say what it contained, and " + lost + " does not answer"
 		for _, i := range []int{late, ill} {
-			v := answer[node.StatusView](t, w, w.Ask(i, node.GetStatus{}))
+			v := answer[status.View](t, w, w.Ask(i, status.Get{}))
 			if v.Plight != want || !strings.HasPrefix(v.ToDo, "start "+lost+", and nothing is lost; if it is gone for good: ") {
 				t.Fatalf("seed %d: host %d says %q, %q", seed, i, v.Plight, v.ToDo)
 			}
-			c := w.Ask(i, node.GetLeader{})
+			c := w.Ask(i, status.GetLeader{})
 			until(t, w, 10*time.Second, func() bool { return c.Done })
 			if f := c.Fault(); f == nil || f.Code != core.CodeNoQuorum || f.Message != "no leader: "+want {
 				t.Fatalf("seed %d: host %d says who leads: %v", seed, i, f)
@@ -87,7 +88,7 @@ func TestAMinoritySaysWhoIsMissing(t *testing.T) {
 	w.Kill(a)
 	w.Kill(b)
 	pass(t, w, 20*time.Second)
-	v := answer[node.StatusView](t, w, w.Ask(left, node.GetStatus{}))
+	v := answer[status.View](t, w, w.Ask(left, status.Get{}))
 	names := []string{w.hosts[min(a, b)].name, w.hosts[max(a, b)].name}
 	if want := "of the 3 voters 2 are needed to elect one, and " + strings.Join(names, " and ") + " do not answer"; v.Plight != want || !strings.HasPrefix(v.ToDo, "start the missing voters") {
 		t.Fatalf("it says %q, %q", v.Plight, v.ToDo)

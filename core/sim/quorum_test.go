@@ -8,25 +8,26 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // settle waits until the leader means to change nothing about the voters, and
 // gives who votes as a host sees it.
-func settle(t *testing.T, w *World, host int, ok func(node.VotersView) bool) node.VotersView {
+func settle(t *testing.T, w *World, host int, ok func(status.VotersView) bool) status.VotersView {
 	t.Helper()
 	for range 600 {
-		v := answer[node.VotersView](t, w, w.Ask(host, node.GetVoters{}))
+		v := answer[status.VotersView](t, w, w.Ask(host, status.GetVoters{}))
 		if v.Settled && !v.Changing && ok(v) {
 			return v
 		}
 		pass(t, w, 100*time.Millisecond)
 	}
-	v := answer[node.VotersView](t, w, w.Ask(host, node.GetVoters{}))
+	v := answer[status.VotersView](t, w, w.Ask(host, status.GetVoters{}))
 	t.Fatalf("the voters do not settle: %+v", v)
 	return v
 }
 
-func voting(v node.VotersView, id core.NodeID) bool {
+func voting(v status.VotersView, id core.NodeID) bool {
 	for _, m := range v.Members {
 		if m.ID == id {
 			return m.Role == "leader" || m.Role == "voter"
@@ -38,7 +39,7 @@ func voting(v node.VotersView, id core.NodeID) bool {
 // nonvoter is a host that does not vote, as another sees it.
 func nonvoter(t *testing.T, w *World, of int) int {
 	t.Helper()
-	v := answer[node.VotersView](t, w, w.Ask(of, node.GetVoters{}))
+	v := answer[status.VotersView](t, w, w.Ask(of, status.GetVoters{}))
 	for i := range w.hosts {
 		if w.hosts[i].up() && !voting(v, w.Node(i).ID()) {
 			return i
@@ -52,7 +53,7 @@ func nonvoter(t *testing.T, w *World, of int) int {
 func agreedDown(t *testing.T, w *World, at int, id core.NodeID) {
 	t.Helper()
 	for range 600 {
-		for _, m := range answer[node.MembersView](t, w, w.Ask(at, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(at, status.GetMembers{})).Members {
 			if m.ID == id && m.Agreed == ledger.Down {
 				return
 			}
@@ -66,17 +67,17 @@ func TestAnyMemberMaySayHowManyVoteAndWho(t *testing.T) {
 	w := startCluster(t, 21, 7)
 	pass(t, w, 12*time.Second)
 	for _, n := range []int{5, 7, 1, 3} {
-		answer[node.VotersView](t, w, w.Ask(n%4, node.SetVoters{Target: n}))
-		settle(t, w, 6, func(v node.VotersView) bool { return v.Target == n && v.Voting == n })
+		answer[status.VotersView](t, w, w.Ask(n%4, node.SetVoters{Target: n}))
+		settle(t, w, 6, func(v status.VotersView) bool { return v.Target == n && v.Voting == n })
 	}
 	chosen := nonvoter(t, w, 0)
 	id := w.Node(chosen).ID()
-	answer[node.VotersView](t, w, w.Ask(chosen, node.SetVote{Node: id, Vote: ledger.VoteWanted}))
-	settle(t, w, 2, func(v node.VotersView) bool { return voting(v, id) && v.Voting == 3 })
+	answer[status.VotersView](t, w, w.Ask(chosen, node.SetVote{Node: id, Vote: ledger.VoteWanted}))
+	settle(t, w, 2, func(v status.VotersView) bool { return voting(v, id) && v.Voting == 3 })
 	leader := w.Leader()
 	lid := w.Node(leader).ID()
-	answer[node.VotersView](t, w, w.Ask(chosen, node.SetVote{Node: lid, Vote: ledger.VoteUnwanted}))
-	settle(t, w, 2, func(v node.VotersView) bool { return !voting(v, lid) && v.Voting == 3 })
+	answer[status.VotersView](t, w, w.Ask(chosen, node.SetVote{Node: lid, Vote: ledger.VoteUnwanted}))
+	settle(t, w, 2, func(v status.VotersView) bool { return !voting(v, lid) && v.Voting == 3 })
 	if w.Leader() == leader {
 		t.Error("a demoted leader still leads")
 	}
@@ -89,8 +90,8 @@ func TestADemotionWithoutAnHeirIsRefusedUnlessForced(t *testing.T) {
 	if f.Code != core.CodeNo || !strings.Contains(f.Message, "of 3 voters only 1 would be left") {
 		t.Fatalf("%+v", f)
 	}
-	answer[node.VotersView](t, w, w.Ask(0, node.SetVote{Node: id, Vote: ledger.VoteNever}))
-	settle(t, w, 1, func(v node.VotersView) bool { return v.Voting == 1 && !voting(v, id) })
+	answer[status.VotersView](t, w, w.Ask(0, node.SetVote{Node: id, Vote: ledger.VoteNever}))
+	settle(t, w, 1, func(v status.VotersView) bool { return v.Voting == 1 && !voting(v, id) })
 }
 
 func TestAForgottenNodeThatComesBackIsToldAndStops(t *testing.T) {
@@ -106,7 +107,7 @@ func TestAForgottenNodeThatComesBackIsToldAndStops(t *testing.T) {
 	w.Kill(gone)
 	agreedDown(t, w, at, id)
 	answerNothing(t, w, w.Ask(at, node.Forget{Node: id}))
-	settle(t, w, at, func(v node.VotersView) bool { return !voting(v, id) && v.Voting == 3 })
+	settle(t, w, at, func(v status.VotersView) bool { return !voting(v, id) && v.Voting == 3 })
 	w.Foresee(gone, core.CodeBadInput)
 	w.Restart(gone)
 	until(t, w, 30*time.Second, func() bool { return !w.hosts[gone].up() })
@@ -114,7 +115,7 @@ func TestAForgottenNodeThatComesBackIsToldAndStops(t *testing.T) {
 		t.Fatalf("it stopped with %+v", f)
 	}
 	pass(t, w, 10*time.Second)
-	for _, m := range answer[node.MembersView](t, w, w.Ask(at, node.GetMembers{})).Members {
+	for _, m := range answer[status.MembersView](t, w, w.Ask(at, status.GetMembers{})).Members {
 		if m.ID == id {
 			t.Fatalf("it is among the members: %+v", m)
 		}
@@ -178,7 +179,7 @@ func TestOfTwoVotersThatAreForgottenAtOnceOneStays(t *testing.T) {
 	if done != nil || refused == nil || refused.Code != core.CodeNo || !strings.Contains(refused.Message, "which is no majority") {
 		t.Fatalf("%+v and %+v", done, refused)
 	}
-	settle(t, w, leader, func(v node.VotersView) bool { return v.Voting == 3 })
+	settle(t, w, leader, func(v status.VotersView) bool { return v.Voting == 3 })
 }
 
 // A machine was forgotten and begins anew. Then its old files, of a backup perhaps, run
@@ -211,7 +212,7 @@ func TestEveryMemberTellsHowFarItsLogIs(t *testing.T) {
 	asked := (w.Leader() + 1) % 5
 	mute := (w.Leader() + 2) % 5
 	w.Cut(mute, asked)
-	v := answer[node.PositionsView](t, w, w.Ask(asked, node.GetPositions{}))
+	v := answer[status.PositionsView](t, w, w.Ask(asked, status.GetPositions{}))
 	if len(v.Members) != 5 || v.Members[0].Role != "leader" || v.Commit == 0 {
 		t.Fatalf("%+v", v)
 	}

@@ -10,13 +10,14 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 )
 
 // voters are the hosts that vote, as one sees it.
 func voters(t *testing.T, w *World, at int) (hosts []int) {
 	t.Helper()
-	v := answer[node.VotersView](t, w, w.Ask(at, node.GetVoters{}))
+	v := answer[status.VotersView](t, w, w.Ask(at, status.GetVoters{}))
 	for i := range w.hosts {
 		if w.Node(i) != nil && voting(v, w.Node(i).ID()) {
 			hosts = append(hosts, i)
@@ -77,7 +78,7 @@ func TestOneSurvivingVoterGoesOnWithWhatAnySurvivorHolds(t *testing.T) {
 			}
 			reach(t, w, 20*time.Second, node.Condition{Kind: "voters", N: 3}, node.Condition{Kind: "members", N: 5})
 			ends(t, w, time.Minute, ledger.Succeeded, ids...)
-			v := answer[node.StatusView](t, w, w.Ask(down[0], node.GetStatus{}))
+			v := answer[status.View](t, w, w.Ask(down[0], status.Get{}))
 			if v.Cluster.Epoch != plan.Epoch || v.Applied < plan.Index {
 				t.Fatalf("%+v", v)
 			}

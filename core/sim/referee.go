@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -64,9 +65,9 @@ func (r *referee) check(invariant string, err error) {
 func (r *referee) follow(h *host) {
 	w := r.w
 	w.calls++
-	c := &Call{world: w, Host: h.i, Body: node.FollowLog{Follow: true}, id: w.calls}
+	c := &Call{world: w, Host: h.i, Body: status.FollowLog{Follow: true}, id: w.calls}
 	c.each = func(body any) {
-		if rec, ok := body.(node.LogRecord); ok {
+		if rec, ok := body.(status.LogRecord); ok {
 			r.told(h, rec)
 		}
 	}
@@ -75,7 +76,7 @@ func (r *referee) follow(h *host) {
 }
 
 // told is one node telling one committed entry.
-func (r *referee) told(h *host, rec node.LogRecord) {
+func (r *referee) told(h *host, rec status.LogRecord) {
 	entry := &wire.Entry{WallNanos: rec.Wall, Commands: rec.Commands}
 	sum := xxhash.New()
 	sum.WriteString(rec.Kind)
@@ -95,7 +96,7 @@ func (r *referee) told(h *host, rec node.LogRecord) {
 }
 
 // apply feeds an entry to the referee's own ledger and looks at what changed.
-func (r *referee) apply(rec node.LogRecord, entry *wire.Entry) {
+func (r *referee) apply(rec status.LogRecord, entry *wire.Entry) {
 	if rec.Kind != "commands" {
 		entry = nil
 	}

@@ -12,6 +12,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -22,7 +23,7 @@ func watched(t *testing.T, n int, answers map[int]func(q node.Request) any) *Wor
 	t.Helper()
 	w, _ := toys(t, Options{Nodes: n}, func(m *toy, ev node.Event) []node.Effect {
 		ask, ok := ev.(node.Asked)
-		if _, follow := ask.Body.(node.FollowLog); !ok || follow || answers == nil {
+		if _, follow := ask.Body.(status.FollowLog); !ok || follow || answers == nil {
 			return nil
 		}
 		if body := answers[m.host.i](ask.Body); body != nil {
@@ -39,7 +40,7 @@ func watched(t *testing.T, n int, answers map[int]func(q node.Request) any) *Wor
 // tells lets a host tell a committed entry to the client that follows its log.
 func tells(w *World, host int, index, term uint64, commands ...*wire.Command) {
 	for id := range w.hosts[host].calls {
-		tell(w, host, node.Reply{ID: id, Body: node.LogRecord{Index: index, Term: term, Kind: "commands", Commands: commands, Wall: int64(epoch + w.now)}})
+		tell(w, host, node.Reply{ID: id, Body: status.LogRecord{Index: index, Term: term, Kind: "commands", Commands: commands, Wall: int64(epoch + w.now)}})
 	}
 }
 
@@ -131,9 +132,9 @@ func TestTheRefereeSeesSnapshotsThatDiffer(t *testing.T) {
 func settledOn(applied, term uint64, list ...*wire.Task) func(node.Request) any {
 	return func(q node.Request) any {
 		switch q.(type) {
-		case node.GetStatus:
-			return node.StatusView{Applied: applied}
-		case node.GetLeader:
+		case status.Get:
+			return status.View{Applied: applied}
+		case status.GetLeader:
 			return cluster.LeaderView{ID: 5, Term: term, Confirmed: true}
 		case tasks.List:
 			return tasks.ListView{Tasks: list}

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/wire"
 )
 
@@ -66,7 +67,7 @@ func TestANodeWithCredentialsWhoseDiskWasPutBackStops(t *testing.T) {
 		backup := w.Backup(i)
 		for range 2 {
 			w.Restart(i)
-			ready := w.Ask(i, node.Await{Conditions: []node.Condition{{Kind: "ready"}}})
+			ready := w.Ask(i, status.Await{Conditions: []node.Condition{{Kind: "ready"}}})
 			until(t, w, 30*time.Second, func() bool { return ready.Done })
 			stop()
 		}

@@ -8,6 +8,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
@@ -179,7 +180,7 @@ const caughtUp = 5 * time.Second
 // agree asks every node who leads and what it has, and compares.
 func (w *World) agree() {
 	w.followed()
-	leaders := w.askAll(node.GetLeader{})
+	leaders := w.askAll(status.GetLeader{})
 	lists := w.askAll(tasks.List{})
 	if w.broken != nil {
 		return
@@ -243,8 +244,8 @@ func (w *World) followed() {
 	end := w.now + caughtUp
 	for w.broken == nil && w.now < end {
 		behind = ""
-		for i, answer := range w.askAll(node.GetStatus{}) {
-			if s, _ := answer.(node.StatusView); s.Applied < w.referee.log.end() {
+		for i, answer := range w.askAll(status.Get{}) {
+			if s, _ := answer.(status.View); s.Applied < w.referee.log.end() {
 				behind = fmt.Sprintf("%s has applied %d of %d", w.hosts[i].name, s.Applied, w.referee.log.end())
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -32,7 +33,7 @@ func reach(t *testing.T, w *World, limit time.Duration, conditions ...node.Condi
 	var calls []*Call
 	for i, h := range w.hosts {
 		if h.up() {
-			calls = append(calls, w.Ask(i, node.Await{Conditions: conditions}))
+			calls = append(calls, w.Ask(i, status.Await{Conditions: conditions}))
 		}
 	}
 	until(t, w, limit, func() bool {
@@ -142,7 +143,7 @@ func TestAMinorityConfirmsNoLeaderAndCommitsNothing(t *testing.T) {
 	w.Partition([]int{lonely}, others(w, lonely))
 	until(t, w, 10*time.Second, func() bool { return w.Leader() >= 0 && w.Leader() != lonely })
 	pass(t, w, 2*time.Second)
-	ask := w.Ask(lonely, node.GetLeader{})
+	ask := w.Ask(lonely, status.GetLeader{})
 	until(t, w, 10*time.Second, func() bool { return ask.Done })
 	if f := ask.Fault(); f == nil || f.Code != core.CodeNoQuorum {
 		t.Fatalf("the minority says %+v", ask.Answer())
@@ -154,7 +155,7 @@ func TestAMinorityConfirmsNoLeaderAndCommitsNothing(t *testing.T) {
 	}
 	w.Heal()
 	pass(t, w, 3*time.Second)
-	view := answer[cluster.LeaderView](t, w, w.Ask(lonely, node.GetLeader{}))
+	view := answer[cluster.LeaderView](t, w, w.Ask(lonely, status.GetLeader{}))
 	if !view.Confirmed || view.Self {
 		t.Fatalf("%+v", view)
 	}

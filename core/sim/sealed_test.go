@@ -13,6 +13,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/keys"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/trust/seal"
 	"hb/core/wire"
@@ -51,10 +52,10 @@ func (w *World) tables(t *testing.T) string {
 		if !h.up() || w.network.silent[i] {
 			continue
 		}
-		for _, m := range answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})).Members {
 			fmt.Fprintf(&b, "%s holds %s to be %s, start %d\n", h.name, m.Name, m.Status, m.Instance)
 		}
-		l := answer[cluster.LeaderView](t, w, w.Ask(i, node.GetLeader{Stale: true}))
+		l := answer[cluster.LeaderView](t, w, w.Ask(i, status.GetLeader{Stale: true}))
 		fmt.Fprintf(&b, "%s follows %s, term %d\n", h.name, l.Name, l.Term)
 	}
 	return b.String()
@@ -95,7 +96,7 @@ func TestARotationUnderLossReachesEverybodyAndGetsNobodyCalledDead(t *testing.T)
 		pass(t, w, 12*time.Second)
 	}
 	for i := range w.hosts {
-		for _, m := range answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})).Members {
 			if m.Status == core.Dead || m.Status == core.Left {
 				t.Errorf("%s holds %s to be %s", w.hosts[i].name, m.Name, m.Status)
 			}
@@ -267,7 +268,7 @@ func TestAHostileNeighbourGetsNothingAndChangesNothing(t *testing.T) {
 	w := sealed(t, 6, 5)
 	pass(t, w, 15*time.Second)
 	s := &stranger{w: w, addr: netip.MustParseAddrPort("10.0.250.1:7117")}
-	s.cluster = wire.TagOf(answer[node.StatusView](t, w, w.Ask(0, node.GetStatus{})).Cluster.ID, 0)
+	s.cluster = wire.TagOf(answer[status.View](t, w, w.Ask(0, status.Get{})).Cluster.ID, 0)
 	w.network.tap = s.hear
 	pass(t, w, 5*time.Second)
 	before := w.tables(t)

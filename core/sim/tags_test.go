@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -56,7 +57,7 @@ func TestTagsAreToldAndKept(t *testing.T) {
 	answer[node.TagsView](t, w, w.Ask(1, node.SetTags{Set: map[string]string{"disk": "big"}}))
 	runsOn(2, 1)
 	for i := range 3 {
-		for _, m := range answer[node.MembersView](t, w, w.Ask(i, node.GetMembers{})).Members {
+		for _, m := range answer[status.MembersView](t, w, w.Ask(i, status.GetMembers{})).Members {
 			if m.ID == w.Node(2).ID() && (m.Tags["zone"] != "y" || m.Tags["disk"] != "") {
 				t.Errorf("%d sees it with the tags %v", i, m.Tags)
 			}
@@ -85,7 +86,7 @@ func TestACrashLeavesOneOfTwoTags(t *testing.T) {
 		w.Restart(1)
 		reach(t, w, 60*time.Second, node.Condition{Kind: "ready"}, node.Condition{Kind: "members", N: 3})
 		tags := func(host int) string {
-			for _, m := range answer[node.MembersView](t, w, w.Ask(host, node.GetMembers{})).Members {
+			for _, m := range answer[status.MembersView](t, w, w.Ask(host, status.GetMembers{})).Members {
 				if m.ID == w.Node(1).ID() {
 					return m.Tags["disk"]
 				}

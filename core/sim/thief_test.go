@@ -13,6 +13,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -33,7 +34,7 @@ const (
 )
 
 func newThief(t *testing.T, w *World) *thief {
-	return &thief{t: t, w: w, addr: netip.MustParseAddrPort("10.0.250.1:7117"), cluster: answer[node.StatusView](t, w, w.Ask(0, node.GetStatus{})).Cluster.ID}
+	return &thief{t: t, w: w, addr: netip.MustParseAddrPort("10.0.250.1:7117"), cluster: answer[status.View](t, w, w.Ask(0, status.Get{})).Cluster.ID}
 }
 
 // say has a host hear a frame on the thief's stream.
@@ -87,7 +88,7 @@ func (f *thief) persist(to int, during time.Duration) {
 		case len(h.children.byFence) > runs:
 			f.t.Fatalf("%s runs what the thief said", h.name)
 		}
-		if l := answer[cluster.LeaderView](f.t, f.w, f.w.Ask(to, node.GetLeader{Stale: true})); l.ID == thiefID || l.Term >= 1000 {
+		if l := answer[cluster.LeaderView](f.t, f.w, f.w.Ask(to, status.GetLeader{Stale: true})); l.ID == thiefID || l.Term >= 1000 {
 			f.t.Fatalf("%s follows %v in term %d", h.name, l.ID, l.Term)
 		}
 		if n := f.w.network.strayed[f.addr]; n > 0 {

@@ -14,6 +14,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -59,12 +60,12 @@ func allEvents() []node.Event {
 		node.DiskFailed{Err: errors.New("EIO")}, node.DiskFailed{Err: errors.New("ENOSPC")},
 		node.Clock{Offset: 1}, node.Clock{Offset: 2}, node.Measured{Load: core.Load{Stress: 1}}, node.Measured{},
 		node.Unfit{}, node.Unfit{Why: "a full disk"},
-		node.Seeds{}, node.Seeds{Addrs: []netip.AddrPort{a}}, node.Asked{ID: 1, Body: node.GetLeader{}},
-		node.Asked{ID: 1, Body: node.GetStatus{}}, node.Gone{ID: 1}, answered(&wire.FromRunner_Started{Started: &wire.Started{Fence: 1}}),
+		node.Seeds{}, node.Seeds{Addrs: []netip.AddrPort{a}}, node.Asked{ID: 1, Body: status.GetLeader{}},
+		node.Asked{ID: 1, Body: status.Get{}}, node.Gone{ID: 1}, answered(&wire.FromRunner_Started{Started: &wire.Started{Fence: 1}}),
 		answered(&wire.FromRunner_Started{Started: &wire.Started{Fence: 1, Pid: 2}}), answered(&wire.FromRunner_Ended{Ended: &wire.Done{Fence: 1}}),
 		answered(&wire.FromRunner_Gone{Gone: 1}), answered(&wire.FromRunner_Unbegun{Unbegun: 1}), answered(&wire.FromRunner_Unbegun{Unbegun: 2}), answered(&wire.FromRunner_Output{Output: &wire.RunnerOutput{Ticket: 1}}),
 		node.Shutdown{}, node.Shutdown{Restart: true}, node.Orphaned{},
-		node.Asked{ID: 1, Body: node.GetLeader{Stale: true}}, node.Asked{ID: 1, User: "alice", Body: node.GetLeader{}}, node.Frame{From: a, Key: [32]byte{1}},
+		node.Asked{ID: 1, Body: status.GetLeader{Stale: true}}, node.Asked{ID: 1, User: "alice", Body: status.GetLeader{}}, node.Frame{From: a, Key: [32]byte{1}},
 	}
 }
 
@@ -85,7 +86,7 @@ func allEffects() []node.Effect {
 		node.Reply{ID: 1}, node.Reply{ID: 1, Body: tasks.Submitted{Index: 1}}, node.Reply{ID: 1, Body: tasks.Submitted{Index: 2}},
 		node.Reply{ID: 1, Body: core.Faultf(core.CodeBusy, "later")}, node.Reply{ID: 1, Body: core.Faultf(core.CodeNo, "later")},
 		node.Reply{ID: 1, Body: &wire.Task{Status: "queued"}}, node.Reply{ID: 1, Body: &wire.Task{Status: "failed"}},
-		node.Reply{ID: 1, Body: node.LogRecord{Index: 1}}, node.Reply{ID: 1, Body: tasks.ListView{Tasks: []*wire.Task{{}}}},
+		node.Reply{ID: 1, Body: status.LogRecord{Index: 1}}, node.Reply{ID: 1, Body: tasks.ListView{Tasks: []*wire.Task{{}}}},
 		node.Reply{ID: 1, Body: tasks.Output{Data: []byte("o")}},
 		node.LogLine{Text: "a"}, node.LogLine{Text: "b"}, node.Stop{}, node.Stop{Fault: core.Faultf(core.CodeIO, "no")},
 		node.LogLine{Text: "a", Warn: true}, node.Reply{ID: 1, Last: true}, node.Reply{ID: 1, Body: core.Faultf(core.CodeNo, "later").WithHint("wait")},

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/node"
 	"hb/core/node/cluster"
+	"hb/core/node/lifecycle"
 )
 
 func TestTheLeadGoesToNobodyWhoIsDrainedOrDown(t *testing.T) {
@@ -17,16 +17,16 @@ func TestTheLeadGoesToNobodyWhoIsDrainedOrDown(t *testing.T) {
 	refused := func(to core.NodeID, why string) {
 		t.Helper()
 		asked := w.now
-		f := answer[*core.Fault](t, w, w.Ask(lead, node.TransferLeader{To: to}))
+		f := answer[*core.Fault](t, w, w.Ask(lead, lifecycle.TransferLeader{To: to}))
 		if f.Code != core.CodeNo || !strings.Contains(f.Message, why) || w.now-asked > time.Second {
 			t.Errorf("after %v: %+v, want %q", w.now-asked, f, why)
 		}
 	}
-	answerNothing(t, w, w.Ask(lead, node.DrainNode{Node: w.referee.who[drained], On: true}))
+	answerNothing(t, w, w.Ask(lead, lifecycle.Drain{Node: w.referee.who[drained], On: true}))
 	refused(w.referee.who[drained], "is drained")
 	for range 4 { // to and fro
 		pass(t, w, time.Second)
-		if v := answer[cluster.LeaderView](t, w, w.Ask(lead, node.TransferLeader{})); v.ID == w.referee.who[drained] {
+		if v := answer[cluster.LeaderView](t, w, w.Ask(lead, lifecycle.TransferLeader{})); v.ID == w.referee.who[drained] {
 			t.Error("a drained member leads")
 		}
 	}
@@ -47,7 +47,7 @@ func TestALeaderStopsAtOnceBesideMembersThatAreDrained(t *testing.T) {
 			w := startCluster(t, 900+seed, 3)
 			lead := w.Leader()
 			for i := range drained {
-				answerNothing(t, w, w.Ask(lead, node.DrainNode{Node: w.referee.who[(lead+1+i)%3], On: true}))
+				answerNothing(t, w, w.Ask(lead, lifecycle.Drain{Node: w.referee.who[(lead+1+i)%3], On: true}))
 			}
 			w.Shutdown(lead)
 			until(t, w, time.Second, func() bool { return !w.hosts[lead].up() })

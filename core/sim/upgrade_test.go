@@ -8,13 +8,14 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 )
 
 // level is the feature level of the cluster as a host sees it.
-func level(t *testing.T, w *World, at int) node.FeaturesView {
+func level(t *testing.T, w *World, at int) status.FeaturesView {
 	t.Helper()
-	return answer[node.StatusView](t, w, w.Ask(at, node.GetStatus{})).Features
+	return answer[status.View](t, w, w.Ask(at, status.Get{})).Features
 }
 
 // upgrade puts a newer program on a host, as an operator does: an orderly stop,
@@ -76,7 +77,7 @@ func TestTheLevelWaitsForWhoIsDown(t *testing.T) {
 	if v := level(t, w, 0); v.Cluster != core.FeaturesNow || strings.Join(v.Holding, ",") != "n4 (hb sim)" {
 		t.Fatalf("%+v", v)
 	}
-	for _, m := range answer[node.MembersView](t, w, w.Ask(0, node.GetMembers{})).Members {
+	for _, m := range answer[status.MembersView](t, w, w.Ask(0, status.GetMembers{})).Members {
 		if m.Name == "n4" {
 			answerNothing(t, w, w.Ask(0, node.Forget{Node: m.ID}))
 		}

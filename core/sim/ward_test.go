@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/node"
+	"hb/core/node/status"
 )
 
 // everywhere says whether all hosts that run hold a member to be so.
-func (w *World) everywhere(t *testing.T, name string, status core.Status) bool {
+func (w *World) everywhere(t *testing.T, name string, believed core.Status) bool {
 	t.Helper()
 	for i, h := range w.hosts {
-		if h.up() && !w.holds(t, i, name, status) {
+		if h.up() && !w.holds(t, i, name, believed) {
 			return false
 		}
 	}
@@ -21,10 +21,10 @@ func (w *World) everywhere(t *testing.T, name string, status core.Status) bool {
 
 // holds says whether one host's node believes that of a member, or knows none of that
 // name.
-func (w *World) holds(t *testing.T, at int, name string, status core.Status) bool {
+func (w *World) holds(t *testing.T, at int, name string, believed core.Status) bool {
 	t.Helper()
-	for _, m := range answer[node.MembersView](t, w, w.Ask(at, node.GetMembers{})).Members {
-		if m.Name == name && m.Status != status {
+	for _, m := range answer[status.MembersView](t, w, w.Ask(at, status.GetMembers{})).Members {
+		if m.Name == name && m.Status != believed {
 			return false
 		}
 	}

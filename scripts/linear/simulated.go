@@ -9,6 +9,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/locks"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/sim"
@@ -51,7 +52,7 @@ func (r *Recorder) Watch(s sim.Seen) {
 		if a, ok := s.Answer.(node.Appended); ok {
 			r.add(s, Operation{Object: "the log", Do: Append, Number: a.Index})
 		}
-	case node.GetLeader:
+	case status.GetLeader:
 		if v, ok := s.Answer.(cluster.LeaderView); ok && v.Confirmed {
 			r.add(s, Operation{Object: "the leader", Do: Lead, Number: v.Term})
 		}

@@ -30,7 +30,7 @@ func allowedSideways() []sideways {
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
 		base      = "node/cluster node/requests node/commit"
-		parts     = "node/keys node/admission node/probe node/values node/locks node/tasks node/work node/turns"
+		parts     = "node/keys node/admission node/probe node/values node/locks node/tasks node/work node/turns node/paths node/fitness node/lifecycle node/status"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{

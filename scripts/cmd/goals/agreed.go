@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core/consensus/ledger"
-	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/sim"
 	"hb/core/wire"
 )
@@ -98,12 +98,12 @@ func spoil(w *sim.World, n, many int, share float64) map[string]bool {
 }
 
 // members are those of the first node's directory.
-func members(w *sim.World) []node.MemberView {
-	c := w.Ask(0, node.GetMembers{})
+func members(w *sim.World) []status.MemberView {
+	c := w.Ask(0, status.GetMembers{})
 	if err := w.Until(func() bool { return c.Done }, 10*time.Second); err != nil || len(c.Replies) == 0 {
 		return nil
 	}
-	view, _ := c.Replies[len(c.Replies)-1].(node.MembersView)
+	view, _ := c.Replies[len(c.Replies)-1].(status.MembersView)
 	return view.Members
 }
 
@@ -118,12 +118,12 @@ func directory(w *sim.World, state string) (names []string) {
 
 // changesOf are the entries of the log that call members down: how many each.
 func changesOf(w *sim.World) (sizes []int) {
-	c := w.Ask(0, node.FollowLog{})
+	c := w.Ask(0, status.FollowLog{})
 	if err := w.Until(func() bool { return c.Done }, 10*time.Second); err != nil {
 		return nil
 	}
 	for _, r := range c.Replies {
-		record, _ := r.(node.LogRecord)
+		record, _ := r.(status.LogRecord)
 		size := 0
 		for _, command := range record.Commands {
 			if d, is := command.Body.(*wire.Command_MemberDown); is {

@@ -17,7 +17,7 @@ var networkMutants = []mutant{
 		"ticket != r.ticket",
 	}}},
 	{"a broken link is kept secret", []change{{
-		"core/node/health.go",
+		"core/node/fitness/health.go",
 		"len(report.Links)+len(report.Members) > 0 || ",
 		"len(report.Members) > 0 || ",
 	}}},

@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
 	"hb/core/text/hostlist"
 )
@@ -23,7 +24,7 @@ const (
 
 // headlines are the events that wait to be logged.
 type headlines struct {
-	waiting []Record
+	waiting []events.Record
 	due     core.Instant // Never: none waits
 	told    core.Instant // when some were logged last
 	begun   bool         // the cluster's log knows of this start of the node
@@ -31,41 +32,41 @@ type headlines struct {
 
 // weighty reports whether an event is one to log: not those of tasks and values, nor what only
 // this node believes of a member.
-func weighty(rec Record) bool {
+func weighty(rec events.Record) bool {
 	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}, rec.Kind) ||
 		slices.Contains([]string{ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
 }
 
-// headline has an event logged soon. What the cluster's log says before it knows of this start
+// Headline has an event logged soon. What the cluster's log says before it knows of this start
 // of the node happened earlier: it stands in the journals of that time.
-func (n *Node) headline(rec Record) {
+func (n *Part) Headline(rec events.Record) {
 	h := &n.headlines
 	if h.begun = h.begun || n.view.IsUp(); rec.Index != 0 && !h.begun {
 		return
 	}
 	rec.Detail = ledger.WithAsker(rec.Kind, rec.Detail, rec.By)
 	if h.waiting = append(h.waiting, rec); len(h.waiting) == 1 {
-		h.due = max(n.now.Add(headlinePause), h.told.Add(headlineEvery))
+		h.due = max(n.view.Now().Add(headlinePause), h.told.Add(headlineEvery))
 	}
 }
 
-// tellHeadlines logs what waits, if it is time to.
-func (n *Node) tellHeadlines() {
-	if n.now >= n.headlines.due {
-		n.flushHeadlines()
+// Advance logs what waits, if it is time to.
+func (n *Part) Advance() {
+	if n.view.Now() >= n.headlines.due {
+		n.Flush()
 	}
 }
 
-// flushHeadlines logs what waits: a line for all that happened alike, in the order in which
+// Flush logs what waits: a line for all that happened alike, in the order in which
 // it began.
-func (n *Node) flushHeadlines() {
+func (n *Part) Flush() {
 	waiting := n.headlines.waiting
-	slices.SortStableFunc(waiting, func(a, b Record) int { return cmp.Compare(a.Wall, b.Wall) }) // some come late from the log
-	n.headlines.waiting, n.headlines.due, n.headlines.told = nil, core.Never, n.now
+	slices.SortStableFunc(waiting, func(a, b events.Record) int { return cmp.Compare(a.Wall, b.Wall) }) // some come late from the log
+	n.headlines.waiting, n.headlines.due, n.headlines.told = nil, core.Never, n.view.Now()
 	for len(waiting) > 0 {
 		first := waiting[0]
 		var names []string
-		waiting = slices.DeleteFunc(waiting, func(rec Record) bool {
+		waiting = slices.DeleteFunc(waiting, func(rec events.Record) bool {
 			alike := rec.Kind == first.Kind && inCommon(rec) == inCommon(first)
 			if alike {
 				names = append(names, rec.Subject)
@@ -82,13 +83,13 @@ func (n *Node) flushHeadlines() {
 		if detail != "" {
 			text += ": " + detail
 		}
-		n.log(alarming(first), text)
+		n.out.Log(alarming(first), text)
 	}
 }
 
 // inCommon is the part of an event's detail that the others in its line must have, too. Where
 // a member is up is its own.
-func inCommon(rec Record) string {
+func inCommon(rec events.Record) string {
 	if rec.Kind == "agreed-up" {
 		return ""
 	}
@@ -96,7 +97,7 @@ func inCommon(rec Record) string {
 }
 
 // alarming reports whether an event is a failure, and nobody's wish.
-func alarming(rec Record) bool {
+func alarming(rec events.Record) bool {
 	return rec.Kind == "member-unreachable" || rec.Kind == ledger.LinkDown || rec.Kind == ledger.MemberImpaired || rec.Kind == ledger.LockLost || rec.Kind == ledger.LockBlocked ||
 		rec.Kind == "agreed-down" && slices.Contains([]string{ledger.Crash, ledger.Unsteady, ledger.Overdue, ledger.Unreachable}, rec.Detail)
 }

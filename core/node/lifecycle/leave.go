@@ -1,9 +1,8 @@
-package node
+package lifecycle
 
 import (
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/membership"
 	"hb/core/membership/member"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
@@ -15,7 +14,7 @@ import (
 // has just answered: what a leader that is gone had been asked might be done much later.
 type leaving struct {
 	requests.Pending
-	n     *Node
+	n     *Part
 	phase leavePhase
 	asked core.Instant // when the phase last asked for what it waits for; 0: not yet
 	vote  ledger.Vote  // what the log said of its vote before
@@ -38,42 +37,42 @@ const (
 )
 
 // leave begins to leave the cluster.
-func (n *Node) leave(id uint64) {
+func (n *Part) leave(id uint64) {
 	switch {
-	case !n.self.Joined:
+	case !n.view.Self().Joined:
 		n.clients.Reply(id, core.Faultf(core.CodeNo, "this node is not in a cluster"))
-	case n.life.leaving != nil:
+	case n.leaving != nil:
 		n.clients.Reply(id, core.Faultf(core.CodeBusy, "this node is already leaving"))
 	case n.view.Votes() && n.alone() && !n.hasHeir():
 		n.clients.Reply(id, n.onlyMember())
 	default:
-		m, _ := n.ledger.Member(n.self.ID)
-		n.life.leaving = &leaving{Pending: requests.Pending{ID: id}, n: n, vote: ledger.Vote(m.GetVote())}
-		n.clients.Wait(n.life.leaving)
-		n.work.ReportLoad()
+		m, _ := n.view.Ledger().Member(n.view.ID())
+		n.leaving = &leaving{Pending: requests.Pending{ID: id}, n: n, vote: ledger.Vote(m.GetVote())}
+		n.clients.Wait(n.leaving)
+		n.host.ReportLoad()
 	}
 }
 
 // hasHeir reports whether another member could vote in this node's place, now or as
 // soon as the log has it: whoever is alive and has just joined counts.
-func (n *Node) hasHeir() bool {
-	heir := n.view.EligibleVoters(n.self.ID) > 0
-	n.membership.Table().Each(func(row member.Row) bool {
-		m, known := n.ledger.Member(row.ID)
-		heir = heir || row.ID != n.self.ID && row.Living() && (!known || m.State != ledger.Up)
+func (n *Part) hasHeir() bool {
+	heir := n.view.EligibleVoters(n.view.ID()) > 0
+	n.view.Table().Each(func(row member.Row) bool {
+		m, known := n.view.Ledger().Member(row.ID)
+		heir = heir || row.ID != n.view.ID() && row.Living() && (!known || m.State != ledger.Up)
 		return !heir
 	})
 	return heir
 }
 
 // onlyMember refuses to let the only member that could vote go.
-func (n *Node) onlyMember() *core.Fault {
+func (n *Part) onlyMember() *core.Fault {
 	return core.Faultf(core.CodeNo, "this node is the last voter, and no other member could vote: if it left, the cluster's log would be lost").
 		WithHint("to keep the cluster, let another machine join first; to give it up, stop the node and move its data directory away")
 }
 
 // Serve does nothing: a node that is bound to leave goes on without its client, so
-// advanceLife is what takes the next step.
+// Advance is what takes the next step.
 func (*leaving) Serve() core.Instant { return core.Never }
 
 // Cancelled has the node stay, unless it is too late for that.
@@ -82,8 +81,8 @@ func (l *leaving) Cancelled() {
 	if l.bound {
 		return
 	}
-	n.life.leaving = nil
-	n.work.ReportLoad()
+	n.leaving = nil
+	n.host.ReportLoad()
 	if l.gave {
 		n.regainVote(l.vote)
 	}
@@ -91,7 +90,7 @@ func (l *leaving) Cancelled() {
 
 // regainVote has the log say of this node's vote what it said before, however long
 // that takes.
-func (n *Node) regainVote(v ledger.Vote) {
+func (n *Part) regainVote(v ledger.Vote) {
 	n.proposeVote(v, func(a commit.Result) {
 		if a.Unanswered != nil {
 			n.regainVote(v)
@@ -99,30 +98,30 @@ func (n *Node) regainVote(v ledger.Vote) {
 	})
 }
 
-func (n *Node) proposeVote(v ledger.Vote, done func(commit.Result)) {
-	n.commit.Propose(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(n.self.ID), Vote: uint32(v)}}}, done)
+func (n *Part) proposeVote(v ledger.Vote, done func(commit.Result)) {
+	n.commit.Propose(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(n.view.ID()), Vote: uint32(v)}}}, done)
 }
 
 // advanceLeave takes the next step of leaving once the last one is done.
-func (n *Node) advanceLeave() {
-	l := n.life.leaving
+func (n *Part) advanceLeave() {
+	l := n.leaving
 	for l.done(n) {
 		l.phase, l.asked = l.phase+1, 0
 	}
 	switch phase := l.phase; {
 	case phase == leaveGone:
 		n.finishLeave()
-	case l.asked != 0 && n.now < l.asked.Add(askAgain):
+	case l.asked != 0 && n.view.Now() < l.asked.Add(askAgain):
 	case phase == leaveTelling && l.asked == 0:
-		l.asked = n.now
-		n.memberships.Do(n.now, membership.Leave{})
+		l.asked = n.view.Now()
+		n.host.AnnounceLeave()
 	case l.bound:
-		l.asked = n.now
+		l.asked = n.view.Now()
 		l.ask(n)
 	case phase > leaveDraining:
-		l.asked = n.now
+		l.asked = n.view.Now()
 		n.commit.Confirm(func(res commit.ReadIndex) {
-			if res.OK && n.life.leaving == l && l.phase == phase {
+			if res.OK && n.leaving == l && l.phase == phase {
 				l.ask(n)
 			}
 		})
@@ -130,7 +129,7 @@ func (n *Node) advanceLeave() {
 }
 
 // ask asks for what the present phase waits for.
-func (l *leaving) ask(n *Node) {
+func (l *leaving) ask(n *Part) {
 	switch l.phase {
 	case leaveYielding:
 		// This comes before the log says that the node left: from then on the others do
@@ -139,27 +138,27 @@ func (l *leaving) ask(n *Node) {
 		l.gave = true
 		n.proposeVote(ledger.VoteNever, func(commit.Result) {})
 	case leaveDeposing:
-		n.handOver(n.successor(n.self.ID))
+		n.host.HandOver(n.Successor(n.view.ID()))
 	case leaveAgreeing:
 		l.bound = true
-		n.proposeSelfDown(l.ID, reasonLeft, func(a commit.Result) { l.left = l.left || a.Unanswered == nil && a.Verdict == nil })
+		n.proposeSelfDown(l.ID, ledger.Left, func(a commit.Result) { l.left = l.left || a.Unanswered == nil && a.Verdict == nil })
 	}
 }
 
 // done reports whether the present phase has what it waits for.
-func (l *leaving) done(n *Node) bool {
+func (l *leaving) done(n *Part) bool {
 	switch l.phase {
 	case leaveDraining:
-		return !n.work.HasAttempts()
+		return !n.host.HasAttempts()
 	case leaveYielding:
 		return !n.view.Votes()
 	case leaveDeposing:
-		return !n.replog.Leading()
+		return !n.view.Log().Leading()
 	case leaveAgreeing:
 		// The entry itself may never come: whoever has left gets no more of the log.
 		return l.left
 	case leaveShrinking:
-		return n.replog.Role(n.self.Raft) == "member"
+		return n.view.Log().Role(n.view.Self().Raft) == "member"
 	case leaveTelling:
 		return n.left
 	}
@@ -167,8 +166,11 @@ func (l *leaving) done(n *Node) bool {
 }
 
 // finishLeave answers, puts the data directory aside and stops.
-func (n *Node) finishLeave() {
-	n.clients.Reply(n.life.leaving.ID, nil)
-	n.put(SetAside{})
-	n.stop(nil)
+func (n *Part) finishLeave() {
+	n.clients.Reply(n.leaving.ID, nil)
+	n.host.SetAside()
+	n.host.Stop()
 }
+
+// Leave is answered by an empty Last when the node has left; Stop follows.
+type Leave struct{ request }

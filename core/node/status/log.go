@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"go.etcd.io/raft/v3/raftpb"
@@ -11,7 +11,7 @@ import (
 // FollowLog is answered by LogRecords from an index on (0: the oldest this
 // node has), then by an empty Last; with Follow it does not end.
 type FollowLog struct {
-	requests.Base
+	request
 	From   uint64
 	Follow bool
 	// Paced holds further records back until a Taken says that the client has read some.
@@ -39,7 +39,7 @@ const (
 // logReader is one client that reads the log.
 type logReader struct {
 	requests.Pending
-	n      *Node
+	n      *Part
 	next   uint64
 	follow bool
 	end    uint64 // the last index to send, unless it follows
@@ -51,18 +51,18 @@ type logReader struct {
 // Serve tells what this node has of the log and the client has not read.
 func (r *logReader) Serve() core.Instant {
 	n := r.n
-	if r.behind && r.next < n.replog.FirstIndex() {
+	if r.behind && r.next < n.host.Log().FirstIndex() {
 		n.clients.Reply(r.ID, core.Faultf(core.CodeBusy, "the log was read too slowly: this node no longer has entry %d", r.next))
 		return core.Never
 	}
 	if r.follow || !r.behind {
-		r.end = n.replog.Applied()
+		r.end = n.host.Log().Applied()
 	}
-	for r.next = max(r.next, n.replog.FirstIndex()); r.next <= r.end; r.next++ {
+	for r.next = max(r.next, n.host.Log().FirstIndex()); r.next <= r.end; r.next++ {
 		if r.behind = r.unread >= logAhead; r.behind {
 			return core.Never
 		}
-		if e := n.replog.EntryAt(r.next); e != nil {
+		if e := n.host.Log().EntryAt(r.next); e != nil {
 			record := n.logRecord(e)
 			if r.paced {
 				record.Weight = recordWeight + len(e.Data)
@@ -77,18 +77,18 @@ func (r *logReader) Serve() core.Instant {
 	return core.Never
 }
 
-// logTaken makes room for more records to a paced reader.
-func (n *Node) logTaken(ev Taken) {
+// LogTaken makes room for more records to a paced reader.
+func (n *Part) LogTaken(client uint64, weight int) {
 	for r := range requests.Waiting[*logReader](n.clients) {
-		if r.ID == ev.ID {
-			r.unread -= ev.Weight
+		if r.ID == client {
+			r.unread -= weight
 			return
 		}
 	}
 }
 
 // logRecord decodes an entry for people.
-func (n *Node) logRecord(e *raftpb.Entry) LogRecord {
+func (n *Part) logRecord(e *raftpb.Entry) LogRecord {
 	r := LogRecord{Index: e.GetIndex(), Term: e.GetTerm(), Kind: "commands"}
 	if e.GetType() != raftpb.EntryNormal {
 		r.Kind, r.Text = "conf", n.confText(e)

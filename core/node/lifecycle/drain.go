@@ -1,10 +1,13 @@
-package node
+package lifecycle
 
 import (
 	"time"
 
+	"slices"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/links/clocks"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
 	"hb/core/wire"
@@ -14,15 +17,15 @@ import (
 // wants, nothing runs on a member any more.
 type draining struct {
 	requests.Pending
-	n     *Node
+	n     *Part
 	index uint64 // of the wish in the log
-	ask   DrainNode
+	ask   Drain
 	evict core.Instant // when what still runs there is ended; Never: not at all
 }
 
 // drain keeps new work from a member, or lets it come again.
-func (n *Node) drain(id uint64, q DrainNode) {
-	if m, ok := n.ledger.Member(q.Node); ok && q.On && m.Evict {
+func (n *Part) drain(id uint64, q Drain) {
+	if m, ok := n.view.Ledger().Member(q.Node); ok && q.On && m.Evict {
 		n.drained(id, 0, q) // to ask again takes nothing back
 		return
 	}
@@ -30,10 +33,10 @@ func (n *Node) drain(id uint64, q DrainNode) {
 }
 
 // drained goes on once the wish is in the log.
-func (n *Node) drained(id, index uint64, q DrainNode) {
+func (n *Part) drained(id, index uint64, q Drain) {
 	d := &draining{Pending: requests.Pending{ID: id}, n: n, index: index, ask: q, evict: core.Never}
 	if q.On && q.Wait && q.KillAfter >= 0 {
-		d.evict = n.now.Add(q.KillAfter)
+		d.evict = n.view.Now().Add(q.KillAfter)
 	}
 	n.clients.Wait(d)
 }
@@ -46,9 +49,9 @@ func drainCommand(id core.NodeID, on, evict bool) *wire.Command {
 // there ended when its time is over.
 func (d *draining) Serve() core.Instant {
 	n := d.n
-	m, ok := n.ledger.Member(d.ask.Node)
+	m, ok := n.view.Ledger().Member(d.ask.Node)
 	switch {
-	case n.ledger.Applied() < d.index:
+	case n.view.Ledger().Applied() < d.index:
 		return core.Never
 	case !d.ask.On || !d.ask.Wait:
 		n.clients.Reply(d.ID, nil)
@@ -56,7 +59,7 @@ func (d *draining) Serve() core.Instant {
 		n.clients.Reply(d.ID, core.Faultf(core.CodeNo, "%s is no longer drained: hb resume has ended the drain", n.view.Name(d.ask.Node)))
 	case n.empty(d.ask.Node):
 		n.clients.Reply(d.ID, nil)
-	case n.now >= d.evict:
+	case n.view.Now() >= d.evict:
 		d.evict = core.Never
 		n.commit.Propose(n.commit.WithUser(d.ID, drainCommand(d.ask.Node, true, true)), func(commit.Result) {})
 	}
@@ -64,54 +67,79 @@ func (d *draining) Serve() core.Instant {
 }
 
 // empty says that nothing runs on a member, and it leads only if nobody else may.
-func (n *Node) empty(id core.NodeID) bool {
-	return len(n.ledger.OpenOn(id)) == 0 && (n.leader().ID != id || n.successor(id) == 0)
+func (n *Part) empty(id core.NodeID) bool {
+	return len(n.view.Ledger().OpenOn(id)) == 0 && (n.view.Leader().ID != id || n.Successor(id) == 0)
 }
 
 // stepAsideEvery is how often a leader that is drained or stops asks another to lead.
 const stepAsideEvery = time.Second
 
 // mustStepAside reports whether this node leads and should not.
-func (n *Node) mustStepAside() bool {
-	m, _ := n.ledger.Member(n.self.ID)
-	return n.leading && (n.life.stopping || m.GetDrained() || n.clockWrong())
+func (n *Part) mustStepAside() bool {
+	m, _ := n.view.Ledger().Member(n.view.ID())
+	return n.view.Leading() && (n.stopping || m.GetDrained() || n.clockWrong())
 }
 
-// stepAside has a leader that is drained, or whose clock is wrong, hand over to a successor,
+// StepAside has a leader that is drained, or whose clock is wrong, hand over to a successor,
 // and one that stops to any voter, if all are drained.
-func (n *Node) stepAside() {
-	if !n.mustStepAside() || n.now < n.stepping {
+func (n *Part) StepAside() {
+	if !n.mustStepAside() || n.view.Now() < n.stepping {
 		return
 	}
-	n.stepping = n.now.Add(stepAsideEvery)
-	if to := n.successor(n.self.ID); to != 0 || n.life.stopping {
-		n.handOver(to)
+	n.stepping = n.view.Now().Add(stepAsideEvery)
+	if to := n.Successor(n.view.ID()); to != 0 || n.stopping {
+		n.host.HandOver(to)
 	}
 }
 
 // nextStepAside is when stepAside has something to do.
-func (n *Node) nextStepAside() core.Instant {
+func (n *Part) nextStepAside() core.Instant {
 	if n.mustStepAside() {
 		return n.stepping
 	}
 	return core.Never
 }
 
-// successor is the voter that has applied the most, of those that answer, are not drained
+// Successor is the voter that has applied the most, of those that answer, are not drained
 // and have no wrong clock.
-func (n *Node) successor(but core.NodeID) core.RaftID {
+func (n *Part) Successor(but core.NodeID) core.RaftID {
 	var best core.RaftID
 	var most uint64
-	for _, raft := range n.replog.Voters() {
-		id, ok := n.nodeOf(raft)
+	for _, raft := range n.view.Log().Voters() {
+		id, ok := n.view.NodeOf(raft)
 		if !ok || id == but || !n.clockMayLead(id) {
 			continue
 		}
-		if m, ok := n.ledger.Member(id); ok && m.State == ledger.Up && !m.Drained && n.view.Responsive(raft) {
-			if applied := n.peers[id].Applied; best == 0 || applied > most {
+		if m, ok := n.view.Ledger().Member(id); ok && m.State == ledger.Up && !m.Drained && n.view.Responsive(raft) {
+			if applied := n.view.Peer(id).Applied; best == 0 || applied > most {
 				best, most = raft, applied
 			}
 		}
 	}
 	return best
+}
+
+// Drain is answered by an empty Last: with On once the log keeps new
+// work from the member and, with Wait, nothing runs there any more and
+// another leads; else once it is let in again. What still runs after
+// KillAfter is ended; below zero: never.
+type Drain struct {
+	request
+	Node      core.NodeID
+	On, Wait  bool
+	KillAfter time.Duration
+}
+
+// clockWrong reports whether most voters disagree with this node's clock.
+func (n *Part) clockWrong() bool { return n.view.Clock().Verdict == clocks.Wrong }
+
+// clockMayLead reports whether this node may hand over to a voter, as far as clocks go.
+func (n *Part) clockMayLead(id core.NodeID) bool {
+	switch j := n.view.Clock(); j.Verdict {
+	case clocks.Wrong:
+		return slices.Contains(j.Heirs, id)
+	case clocks.Agrees:
+		return !slices.ContainsFunc(j.Skews, func(s clocks.Skew) bool { return s.Node == id })
+	}
+	return true
 }

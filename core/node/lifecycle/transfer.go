@@ -1,4 +1,4 @@
-package node
+package lifecycle
 
 import (
 	"time"
@@ -14,16 +14,16 @@ const transferLimit = 5 * time.Second
 // transferring is one client that waits for another leader.
 type transferring struct {
 	requests.Pending
-	n     *Node
+	n     *Part
 	from  core.NodeID
 	limit core.Instant
 }
 
 // transfer asks the leader to hand over to a member; zero: to the best.
-func (n *Node) transfer(id uint64, to core.NodeID) {
-	leader := n.leader()
+func (n *Part) transfer(id uint64, to core.NodeID) {
+	leader := n.view.Leader()
 	if leader.ID == 0 {
-		n.clients.Reply(id, n.noQuorum())
+		n.clients.Reply(id, n.commit.NoQuorum())
 		return
 	}
 	if to == leader.ID {
@@ -40,25 +40,25 @@ func (n *Node) transfer(id uint64, to core.NodeID) {
 		n.commit.Audit(id, n.view.Name(to), "asked to lead")
 	}
 	n.clients.Wait(&transferring{Pending: requests.Pending{ID: id}, n: n, from: leader.ID, limit: n.view.Deadline(transferLimit)})
-	if n.replog.Leading() {
-		n.transferAsked(to)
+	if n.view.Log().Leading() {
+		n.HandleTransfer(to)
 		return
 	}
-	n.sendTo(leader.ID, &wire.Envelope{Body: &wire.Envelope_Transfer{Transfer: &wire.Transfer{To: uint64(to)}}})
+	n.out.Send(leader.ID, &wire.Envelope{Body: &wire.Envelope_Transfer{Transfer: &wire.Transfer{To: uint64(to)}}})
 }
 
 // noHeir is why a member cannot take over from the leader, or nobody if it is zero; nil:
 // it can, as far as this node knows.
-func (n *Node) noHeir(leader, to core.NodeID) *core.Fault {
+func (n *Part) noHeir(leader, to core.NodeID) *core.Fault {
 	if to != 0 {
 		if why := n.unableToLead(to); why != "" {
 			return core.Faultf(core.CodeNo, "%s %s, so it cannot lead", n.view.Name(to), why)
 		}
 		return nil
 	}
-	voters := n.replog.Voters()
+	voters := n.view.Log().Voters()
 	for _, raft := range voters {
-		if id, ok := n.nodeOf(raft); ok && id != leader && n.unableToLead(id) == "" {
+		if id, ok := n.view.NodeOf(raft); ok && id != leader && n.unableToLead(id) == "" {
 			return nil
 		}
 	}
@@ -71,11 +71,11 @@ func (n *Node) noHeir(leader, to core.NodeID) *core.Fault {
 
 // unableToLead is what keeps a member from taking over; empty: nothing. One that is drained
 // would hand over again at once.
-func (n *Node) unableToLead(id core.NodeID) string {
+func (n *Part) unableToLead(id core.NodeID) string {
 	raft, ok := n.view.RaftOf(id)
-	m, _ := n.ledger.Member(id)
+	m, _ := n.view.Ledger().Member(id)
 	switch {
-	case !ok || n.replog.Role(raft) != "voter":
+	case !ok || n.view.Log().Role(raft) != "voter":
 		return "is not a voter"
 	case !n.view.Responsive(raft):
 		return "does not answer"
@@ -85,22 +85,29 @@ func (n *Node) unableToLead(id core.NodeID) string {
 	return ""
 }
 
-// transferAsked hands leadership over, to the given node or to the best.
-func (n *Node) transferAsked(to core.NodeID) {
+// HandleTransfer hands leadership over, to the given node or to the best.
+func (n *Part) HandleTransfer(to core.NodeID) {
 	raft, _ := n.view.RaftOf(to)
 	if to == 0 {
-		raft = n.successor(n.self.ID)
+		raft = n.Successor(n.view.ID())
 	}
-	n.handOver(raft)
+	n.host.HandOver(raft)
 }
 
 // Serve answers once another member leads.
 func (t *transferring) Serve() core.Instant {
 	n := t.n
-	if leader := n.leader(); leader.ID != 0 && leader.ID != t.from {
+	if leader := n.view.Leader(); leader.ID != 0 && leader.ID != t.from {
 		n.clients.Reply(t.ID, n.view.LastLeaderView())
-	} else if n.now >= t.limit {
+	} else if n.view.Now() >= t.limit {
 		n.clients.Reply(t.ID, core.Faultf(core.CodeTimeout, "the leader did not change within %v", transferLimit))
 	}
 	return t.limit
+}
+
+// TransferLeader is answered by a LeaderView of the new leader. A zero
+// node lets the leader choose.
+type TransferLeader struct {
+	request
+	To core.NodeID
 }

@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/wire"
 )
 
 // This file is why a cluster has no leader, in words for people who must do
@@ -18,15 +19,15 @@ const plightAfter = 5 * time.Second
 
 // plight is why there is no leader, and what can be done; empty where there is
 // one, or nothing is known that stands in the way of one.
-func (n *Node) plight() (why, hint string) {
-	voters := n.replog.Voters()
-	if !n.self.Joined || n.leader().ID != 0 || len(voters) == 0 {
+func (n *Part) plight() (why, hint string) {
+	voters := n.view.Log().Voters()
+	if !n.view.Self().Joined || n.view.Leader().ID != 0 || len(voters) == 0 {
 		return "", ""
 	}
-	if why, hint = n.admission.Expired(); why != "" {
+	if _, why, hint = n.host.Certificate(); why != "" {
 		return why, hint
 	}
-	doubtful, void := n.replog.Doubtful(), n.replog.Void()
+	doubtful, void := n.host.Log().Doubtful(), n.host.Log().Void()
 	silent := n.silent(voters, void)
 	need := len(voters)/2 + 1
 	switch able := len(voters) - len(silent) - len(void); {
@@ -34,8 +35,8 @@ func (n *Node) plight() (why, hint string) {
 		return fmt.Sprintf("of the %d voters %d are needed to elect one%s%s", len(voters), need,
 				n.those(silent, "does not answer", "do not answer"), n.those(void, "has lost its log", "have lost their logs")),
 			"start the missing voters, and nothing is lost; if too many are gone for good: " + recoverHint
-	case len(doubtful) > 0 && len(n.silent(n.replog.Witnesses(), void)) > 0:
-		silent = n.silent(n.replog.Witnesses(), void)
+	case len(doubtful) > 0 && len(n.silent(n.host.Log().Witnesses(), void)) > 0:
+		silent = n.silent(n.host.Log().Witnesses(), void)
 		return fmt.Sprintf("a crash cut short the last write of %s, and only %s could say what it contained%s",
 				n.namesOf(doubtful), n.namesOf(silent), n.those(silent, "does not answer", "do not answer")),
 			fmt.Sprintf("start %s, and nothing is lost; if it is gone for good: %s", n.namesOf(silent), recoverHint)
@@ -46,7 +47,7 @@ func (n *Node) plight() (why, hint string) {
 const recoverHint = "stop the node on a surviving machine and run hb recover --dry-run there, which explains what to do"
 
 // silent are those who do not answer, without those who have nothing to say.
-func (n *Node) silent(ids, void []core.RaftID) (some []core.RaftID) {
+func (n *Part) silent(ids, void []core.RaftID) (some []core.RaftID) {
 	for _, id := range ids {
 		if !slices.Contains(void, id) && !n.view.Responsive(id) {
 			some = append(some, id)
@@ -56,7 +57,7 @@ func (n *Node) silent(ids, void []core.RaftID) (some []core.RaftID) {
 }
 
 // those is a clause about some voters; nothing about none.
-func (n *Node) those(ids []core.RaftID, one, many string) string {
+func (n *Part) those(ids []core.RaftID, one, many string) string {
 	switch len(ids) {
 	case 0:
 		return ""
@@ -66,11 +67,11 @@ func (n *Node) those(ids []core.RaftID, one, many string) string {
 	return ", and " + n.namesOf(ids) + " " + many
 }
 
-func (n *Node) namesOf(ids []core.RaftID) string {
+func (n *Part) namesOf(ids []core.RaftID) string {
 	var names []string
 	for _, raft := range ids {
 		name := raft.String()
-		if id, ok := n.nodeOf(raft); ok {
+		if id, ok := n.view.NodeOf(raft); ok {
 			name = n.view.Name(id)
 		}
 		names = append(names, name)
@@ -82,11 +83,11 @@ func (n *Node) namesOf(ids []core.RaftID) string {
 	return strings.Join(names, "")
 }
 
-// tellPlight logs why there has been no leader for so long, once.
-func (n *Node) tellPlight() {
-	if leader := n.leader(); leader.ID != 0 {
+// LogNoLeader logs why there has been no leader for so long, once.
+func (n *Part) LogNoLeader() {
+	if leader := n.view.Leader(); leader.ID != 0 {
 		if n.saidPlight != "" {
-			n.headline(n.leaderRecord(leader))
+			n.Headline(n.leaderRecord(leader))
 		}
 		n.saidPlight = ""
 		return
@@ -96,7 +97,23 @@ func (n *Node) tellPlight() {
 	}
 	if why, hint := n.plight(); why != n.saidPlight {
 		if n.saidPlight = why; why != "" {
-			n.log(true, fmt.Sprintf("no leader: %s; %s", why, hint))
+			n.out.Log(true, fmt.Sprintf("no leader: %s; %s", why, hint))
 		}
 	}
+}
+
+// NoQuorum is the answer to a read that no quorum confirmed.
+func (n *Part) NoQuorum() *core.Fault {
+	if !n.view.Self().Joined {
+		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet")
+	}
+	if why, hint := n.plight(); why != "" {
+		return core.Faultf(core.CodeNoQuorum, "no leader: %s", why).WithHint("%s", hint)
+	}
+	fault := core.Faultf(core.CodeNoQuorum, "there is no leader, or no quorum confirms it")
+	if i := slices.IndexFunc(n.host.BrokenLinks(), func(l *wire.BrokenLink) bool { return l.Via == 0 && !l.UdpOnly }); i >= 0 {
+		fault.Message += ": " + n.view.Ledger().LinkText(n.host.BrokenLinks()[i])
+		return fault.WithHint("hb probe --mesh shows which members reach each other")
+	}
+	return fault
 }

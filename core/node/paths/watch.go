@@ -1,4 +1,4 @@
-package node
+package paths
 
 import (
 	"time"
@@ -61,26 +61,26 @@ func (w *wards) deferred(now core.Instant, members int) bool {
 	return false
 }
 
-// keepWards keeps the streams open. It waits until the table has not changed for a
+// AdvanceWatches keeps the streams open. It waits until the table has not changed for a
 // period: of many who come at once, each would open streams to those it happens to know
 // first, and soon after to others, which costs more than all else that they do.
-func (n *Node) keepWards() {
-	if n.now < n.nextWards() {
+func (n *Part) AdvanceWatches() {
+	if n.view.Now() < n.nextWards() {
 		return
 	}
-	if n.wards.deferred(n.now, n.membership.Table().Living()) {
-		n.wards.look = n.now.Add(n.self.Period)
+	if n.wards.deferred(n.view.Now(), n.view.Table().Living()) {
+		n.wards.look = n.view.Now().Add(n.view.Self().Period)
 		return
 	}
-	n.wards.look, n.wards.patience = n.now.Add(wardEvery), 0
+	n.wards.look, n.wards.patience = n.view.Now().Add(wardEvery), 0
 	kept := map[core.NodeID]*ward{}
-	for _, id := range n.membership.Table().Behind(member.Wards) {
+	for _, id := range n.view.Table().Behind(member.Wards) {
 		w := n.wards.kept[id]
 		if w == nil {
 			w = &ward{}
 		}
 		kept[id] = w
-		if w.spoken == 0 || n.now.Sub(w.spoken) >= wardEvery {
+		if w.spoken == 0 || n.view.Now().Sub(w.spoken) >= wardEvery {
 			n.watch(id, w)
 		}
 	}
@@ -90,31 +90,31 @@ func (n *Node) keepWards() {
 // nextWards is when keepWards has something to do: never under detectors that make
 // nothing of a refusal, and not before a newcomer has read the log, for which many may
 // wait at the same member.
-func (n *Node) nextWards() core.Instant {
-	if !n.self.Joined || n.keys.AwaitsLog() || !n.membership.Uses(detect.Refusal) {
+func (n *Part) nextWards() core.Instant {
+	if !n.view.Self().Joined || n.host.AwaitsLog() || !n.view.Members().Uses(detect.Refusal) {
 		return core.Never
 	}
 	return n.wards.look
 }
 
 // wardsChanged has them found out anew once the table is quiet.
-func (n *Node) wardsChanged() {
+func (n *Part) wardsChanged() {
 	if n.wards.patience == 0 {
-		n.wards.patience = n.now.Add(wardPeriods * n.self.Period)
+		n.wards.patience = n.view.Now().Add(wardPeriods * n.view.Self().Period)
 	}
-	n.wards.look = core.Earlier(n.wards.patience, n.now.Add(n.self.Period))
+	n.wards.look = core.Earlier(n.wards.patience, n.view.Now().Add(n.view.Self().Period))
 }
 
-func (n *Node) watch(id core.NodeID, w *ward) {
-	w.spoken = n.now
-	n.sendWatch(id)
+func (n *Part) watch(id core.NodeID, w *ward) {
+	w.spoken = n.view.Now()
+	n.OpenStream(id)
 }
 
-// wardLost opens a stream again that ended. If nobody listens there any more, that
+// StreamRefused opens a stream again that ended. If nobody listens there any more, that
 // is refused, too: a second sign, also where datagrams are not answered so.
-func (n *Node) wardLost(id core.NodeID) {
-	if w := n.wards.kept[id]; w != nil && (w.redial == 0 || n.now.Sub(w.redial) >= n.self.Period) {
-		w.redial = n.now
+func (n *Part) StreamRefused(id core.NodeID) {
+	if w := n.wards.kept[id]; w != nil && (w.redial == 0 || n.view.Now().Sub(w.redial) >= n.view.Self().Period) {
+		w.redial = n.view.Now()
 		n.watch(id, w)
 	}
 }

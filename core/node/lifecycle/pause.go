@@ -1,19 +1,18 @@
-package node
+package lifecycle
 
 import (
 	"hb/core"
 	"hb/core/node/commit"
-	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
 // ResumeCluster ends the pause of a cluster that was restored paused. It is answered by nil,
 // also if there is no pause.
-type ResumeCluster struct{ requests.Base }
+type ResumeCluster struct{ request }
 
-func (n *Node) resumeCluster(id uint64, _ ResumeCluster) {
+func (n *Part) resumeCluster(id uint64, _ ResumeCluster) {
 	n.commit.ReadFor(id, func() {
-		if n.ledger.Features() < core.FeaturesPause || !n.ledger.Paused() {
+		if n.view.Ledger().Features() < core.FeaturesPause || !n.view.Ledger().Paused() {
 			n.clients.Reply(id, nil)
 			return
 		}

@@ -1,11 +1,10 @@
-package node
+package status
 
 import (
 	"slices"
 	"time"
 
 	"hb/core"
-	"hb/core/links/route"
 	"hb/core/node/requests"
 	"hb/core/wire"
 )
@@ -16,7 +15,7 @@ const surveyLimit = time.Second
 // surveying is one client that waits for what members say of their logs.
 type surveying struct {
 	requests.Pending
-	n       *Node
+	n       *Part
 	nonce   uint64
 	limit   core.Instant
 	waiting []core.NodeID
@@ -26,46 +25,36 @@ type surveying struct {
 
 // survey asks members how far their logs are, for a client: it gets a view of the
 // answers of those who gave one in time.
-func (n *Node) survey(id uint64, whom []core.NodeID, view func(map[core.NodeID]*wire.Position) any) {
+func (n *Part) survey(id uint64, whom []core.NodeID, view func(map[core.NodeID]*wire.Position) any) {
 	s := &surveying{Pending: requests.Pending{ID: id}, n: n, nonce: n.clients.Ticket(), limit: n.view.Deadline(surveyLimit), answers: map[core.NodeID]*wire.Position{}, view: view}
 	for _, id := range whom {
-		if id == n.self.ID {
-			s.answers[id] = n.position(0)
+		if id == n.view.ID() {
+			s.answers[id] = n.OwnPosition(0)
 			continue
 		}
 		s.waiting = append(s.waiting, id)
 	}
 	for _, id := range s.waiting {
-		n.askPosition(id, s.nonce)
+		n.host.AskPosition(id, s.nonce)
 	}
 	n.clients.Wait(s)
 }
 
-// position says how far this node's log is.
-func (n *Node) position(nonce uint64) *wire.Position {
+// OwnPosition says how far this node's log is.
+func (n *Part) OwnPosition(nonce uint64) *wire.Position {
 	p := &wire.Position{
-		Nonce: nonce, Term: n.replog.Term(), Commit: n.replog.Commit(), Applied: n.ledger.Applied(),
-		First: n.replog.FirstIndex(), Last: n.replog.LastIndex(), Snapshot: n.replog.SnapshotIndex(),
-		Role: n.view.Role(n.self.ID), Settled: n.replog.Settled(),
+		Nonce: nonce, Term: n.view.Log().Term(), Commit: n.view.Log().Commit(), Applied: n.view.Ledger().Applied(),
+		First: n.host.Log().FirstIndex(), Last: n.host.Log().LastIndex(), Snapshot: n.host.Log().SnapshotIndex(),
+		Role: n.view.Role(n.view.ID()), Settled: n.host.Log().Settled(),
 	}
-	for _, s := range n.replog.Standings() {
+	for _, s := range n.host.Log().Standings() {
 		p.Standings = append(p.Standings, &wire.Standing{Raft: uint64(s.Raft), Match: s.Match, Why: s.Why})
 	}
 	return p
 }
 
-// positionAsked answers another member's question.
-func (n *Node) positionAsked(from core.NodeID, m *wire.PositionAsk) {
-	n.sendTo(from, &wire.Envelope{Body: &wire.Envelope_Position{Position: n.describeSelf(n.position(m.Nonce), m)}})
-}
-
-// positionCame is a member's answer.
-func (n *Node) positionCame(from core.NodeID, m *wire.Position) {
-	if m.Nonce&pathNonce != 0 {
-		n.routings.Do(n.now, route.Answered{Peer: from, Nonce: m.Nonce &^ pathNonce})
-		return
-	}
-	n.compareWith(from, m)
+// HandlePosition is a member's answer.
+func (n *Part) HandlePosition(from core.NodeID, m *wire.Position) {
 	for s := range requests.Waiting[*surveying](n.clients) {
 		if at := slices.Index(s.waiting, from); s.nonce == m.Nonce && at >= 0 {
 			s.waiting = slices.Delete(s.waiting, at, at+1)
@@ -77,7 +66,7 @@ func (n *Node) positionCame(from core.NodeID, m *wire.Position) {
 // Serve answers when all have, or had their time.
 func (s *surveying) Serve() core.Instant {
 	n := s.n
-	if len(s.waiting) == 0 || n.now >= s.limit {
+	if len(s.waiting) == 0 || n.view.Now() >= s.limit {
 		n.clients.Reply(s.ID, s.view(s.answers))
 	}
 	return s.limit

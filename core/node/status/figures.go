@@ -1,13 +1,11 @@
-package node
+package status
 
 import (
-	"errors"
 	"maps"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/membership/member"
-	"hb/core/trust/seal"
 	"hb/core/wire"
 )
 
@@ -19,34 +17,10 @@ type counted struct {
 	led     uint64            // times that it was this node
 }
 
-// Refusals are the reasons for which input from outside is dropped.
-func Refusals() []string {
-	return []string{"malformed", "version", "unsealed", "forged", "generation", "replayed", "over", "other"}
-}
-
-// countRefused counts a datagram or frame that was dropped.
-func (n *Node) countRefused(err error) {
-	reason := "other"
-	for _, r := range []struct {
-		err  error
-		name string
-	}{
-		{wire.ErrMalformed, "malformed"}, {seal.ErrMalformed, "malformed"}, {wire.ErrVersion, "version"},
-		{errPlain, "unsealed"}, {errNotPair, "forged"}, {seal.ErrForged, "forged"},
-		{seal.ErrGeneration, "generation"}, {seal.ErrReplayed, "replayed"}, {seal.ErrOver, "over"},
-	} {
-		if errors.Is(err, r.err) {
-			reason = r.name
-			break
-		}
-	}
-	n.counted.refused[reason]++
-}
-
 // FiguresView is what is worth a curve: of this node, and of the cluster as it
 // sees it.
 type FiguresView struct {
-	Status StatusView
+	Status View
 	// Believed counts the members by status, Agreed by what the log says.
 	Believed, Agreed map[string]int
 	Isolated         bool
@@ -65,32 +39,33 @@ type FiguresView struct {
 }
 
 // figuresView gathers them.
-func (n *Node) figuresView() FiguresView {
+func (n *Part) figuresView() FiguresView {
 	v := FiguresView{
 		Status: n.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
-		Isolated: n.membership.Isolated(), Requests: n.clients.Len(),
-		Leaders: n.counted.leaders, Led: n.counted.led, Refused: maps.Clone(n.counted.refused), Stalled: n.disk.stalled(n.now),
-		CertifiedUntil: n.admission.CertifiedUntil(), Keys: len(n.ledger.DatagramKeys()), LockRecords: n.ledger.Locks(), ScheduleRecords: n.ledger.Schedules(),
+		Isolated: n.view.Members().Isolated(), Requests: n.clients.Len(),
+		Leaders: n.counted.leaders, Led: n.counted.led, Refused: maps.Clone(n.counted.refused), Stalled: n.host.DiskStalled(),
+		Keys: len(n.view.Ledger().DatagramKeys()), LockRecords: n.view.Ledger().Locks(), ScheduleRecords: n.view.Ledger().Schedules(),
 	}
 	v.Proposals, v.Reads = n.commit.Pending()
+	v.CertifiedUntil = v.Status.CertifiedUntil
 	v.Schedules = len(v.ScheduleRecords)
 	for _, l := range v.LockRecords {
 		if ledger.Holder(l) != nil {
 			v.Locks++
 		}
 	}
-	n.membership.Table().Each(func(r member.Row) bool {
-		if _, was := n.ledger.Forgotten(r.ID); !was {
-			v.Believed[n.believed(r.ID).String()]++
+	n.view.Table().Each(func(r member.Row) bool {
+		if _, was := n.view.Ledger().Forgotten(r.ID); !was {
+			v.Believed[n.view.Status(r.ID).String()]++
 		}
 		return true
 	})
-	for _, m := range n.ledger.Members() {
-		if _, was := n.ledger.Forgotten(core.NodeID(m.Row.Id)); !was {
+	for _, m := range n.view.Ledger().Members() {
+		if _, was := n.view.Ledger().Forgotten(core.NodeID(m.Row.Id)); !was {
 			v.Agreed[m.State]++
 		}
 	}
-	if m, known := n.ledger.Member(n.self.ID); known {
+	if m, known := n.view.Ledger().Member(n.view.ID()); known {
 		v.Drained = m.Drained
 	}
 	return v
@@ -101,8 +76,11 @@ func States() []string { return []string{ledger.Up, ledger.Down, ledger.Left} }
 
 // countEnded counts a task that has ended, and not one that the log tells again at a
 // start.
-func (n *Node) countEnded(t *wire.Task) {
-	if t.Final != 0 && t.EndedNanos >= n.view.WallAt(n.self.Started) {
+func (n *Part) countEnded(t *wire.Task) {
+	if t.Final != 0 && t.EndedNanos >= n.view.WallAt(n.view.Self().Started) {
 		n.counted.ended[t.Status]++
 	}
 }
+
+// GetFigures is answered by a FiguresView.
+type GetFigures struct{ request }

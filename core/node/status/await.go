@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"slices"
@@ -13,7 +13,7 @@ import (
 // awaiting is one client that waits for conditions.
 type awaiting struct {
 	requests.Pending
-	n          *Node
+	n          *Part
 	conditions []Condition
 	// quorum is set by a confirmed read; asking says that one is under way.
 	quorum, asking bool
@@ -33,7 +33,7 @@ func (a *awaiting) Serve() core.Instant {
 	return core.Never
 }
 
-func (n *Node) holdAll(a *awaiting) bool {
+func (n *Part) holdAll(a *awaiting) bool {
 	for _, c := range a.conditions {
 		if !n.holds(a, c) {
 			return false
@@ -42,20 +42,20 @@ func (n *Node) holdAll(a *awaiting) bool {
 	return true
 }
 
-func (n *Node) holds(a *awaiting, c Condition) bool {
+func (n *Part) holds(a *awaiting, c Condition) bool {
 	switch c.Kind {
 	case "ready":
-		return n.confirmQuorum(a) && n.view.IsUp() && n.ledger.Applied() >= a.target && n.work.OfferCommitted()
+		return n.confirmQuorum(a) && n.view.IsUp() && n.view.Ledger().Applied() >= a.target && n.host.OfferCommitted()
 	case "leader":
-		return n.confirmQuorum(a) && n.leader().ID != 0
+		return n.confirmQuorum(a) && n.view.Leader().ID != 0
 	case "quorum":
 		return n.confirmQuorum(a)
 	case "members":
 		return uint64(n.aliveCount()) >= c.N
 	case "voters":
-		return !n.replog.Joint() && uint64(len(n.replog.Voters())) >= c.N
+		return !n.view.Log().Joint() && uint64(len(n.view.Log().Voters())) >= c.N
 	case "applied":
-		return n.ledger.Applied() >= c.N
+		return n.view.Ledger().Applied() >= c.N
 	case "gone":
 		return n.gone(c.Node)
 	}
@@ -64,7 +64,7 @@ func (n *Node) holds(a *awaiting, c Condition) bool {
 
 // confirmQuorum keeps one read under way until it is confirmed, and says
 // whether it is.
-func (n *Node) confirmQuorum(a *awaiting) bool {
+func (n *Part) confirmQuorum(a *awaiting) bool {
 	if !a.quorum && !a.asking {
 		a.asking = true
 		n.commit.Confirm(func(res commit.ReadIndex) { a.asking, a.quorum, a.target = false, res.OK, res.Index })
@@ -75,9 +75,9 @@ func (n *Node) confirmQuorum(a *awaiting) bool {
 // vain says why a client waits in vain: for the end of somebody of whom nobody
 // has ever heard, as far as a majority knows. That is a slip of the pen, and would
 // hold at once.
-func (n *Node) vain(a *awaiting) *core.Fault {
+func (n *Part) vain(a *awaiting) *core.Fault {
 	for _, c := range a.conditions {
-		if c.Kind == "gone" && !n.everHeardOf(c.Node) && n.confirmQuorum(a) && n.ledger.Applied() >= a.target {
+		if c.Kind == "gone" && !n.everHeardOf(c.Node) && n.confirmQuorum(a) && n.view.Ledger().Applied() >= a.target {
 			return core.Faultf(core.CodeUnheard, "there is no member named %q, and there never was", c.Node).WithHint("hb members lists them")
 		}
 	}
@@ -85,8 +85,8 @@ func (n *Node) vain(a *awaiting) *core.Fault {
 }
 
 // everHeardOf reports whether somebody of this name or ID is a member, or was.
-func (n *Node) everHeardOf(who string) bool {
-	return len(n.view.Lookup(who)) > 0 || slices.ContainsFunc(n.ledger.Tombstones(), func(t *wire.Tombstone) bool {
+func (n *Part) everHeardOf(who string) bool {
+	return len(n.view.Lookup(who)) > 0 || slices.ContainsFunc(n.view.Ledger().Tombstones(), func(t *wire.Tombstone) bool {
 		return t.Name == who || core.NodeID(t.Node).String() == who
 	})
 }
@@ -94,12 +94,28 @@ func (n *Node) everHeardOf(who string) bool {
 // gone reports whether a member, by name or ID, is agreed down, has left, or was
 // forgotten. One that was never agreed up is judged by this node alone. Of whom
 // nobody knows yet, nothing holds.
-func (n *Node) gone(who string) bool {
+func (n *Part) gone(who string) bool {
 	return !slices.ContainsFunc(n.view.Lookup(who), func(id core.NodeID) bool {
-		if m, agreed := n.ledger.Member(id); agreed {
+		if m, agreed := n.view.Ledger().Member(id); agreed {
 			return m.State == ledger.Up
 		}
-		row, ok := n.membership.Table().Get(id)
+		row, ok := n.view.Table().Get(id)
 		return ok && row.Living()
 	}) && n.everHeardOf(who)
+}
+
+// Await is answered by an empty Last once all conditions hold at once.
+type Await struct {
+	request
+	Conditions []Condition
+}
+
+// Condition is one thing to wait for.
+type Condition struct {
+	// Kind is ready, leader, quorum, members, voters, applied or gone.
+	Kind string
+	// N is the number for members, voters and applied.
+	N uint64
+	// Node is the name or ID for gone.
+	Node string
 }

@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 )
 
 // commandsText says in words what an entry does.
-func (n *Node) commandsText(commands []*wire.Command) string {
+func (n *Part) commandsText(commands []*wire.Command) string {
 	parts := make([]string, len(commands))
 	for i, c := range commands {
 		parts[i] = n.commandText(c)
@@ -20,7 +20,7 @@ func (n *Node) commandsText(commands []*wire.Command) string {
 	return strings.Join(parts, "; ")
 }
 
-func (n *Node) commandText(c *wire.Command) string {
+func (n *Part) commandText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_MemberUp:
 		return "up: " + rowNames(b.MemberUp.Rows)
@@ -67,7 +67,7 @@ func (n *Node) commandText(c *wire.Command) string {
 	return n.taskText(c)
 }
 
-func (n *Node) taskText(c *wire.Command) string {
+func (n *Part) taskText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_Submit:
 		return fmt.Sprintf("submit %s: %s", taskText(b.Submit.Task), commandText(b.Submit.Spec))
@@ -105,7 +105,7 @@ func rowNames(rows []*wire.Row) string {
 }
 
 // confText says in words what a change of the voters does.
-func (n *Node) confText(e *raftpb.Entry) string {
+func (n *Part) confText(e *raftpb.Entry) string {
 	var v2 *raftpb.ConfChangeV2
 	if e.GetType() == raftpb.EntryConfChange {
 		cc := &raftpb.ConfChange{}
@@ -125,7 +125,7 @@ func (n *Node) confText(e *raftpb.Entry) string {
 	parts := make([]string, len(v2.Changes))
 	for i, c := range v2.Changes {
 		who := core.RaftID(c.GetNodeId()).String()
-		if id, ok := n.nodeOf(core.RaftID(c.GetNodeId())); ok {
+		if id, ok := n.view.NodeOf(core.RaftID(c.GetNodeId())); ok {
 			who = n.view.Name(id)
 		}
 		parts[i] = confVerb(c.GetType()) + " " + who
@@ -199,7 +199,7 @@ func scheduleText(c *wire.Command) string {
 }
 
 // lockText says in words what a command does about a lock.
-func (n *Node) lockText(c *wire.Command) string {
+func (n *Part) lockText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_AcquireLock:
 		return fmt.Sprintf("lock %s for session %x, behind %s", b.AcquireLock.Name, b.AcquireLock.Session, n.view.Name(core.NodeID(b.AcquireLock.Node)))
@@ -221,7 +221,7 @@ func (n *Node) lockText(c *wire.Command) string {
 
 // admissionText says in words what a command about tokens and certificates does;
 // empty if it is none.
-func (n *Node) admissionText(c *wire.Command) string {
+func (n *Part) admissionText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_CreateToken:
 		return fmt.Sprintf("token %x made", b.CreateToken.Id)

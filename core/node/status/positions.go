@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"cmp"
@@ -10,10 +10,10 @@ import (
 )
 
 // askPositions asks every living member how far its log is.
-func (n *Node) askPositions(id uint64) {
-	whom := []core.NodeID{n.self.ID}
-	for _, row := range n.membership.Table().Rows() {
-		if row.Living() && row.ID != n.self.ID {
+func (n *Part) askPositions(id uint64) {
+	whom := []core.NodeID{n.view.ID()}
+	for _, row := range n.view.Table().Rows() {
+		if row.Living() && row.ID != n.view.ID() {
 			whom = append(whom, row.ID)
 		}
 	}
@@ -21,7 +21,7 @@ func (n *Node) askPositions(id uint64) {
 }
 
 // positionsView lists the members of the weak view and of the directory.
-func (n *Node) positionsView(answers map[core.NodeID]*wire.Position) PositionsView {
+func (n *Part) positionsView(answers map[core.NodeID]*wire.Position) PositionsView {
 	var v PositionsView
 	match := map[core.RaftID]uint64{}
 	for _, p := range answers { // the highest of each: no matter in which order
@@ -30,7 +30,7 @@ func (n *Node) positionsView(answers map[core.NodeID]*wire.Position) PositionsVi
 			match[core.RaftID(s.Raft)] = max(match[core.RaftID(s.Raft)], s.Match)
 		}
 	}
-	for _, m := range n.membersView(n.view.Lookup("")).Members {
+	for _, m := range n.Members(n.view.Lookup("")).Members {
 		if m.Agreed == ledger.Left || m.Status == core.Left {
 			continue
 		}
@@ -46,4 +46,26 @@ func (n *Node) positionsView(answers map[core.NodeID]*wire.Position) PositionsVi
 		return cmp.Or(cmp.Compare(rank(a.Role), rank(b.Role)), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 	return v
+}
+
+// GetPositions is answered by a PositionsView: each living member is asked.
+type GetPositions struct{ request }
+
+// PositionsView is how far everybody's log is. Commit is the highest that
+// anybody knows of.
+type PositionsView struct {
+	Commit  uint64
+	Members []PositionView
+}
+
+// PositionView is one member's log; without an answer (OK false) only
+// Applied may be known, from its heartbeats.
+type PositionView struct {
+	ID                                 core.NodeID
+	Name, Role                         string
+	Status                             core.Status
+	OK, Self                           bool
+	Term, Commit, Applied, First, Last uint64
+	Snapshot                           uint64
+	Match                              uint64 // as the leader knows; 0: unknown
 }
