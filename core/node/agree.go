@@ -7,8 +7,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/consensus/replog"
-	"hb/core/links/health"
 	"hb/core/membership"
 	"hb/core/membership/agree"
 	"hb/core/membership/member"
@@ -48,6 +46,9 @@ func (n *Node) beginAgreement() {
 	n.agreement.filter, n.agreement.asks = agree.New(n.self.Period), map[uint64]core.NodeID{}
 	n.agreement.look, n.agreement.begun = n.now, n.now
 }
+
+// agreeSoon has the leader compare the table with the ledger in this step.
+func (n *Node) agreeSoon() { n.agreement.look = n.now }
 
 // agree proposes what the directory lacks. All changes found at once share one
 // command, so that members that join or fail together become one entry.
@@ -178,7 +179,7 @@ func (n *Node) filterHeard(f membership.Reached) bool {
 	}
 	if f.OK || f.Told || f.Via == 0 {
 		n.agreement.filter.Step(n.now, agree.Said{ID: id, By: by, Answered: f.OK})
-		n.agreement.look = n.now
+		n.agreeSoon()
 	}
 	return true
 }
@@ -187,7 +188,7 @@ func (n *Node) filterHeard(f membership.Reached) bool {
 func (n *Node) rolled() {
 	if n.agreement.filter != nil {
 		n.agreement.filter.Step(n.now, agree.RollOver{})
-		n.agreement.look = n.now
+		n.agreeSoon()
 	}
 }
 
@@ -236,7 +237,7 @@ func (n *Node) proposeAgreed(c *wire.Command) {
 	n.agreement.flying++
 	n.commit.Propose(c, func(a commit.Result) {
 		n.agreement.flying--
-		n.agreement.look = n.now
+		n.agreeSoon()
 		if a.Err() != nil {
 			n.agreement.look = n.now.Add(agreeEvery)
 		}
@@ -247,7 +248,7 @@ func (n *Node) proposeAgreed(c *wire.Command) {
 func (n *Node) agreedChanged(m *wire.Agreed) {
 	id := core.NodeID(m.Row.Id)
 	if m.Row.Raft != 0 {
-		n.byRaft[core.RaftID(m.Row.Raft)] = id
+		n.voters.byRaft[core.RaftID(m.Row.Raft)] = id
 	}
 	if t, was := n.ledger.Forgotten(id); was {
 		n.buried(m, t)
@@ -258,44 +259,6 @@ func (n *Node) agreedChanged(m *wire.Agreed) {
 		n.met(id, core.Instance(m.Row.Instance))
 	}
 	n.fitness.MembersChanged()
-	n.peersChanged = n.now
-	n.agreement.look = n.now
-}
-
-// peersPause gathers what changes about members that do not vote: where hundreds come or
-// go at once, a list of all for each would take most of the processor.
-const peersPause = 100 * time.Millisecond
-
-// peerChanged notes that the log must hear of a member.
-func (n *Node) peerChanged(row member.Row) {
-	when := n.now
-	if n.replog.Role(row.Raft) == "member" {
-		when = n.now.Add(peersPause)
-	}
-	n.peersChanged = core.Earlier(n.peersChanged, when)
-}
-
-// tellPeers gives the log the members among whom it chooses voters.
-func (n *Node) tellPeers() {
-	if n.now < n.peersChanged {
-		return
-	}
-	n.peersChanged = core.Never
-	var list []replog.Peer
-	var void []core.RaftID
-	for _, m := range n.ledger.Members() {
-		id := core.NodeID(m.Row.Id)
-		row, ok := n.membership.Table().Get(id)
-		verdict := n.fitness.Verdict(id)
-		list = append(list, replog.Peer{
-			Raft: core.RaftID(m.Row.Raft), Node: id,
-			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,
-			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0,
-			Zone: m.Row.Tags["zone"], Wish: replog.Wish(m.Vote),
-		})
-		if ok && row.Status == core.Alive && row.Instance > core.Instance(m.Row.Instance) && uint64(row.Raft) != m.Row.Raft {
-			void = append(void, core.RaftID(m.Row.Raft)) // it takes another raft ID only when it has lost its log
-		}
-	}
-	n.replogStep(replog.Peers{List: list, Voters: n.ledger.Voters(), Void: void})
+	n.reviewVoters()
+	n.agreeSoon()
 }

@@ -63,8 +63,8 @@ func (n *Node) whereTold(id core.NodeID, source netip.AddrPort) (list []netip.Ad
 	if is {
 		list = append(list, known)
 	}
-	if source.IsValid() && source != known && (n.sourceTold == 0 || n.now >= n.sourceTold.Add(sourceAgain)) {
-		n.sourceTold = n.now
+	if source.IsValid() && source != known && (n.strangers.sourceTold == 0 || n.now >= n.strangers.sourceTold.Add(sourceAgain)) {
+		n.strangers.sourceTold = n.now
 		list = append(list, source)
 	}
 	return list

@@ -62,10 +62,10 @@ func (n *Node) tellEpoch(id core.NodeID, to netip.AddrPort) {
 // toldLately notes that a member is told something out of turn, unless that has
 // just been done.
 func (n *Node) toldLately(id core.NodeID) bool {
-	if told, ok := n.told[id]; ok && n.now < told.Add(tellAgain) {
+	if told, ok := n.strangers.told[id]; ok && n.now < told.Add(tellAgain) {
 		return true
 	}
-	n.told[id] = n.now
+	n.strangers.told[id] = n.now
 	return false
 }
 

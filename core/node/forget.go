@@ -64,12 +64,12 @@ func (n *Node) screenForget(c *wire.Command) {
 	case !n.leading: // what another leader has put there is not applied yet
 		n.commit.Redirect(c)
 		return
-	case known && !n.isForgotten(id) && !n.losing[id]:
+	case known && !n.isForgotten(id) && !n.voters.losing[id]:
 		if fault := n.whyNotLose(id, m); fault != nil {
 			n.commit.Reject(c, fault)
 			return
 		}
-		n.losing[id] = true
+		n.voters.losing[id] = true
 	}
 	n.commit.Enqueue(c)
 }
@@ -83,7 +83,7 @@ func (n *Node) whyNotLose(id core.NodeID, m *wire.Agreed) *core.Fault {
 	able := 0
 	for _, raft := range voters {
 		other, ok := n.nodeOf(raft)
-		if row, seen := n.membership.Table().Get(other); ok && other != id && !n.losing[other] && seen && row.Status == core.Alive {
+		if row, seen := n.membership.Table().Get(other); ok && other != id && !n.voters.losing[other] && seen && row.Status == core.Alive {
 			able++
 		}
 	}

@@ -209,13 +209,21 @@ func (n *Node) complainOnce(from netip.Addr, err error) {
 	if errors.Is(err, wire.ErrMalformed) {
 		key.what = wire.ErrMalformed.Error()
 	}
-	if n.complaints[key] == 0 && len(n.complaints) >= complaintsMost {
+	if n.strangers.complaints[key] == 0 && len(n.strangers.complaints) >= complaintsMost {
 		return
 	}
-	n.complaints[key]++
-	if n.complaints[key] == 1 {
+	n.strangers.complaints[key]++
+	if n.strangers.complaints[key] == 1 {
 		n.log(true, fmt.Sprintf("dropped input from %s: %v (further ones are only counted)", from, err))
 	}
+}
+
+// strangers is what the node remembers of senders whose input it has refused.
+type strangers struct {
+	complaints map[complaint]int
+	told       map[core.NodeID]core.Instant // when each was last sent a refusal
+	sourceTold core.Instant                 // when one last went to an address of no member
+	doubted    map[core.NodeID]doubtful     // those that act as voters, and are none in this node's log
 }
 
 // complaintsMost bounds what strangers can make this node remember.

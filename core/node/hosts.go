@@ -47,7 +47,7 @@ func (h commitHost) WithGrants(commands []*wire.Command) []*wire.Command {
 
 func (h commitHost) Dropped(commands []*wire.Command) {
 	for _, c := range commands {
-		delete(h.n.losing, core.NodeID(c.GetForget().GetNode()))
+		delete(h.n.voters.losing, core.NodeID(c.GetForget().GetNode()))
 	}
 	h.n.work.StepDispatcher(dispatch.Dropped{Commands: commands})
 }
@@ -194,12 +194,12 @@ func (h pathsHost) Switched(id core.NodeID) {
 		n.repeatToLeader()
 	}
 	n.tasks.PathChanged(id)
-	n.peersChanged = n.now
+	n.reviewVoters()
 }
 
 func (h pathsHost) LinksChanged() {
 	h.n.fitness.LinksChanged()
-	h.n.agreement.look = h.n.now
+	h.n.agreeSoon()
 }
 
 func (h pathsHost) Reported(from core.NodeID, load core.Load, applied uint64, broken []*wire.BrokenLink) {
@@ -224,7 +224,7 @@ func (h fitnessHost) MeasureRoundTrip() {
 
 func (h fitnessHost) Judged(id core.NodeID, why string) {
 	h.n.work.StepDispatcher(dispatch.Impaired{Node: id, Why: why})
-	h.n.peersChanged = h.n.now
+	h.n.reviewVoters()
 }
 
 func (h fitnessHost) ProposeDown(down *wire.MemberDown) {

@@ -29,6 +29,14 @@ type self struct {
 	savingFrom   core.NodeID // who has sent it
 }
 
+// joining is what the node remembers of its search for other members.
+type joining struct {
+	alone    bool         // as discovery was last told
+	among    int          // likewise
+	welcomed core.Instant // when another member last sent its table
+	refusal  string       // the last one that was logged
+}
+
 // checkWay stops a node that is in no cluster and could never ask to be let in.
 func (n *Node) checkWay() {
 	if !n.self.Joined && !n.opts.Seeds && !n.opts.Beacons {
@@ -189,7 +197,7 @@ func (n *Node) knownAgain(from core.NodeID, w *wire.Welcome) {
 	}
 	n.replogStep(replog.Heard{Node: from, Commit: w.Commit})
 	n.discover(discover.Joined{Cluster: n.self.Tag()})
-	n.saidAlone, n.knownSince = false, n.now
+	n.joining.alone, n.joining.welcomed = false, n.now
 	if w.Leader != 0 && n.hint.ID == 0 {
 		n.hint = cluster.Leader{ID: core.NodeID(w.Leader), Term: w.Term, Heard: n.now}
 		n.leaderChanged()
@@ -235,8 +243,8 @@ func (n *Node) refused(e *wire.Envelope, r *wire.Refusal) {
 	}
 	// A member goes on without who refuses it, but a seed of another cluster is
 	// somebody's mistake.
-	if (!n.self.Joined || r.Final) && n.refusal != text {
-		n.refusal = text
+	if (!n.self.Joined || r.Final) && n.joining.refusal != text {
+		n.joining.refusal = text
 		n.log(true, text)
 	}
 	n.discover(discover.Refused{Addr: from, Final: r.Final, Reason: r.Reason})

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -124,13 +123,13 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		n.work.Applied(o)
 		n.admission.Applied(o)
 		if o.Command.GetSetVoters() != nil {
-			n.peersChanged = n.now
+			n.reviewVoters()
 		}
 		n.fitness.Applied(o)
-		delete(n.losing, core.NodeID(o.Command.GetForget().GetNode()))
+		delete(n.voters.losing, core.NodeID(o.Command.GetForget().GetNode()))
 		n.keys.Applied(o)
 		n.status.Applied(o)
-		n.commit.Applied(o)
+		n.commit.Applied(o) // last: its callbacks expect the parts to know
 	}
 	n.work.EntryApplied(list)
 	n.turns.EntryApplied(list)
@@ -156,7 +155,7 @@ func (n *Node) led() {
 	if !n.ledger.Paused() {
 		n.startWork()
 	}
-	n.agreement.look = n.now
+	n.agreeSoon()
 	n.discover(discover.Leading{Yes: true})
 }
 
@@ -173,47 +172,14 @@ func (n *Node) startWork() {
 // deposed ends it: whoever waits here is told to ask the next leader.
 func (n *Node) deposed() {
 	n.leading = false
-	clear(n.losing)
+	clear(n.voters.losing)
 	n.fitness.Deposed()
 	n.paths.Deposed()
-	n.peersChanged = n.now
+	n.reviewVoters()
 	n.work.Deposed()
 	n.tasks.Deposed()
 	n.locks.Deposed()
 	n.turns.Deposed()
 	n.discover(discover.Leading{})
 	n.commit.Deposed()
-}
-
-// confChanged hears of other voters.
-func (n *Node) confChanged() {
-	n.admission.VotersChanged()
-	n.votersMoved = true
-	n.clocks.Recheck(n.now)
-}
-
-// tellVoters tells of new voters, once a change is over and it is known who they are: the log
-// has a founder's vote before it has its name.
-func (n *Node) tellVoters() {
-	if !n.votersMoved || n.replog.Joint() {
-		return
-	}
-	var names []string
-	for _, raft := range n.replog.Voters() {
-		id, known := n.nodeOf(raft)
-		switch {
-		case known:
-			names = append(names, n.view.Name(id))
-		case n.ledger.Applied() < n.replog.Commit():
-			return
-		default:
-			names = append(names, raft.String())
-		}
-	}
-	n.votersMoved = false
-	slices.Sort(names)
-	if text := fmt.Sprint(names); text != n.voterNames {
-		n.voterNames, n.notices.wanted = text, true
-		n.status.RecordState(Record{Wall: n.view.Wall(), Kind: "voters", Subject: n.self.Name, Detail: text})
-	}
 }

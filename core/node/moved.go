@@ -27,5 +27,5 @@ func (n *Node) moved(id uint64, to netip.AddrPort) {
 	n.self.Addr = to
 	n.discover(discover.Moved{Addr: to})
 	n.memberships.Do(n.now, membership.Move{Addr: to})
-	n.agreement.look = n.now
+	n.agreeSoon()
 }

@@ -1,19 +1,23 @@
-// Package node composes the machines into one: the whole of a node but its
-// sockets, its disk, its processes and its clock.
+// Package node composes all protocols into one state machine: the whole of a node but
+// its sockets, disk, processes and clock.
 //
-// A driver calls Step with whatever happens and carries out the effects in
-// their order; it calls Step with a Tick no later than Next. Everything that
-// the node owns belongs to the goroutine that calls Step.
+// A driver calls Step with whatever happens and performs the effects in their order. It
+// calls Step with a Tick no later than Next. Everything that the node owns belongs to the
+// goroutine that calls Step.
 //
-// # How the machines hang together
+// A [Node] itself keeps its identity, the membership, the replicated log with its
+// snapshots, the clocks and the table of rights. It passes each event to whatever it
+// concerns, and then lets everything go on that is due (settle, in step.go):
 //
-//	datagram → discover │ membership → (Changed) → agree → propose ┐
-//	frame    → replog ← propose ← client, dispatch, runner's reports │
-//	                │ Apply           timetable →    log entry ←─────┘
-//	                ▼
-//	             ledger → outcomes → clients, dispatch, timetable (leader), runner, events
+//	datagram → discovery, membership → agreement ─┐
+//	request  → a part ────────────────────────────┼→ commit → log → ledger → the parts
+//	frame    → rights → the log or a part ────────┘
 //
-//	cluster, requests, commit, part   what the parts of a node share
+// # Parts
+//
+// Every other feature is a part: a package with private state that cannot see Node.
+// Package part has their rules. hosts.go is the only way from one part to another.
+//
 //	keys        the keys of datagrams and secrets
 //	admission   join tokens and certificates
 //	probe       tests of links, for hb probe
@@ -26,6 +30,13 @@
 //	fitness     whether this node and the members can work
 //	lifecycle   stopping, leaving, draining, handing over
 //	status      views, events and log lines
+//
+// They are built on these:
+//
+//	cluster     what a part may read of the cluster, and how it sends
+//	requests    the open requests of local clients
+//	commit      proposals and linearizable reads
+//	part        the rules of a part, and a fake cluster for its tests
 package node
 
 import (
@@ -61,87 +72,79 @@ import (
 	"hb/core/wire"
 )
 
-// Node is one node of a cluster as a machine. Not for concurrent use.
+// A Node is one node of a cluster as a state machine. It is not safe for concurrent use.
 type Node struct {
 	opts    Options
 	now     core.Instant
-	effects []Effect
 	clock   time.Duration // Unix time minus Instant
-
+	effects []Effect      // of the current step
 	self    self
+	tags    tags
 	waking  waking
 	stopped bool
-	parts
-	shared
 
+	// Who is there.
+	membership  *membership.Machine
+	memberships part.Stepper[membership.Event, membership.Effect]
+	discovery   *discover.Machine
+	discovers   part.Stepper[discover.Event, discover.Effect]
+	joining     joining
+	agreement   agreement
+	unmet       map[core.NodeID]*unmet
+	peers       map[core.NodeID]cluster.Peer
+	refusals    refusals
+
+	// Who may speak, and on which stream.
+	strangers strangers
+	questions questions
+	packet    wire.Packet // reused for each datagram
+
+	// The log.
+	replog     *replog.Log
+	replogs    part.Stepper[replog.Event, replog.Effect]
+	ledger     *ledger.State
+	snapshots  snapshots
+	voters     voterState
+	clocks     *clocks.Monitor
+	notices    notices
+	leading    bool           // between Led and Deposed
+	following  bool           // the log was told to follow closely
+	hint       cluster.Leader // according to heartbeats
+	lastLeader cluster.Leader
+
+	// What the parts share.
 	view    cluster.View
 	out     cluster.Out
 	clients *requests.Table
 	commit  *commit.Pipeline
 
-	questions questions
-	agreement agreement
 	keys      *keys.Part
-	refusals  refusals
-	unmet     map[core.NodeID]*unmet
 	admission *admission.Part
-	tags      tags
-	notices   notices
+	probe     *probe.Part
+	values    *values.Part
+	locks     *locks.Part
+	tasks     *tasks.Part
+	work      *work.Part
+	turns     *turns.Part
+	paths     *paths.Part
+	fitness   *fitness.Part
+	lifecycle *lifecycle.Part
+	status    *status.Part
 }
 
-// parts are the machines, and the steppers that drive them.
-type parts struct {
-	membership *membership.Machine
-	discovery  *discover.Machine
-	replog     *replog.Log
-	ledger     *ledger.State
-	clocks     *clocks.Monitor
-	probe      *probe.Part
-	values     *values.Part
-	locks      *locks.Part
-	tasks      *tasks.Part
-	work       *work.Part
-	turns      *turns.Part
-	paths      *paths.Part
-	fitness    *fitness.Part
-	lifecycle  *lifecycle.Part
-	status     *status.Part
-
-	memberships part.Stepper[membership.Event, membership.Effect]
-	discovers   part.Stepper[discover.Event, discover.Effect]
-	replogs     part.Stepper[replog.Event, replog.Effect]
-}
-
-// shared is what the machines' news leave behind.
-type shared struct {
-	leading      bool // between Led and Deposed
-	saving       saving
-	decoded      SnapshotDecoded // of a snapshot that is about to be installed
-	hint         cluster.Leader
-	lastLeader   cluster.Leader
-	byRaft       map[core.RaftID]core.NodeID
-	peers        map[core.NodeID]cluster.Peer
-	peersChanged core.Instant // when to tell the log of other peers; Never: nothing changed
-	complaints   map[complaint]int
-	told         map[core.NodeID]core.Instant // when somebody was told that he has no business here
-	sourceTold   core.Instant                 // when that was last said where nobody is known to be
-	doubted      map[core.NodeID]doubtful     // who wants to lead, and is no voter
-	losing       map[core.NodeID]bool         // whom this leader has in the log to be forgotten, not applied yet
-	refusal      string                       // last said
-	voterNames   string                       // last said
-	votersMoved  bool                         // since then, perhaps
-	saidAlone    bool
-	saidAmong    int
-	knownSince   core.Instant // when another member last gave this one its table
-	following    bool
-	packet       wire.Packet // decoded into, over and over
-}
-
-// New makes a node of what it is told and what its disk holds. It does nothing
+// New returns a node with these options and what its disk holds. The node does nothing
 // before its first Step.
 func New(o Options, from Restored) *Node {
 	o = o.withDefaults()
-	n := &Node{opts: o}
+	n := &Node{
+		opts:      o,
+		unmet:     map[core.NodeID]*unmet{},
+		peers:     map[core.NodeID]cluster.Peer{},
+		refusals:  refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}},
+		strangers: strangers{complaints: map[complaint]int{}, told: map[core.NodeID]core.Instant{}, doubted: map[core.NodeID]doubtful{}},
+		questions: questions{by: map[core.NodeID]netip.AddrPort{}},
+		voters:    voterState{byRaft: map[core.RaftID]core.NodeID{}, losing: map[core.NodeID]bool{}, review: core.Never},
+	}
 	n.self.Self = cluster.Self{
 		Instance: from.Instance, Name: o.Name, Addr: o.Addr, Version: o.Version, Features: o.Features,
 		Detector: o.Detector, Period: o.Period, Offer: o.Offer,
@@ -149,23 +152,17 @@ func New(o Options, from Restored) *Node {
 	n.view, n.out = cluster.View{State: state{n}}, outlet{n}
 	n.clients = requests.New(n.view.Now, func(id uint64, body any, last bool) { n.put(Reply{ID: id, Body: body, Last: last}) })
 	n.commit = commit.New(n.view, n.out, n.clients, commitHost{n})
-	n.byRaft = map[core.RaftID]core.NodeID{}
-	n.unmet = map[core.NodeID]*unmet{}
-	n.peers = map[core.NodeID]cluster.Peer{}
-	n.complaints = map[complaint]int{}
-	n.told = map[core.NodeID]core.Instant{}
-	n.doubted = map[core.NodeID]doubtful{}
-	n.losing = map[core.NodeID]bool{}
-	n.peersChanged = core.Never
-	n.questions.by = map[core.NodeID]netip.AddrPort{}
-	n.refusals = refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}}
 	env := part.Env{View: n.view, Out: n.out, Clients: n.clients, Commit: n.commit}
+	// What follows may stop the node, which flushes the log lines of this part.
 	n.status = status.New(env, statusHost{n}, status.Options{Events: o.Events, Unconfined: o.Unconfined, Unlimited: o.Unlimited})
+
+	// These draw from one source of randomness, so their order decides what a seed does.
 	n.identify(from)
+	n.makeMachines(from)
 	n.makeParts(env, from)
 	n.checkWay()
 	n.waking.old = n.wakesElsewhere(from)
-	n.keys.Joined(n.opts.Rand)
+	n.keys.Joined(o.Rand)
 	return n
 }
 
@@ -200,8 +197,8 @@ func (n *Node) identify(from Restored) {
 	}
 }
 
-// makeParts makes the machines.
-func (n *Node) makeParts(env part.Env, from Restored) {
+// makeMachines makes the machines that the node drives itself.
+func (n *Node) makeMachines(from Restored) {
 	factory, ok := kinds.Find(n.self.Detector)
 	if !ok {
 		panic(fmt.Sprintf("node: no detector of kind %q", n.self.Detector))
@@ -233,10 +230,17 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,
 		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex, Damaged: from.Damaged != nil,
 	})
+	n.clocks = clocks.New(n.self.ID)
+	n.memberships = part.NewStepper(n.membership.Step, n.carryView)
+	n.discovers = part.NewStepper(n.discovery.Step, n.carryDiscover)
+	n.replogs = part.NewStepper(n.replog.Step, n.carryLog)
+}
+
+// makeParts makes the parts that depend on the node's identity.
+func (n *Node) makeParts(env part.Env, from Restored) {
 	n.paths = paths.New(env, pathsHost{n})
 	n.fitness = fitness.New(env, fitnessHost{n})
 	n.lifecycle = lifecycle.New(env, lifecycleHost{n})
-	n.clocks = clocks.New(n.self.ID)
 	n.work = work.New(env, workHost{n}, work.Options{
 		Slots: n.opts.Slots, Boot: n.opts.Boot, Rand: n.fork(), Journal: from.Journal, JournalSince: n.journalTrusted(from),
 	})
@@ -247,9 +251,6 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 	n.keys = keys.New(env, keysHost{n}, n.opts.Vault)
 	n.admission = admission.New(env, admissionHost{n}, admission.Options{Notary: n.opts.Notary, CertifiedUntil: n.opts.CertifiedUntil, RenewBefore: n.opts.RenewBefore})
 	n.probe = probe.New(env, probeHost{n}, n.opts.Vault != nil)
-	n.memberships = part.NewStepper(n.membership.Step, n.carryView)
-	n.discovers = part.NewStepper(n.discovery.Step, n.carryDiscover)
-	n.replogs = part.NewStepper(n.replog.Step, n.carryLog)
 }
 
 // ID is the node's identity.

@@ -222,10 +222,10 @@ func (n *Node) behind(id core.NodeID) bool {
 // lags says whether the log here has been behind a target since somebody was
 // first not believed, for long.
 func (n *Node) lags(id core.NodeID, claimed uint64) bool {
-	d, known := n.doubted[id]
+	d, known := n.strangers.doubted[id]
 	if !known || n.ledger.Applied() >= d.target {
-		if len(n.doubted) < complaintsMost || known {
-			n.doubted[id] = doubtful{claimed, n.now}
+		if len(n.strangers.doubted) < complaintsMost || known {
+			n.strangers.doubted[id] = doubtful{claimed, n.now}
 		}
 		return false
 	}

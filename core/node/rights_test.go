@@ -287,7 +287,7 @@ func TestWhoHasNoRightChangesNothing(t *testing.T) {
 		t.Error("something has changed")
 	}
 	counted := 0
-	for what, n := range s.n.complaints {
+	for what, n := range s.n.strangers.complaints {
 		if what.what == errNobody.Error() {
 			counted += n
 		}

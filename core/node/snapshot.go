@@ -19,6 +19,12 @@ import (
 // This file is how snapshots come and go. What takes long (reading one, encoding
 // one, writing one) is done by the driver, beside the steps.
 
+// snapshots are those that are on their way to the disk, or into the node.
+type snapshots struct {
+	saving  saving
+	decoded SnapshotDecoded // is about to be installed
+}
+
 // saving is a snapshot of this node's own, until it is on disk.
 type saving struct {
 	meta   *raftpb.SnapshotMetadata
@@ -74,20 +80,20 @@ func (n *Node) snapshotDecoded(ev SnapshotDecoded) {
 	} else if applied := ev.Ledger.Applied(); applied > ev.Index {
 		why = fmt.Sprintf("it should end at log entry %d, but ends at entry %d", ev.Index, applied)
 	}
-	n.decoded = ev
+	n.snapshots.decoded = ev
 	n.replogStep(replog.Examined{Index: ev.Index, Term: ev.Term, Body: ev.Version, Why: why})
-	n.decoded = SnapshotDecoded{}
+	n.snapshots.decoded = SnapshotDecoded{}
 }
 
 // install replaces the ledger by a snapshot that came from a peer.
 func (n *Node) install(s *raftpb.Snapshot) {
 	at := s.Metadata
-	if n.decoded.Ledger == nil || n.decoded.Index != at.GetIndex() {
-		panic(fmt.Sprintf("node: a snapshot at %d is installed, and examined was %d", at.GetIndex(), n.decoded.Index))
+	if n.snapshots.decoded.Ledger == nil || n.snapshots.decoded.Index != at.GetIndex() {
+		panic(fmt.Sprintf("node: a snapshot at %d is installed, and examined was %d", at.GetIndex(), n.snapshots.decoded.Index))
 	}
 	known := n.ledger.Applied()
 	n.tasks.Archive()
-	if n.ledger = n.decoded.Ledger; n.tooOld() {
+	if n.ledger = n.snapshots.decoded.Ledger; n.tooOld() {
 		return
 	}
 	n.barForgotten()
@@ -106,16 +112,16 @@ func (n *Node) makeSnapshot(f replog.WantSnapshot) {
 	meta := &raftpb.SnapshotMetadata{Index: &f.Index, Term: &f.Term, ConfState: f.Conf}
 	n.tasks.Archive()
 	n.status.Snapshotting(f.Index)
-	n.saving = saving{meta, n.ledger.Version()}
-	n.put(SaveSnapshot{Index: f.Index, Term: f.Term, Meta: encodeMeta(meta), Ledger: n.saving.ledger, Keep: f.Keep})
+	n.snapshots.saving = saving{meta, n.ledger.Version()}
+	n.put(SaveSnapshot{Index: f.Index, Term: f.Term, Meta: encodeMeta(meta), Ledger: n.snapshots.saving.ledger, Keep: f.Keep})
 }
 
 // snapshotSaved tells the log what stands in a snapshot of this node's own, and
 // of any that it is on disk.
 func (n *Node) snapshotSaved(ev SnapshotSaved) {
-	if s := n.saving; s.meta.GetIndex() == ev.Index && s.ledger != nil {
+	if s := n.snapshots.saving; s.meta.GetIndex() == ev.Index && s.ledger != nil {
 		n.replogStep(replog.SnapshotMade{Snapshot: &raftpb.Snapshot{Metadata: s.meta}, Body: s.ledger})
-		n.saving = saving{}
+		n.snapshots.saving = saving{}
 	}
 	n.replogStep(replog.Saved{Index: ev.Index})
 }

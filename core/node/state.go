@@ -72,6 +72,6 @@ func (n *Node) nodeOf(raft core.RaftID) (core.NodeID, bool) {
 	if raft == n.self.Raft {
 		return n.self.ID, true
 	}
-	id, ok := n.byRaft[raft]
+	id, ok := n.voters.byRaft[raft]
 	return id, ok
 }

@@ -153,34 +153,36 @@ func (n *Node) outerDisk(ev Event) {
 	}
 }
 
-// settle lets every machine whose time has come go on, then everybody who
-// waits for what the event brought.
+// settle runs after every event, and lets everything go on that is due. The order of the
+// calls is behaviour: scripts/soak same shows whether a change of it matters.
 func (n *Node) settle() {
-	n.keepClocks()
+	n.keepClocks() // before the timetable fires by them
 	n.tickParts()
-	n.leaderChanged()
+	n.leaderChanged() // a tick may have ended an election
+
 	n.tellVoters()
 	n.noteAlone()
 	n.status.LogNoLeader()
 	n.fitness.Advance()
 	n.status.Advance()
-	n.tellPeers()
+	n.tellPeers() // after fitness, whose verdicts it passes on
 	n.agree()
 	n.work.AdvanceOffer()
 	n.paths.AdvanceWatches()
 	n.work.AdvanceLoad()
 	n.commit.Advance()
-	n.clients.Advance()
+	n.clients.Advance() // after commit, whose callbacks begin and end waits
 	n.admission.Advance()
 	n.lifecycle.StepAside()
 	n.keys.Advance()
 	n.lifecycle.Advance()
-	n.follow()
-	n.keepClocks() // it may have come to lead meanwhile
-	n.commit.Flush()
+	n.follow() // after all that may begin to wait for the log
+
+	n.keepClocks()   // this node may have come to lead, and Flush waits for the clocks then
+	n.commit.Flush() // after all that proposes, so that one step makes one batch
 	n.membership.SetLog(wire.LogHint{Commit: n.replog.Commit(), Leader: n.leader().ID, Term: n.hintTerm()})
 	n.membership.SetLoad(n.work.Load(), n.ledger.Applied())
-	n.giveNotice()
+	n.giveNotice() // after SetLog, whose hint the notice carries
 	n.tasks.Archive()
 }
 
@@ -213,7 +215,7 @@ func (n *Node) Next() core.Instant {
 	for _, t := range [...]core.Instant{
 		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.paths.Next(), n.replog.Next(), n.work.Next(), n.tasks.Next(), n.locks.Next(), n.turns.Next(),
 		n.commit.Next(), n.clients.Next(), n.lifecycle.Next(), n.nextAgree(),
-		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.peersChanged, n.status.Next(), n.nextNotice(),
+		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.voters.review, n.status.Next(), n.nextNotice(),
 	} {
 		next = core.Earlier(next, t)
 	}
@@ -231,13 +233,13 @@ func (n *Node) nextAgree() core.Instant {
 // noteAlone tells discovery when this node, a member, hears nobody.
 func (n *Node) noteAlone() {
 	deaf := n.membership.Isolated() || n.knowsNobody()
-	alone := n.self.Joined && (deaf || min(n.view.Leaderless(), n.now.Sub(n.knownSince)) >= lostAfter)
+	alone := n.self.Joined && (deaf || min(n.view.Leaderless(), n.now.Sub(n.joining.welcomed)) >= lostAfter)
 	among := 0
 	if alone && !deaf {
 		among = n.membership.Table().Living()
 	}
-	if alone != n.saidAlone || among != n.saidAmong {
-		n.saidAlone, n.saidAmong = alone, among
+	if alone != n.joining.alone || among != n.joining.among {
+		n.joining.alone, n.joining.among = alone, among
 		n.discover(discover.Alone{Yes: alone, Among: among})
 	}
 }

@@ -126,7 +126,7 @@ func (n *Node) changeTags(q SetTags) {
 func (n *Node) tagsSaved() {
 	if n.self.saved == n.self.saves && !maps.Equal(n.membership.Table().Self().Tags, n.ownTags()) {
 		n.memberships.Do(n.now, membership.Retag{Tags: n.ownTags()})
-		n.agreement.look = n.now
+		n.agreeSoon()
 	}
 }
 

@@ -46,7 +46,7 @@ func (n *Node) met(id core.NodeID, instance core.Instance) {
 		return
 	}
 	delete(n.unmet, id)
-	n.agreement.look = n.now
+	n.agreeSoon()
 	if row, known := n.membership.Table().Get(id); known && row.Status == core.Alive {
 		n.status.Emit("member-"+row.Status.String(), row.Name, u.why)
 	}

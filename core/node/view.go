@@ -139,11 +139,11 @@ func copyRow(to, from *wire.Row) {
 func (n *Node) rowChanged(f membership.Changed) {
 	row := f.After
 	if row.Raft != 0 && !n.raftTaken(row.Raft, row.ID) {
-		n.byRaft[row.Raft] = row.ID
+		n.voters.byRaft[row.Raft] = row.ID
 	}
 	n.peerChanged(row)
 	n.fitness.MembersChanged()
-	n.agreement.look = n.now
+	n.agreeSoon()
 	n.paths.RowChanged(f.Before, row)
 	if row.ID == n.self.ID {
 		return
@@ -258,7 +258,7 @@ func (n *Node) rowAt(addr netip.AddrPort) (member.Row, bool) {
 // raftTaken says whether a raft ID is another member's, as the log knows: what a
 // row says of itself does not change that.
 func (n *Node) raftTaken(raft core.RaftID, by core.NodeID) bool {
-	owner, known := n.byRaft[raft]
+	owner, known := n.voters.byRaft[raft]
 	if !known || owner == by {
 		return false
 	}

@@ -1,14 +1,104 @@
 package node
 
 import (
+	"fmt"
+	"slices"
+	"time"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
+	"hb/core/links/health"
+	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
 	"hb/core/node/status"
 	"hb/core/wire"
 )
+
+// voterState is what the node keeps beside the log's configuration.
+type voterState struct {
+	byRaft map[core.RaftID]core.NodeID
+	review core.Instant         // when to give the log the candidates again, or Never
+	losing map[core.NodeID]bool // members whose Forget this leader has proposed, and not applied yet
+	names  string               // of the voters, in the last event
+	moved  bool                 // the configuration has changed since then
+}
+
+// reviewVoters has the log choose its voters anew in this step.
+func (n *Node) reviewVoters() { n.voters.review = n.now }
+
+// peersPause gathers what changes about members that do not vote: where hundreds come or
+// go at once, a list of all for each would take most of the processor.
+const peersPause = 100 * time.Millisecond
+
+// peerChanged notes that the log must hear of a member.
+func (n *Node) peerChanged(row member.Row) {
+	when := n.now
+	if n.replog.Role(row.Raft) == "member" {
+		when = n.now.Add(peersPause)
+	}
+	n.voters.review = core.Earlier(n.voters.review, when)
+}
+
+// tellPeers gives the log the members among whom it chooses voters.
+func (n *Node) tellPeers() {
+	if n.now < n.voters.review {
+		return
+	}
+	n.voters.review = core.Never
+	var list []replog.Peer
+	var void []core.RaftID
+	for _, m := range n.ledger.Members() {
+		id := core.NodeID(m.Row.Id)
+		row, ok := n.membership.Table().Get(id)
+		verdict := n.fitness.Verdict(id)
+		list = append(list, replog.Peer{
+			Raft: core.RaftID(m.Row.Raft), Node: id,
+			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,
+			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0,
+			Zone: m.Row.Tags["zone"], Wish: replog.Wish(m.Vote),
+		})
+		if ok && row.Status == core.Alive && row.Instance > core.Instance(m.Row.Instance) && uint64(row.Raft) != m.Row.Raft {
+			void = append(void, core.RaftID(m.Row.Raft)) // it takes another raft ID only when it has lost its log
+		}
+	}
+	n.replogStep(replog.Peers{List: list, Voters: n.ledger.Voters(), Void: void})
+}
+
+// confChanged hears of other voters.
+func (n *Node) confChanged() {
+	n.admission.VotersChanged()
+	n.voters.moved = true
+	n.clocks.Recheck(n.now)
+}
+
+// tellVoters tells of new voters, once a change is over and it is known who they are: the log
+// has a founder's vote before it has its name.
+func (n *Node) tellVoters() {
+	if !n.voters.moved || n.replog.Joint() {
+		return
+	}
+	var names []string
+	for _, raft := range n.replog.Voters() {
+		id, known := n.nodeOf(raft)
+		switch {
+		case known:
+			names = append(names, n.view.Name(id))
+		case n.ledger.Applied() < n.replog.Commit():
+			return
+		default:
+			names = append(names, raft.String())
+		}
+	}
+	n.voters.moved = false
+	slices.Sort(names)
+	if text := fmt.Sprint(names); text != n.voters.names {
+		n.voters.names, n.notices.wanted = text, true
+		n.status.RecordState(Record{Wall: n.view.Wall(), Kind: "voters", Subject: n.self.Name, Detail: text})
+	}
+}
 
 // SetVoters says how many members shall vote; answered by a VotersView once
 // the log has it. The change itself may still be under way.
