@@ -1,0 +1,55 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// requestKinds returns the types of requests that core/node and its parts declare, like "keys.Get".
+func requestKinds(t *testing.T) map[string]bool {
+	t.Helper()
+	declaration := regexp.MustCompile(`(?m)^(?:type |\t)([A-Z]\w+) struct ?\{\s+(?:request|requests\.Base)\s`)
+	kinds := map[string]bool{}
+	for _, pattern := range []string{"../node/*.go", "../node/*/*.go"} {
+		files, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range declaration.FindAllSubmatch(text, -1) {
+				kinds[filepath.Base(filepath.Dir(file))+"."+string(m[1])] = true
+			}
+		}
+	}
+	return kinds
+}
+
+// Equal traces say nothing about a request that no seed makes.
+func TestTheSeedsUseEveryKindOfRequest(t *testing.T) {
+	skipIfShort(t)
+	declared := requestKinds(t)
+	unused := maps.Clone(declared)
+	watch := func(s Seen) {
+		kind := fmt.Sprintf("%T", s.Body)
+		if delete(unused, kind); s.Body != nil && !declared[kind] {
+			t.Fatalf("requestKinds does not find %s", kind)
+		}
+	}
+	const seeds = 20
+	for seed := uint64(1); seed == 1 || seed <= seeds && len(unused) > 0; seed++ {
+		simulate(t, Options{Seed: seed, Faults: AllFaults(), Watch: watch})
+	}
+	if len(unused) > 0 {
+		t.Errorf("%d seeds have made no request of the kinds %v: add them to the operator", seeds, slices.Sorted(maps.Keys(unused)))
+	}
+}
