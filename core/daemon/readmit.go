@@ -27,7 +27,7 @@ const (
 )
 
 // keepAdmitted asks the other members for another certificate while the node's own has
-// ended: it was off, or cut off, for long. A voter makes one itself (core/node).
+// ended: it was off, or cut off, for long. A voter makes one itself (core/node/admission).
 func (d *daemon) keepAdmitted() {
 	if d.credentials == nil {
 		return

@@ -34,7 +34,7 @@
 //
 // A member whose certificate has ended asks the same way, without a token: it proves
 // that it holds the key that the log has for its ID, and is given another certificate if
-// a majority still counts it as a member (core/node).
+// a majority still counts it as a member (core/node/admission).
 //
 // # Founding
 //

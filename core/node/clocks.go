@@ -13,7 +13,7 @@ import (
 
 // This file drives core/links/clocks. The voters ask each other for their positions, which tell
 // their clocks and their histories. A leader acts on the clock of the majority, and hands
-// over (drain.go) if that is not its own.
+// over (core/node/lifecycle) if that is not its own.
 
 // setClock takes the driver's word for the wall clock.
 func (n *Node) setClock(offset time.Duration) {

@@ -154,7 +154,7 @@ func (c *children) newBoot() {
 	c.pids = 300
 }
 
-// write adds a record to the spool, laid out as core/node reads it.
+// write adds a record to the spool, laid out as core/node/tasks reads it.
 func (k *child) write(stream byte, text string) {
 	if text == "" {
 		return

@@ -139,7 +139,7 @@ func (l *Lab) refuse(to, at int, after time.Duration) {
 	l.queue.add(event{at: l.now.Add(after), kind: refusal, host: int32(to), from: int32(at)})
 }
 
-// hangUp tells those that had streams with a killed process (core/node, ward.go)
+// hangUp tells those that had streams with a killed process (core/node/paths)
 // once the system has ended it: the stream ends, and the next one, which they open
 // at once, is refused.
 func (l *Lab) hangUp(i int) {
