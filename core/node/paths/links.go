@@ -1,53 +1,68 @@
 package paths
 
 import (
+	"slices"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/links/route"
 	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
-// linksToWatch returns the members whose links this node probes while they are
-// idle. The leader and its voters watch each other; of two followers, the lower ID
-// watches. The leader also watches members that gossip cannot settle.
-func (n *Part) linksToWatch(newcomers []core.NodeID) (ids []core.NodeID) {
-	leader := n.view.Leader().ID
-	for _, id := range n.view.Voters() {
-		if id != n.view.ID() && n.view.Votes() && (n.view.Leading() || id != leader && id > n.view.ID()) {
+// WatchLinks chooses the links that this node probes while they are idle. Newcomers are
+// the new members that do not answer the leader's datagrams; only a leader probes them.
+func (p *Part) WatchLinks(newcomers []core.NodeID) {
+	if ids := p.linksToWatch(newcomers); !slices.Equal(ids, p.idleLinks) {
+		p.idleLinks = ids
+		p.step(route.Watch{Peers: ids})
+	}
+}
+
+// linksToWatch returns the members whose links this node probes while they are idle.
+//
+// The leader and the other voters probe each other; of two following voters, the one with
+// the lower ID probes. The leader also probes the members about which gossip is
+// inconclusive. A member that does not vote probes the leader while it has broken links
+// to report.
+func (p *Part) linksToWatch(newcomers []core.NodeID) (ids []core.NodeID) {
+	leader := p.view.Leader().ID
+	for _, id := range p.view.Voters() {
+		if id != p.view.ID() && p.view.Votes() && (p.view.Leading() || id != leader && id > p.view.ID()) {
 			ids = append(ids, id)
 		}
 	}
-	if n.view.Leading() {
-		for _, m := range n.view.Ledger().Members() {
+	if p.view.Leading() {
+		for _, m := range p.view.Ledger().Members() {
 			id := core.NodeID(m.Row.Id)
-			if m.State == ledger.Down && (m.Reason == ledger.Unreachable || m.Reason == ledger.Unsteady) || n.view.Members().Unreachable(id) {
+			if m.State == ledger.Down && (m.Reason == ledger.Unreachable || m.Reason == ledger.Unsteady) || p.view.Members().Unreachable(id) {
 				ids = append(ids, id)
 			}
 		}
 		ids = append(ids, newcomers...)
-	} else if leader != 0 && leader != n.view.ID() && (len(n.BrokenLinks()) > 0 || n.view.Votes()) {
+	} else if leader != 0 && leader != p.view.ID() && (len(p.BrokenLinks()) > 0 || p.view.Votes()) {
 		ids = append(ids, leader)
 	}
 	return ids
 }
 
-// BrokenLinks returns this node's broken links to members that live.
-func (n *Part) BrokenLinks() (links []*wire.BrokenLink) {
-	for _, l := range n.routes.Broken() {
-		link := &wire.BrokenLink{A: uint64(min(n.view.ID(), l.Peer)), B: uint64(max(n.view.ID(), l.Peer)), Via: uint64(l.Via), UdpOnly: l.UDPOnly}
-		if n.LinkMatters(link) {
+// BrokenLinks returns this node's broken links to living members.
+func (p *Part) BrokenLinks() (links []*wire.BrokenLink) {
+	for _, l := range p.routes.Broken() {
+		link := &wire.BrokenLink{A: uint64(min(p.view.ID(), l.Peer)), B: uint64(max(p.view.ID(), l.Peer)), Via: uint64(l.Via), UdpOnly: l.UDPOnly}
+		if p.LinkMatters(link) {
 			links = append(links, link)
 		}
 	}
 	return links
 }
 
-// LinkMatters reports whether a link is broken between two members that live, as
-// opposed to leading to a dead one.
-func (n *Part) LinkMatters(l *wire.BrokenLink) bool {
+// LinkMatters reports whether both ends of a broken link are alive; a link to a dead member
+// is no fault of the network. A working relay or stream counts as proof of life.
+func (p *Part) LinkMatters(l *wire.BrokenLink) bool {
 	for _, id := range [...]core.NodeID{core.NodeID(l.A), core.NodeID(l.B)} {
-		row, known := n.view.Table().Get(id)
-		m, agreed := n.view.Ledger().Member(id)
+		row, known := p.view.Table().Get(id)
+		m, agreed := p.view.Ledger().Member(id)
 		if !known || !agreed || m.State == ledger.Left || m.State == ledger.Down && cluster.Graceful(m.Reason) {
 			return false
 		}
@@ -56,4 +71,13 @@ func (n *Part) LinkMatters(l *wire.BrokenLink) bool {
 		}
 	}
 	return true
+}
+
+// linksChanged tells the node that its broken links have changed, and reports them to the
+// leader in a probe, unless neither this node nor the log knows of any fault.
+func (p *Part) linksChanged() {
+	p.host.LinksChanged()
+	if leader := p.view.Leader().ID; leader != 0 && leader != p.view.ID() && p.supportsRelays(leader) && (len(p.BrokenLinks()) > 0 || p.view.Ledger().Health() != nil) {
+		p.step(route.Recheck{Peer: leader})
+	}
 }

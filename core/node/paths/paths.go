@@ -1,9 +1,32 @@
 // Package paths chooses the path of the streams to each member, and keeps watch streams open.
+//
+// The search for a path is the work of a [route.Machine]. The part feeds it with the
+// driver's reports on dials and streams, with changes of the member table, and with the
+// probes of other members. It sends the machine's probes, names the members that may relay,
+// and tells the node when a path has changed. A probe to the leader also carries this
+// node's load and broken links.
+//
+// A watch stream is an idle stream to one of the members that precede this node on the ring
+// of IDs. The peer's host closes it as soon as the peer's process dies, which speeds up
+// failure detection.
+//
+// Besides the machine, the state is the list of links that are probed while idle, the watch
+// streams, and the round-trip time by which the node extends its timeouts. The part has no
+// requests.
+//
+// Invariants:
+//   - A probe is answered on the path on which it came, and a padded one with padding.
+//   - A member below core.FeaturesRelay is sent no path probe of this node's own, and no
+//     relay to or through it is proposed.
+//   - Only a node that has the rights of a member is proposed as a relay.
+//   - BrokenLinks omits links to members that have left or stopped in order.
+//   - RoundTrip never exceeds one second.
+//   - There are at most member.Wards watch streams, and one that ends is reopened at most
+//     once in a period of the failure detector.
 package paths
 
 import (
 	"net/netip"
-	"slices"
 	"time"
 
 	"hb/core"
@@ -20,7 +43,7 @@ type Host interface {
 	SendVia(to, relay core.NodeID, e *wire.Envelope)
 	// SendDatagram sends a packet to a member at an address.
 	SendDatagram(to netip.AddrPort, id core.NodeID, data []byte)
-	// SetRoute has the driver's own calls to an address go through via, or directly if
+	// SetRoute routes the driver's own calls to an address through via, or directly if
 	// via is the zero value.
 	SetRoute(to, via netip.AddrPort)
 	// ReturnCall opens a connection to a member that cannot open one for its call.
@@ -36,13 +59,13 @@ type Host interface {
 	// Load returns this machine's load.
 	Load() core.Load
 
-	// Switched reports that the streams to a member take another path now.
+	// Switched tells the node that the streams to a member take another path now.
 	Switched(core.NodeID)
-	// LinksChanged reports that BrokenLinks may return something else now.
+	// LinksChanged tells the node that the result of BrokenLinks may have changed.
 	LinksChanged()
-	// Heard reports that a start of a member has answered a probe.
+	// Heard tells the node that an instance of a member has answered a probe.
 	Heard(core.NodeID, core.Instance)
-	// Reported passes on what a member's probe has told this leader.
+	// Reported passes on what a member's probe has reported to this leader.
 	Reported(from core.NodeID, load core.Load, applied uint64, broken []*wire.BrokenLink)
 }
 
@@ -52,102 +75,61 @@ type Part struct {
 	host Host
 
 	routes    *route.Machine
-	routings  part.Stepper[route.Event, route.Effect]
-	watched   []core.NodeID // as the route machine was last told
+	stepper   part.Stepper[route.Event, route.Effect]
+	idleLinks []core.NodeID // the peers of the last route.Watch
 	roundTrip time.Duration
-	wards     wards
+	watches   watches
 }
 
-// New returns the part.
+// New returns a Part whose paths are all direct.
 func New(env part.Env, host Host) *Part {
-	n := &Part{view: env.View, host: host}
-	n.routes = n.newRoutes()
-	n.routings = part.NewStepper(n.routes.Step, n.carryRoute)
-	return n
+	p := &Part{view: env.View, host: host}
+	p.routes = p.newRoutes()
+	p.stepper = part.NewStepper(p.routes.Step, p.perform)
+	return p
 }
 
-func (n *Part) step(ev route.Event) { n.routings.Do(n.view.Now(), ev) }
+func (p *Part) step(ev route.Event) { p.stepper.Do(p.view.Now(), ev) }
 
 // Advance sends the probes that are due.
-func (n *Part) Advance() {
-	if n.view.Now() >= n.routes.Next() {
-		n.step(route.Tick{})
+func (p *Part) Advance() {
+	if p.view.Now() >= p.routes.Next() {
+		p.step(route.Tick{})
 	}
 }
 
 // Next returns when Advance and AdvanceWatches must be called.
-func (n *Part) Next() core.Instant { return core.Earlier(n.routes.Next(), n.nextWards()) }
+func (p *Part) Next() core.Instant { return core.Earlier(p.routes.Next(), p.nextWatches()) }
 
 // Deposed stops expecting the datagrams that members send to a leader.
-func (n *Part) Deposed() { n.routes.ExpectNothing(n.view.Now()) }
+func (p *Part) Deposed() { p.routes.ExpectNothing(p.view.Now()) }
 
-// Use notes that a frame goes to a member now, and returns its relay, or 0.
-func (n *Part) Use(id core.NodeID) core.NodeID { return n.routes.Use(n.view.Now(), id) }
-
-// Via returns the relay to a member, or 0 if the path is direct.
-func (n *Part) Via(id core.NodeID) core.NodeID { return n.routes.Via(id) }
-
-// Down returns for how long no path has reached a member, or 0 if one does.
-func (n *Part) Down(id core.NodeID) time.Duration { return n.routes.Unreachable(n.view.Now(), id) }
-
-// Bypassed is [route.Machine.Bypassed] at the time of the step.
-func (n *Part) Bypassed(id core.NodeID) bool { return n.routes.Bypassed(n.view.Now(), id) }
-
-// Confirmed is [route.Machine.Confirmed] at the time of the step.
-func (n *Part) Confirmed(id core.NodeID) bool { return n.routes.Confirmed(n.view.Now(), id) }
-
-// Changing is [route.Machine.Changing] at the time of the step.
-func (n *Part) Changing(id core.NodeID) bool { return n.routes.Changing(n.view.Now(), id) }
-
-// ExpectDatagram is [route.Machine.ExpectDatagram] at the time of the step.
-func (n *Part) ExpectDatagram(id core.NodeID) bool { return n.routes.ExpectDatagram(n.view.Now(), id) }
-
-// GotDatagram notes that a member's datagrams arrive.
-func (n *Part) GotDatagram(id core.NodeID) { n.routes.GotDatagram(n.view.Now(), id) }
-
-// RTT returns the round-trip time of the streams to a member.
-func (n *Part) RTT(id core.NodeID) time.Duration { return n.routes.RTT(id) }
-
-// RoundTrip returns the round-trip time to the leader or to a majority of the voters,
-// whichever was longer at the last MeasureRoundTrip.
-func (n *Part) RoundTrip() time.Duration { return n.roundTrip }
-
-// MeasureRoundTrip updates RoundTrip, and returns the round-trip time to a majority of the voters.
-func (n *Part) MeasureRoundTrip() time.Duration {
-	quorum := min(n.quorumRTT(), longestRTT)
-	n.roundTrip = min(max(quorum, n.routes.RTT(n.view.Leader().ID)), longestRTT)
-	return quorum
-}
-
-// WatchLinks chooses the links that this node probes while they are idle. A leader also
-// probes those to the newcomers that do not answer its datagrams.
-func (n *Part) WatchLinks(newcomers []core.NodeID) {
-	if watched := n.linksToWatch(newcomers); !slices.Equal(watched, n.watched) {
-		n.watched = watched
-		n.step(route.Watch{Peers: watched})
+// RowChanged updates the path and the watch streams after a change of the member table.
+func (p *Part) RowChanged(before, after member.Row) {
+	p.scheduleWatches()
+	switch {
+	case after.ID == p.view.ID():
+	case after.Status == core.Left && p.routes.Via(after.ID) != 0:
+		// The answer to its leave still needs the relay, which expires once it is idle.
+	case after.Status == core.Left:
+		p.step(route.Forget{Peer: after.ID})
+	case before.Addr.IsValid() && before.Addr != after.Addr:
+		p.host.SetRoute(before.Addr, netip.AddrPort{})
+		p.step(route.Forget{Peer: after.ID})
+		p.idleLinks = nil
+	case before.Instance != after.Instance || before.Status == core.Dead && after.Living():
+		p.step(route.Restarted{Peer: after.ID})
 	}
 }
 
-// Dialled notes that the host at an address has accepted a connection.
-func (n *Part) Dialled(to netip.AddrPort) {
-	if row, ok := n.MemberAt(to); ok {
-		n.step(route.Dialled{Peer: row.ID})
-	}
-}
-
-// Calling notes that the driver opens a call to an address, so the path there matters.
-func (n *Part) Calling(to netip.AddrPort) {
-	if row, ok := n.MemberAt(to); ok {
-		n.Use(row.ID)
-	}
-}
-
-// HandlePosition reports whether m answers the question that stands in for a probe of an
-// older member, and takes it if so.
-func (n *Part) HandlePosition(from core.NodeID, m *wire.Position) bool {
-	if m.Nonce&pathNonce == 0 {
-		return false
-	}
-	n.step(route.Answered{Peer: from, Nonce: m.Nonce &^ pathNonce})
-	return true
+// MemberAt returns the other member at an address, ignoring those that have left. Of
+// several, it prefers an alive member to a suspect one, and that to a dead one.
+func (p *Part) MemberAt(addr netip.AddrPort) (found member.Row, ok bool) {
+	p.view.Table().Each(func(r member.Row) bool {
+		if r.Addr == addr && r.ID != p.view.ID() && r.Status != core.Left && (!ok || r.Status < found.Status) {
+			found, ok = r, true
+		}
+		return true
+	})
+	return found, ok
 }

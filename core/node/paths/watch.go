@@ -8,113 +8,113 @@ import (
 	"hb/core/membership/member"
 )
 
-// wards are the members whose processes this node watches: the three before it on
-// the ring of IDs, to each of which it keeps a stream that carries nothing. When a
-// process dies, however it dies, its host ends its streams; so its observers hear
-// of it within a millisecond, ask its host, are refused, and say so. Without that
-// the next ping would be the first to find out, half a period later on average.
-//
-// An end of a stream alone accuses nobody (core/membership/detect/swim, Refused): a host that
-// falls silent ends none, and whoever closes a stream for reasons of its own still
-// answers pings.
-type wards struct {
-	kept map[core.NodeID]*ward
-	// look is when to find out anew who they are, because of a change of the table, or to
-	// use their streams again; patience is how long a table that goes on changing may put
-	// that off.
-	look, patience core.Instant
-	deferredUntil  core.Instant // the end of the current deferral; 0: none
-}
+const (
+	// keepAliveInterval is how often a watch stream is used. The driver's pool drops a
+	// stream that has been idle for two minutes.
+	keepAliveInterval = 100 * time.Second
+	// maxSettlePeriods is for how many periods of the failure detector a member table that
+	// keeps changing may delay an update of the watch streams.
+	maxSettlePeriods = 5
+)
 
-// ward is one of them.
-type ward struct {
-	spoken core.Instant // when the stream was last used, so that it stays open
-	redial core.Instant // when it was last opened again because it had ended
-}
-
-// wardEvery is how often a stream is used. Pools forget one that was not for two
-// minutes.
-const wardEvery = 100 * time.Second
-
-// wardPeriods is for how many periods a table that goes on changing may put off that
-// the streams follow it.
-const wardPeriods = 5
-
-// In a cluster of more than manyMembers, a node that comes to its streams more than
-// overloadedAfter late defers them, for at most maxDeferral. They only speed up detection,
-// and their handshakes would take the processor from members that are still joining.
+// In a cluster of more than manyMembers, a node that is more than overloadedAfter late for
+// an update of its watch streams defers it, for at most maxDeferral. The streams only speed
+// up detection, and their handshakes would take the processor from members that are still
+// joining.
 const (
 	manyMembers     = 32
 	overloadedAfter = 20 * time.Millisecond
 	maxDeferral     = time.Minute
 )
 
-// deferred reports whether the streams, which are due, must wait because of overload.
-func (w *wards) deferred(now core.Instant, members int) bool {
+// watches holds the idle streams to the three members that precede this node on the ring
+// of IDs. However a process dies, its host closes its streams, so its watchers notice
+// within a millisecond, dial again, are refused, and report that. Otherwise the next ping
+// would be the first to notice, half a period later on average.
+//
+// A closed stream alone raises no suspicion (see Refused in package swim): a host that
+// falls silent closes none, and a peer that closes one for another reason still answers
+// pings.
+type watches struct {
+	peers         map[core.NodeID]*watchedPeer
+	due           core.Instant // when to choose the peers again and send keep-alives
+	deadline      core.Instant // the latest time to which table changes may move due, or 0
+	deferredUntil core.Instant // the end of the current deferral for overload, or 0
+}
+
+// A watchedPeer is the state of one watch stream.
+type watchedPeer struct {
+	used     core.Instant // when a frame was last sent on it
+	reopened core.Instant // when it was last reopened after it had ended
+}
+
+// deferred reports whether an update that is due must wait because of overload.
+func (w *watches) deferred(now core.Instant, members int) bool {
 	if w.deferredUntil == 0 {
 		w.deferredUntil = now.Add(maxDeferral)
 	}
-	if members > manyMembers && now.Sub(w.look) > overloadedAfter && now < w.deferredUntil {
+	if members > manyMembers && now.Sub(w.due) > overloadedAfter && now < w.deferredUntil {
 		return true
 	}
 	w.deferredUntil = 0
 	return false
 }
 
-// AdvanceWatches keeps the streams open. It waits until the table has not changed for a
-// period: of many who come at once, each would open streams to those it happens to know
-// first, and soon after to others, which costs more than all else that they do.
-func (n *Part) AdvanceWatches() {
-	if n.view.Now() < n.nextWards() {
+// AdvanceWatches chooses the watched peers and keeps their streams open, if that is due.
+func (p *Part) AdvanceWatches() {
+	w, now := &p.watches, p.view.Now()
+	if now < p.nextWatches() {
 		return
 	}
-	if n.wards.deferred(n.view.Now(), n.view.Table().Living()) {
-		n.wards.look = n.view.Now().Add(n.view.Self().Period)
+	if w.deferred(now, p.view.Table().Living()) {
+		w.due = now.Add(p.view.Self().Period)
 		return
 	}
-	n.wards.look, n.wards.patience = n.view.Now().Add(wardEvery), 0
-	kept := map[core.NodeID]*ward{}
-	for _, id := range n.view.Table().Behind(member.Wards) {
-		w := n.wards.kept[id]
-		if w == nil {
-			w = &ward{}
+	w.due, w.deadline = now.Add(keepAliveInterval), 0
+	peers := map[core.NodeID]*watchedPeer{}
+	for _, id := range p.view.Table().Behind(member.Wards) {
+		peer := w.peers[id]
+		if peer == nil {
+			peer = &watchedPeer{}
 		}
-		kept[id] = w
-		if w.spoken == 0 || n.view.Now().Sub(w.spoken) >= wardEvery {
-			n.watch(id, w)
+		peers[id] = peer
+		if peer.used == 0 || now.Sub(peer.used) >= keepAliveInterval {
+			peer.used = now
+			p.OpenStream(id)
 		}
 	}
-	n.wards.kept = kept
+	w.peers = peers
 }
 
-// nextWards is when keepWards has something to do: never under detectors that make
-// nothing of a refusal, and not before a newcomer has read the log, for which many may
-// wait at the same member.
-func (n *Part) nextWards() core.Instant {
-	if !n.view.Self().Joined || n.host.AwaitsLog() || !n.view.Members().Uses(detect.Refusal) {
+// nextWatches returns when AdvanceWatches must be called. There are no watch streams under
+// a failure detector that ignores refusals. A new member opens none until it has read the
+// log, because many new members may be waiting for the log at the same peer.
+func (p *Part) nextWatches() core.Instant {
+	if !p.view.Self().Joined || p.host.AwaitsLog() || !p.view.Members().Uses(detect.Refusal) {
 		return core.Never
 	}
-	return n.wards.look
+	return p.watches.due
 }
 
-// wardsChanged has them found out anew once the table is quiet.
-func (n *Part) wardsChanged() {
-	if n.wards.patience == 0 {
-		n.wards.patience = n.view.Now().Add(wardPeriods * n.view.Self().Period)
+// scheduleWatches schedules an update for when the member table has been unchanged for a
+// period. If many members join at once, each would otherwise open streams to the first
+// peers that it learns of and replace them soon after, which costs more than the rest of
+// joining.
+func (p *Part) scheduleWatches() {
+	w, now, period := &p.watches, p.view.Now(), p.view.Self().Period
+	if w.deadline == 0 {
+		w.deadline = now.Add(maxSettlePeriods * period)
 	}
-	n.wards.look = core.Earlier(n.wards.patience, n.view.Now().Add(n.view.Self().Period))
+	w.due = core.Earlier(w.deadline, now.Add(period))
 }
 
-func (n *Part) watch(id core.NodeID, w *ward) {
-	w.spoken = n.view.Now()
-	n.OpenStream(id)
-}
-
-// StreamRefused opens a stream again that ended. If nobody listens there any more, that
-// is refused, too: a second sign, also where datagrams are not answered so.
-func (n *Part) StreamRefused(id core.NodeID) {
-	if w := n.wards.kept[id]; w != nil && (w.redial == 0 || n.view.Now().Sub(w.redial) >= n.view.Self().Period) {
-		w.redial = n.view.Now()
-		n.watch(id, w)
+// StreamRefused reopens a watch stream that has ended, at most once a period. If the peer's
+// process is gone, its host refuses the dial. That is a second sign of the death, and
+// comes even from hosts that do not refuse datagrams.
+func (p *Part) StreamRefused(id core.NodeID) {
+	peer, now := p.watches.peers[id], p.view.Now()
+	if peer != nil && (peer.reopened == 0 || now.Sub(peer.reopened) >= p.view.Self().Period) {
+		peer.reopened, peer.used = now, now
+		p.OpenStream(id)
 	}
 }

@@ -1,0 +1,57 @@
+package paths
+
+import (
+	"hb/core"
+	"hb/core/links/route"
+	"hb/core/wire"
+)
+
+const (
+	// probePadding makes a probe longer than the longest TCP segment that hb sends.
+	probePadding = 1300
+	// pathNonce is set in the nonce of a PositionAsk that replaces a probe, for a member
+	// that is too old to know probes.
+	pathNonce = 1 << 63
+)
+
+// sendProbe sends a probe or a reply on the path that it names. If the receiver leads, it
+// adds this node's load and broken links, which the leader may have no other way to learn.
+func (p *Part) sendProbe(to core.NodeID, probe *wire.PathProbe, large bool) {
+	if large {
+		probe.Padding = make([]byte, probePadding)
+	}
+	if to == p.view.Leader().ID {
+		report := wire.Packet{Kind: wire.KindLoadReport, From: p.view.ID(), Load: p.host.Load(), Applied: p.view.Ledger().Applied()}
+		probe.Links, probe.Load = p.BrokenLinks(), wire.AppendPacket(nil, &report)
+	}
+	p.host.SendVia(to, core.NodeID(probe.Via), &wire.Envelope{Body: &wire.Envelope_PathProbe{PathProbe: probe}})
+}
+
+// HandleProbe answers a member's probe, or passes its reply to the route machine.
+func (p *Part) HandleProbe(from core.NodeID, probe *wire.PathProbe) {
+	var report wire.Packet
+	if p.view.Leading() && wire.DecodePacket(&report, probe.Load) == nil {
+		p.host.Reported(from, report.Load, report.Applied, probe.Links)
+	}
+	if probe.Reply {
+		if row, known := p.view.Table().Get(from); known {
+			p.host.Heard(from, row.Instance)
+		}
+		p.step(route.Answered{Peer: from, Nonce: probe.Nonce})
+		return
+	}
+	if via := core.NodeID(probe.Via); via != from && via != p.view.ID() {
+		p.sendProbe(from, &wire.PathProbe{Nonce: probe.Nonce, Reply: true, Via: probe.Via}, len(probe.Padding) > 0)
+		p.step(route.Asked{Peer: from, Via: via})
+	}
+}
+
+// HandlePosition passes m to the route machine if it answers a PositionAsk that replaced a
+// probe, and reports whether it does.
+func (p *Part) HandlePosition(from core.NodeID, m *wire.Position) bool {
+	if m.Nonce&pathNonce == 0 {
+		return false
+	}
+	p.step(route.Answered{Peer: from, Nonce: m.Nonce &^ pathNonce})
+	return true
+}
