@@ -6,14 +6,14 @@ import (
 	"hb/core"
 )
 
-// diskStall is how long an append may be on its way before the node calls
-// itself degraded: as long as an election takes.
-const diskStall = 2 * time.Second
+// stallTimeout is how long the disk may make no progress on an append before the node
+// calls itself degraded. It is as long as an election takes.
+const stallTimeout = 2 * time.Second
 
-// diskWatch notices a disk that takes appends and does not finish them.
+// A diskWatch detects a disk that accepts appends and does not finish them.
 type diskWatch struct {
-	last, done uint64       // the last append asked for, and the last on disk
-	since      core.Instant // since when something has been outstanding without progress
+	last, done uint64       // the sequence numbers of the last append begun and finished
+	since      core.Instant // when the disk last finished an append or ceased to be idle
 }
 
 func (d *diskWatch) append(now core.Instant, seq uint64) {
@@ -26,5 +26,14 @@ func (d *diskWatch) append(now core.Instant, seq uint64) {
 func (d *diskWatch) synced(now core.Instant, seq uint64) { d.done, d.since = seq, now }
 
 func (d *diskWatch) stalled(now core.Instant) bool {
-	return d.last != d.done && now.Sub(d.since) > diskStall
+	return d.last != d.done && now.Sub(d.since) > stallTimeout
 }
+
+// Appending records that an append to the log is on its way to the disk.
+func (p *Part) Appending(seq uint64) { p.disk.append(p.view.Now(), seq) }
+
+// Synced records that all appends up to seq are on the disk.
+func (p *Part) Synced(seq uint64) { p.disk.synced(p.view.Now(), seq) }
+
+// DiskStalled reports whether the disk has an append and has finished none for too long.
+func (p *Part) DiskStalled() bool { return p.disk.stalled(p.view.Now()) }

@@ -1,4 +1,24 @@
-// Package fitness judges whether this node, and on the leader every member, can work.
+// Package fitness judges whether this node can work and, on the leader, whether every
+// member can.
+//
+// Every node sums up its situation as healthy, degraded, isolated or no-quorum, and knows
+// whether an obstacle, such as a stalled disk, keeps it from starting tasks.
+//
+// The leader also runs a [health.Monitor]. About once a second the part gives it an
+// observation of each member that is up; broken links and the starts of tasks are passed
+// on as the node reports them. The part hands the monitor's verdicts to the node, proposes
+// as down the members that no path reaches, and keeps the monitor's report in the log, so
+// that all members show the same faults. It has no requests.
+//
+// Invariants:
+//   - A change of Health is announced only once it has lasted.
+//   - Only a leader judges members or proposes a report.
+//   - A report is proposed only if it differs from the one in the log and the cluster has
+//     core.FeaturesHealth, and only one at a time.
+//   - A member that gossip suspects or calls dead is left to the failure detector, unless
+//     the detector calls it unreachable.
+//   - An idle disk is never stalled.
+//   - CheckObstacle logs each change once.
 package fitness
 
 import (
@@ -13,7 +33,7 @@ import (
 
 // Host is what the part needs of its node.
 type Host interface {
-	// MeasureRoundTrip brings the round-trip times up to date that timeouts follow.
+	// MeasureRoundTrip updates the round-trip times by which timeouts are extended.
 	MeasureRoundTrip()
 	// WatchLinks chooses the links that this node probes while they are idle.
 	WatchLinks()
@@ -21,7 +41,7 @@ type Host interface {
 	BrokenLinks() []*wire.BrokenLink
 	// LinkMatters reports whether a broken link is between two living members.
 	LinkMatters(*wire.BrokenLink) bool
-	// ExpectDatagram notes that a datagram from a member is overdue.
+	// ExpectDatagram records that a member owes this node a datagram.
 	ExpectDatagram(core.NodeID)
 
 	// Matches returns how far this leader knows the log of each voter to match its own.
@@ -29,15 +49,15 @@ type Host interface {
 	// LeadingSince returns when this node began to lead.
 	LeadingSince() core.Instant
 
-	// Judged reports why a member should get no tasks, or "" if it may again.
+	// Judged tells the node why a member should get no tasks, or "" if it may again.
 	Judged(id core.NodeID, why string)
-	// ProposeDown has the log call members down, unless a change of members is under way.
+	// ProposeDown proposes that members are down, unless a change of members is in flight.
 	ProposeDown(*wire.MemberDown)
-	// HealthChanged reports a new result of Health that has lasted.
+	// HealthChanged announces a new result of Health that has lasted.
 	HealthChanged(health string)
 }
 
-// A Part drives a node's health monitor.
+// A Part holds a node's own health and drives its health monitor.
 type Part struct {
 	view   cluster.View
 	out    cluster.Out
@@ -45,66 +65,73 @@ type Part struct {
 	host   Host
 
 	monitor   *health.Monitor
-	monitors  part.Stepper[health.Event, health.Effect]
-	observed  core.Instant // when observe last ran; 0: it is due
-	reporting bool         // a health report is on its way to the log
+	stepper   part.Stepper[health.Event, health.Effect]
+	observed  core.Instant // when observe last ran, or 0 if it must run at once
+	reporting bool         // the proposal of a report is in flight
 
-	local      health.Local
-	disk       diskWatch
-	look       bool // anyTrouble is out of date
-	anyTrouble bool
+	local        health.Local
+	disk         diskWatch
+	anyTrouble   bool // the cached result of troubled
+	troubleStale bool // anyTrouble must be recomputed
 }
 
-// New returns the part.
+// New returns a Part that does not lead.
 func New(env part.Env, host Host) *Part {
-	n := &Part{view: env.View, out: env.Out, commit: env.Commit, host: host, monitor: health.New(host.LinkMatters)}
-	n.monitors = part.NewStepper(n.monitor.Step, n.carryHealth)
-	return n
+	p := &Part{view: env.View, out: env.Out, commit: env.Commit, host: host, monitor: health.New(host.LinkMatters)}
+	p.stepper = part.NewStepper(p.monitor.Step, p.perform)
+	return p
 }
 
-func (n *Part) step(ev health.Event) { n.monitors.Do(n.view.Now(), ev) }
-
-// Applied takes note of a new health report in the log.
-func (n *Part) Applied(o *ledger.Outcome) { n.look = n.look || o.Command.GetSetHealth() != nil }
-
-// Led has this node judge all members, beginning with the last report in the log.
-func (n *Part) Led() {
-	n.step(health.Led{Report: n.view.Ledger().Health()})
-	n.observed = 0
+// Applied invalidates the cached health if the command is a health report.
+func (p *Part) Applied(o *ledger.Outcome) {
+	if o.Command.GetSetHealth() != nil {
+		p.troubleStale = true
+	}
 }
 
-// Deposed ends that.
-func (n *Part) Deposed() {
-	n.step(health.Deposed{})
-	n.observed = 0
+// MembersChanged invalidates the cached health.
+func (p *Part) MembersChanged() { p.troubleStale = true }
+
+// LinksChanged invalidates the cached health and makes an observation due at once. The
+// node also calls it when the leader changes, because other links must then be watched.
+func (p *Part) LinksChanged() { p.troubleStale, p.observed = true, 0 }
+
+// Led starts judging the members, beginning with the last report in the log.
+func (p *Part) Led() {
+	p.step(health.Led{Report: p.view.Ledger().Health()})
+	p.observed = 0
 }
 
-// MembersChanged has Health computed anew.
-func (n *Part) MembersChanged() { n.look = true }
-
-// LinksChanged has members and links observed at once. A new leader is such a change, too:
-// other links are watched then.
-func (n *Part) LinksChanged() { n.look, n.observed = true, 0 }
-
-// ReportLinks takes the broken links of a member, on the leader.
-func (n *Part) ReportLinks(from core.NodeID, links []*wire.BrokenLink) {
-	n.step(health.Links{Node: from, Links: links})
+// Deposed stops judging the members.
+func (p *Part) Deposed() {
+	p.step(health.Deposed{})
+	p.observed = 0
 }
 
-// Started takes note of whether a member has started a task in time.
-func (n *Part) Started(s health.Start) { n.step(s) }
+// Advance observes members and links if that is due, and announces a change of Health
+// that has lasted.
+func (p *Part) Advance() {
+	if !p.view.Self().Joined {
+		return
+	}
+	if p.observed == 0 || p.view.Now().Sub(p.observed) >= observeInterval {
+		p.observe()
+	}
+	if state := p.Health(); p.local.SetState(p.view.Now(), state) {
+		p.host.HealthChanged(state)
+	}
+}
 
-// Verdict returns this leader's judgement of a member.
-func (n *Part) Verdict(id core.NodeID) health.Verdict { return n.monitor.Verdict(id) }
-
-// SetObstacle records why the driver cannot start tasks, or "" if it can.
-func (n *Part) SetObstacle(why string) { n.local.Obstacle = why }
-
-// Appending notes that an append to the log is on its way to the disk.
-func (n *Part) Appending(seq uint64) { n.disk.append(n.view.Now(), seq) }
-
-// Synced notes that all appends up to seq are on the disk.
-func (n *Part) Synced(seq uint64) { n.disk.synced(n.view.Now(), seq) }
-
-// DiskStalled reports whether the disk has not finished an append for too long.
-func (n *Part) DiskStalled() bool { return n.disk.stalled(n.view.Now()) }
+// Next returns when Advance must be called. A follower sets no timer for observations; it
+// makes them when something else wakes it.
+func (p *Part) Next() core.Instant {
+	switch {
+	case !p.view.Self().Joined:
+		return core.Never
+	case p.observed == 0:
+		return p.view.Now()
+	case p.view.Leading():
+		return core.Earlier(p.local.Next(), p.observed.Add(2*observeInterval))
+	}
+	return p.local.Next()
+}
