@@ -3,126 +3,18 @@ package lifecycle
 import (
 	"time"
 
-	"slices"
-
 	"hb/core"
-	"hb/core/consensus/ledger"
-	"hb/core/links/clocks"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
-// draining is one client that waits until the log has its wish and, if it
-// wants, nothing runs on a member any more.
-type draining struct {
-	requests.Pending
-	n     *Part
-	index uint64 // of the wish in the log
-	ask   Drain
-	evict core.Instant // when what still runs there is ended; Never: not at all
-}
-
-// drain keeps new work from a member, or lets it come again.
-func (n *Part) drain(id uint64, q Drain) {
-	if m, ok := n.view.Ledger().Member(q.Node); ok && q.On && m.Evict {
-		n.drained(id, 0, q) // to ask again takes nothing back
-		return
-	}
-	n.commit.ProposeFor(id, drainCommand(q.Node, q.On, false), func(a commit.Result) { n.drained(id, a.Fence.Index(), q) })
-}
-
-// drained goes on once the wish is in the log.
-func (n *Part) drained(id, index uint64, q Drain) {
-	d := &draining{Pending: requests.Pending{ID: id}, n: n, index: index, ask: q, evict: core.Never}
-	if q.On && q.Wait && q.KillAfter >= 0 {
-		d.evict = n.view.Now().Add(q.KillAfter)
-	}
-	n.clients.Wait(d)
-}
-
-func drainCommand(id core.NodeID, on, evict bool) *wire.Command {
-	return &wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: uint64(id), On: on, Evict: evict}}}
-}
-
-// Serve answers when the member is empty and leads no more, and has what still runs
-// there ended when its time is over.
-func (d *draining) Serve() core.Instant {
-	n := d.n
-	m, ok := n.view.Ledger().Member(d.ask.Node)
-	switch {
-	case n.view.Ledger().Applied() < d.index:
-		return core.Never
-	case !d.ask.On || !d.ask.Wait:
-		n.clients.Reply(d.ID, nil)
-	case !ok || !m.Drained:
-		n.clients.Reply(d.ID, core.Faultf(core.CodeNo, "%s is no longer drained: hb resume has ended the drain", n.view.Name(d.ask.Node)))
-	case n.empty(d.ask.Node):
-		n.clients.Reply(d.ID, nil)
-	case n.view.Now() >= d.evict:
-		d.evict = core.Never
-		n.commit.Propose(n.commit.WithUser(d.ID, drainCommand(d.ask.Node, true, true)), func(commit.Result) {})
-	}
-	return d.evict
-}
-
-// empty says that nothing runs on a member, and it leads only if nobody else may.
-func (n *Part) empty(id core.NodeID) bool {
-	return len(n.view.Ledger().OpenOn(id)) == 0 && (n.view.Leader().ID != id || n.Successor(id) == 0)
-}
-
-// stepAsideEvery is how often a leader that is drained or stops asks another to lead.
-const stepAsideEvery = time.Second
-
-// mustStepAside reports whether this node leads and should not.
-func (n *Part) mustStepAside() bool {
-	m, _ := n.view.Ledger().Member(n.view.ID())
-	return n.view.Leading() && (n.stopping || m.GetDrained() || n.clockWrong())
-}
-
-// StepAside has a leader that is drained, or whose clock is wrong, hand over to a successor,
-// and one that stops to any voter, if all are drained.
-func (n *Part) StepAside() {
-	if !n.mustStepAside() || n.view.Now() < n.stepping {
-		return
-	}
-	n.stepping = n.view.Now().Add(stepAsideEvery)
-	if to := n.Successor(n.view.ID()); to != 0 || n.stopping {
-		n.host.HandOver(to)
-	}
-}
-
-// nextStepAside is when stepAside has something to do.
-func (n *Part) nextStepAside() core.Instant {
-	if n.mustStepAside() {
-		return n.stepping
-	}
-	return core.Never
-}
-
-// Successor is the voter that has applied the most, of those that answer, are not drained
-// and have no wrong clock.
-func (n *Part) Successor(but core.NodeID) core.RaftID {
-	var best core.RaftID
-	var most uint64
-	for _, raft := range n.view.Log().Voters() {
-		id, ok := n.view.NodeOf(raft)
-		if !ok || id == but || !n.clockMayLead(id) {
-			continue
-		}
-		if m, ok := n.view.Ledger().Member(id); ok && m.State == ledger.Up && !m.Drained && n.view.Responsive(raft) {
-			if applied := n.view.Peer(id).Applied; best == 0 || applied > most {
-				best, most = raft, applied
-			}
-		}
-	}
-	return best
-}
-
-// Drain is answered by an empty Last: with On once the log keeps new
-// work from the member and, with Wait, nothing runs there any more and
-// another leads; else once it is let in again. What still runs after
-// KillAfter is ended; below zero: never.
+// Drain asks that a member get no new tasks or, without On, that it get them again. The
+// answer is nil once this node has applied the change.
+//
+// With On and Wait, the answer also waits until no task runs on the member, and it leads
+// only if no other voter can. Tasks that still run after KillAfter are ended, unless
+// KillAfter is negative.
 type Drain struct {
 	request
 	Node      core.NodeID
@@ -130,16 +22,60 @@ type Drain struct {
 	KillAfter time.Duration
 }
 
-// clockWrong reports whether most voters disagree with this node's clock.
-func (n *Part) clockWrong() bool { return n.view.Clock().Verdict == clocks.Wrong }
+// A drainWaiter is a Drain whose command is committed.
+type drainWaiter struct {
+	requests.Pending
+	part    *Part
+	index   uint64 // of the command in the log, or 0 if none was needed
+	request Drain
+	evictAt core.Instant // when to end the remaining tasks, or Never
+}
 
-// clockMayLead reports whether this node may hand over to a voter, as far as clocks go.
-func (n *Part) clockMayLead(id core.NodeID) bool {
-	switch j := n.view.Clock(); j.Verdict {
-	case clocks.Wrong:
-		return slices.Contains(j.Heirs, id)
-	case clocks.Agrees:
-		return !slices.ContainsFunc(j.Skews, func(s clocks.Skew) bool { return s.Node == id })
+// drain proposes the change that q asks for.
+func (p *Part) drain(id uint64, q Drain) {
+	if m, ok := p.view.Ledger().Member(q.Node); ok && q.On && m.Evict {
+		p.awaitDrain(id, 0, q) // a repeated drain must not cancel the eviction
+		return
 	}
-	return true
+	p.commit.ProposeFor(id, drainCommand(q.Node, q.On, false), func(r commit.Result) { p.awaitDrain(id, r.Fence.Index(), q) })
+}
+
+// awaitDrain makes the client wait for the entry at index, and for the member's tasks if
+// q asks for that.
+func (p *Part) awaitDrain(id, index uint64, q Drain) {
+	d := &drainWaiter{Pending: requests.Pending{ID: id}, part: p, index: index, request: q, evictAt: core.Never}
+	if q.On && q.Wait && q.KillAfter >= 0 {
+		d.evictAt = p.view.Now().Add(q.KillAfter)
+	}
+	p.clients.Wait(d)
+}
+
+func drainCommand(id core.NodeID, on, evict bool) *wire.Command {
+	return &wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: uint64(id), On: on, Evict: evict}}}
+}
+
+// Serve answers once the drain is complete or has been undone, and proposes the eviction
+// when it is due.
+func (d *drainWaiter) Serve() core.Instant {
+	p := d.part
+	m, ok := p.view.Ledger().Member(d.request.Node)
+	switch {
+	case p.view.Ledger().Applied() < d.index:
+		return core.Never
+	case !d.request.On || !d.request.Wait:
+		p.clients.Reply(d.ID, nil)
+	case !ok || !m.Drained:
+		p.clients.Reply(d.ID, core.Faultf(core.CodeNo, "%s is no longer drained: hb resume has ended the drain", p.view.Name(d.request.Node)))
+	case p.isEmpty(d.request.Node):
+		p.clients.Reply(d.ID, nil)
+	case p.view.Now() >= d.evictAt:
+		d.evictAt = core.Never
+		p.commit.Propose(p.commit.WithUser(d.ID, drainCommand(d.request.Node, true, true)), func(commit.Result) {})
+	}
+	return d.evictAt
+}
+
+// isEmpty reports whether a member runs no task, and either does not lead or has no successor.
+func (p *Part) isEmpty(id core.NodeID) bool {
+	return len(p.view.Ledger().OpenOn(id)) == 0 && (p.view.Leader().ID != id || p.Successor(id) == 0)
 }

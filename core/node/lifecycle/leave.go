@@ -1,6 +1,8 @@
 package lifecycle
 
 import (
+	"time"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/membership/member"
@@ -9,168 +11,192 @@ import (
 	"hb/core/wire"
 )
 
-// leaving is this node on its way out of its cluster, for good. If its client gives up
-// before it has said goodbye, it stays. So it asks the log for nothing unless a quorum
-// has just answered: what a leader that is gone had been asked might be done much later.
-type leaving struct {
+// leaveRetry is how long a phase of a leave waits before it repeats its action.
+const leaveRetry = time.Second
+
+// Leave asks this node to leave its cluster permanently. The answer is nil once it has
+// left, and the node then stops.
+type Leave struct{ request }
+
+// A departure is a Leave in progress.
+//
+// If the client goes away before the node has proposed that it has left, the node stays.
+// Until then it therefore acts only right after a quorum has answered: a proposal sent to
+// a leader that is cut off might be committed long after the client gave up.
+type departure struct {
 	requests.Pending
-	n     *Part
-	phase leavePhase
-	asked core.Instant // when the phase last asked for what it waits for; 0: not yet
-	vote  ledger.Vote  // what the log said of its vote before
-	gave  bool         // it has asked to give that up
-	bound bool         // it has said goodbye: the log may have that at any moment
-	left  bool         // the log has it
+	part        *Part
+	phase       leavePhase
+	asked       core.Instant // when the action of the phase was last tried, or 0
+	oldVote     ledger.Vote  // the node's vote setting before the leave
+	yielded     bool         // the node has proposed to give up its vote
+	irrevocable bool         // the node has proposed that it has left
+	committed   bool         // that proposal is known to be committed
 }
 
-// leavePhase is what a leaving node waits for.
+// A leavePhase is what a leaving node waits for.
 type leavePhase int
 
 const (
-	leaveDraining  leavePhase = iota // its tasks to end
-	leaveYielding                    // the voters to go on without it
-	leaveDeposing                    // another leader
-	leaveAgreeing                    // the log to say that it left
-	leaveShrinking                   // the configuration, where a member of an older epoch or hb still votes
-	leaveTelling                     // its peers to have heard
-	leaveGone
+	leaveDraining   leavePhase = iota // its tasks have ended
+	leaveYielding                     // it no longer votes
+	leaveDeposing                     // it no longer leads
+	leaveCommitting                   // the log says that it has left
+	leaveShrinking                    // Raft has removed it; with an older epoch or hb, it may vote until then
+	leaveAnnouncing                   // gossip has spread the news
+	leaveDone
 )
 
-// leave begins to leave the cluster.
-func (n *Part) leave(id uint64) {
+// leave begins a departure, or refuses it.
+func (p *Part) leave(id uint64) {
 	switch {
-	case !n.view.Self().Joined:
-		n.clients.Reply(id, core.Faultf(core.CodeNo, "this node is not in a cluster"))
-	case n.leaving != nil:
-		n.clients.Reply(id, core.Faultf(core.CodeBusy, "this node is already leaving"))
-	case n.view.Votes() && n.alone() && !n.hasHeir():
-		n.clients.Reply(id, n.onlyMember())
+	case !p.view.Self().Joined:
+		p.clients.Reply(id, core.Faultf(core.CodeNo, "this node is not in a cluster"))
+	case p.leaving != nil:
+		p.clients.Reply(id, core.Faultf(core.CodeBusy, "this node is already leaving"))
+	case p.view.Votes() && p.singleVoter() && !p.hasReplacement():
+		p.clients.Reply(id, p.lastVoterFault())
 	default:
-		m, _ := n.view.Ledger().Member(n.view.ID())
-		n.leaving = &leaving{Pending: requests.Pending{ID: id}, n: n, vote: ledger.Vote(m.GetVote())}
-		n.clients.Wait(n.leaving)
-		n.host.ReportLoad()
+		m, _ := p.view.Ledger().Member(p.view.ID())
+		p.leaving = &departure{Pending: requests.Pending{ID: id}, part: p, oldVote: ledger.Vote(m.GetVote())}
+		p.clients.Wait(p.leaving)
+		p.host.ReportLoad()
 	}
 }
 
-// hasHeir reports whether another member could vote in this node's place, now or as
-// soon as the log has it: whoever is alive and has just joined counts.
-func (n *Part) hasHeir() bool {
-	heir := n.view.EligibleVoters(n.view.ID()) > 0
-	n.view.Table().Each(func(row member.Row) bool {
-		m, known := n.view.Ledger().Member(row.ID)
-		heir = heir || row.ID != n.view.ID() && row.Living() && (!known || m.State != ledger.Up)
-		return !heir
+// hasReplacement reports whether another member could vote in this node's place. A living
+// member that the ledger does not list as up yet counts, because it soon will be.
+func (p *Part) hasReplacement() bool {
+	found := p.view.EligibleVoters(p.view.ID()) > 0
+	p.view.Table().Each(func(row member.Row) bool {
+		m, known := p.view.Ledger().Member(row.ID)
+		found = found || row.ID != p.view.ID() && row.Living() && (!known || m.State != ledger.Up)
+		return !found
 	})
-	return heir
+	return found
 }
 
-// onlyMember refuses to let the only member that could vote go.
-func (n *Part) onlyMember() *core.Fault {
+// lastVoterFault returns the refusal for the last member that could vote.
+func (p *Part) lastVoterFault() *core.Fault {
 	return core.Faultf(core.CodeNo, "this node is the last voter, and no other member could vote: if it left, the cluster's log would be lost").
 		WithHint("to keep the cluster, let another machine join first; to give it up, stop the node and move its data directory away")
 }
 
-// Serve does nothing: a node that is bound to leave goes on without its client, so
-// Advance is what takes the next step.
-func (*leaving) Serve() core.Instant { return core.Never }
+// Leaving reports whether this node is leaving its cluster.
+func (p *Part) Leaving() bool { return p.leaving != nil }
 
-// Cancelled has the node stay, unless it is too late for that.
-func (l *leaving) Cancelled() {
-	n := l.n
-	if l.bound {
+// Serve does nothing. Advance drives the departure, which may outlive its client.
+func (*departure) Serve() core.Instant { return core.Never }
+
+// Cancelled undoes the departure, unless it is irrevocable.
+func (l *departure) Cancelled() {
+	p := l.part
+	if l.irrevocable {
 		return
 	}
-	n.leaving = nil
-	n.host.ReportLoad()
-	if l.gave {
-		n.regainVote(l.vote)
+	p.leaving = nil
+	p.host.ReportLoad()
+	if l.yielded {
+		p.restoreVote(l.oldVote)
 	}
 }
 
-// regainVote has the log say of this node's vote what it said before, however long
-// that takes.
-func (n *Part) regainVote(v ledger.Vote) {
-	n.proposeVote(v, func(a commit.Result) {
-		if a.Unanswered != nil {
-			n.regainVote(v)
+// restoreVote proposes the vote setting v until a leader answers.
+func (p *Part) restoreVote(v ledger.Vote) {
+	p.proposeVote(v, func(r commit.Result) {
+		if r.Unanswered != nil {
+			p.restoreVote(v)
 		}
 	})
 }
 
-func (n *Part) proposeVote(v ledger.Vote, done func(commit.Result)) {
-	n.commit.Propose(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(n.view.ID()), Vote: uint32(v)}}}, done)
+// proposeVote proposes v as this node's vote setting.
+func (p *Part) proposeVote(v ledger.Vote, done func(commit.Result)) {
+	p.commit.Propose(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(p.view.ID()), Vote: uint32(v)}}}, done)
 }
 
-// advanceLeave takes the next step of leaving once the last one is done.
-func (n *Part) advanceLeave() {
-	l := n.leaving
-	for l.done(n) {
+// advanceLeave skips the phases that are done, and tries the action of the current one if
+// that is due.
+func (p *Part) advanceLeave() {
+	l := p.leaving
+	for l.done() {
 		l.phase, l.asked = l.phase+1, 0
 	}
 	switch phase := l.phase; {
-	case phase == leaveGone:
-		n.finishLeave()
-	case l.asked != 0 && n.view.Now() < l.asked.Add(askAgain):
-	case phase == leaveTelling && l.asked == 0:
-		l.asked = n.view.Now()
-		n.host.AnnounceLeave()
-	case l.bound:
-		l.asked = n.view.Now()
-		l.ask(n)
+	case phase == leaveDone:
+		p.finishLeave()
+	case l.asked != 0 && p.view.Now() < l.asked.Add(leaveRetry):
+	case phase == leaveAnnouncing && l.asked == 0:
+		l.asked = p.view.Now()
+		p.host.AnnounceLeave()
+	case l.irrevocable:
+		l.asked = p.view.Now()
+		l.ask()
 	case phase > leaveDraining:
-		l.asked = n.view.Now()
-		n.commit.Confirm(func(res commit.ReadIndex) {
-			if res.OK && n.leaving == l && l.phase == phase {
-				l.ask(n)
+		l.asked = p.view.Now()
+		p.commit.Confirm(func(res commit.ReadIndex) {
+			if res.OK && p.leaving == l && l.phase == phase {
+				l.ask()
 			}
 		})
 	}
 }
 
-// ask asks for what the present phase waits for.
-func (l *leaving) ask(n *Part) {
+// ask performs the action of the current phase, if it has one.
+func (l *departure) ask() {
+	p := l.part
 	switch l.phase {
 	case leaveYielding:
-		// This comes before the log says that the node left: from then on the others do
-		// not hear it, and where its vote counts for a majority, as of two or of three of
-		// which one is dead, nothing could be agreed again.
-		l.gave = true
-		n.proposeVote(ledger.VoteNever, func(commit.Result) {})
+		// The vote must go first, because the others ignore a member that has left. If
+		// they needed its vote for a majority, as with two voters, or three of which one
+		// is dead, they could never commit again.
+		l.yielded = true
+		p.proposeVote(ledger.VoteNever, func(commit.Result) {})
 	case leaveDeposing:
-		n.host.HandOver(n.Successor(n.view.ID()))
-	case leaveAgreeing:
-		l.bound = true
-		n.proposeSelfDown(l.ID, ledger.Left, func(a commit.Result) { l.left = l.left || a.Unanswered == nil && a.Verdict == nil })
+		p.host.HandOver(p.Successor(p.view.ID()))
+	case leaveCommitting:
+		l.irrevocable = true
+		p.proposeSelfDown(l.ID, ledger.Left, func(r commit.Result) { l.committed = l.committed || r.Unanswered == nil && r.Verdict == nil })
 	}
 }
 
-// done reports whether the present phase has what it waits for.
-func (l *leaving) done(n *Part) bool {
+// done reports whether the current phase is complete.
+func (l *departure) done() bool {
+	p := l.part
 	switch l.phase {
 	case leaveDraining:
-		return !n.host.HasAttempts()
+		return !p.host.HasAttempts()
 	case leaveYielding:
-		return !n.view.Votes()
+		return !p.view.Votes()
 	case leaveDeposing:
-		return !n.view.Log().Leading()
-	case leaveAgreeing:
-		// The entry itself may never come: whoever has left gets no more of the log.
-		return l.left
+		return !p.view.Log().Leading()
+	case leaveCommitting:
+		// The ledger cannot be asked: a member that has left is sent no more entries.
+		return l.committed
 	case leaveShrinking:
-		return n.view.Log().Role(n.view.Self().Raft) == "member"
-	case leaveTelling:
-		return n.left
+		return p.view.Log().Role(p.view.Self().Raft) == "member"
+	case leaveAnnouncing:
+		return p.leaveAnnounced
 	}
 	return false
 }
 
-// finishLeave answers, puts the data directory aside and stops.
-func (n *Part) finishLeave() {
-	n.clients.Reply(n.leaving.ID, nil)
-	n.host.SetAside()
-	n.host.Stop()
+// ConfirmLeft handles a voter's statement that this node is not a member. If the node has
+// proposed that it has left, ConfirmLeft takes that as the leader's answer and returns true.
+func (p *Part) ConfirmLeft() bool {
+	if p.leaving == nil || !p.leaving.irrevocable {
+		return false
+	}
+	p.leaving.committed = true
+	return true
 }
 
-// Leave is answered by an empty Last when the node has left; Stop follows.
-type Leave struct{ request }
+// LeaveAnnounced records that gossip has spread the news of Host.AnnounceLeave.
+func (p *Part) LeaveAnnounced() { p.leaveAnnounced = true }
+
+// finishLeave answers the client, sets the data directory aside and stops the node.
+func (p *Part) finishLeave() {
+	p.clients.Reply(p.leaving.ID, nil)
+	p.host.SetAside()
+	p.host.Stop()
+}

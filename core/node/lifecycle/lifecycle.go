@@ -1,4 +1,28 @@
-// Package lifecycle lets a node stop or leave in order, drains members and transfers leadership.
+// Package lifecycle lets a node stop or leave in order, drains members, and transfers
+// leadership.
+//
+// A node that stops (Shutdown) remains a member. It hands over leadership, ends its tasks
+// unless it restarts, and commits a goodbye: an entry that marks it down, so that no member
+// waits for it. A node that leaves ([Leave]) ends its membership. It waits for its tasks,
+// gives up its vote and its leadership, commits that it has left, announces that by gossip,
+// and sets its data directory aside.
+//
+// The other requests are [Drain], [TransferLeader] and [ResumeCluster]. Without a request,
+// a leader steps aside if it is drained or its clock is wrong.
+//
+// The state is the progress of a shutdown and of a leave, and the time of the next attempt
+// to step aside. The part polls the view and the Host for what it waits for.
+//
+// Invariants:
+//   - A shutdown ends by its deadline, whatever the other members do.
+//   - A stopping leader proposes its goodbye only after it has handed over.
+//   - The last voter cannot leave unless another member could replace it.
+//   - A leaving node gives up its vote before it proposes that it has left.
+//   - Until that proposal, a leave acts only after a quorum has answered, and is undone if
+//     its client goes away. After it, the leave completes without the client.
+//   - A repeated drain does not cancel an eviction.
+//   - Successor never returns a voter that is drained or unresponsive, or whose clock is
+//     known to be wrong.
 package lifecycle
 
 import (
@@ -17,7 +41,7 @@ type Host interface {
 	// not lead ignores it.
 	HandOver(to core.RaftID)
 
-	// StopTasks ends the tasks here or, for a restart, leaves them to the runner process.
+	// StopTasks ends this node's tasks or, for a restart, leaves them to the runner process.
 	StopTasks(restart bool)
 	// TasksBusy reports whether attempts run here whose end a shutdown can wait for.
 	TasksBusy() bool
@@ -26,8 +50,8 @@ type Host interface {
 	// ReportLoad tells the leader at once whether this node takes tasks.
 	ReportLoad()
 
-	// AnnounceLeave tells the other members by gossip that this one has left.
-	// LeaveAnnounced follows.
+	// AnnounceLeave tells the other members by gossip that this one has left. The node
+	// calls LeaveAnnounced when the news has spread.
 	AnnounceLeave()
 	// SetAside moves the contents of the data directory out of the way.
 	SetAside()
@@ -37,7 +61,7 @@ type Host interface {
 	Stopped() bool
 }
 
-// A Part is how a node ends: by SIGTERM, which keeps its membership, or by leaving, which does not.
+// A Part holds the progress of a node's shutdown or leave.
 type Part struct {
 	view    cluster.View
 	out     cluster.Out
@@ -45,48 +69,43 @@ type Part struct {
 	commit  *commit.Pipeline
 	host    Host
 
-	stopping bool
-	restart  bool         // it will be back, and its tasks go on
-	until    core.Instant // when to stop at the latest
-	asked    core.Instant // when it last had the log say that it ends
-	telling  bool         // that is on its way
+	stopping        bool
+	restart         bool         // the node will be back, and its tasks keep running
+	stopDeadline    core.Instant // when to stop at the latest
+	goodbyeSent     core.Instant // when the goodbye was last proposed, or 0
+	goodbyeInFlight bool
 
-	leaving *leaving // nil: it is not
-	left    bool     // gossip has spread that it left
+	leaving        *departure // nil unless the node is leaving
+	leaveAnnounced bool
 
-	stepping core.Instant // when a leader that should not lead next asks another to
+	stepAsideDue core.Instant // when a leader that should not lead may next hand over
 }
 
-// New returns the part.
+// New returns a Part that is neither stopping nor leaving.
 func New(env part.Env, host Host) *Part {
 	return &Part{view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host}
 }
 
-// Led delays the first attempt of a new leader to step aside. The leader before may be the
-// only successor and about to stop, and must be able to say goodbye first.
-func (n *Part) Led() {
-	if !n.stopping {
-		n.stepping = n.view.Now().Add(stepAsideEvery)
+// Advance takes the next steps of a leave or a shutdown.
+func (p *Part) Advance() {
+	if p.leaving != nil {
+		p.advanceLeave()
+	}
+	if p.stopping && !p.host.Stopped() {
+		p.advanceShutdown()
 	}
 }
 
-// Stopping reports whether this node is shutting down.
-func (n *Part) Stopping() bool { return n.stopping }
-
-// Leaving reports whether this node is leaving its cluster.
-func (n *Part) Leaving() bool { return n.leaving != nil }
-
-// LeaveAnnounced notes that gossip has spread the news of AnnounceLeave.
-func (n *Part) LeaveAnnounced() { n.left = true }
-
-// ConfirmLeft takes a voter's word that this node is no member. It reports whether the node
-// had proposed to leave, in which case that stands for the leader's answer.
-func (n *Part) ConfirmLeft() bool {
-	if n.leaving == nil || !n.leaving.bound {
-		return false
+// Next returns when StepAside and Advance must be called.
+func (p *Part) Next() core.Instant {
+	next := p.nextStepAside()
+	if p.stopping {
+		next = min(next, p.stopDeadline, p.view.Now().Add(goodbyeRetry))
 	}
-	n.leaving.left = true
-	return true
+	if l := p.leaving; l != nil && l.asked != 0 {
+		next = core.Earlier(next, l.asked.Add(leaveRetry))
+	}
+	return next
 }
 
 // A Request is a request that the part handles.
@@ -101,16 +120,16 @@ type request struct{ requests.Base }
 func (request) forLifecycle() {}
 
 // Handle answers an open request, now or later.
-func (n *Part) Handle(id uint64, q Request) {
+func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case TransferLeader:
-		n.transfer(id, q.To)
+		p.transfer(id, q.To)
 	case ResumeCluster:
-		n.resumeCluster(id, q)
+		p.resumeCluster(id)
 	case Drain:
-		n.drain(id, q)
+		p.drain(id, q)
 	case Leave:
-		n.leave(id)
+		p.leave(id)
 	default:
 		panic(fmt.Sprintf("lifecycle: no handler for %T", q))
 	}

@@ -6,22 +6,19 @@ import (
 	"hb/core/wire"
 )
 
-// ResumeCluster ends the pause of a cluster that was restored paused. It is answered by nil,
-// also if there is no pause.
+// ResumeCluster asks to end the pause of a cluster that was restored paused. The answer is
+// nil, even if the cluster was not paused.
 type ResumeCluster struct{ request }
 
-func (n *Part) resumeCluster(id uint64, _ ResumeCluster) {
-	n.commit.ReadFor(id, func() {
-		if n.view.Ledger().Features() < core.FeaturesPause || !n.view.Ledger().Paused() {
-			n.clients.Reply(id, nil)
+// resumeCluster proposes to end the pause if a linearizable read finds one.
+func (p *Part) resumeCluster(id uint64) {
+	p.commit.ReadFor(id, func() {
+		if p.view.Ledger().Features() < core.FeaturesPause || !p.view.Ledger().Paused() {
+			p.clients.Reply(id, nil)
 			return
 		}
-		n.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Unpause{Unpause: &wire.Unpause{}}}, func(a commit.Result) {
-			n.commit.WhenApplied(a.Fence.Index(), func() {
-				if n.clients.IsOpen(id) {
-					n.clients.Reply(id, nil)
-				}
-			})
+		p.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Unpause{Unpause: &wire.Unpause{}}}, func(r commit.Result) {
+			p.commit.WhenApplied(r.Fence.Index(), func() { p.clients.Reply(id, nil) })
 		})
 	})
 }

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"time"
 
-	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/commit"
 	"hb/core/tasks/runner"
@@ -11,90 +10,76 @@ import (
 )
 
 const (
-	// handOver is how long an orderly stop may take over leadership, and longest
-	// how long over tasks, too.
-	handOver = 8 * time.Second
-	longest  = runner.StopAfter + 5*time.Second
-	// goodbyeAgain is how often a stopping node repeats its goodbye, and
-	// leaderlessLimit how long it waits for somebody to lead.
-	goodbyeAgain    = 100 * time.Millisecond
-	leaderlessLimit = 1500 * time.Millisecond
-	// askAgain is how often a wish that nobody fulfilled is repeated.
-	askAgain = time.Second
+	// stopTimeout is how long a shutdown may take if it waits for no tasks.
+	stopTimeout = 8 * time.Second
+	// stopTasksTimeout is how long it may take if it does.
+	stopTasksTimeout = runner.StopAfter + 5*time.Second
+	// goodbyeRetry is the shortest time between two proposals of the goodbye.
+	goodbyeRetry = 100 * time.Millisecond
+	// leaderlessTimeout is for how long after it last heard a leader a stopping node waits
+	// for a new one.
+	leaderlessTimeout = 1500 * time.Millisecond
 )
 
-// Shutdown begins an orderly stop.
-func (n *Part) Shutdown(restart bool) {
-	if n.stopping {
+// Shutdown begins an orderly stop, which ends with Host.Stop. With restart, the node's
+// tasks keep running. Only the first call has an effect.
+func (p *Part) Shutdown(restart bool) {
+	if p.stopping {
 		return
 	}
-	n.stopping, n.restart, n.until = true, restart, n.view.Now().Add(handOver)
-	n.stepping = 0
-	n.StepAside()
-	if !restart && n.host.TasksBusy() {
-		n.until = n.view.Now().Add(longest)
+	p.stopping, p.restart, p.stopDeadline = true, restart, p.view.Now().Add(stopTimeout)
+	p.stepAsideDue = 0
+	p.StepAside()
+	if !restart && p.host.TasksBusy() {
+		p.stopDeadline = p.view.Now().Add(stopTasksTimeout)
 	}
-	n.host.StopTasks(restart)
+	p.host.StopTasks(restart)
 }
 
-// proposeSelfDown has the log say that this run of this node is no member any
-// more, so that nobody waits for its tasks; a client may have asked for that.
-func (n *Part) proposeSelfDown(client uint64, reason string, done func(commit.Result)) {
-	n.commit.Propose(n.commit.WithUser(client, &wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{
-		Ids: []uint64{uint64(n.view.ID())}, Instances: []uint32{uint32(n.view.Self().Instance)}, Reason: reason,
+// Stopping reports whether this node is shutting down.
+func (p *Part) Stopping() bool { return p.stopping }
+
+// advanceShutdown stops the node once the goodbye, the tasks and the disk are done, or the
+// deadline has passed.
+func (p *Part) advanceShutdown() {
+	p.proposeGoodbye()
+	busy := !p.restart && p.host.TasksBusy()
+	if p.goodbyeDone() && !busy && !p.view.Log().Unsynced() || p.view.Now() >= p.stopDeadline {
+		p.host.Stop()
+	}
+}
+
+// proposeGoodbye proposes that this instance of the node is down, unless it still leads.
+// It repeats the proposal, because no member accepts commands during a change of leader.
+func (p *Part) proposeGoodbye() {
+	if p.goodbyeDone() || p.view.Log().Leading() || p.goodbyeInFlight || p.goodbyeSent != 0 && p.view.Now() < p.goodbyeSent.Add(goodbyeRetry) {
+		return
+	}
+	p.goodbyeSent, p.goodbyeInFlight = p.view.Now(), true
+	reason := ledger.Shutdown
+	if p.restart {
+		reason = ledger.Restart
+	}
+	p.proposeSelfDown(0, reason, func(commit.Result) { p.goodbyeInFlight = false })
+}
+
+// goodbyeDone reports whether the node may stop as far as the other members are concerned:
+// it no longer leads and the ledger no longer lists it as up, or there is no leader to tell.
+func (p *Part) goodbyeDone() bool {
+	if !p.view.Self().Joined || p.singleVoter() && p.view.Votes() {
+		return true
+	}
+	leaderless := p.view.Leader().ID == 0 && p.view.Now() >= p.view.LastLeader().Heard.Add(leaderlessTimeout)
+	return leaderless || !p.view.Log().Leading() && !p.view.IsUp()
+}
+
+// proposeSelfDown proposes that this instance of the node is down or has left, so that the
+// cluster does not wait for its tasks. Client is the request that caused it, or 0.
+func (p *Part) proposeSelfDown(client uint64, reason string, done func(commit.Result)) {
+	p.commit.Propose(p.commit.WithUser(client, &wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{
+		Ids: []uint64{uint64(p.view.ID())}, Instances: []uint32{uint32(p.view.Self().Instance)}, Reason: reason,
 	}}}), done)
 }
 
-// alone says whether nobody else could lead.
-func (n *Part) alone() bool { return len(n.view.Log().Voters()) <= 1 }
-
-// Advance goes on with what stopping or leaving waits for.
-func (n *Part) Advance() {
-	if n.leaving != nil {
-		n.advanceLeave()
-	}
-	if !n.stopping || n.host.Stopped() {
-		return
-	}
-	n.sayGoodbye()
-	tasks := !n.restart && n.host.TasksBusy()
-	if n.othersKnow() && !tasks && !n.view.Log().Unsynced() || n.view.Now() >= n.until {
-		n.host.Stop()
-	}
-}
-
-// sayGoodbye has the log say that this run of the node ends, again and again:
-// in the middle of a change of leader nobody takes a command.
-func (n *Part) sayGoodbye() {
-	if n.othersKnow() || n.view.Log().Leading() || n.telling || n.asked != 0 && n.view.Now() < n.asked.Add(goodbyeAgain) {
-		return
-	}
-	n.asked, n.telling = n.view.Now(), true
-	reason := ledger.Shutdown
-	if n.restart {
-		reason = ledger.Restart
-	}
-	n.proposeSelfDown(0, reason, func(commit.Result) { n.telling = false })
-}
-
-// othersKnow says that nobody will miss this node: another leads and has it in
-// the log, or there is nobody to tell.
-func (n *Part) othersKnow() bool {
-	if !n.view.Self().Joined || n.alone() && n.view.Votes() {
-		return true
-	}
-	lost := n.view.Leader().ID == 0 && n.view.Now() >= n.view.LastLeader().Heard.Add(leaderlessLimit)
-	return lost || !n.view.Log().Leading() && !n.view.IsUp()
-}
-
-// Next is when advanceLife has something to do.
-func (n *Part) Next() core.Instant {
-	next := n.nextStepAside()
-	if n.stopping {
-		next = min(next, n.until, n.view.Now().Add(goodbyeAgain))
-	}
-	if l := n.leaving; l != nil && l.asked != 0 {
-		next = core.Earlier(next, l.asked.Add(askAgain))
-	}
-	return next
-}
+// singleVoter reports whether the cluster has at most one voter.
+func (p *Part) singleVoter() bool { return len(p.view.Log().Voters()) <= 1 }

@@ -8,76 +8,83 @@ import (
 	"hb/core/wire"
 )
 
-// transferLimit is how long `hb leader transfer` waits.
-const transferLimit = 5 * time.Second
+// transferTimeout is how long a TransferLeader waits on a local network.
+const transferTimeout = 5 * time.Second
 
-// transferring is one client that waits for another leader.
-type transferring struct {
-	requests.Pending
-	n     *Part
-	from  core.NodeID
-	limit core.Instant
+// TransferLeader asks the leader to hand over to the member To, or to a voter of its choice
+// if To is 0. The answer is the cluster.LeaderView of the next leader, even if that is not To.
+type TransferLeader struct {
+	request
+	To core.NodeID
 }
 
-// transfer asks the leader to hand over to a member; zero: to the best.
-func (n *Part) transfer(id uint64, to core.NodeID) {
-	leader := n.view.Leader()
+// A transferWaiter is a TransferLeader that waits for another leader.
+type transferWaiter struct {
+	requests.Pending
+	part     *Part
+	from     core.NodeID // the leader at the time of the request
+	deadline core.Instant
+}
+
+// transfer checks a TransferLeader, records it in the log, and passes it to the leader.
+func (p *Part) transfer(id uint64, to core.NodeID) {
+	leader := p.view.Leader()
 	if leader.ID == 0 {
-		n.clients.Reply(id, n.commit.NoQuorum())
+		p.clients.Reply(id, p.commit.NoQuorum())
 		return
 	}
 	if to == leader.ID {
-		n.clients.Reply(id, n.view.LastLeaderView())
+		p.clients.Reply(id, p.view.LastLeaderView())
 		return
 	}
-	if why := n.noHeir(leader.ID, to); why != nil {
-		n.clients.Reply(id, why)
+	if f := p.checkTransfer(leader.ID, to); f != nil {
+		p.clients.Reply(id, f)
 		return
 	}
 	if to == 0 {
-		n.commit.Audit(id, n.view.Name(leader.ID), "asked to have another lead")
+		p.commit.Audit(id, p.view.Name(leader.ID), "asked to have another lead")
 	} else {
-		n.commit.Audit(id, n.view.Name(to), "asked to lead")
+		p.commit.Audit(id, p.view.Name(to), "asked to lead")
 	}
-	n.clients.Wait(&transferring{Pending: requests.Pending{ID: id}, n: n, from: leader.ID, limit: n.view.Deadline(transferLimit)})
-	if n.view.Log().Leading() {
-		n.HandleTransfer(to)
+	p.clients.Wait(&transferWaiter{Pending: requests.Pending{ID: id}, part: p, from: leader.ID, deadline: p.view.Deadline(transferTimeout)})
+	if p.view.Log().Leading() {
+		p.HandleTransfer(to)
 		return
 	}
-	n.out.Send(leader.ID, &wire.Envelope{Body: &wire.Envelope_Transfer{Transfer: &wire.Transfer{To: uint64(to)}}})
+	p.out.Send(leader.ID, &wire.Envelope{Body: &wire.Envelope_Transfer{Transfer: &wire.Transfer{To: uint64(to)}}})
 }
 
-// noHeir is why a member cannot take over from the leader, or nobody if it is zero; nil:
-// it can, as far as this node knows.
-func (n *Part) noHeir(leader, to core.NodeID) *core.Fault {
+// checkTransfer returns an error unless, as far as this node knows, the member to can take
+// over from the leader. If to is 0, any member will do.
+func (p *Part) checkTransfer(leader, to core.NodeID) *core.Fault {
 	if to != 0 {
-		if why := n.unableToLead(to); why != "" {
-			return core.Faultf(core.CodeNo, "%s %s, so it cannot lead", n.view.Name(to), why)
+		if why := p.whyCannotLead(to); why != "" {
+			return core.Faultf(core.CodeNo, "%s %s, so it cannot lead", p.view.Name(to), why)
 		}
 		return nil
 	}
-	voters := n.view.Log().Voters()
+	voters := p.view.Log().Voters()
 	for _, raft := range voters {
-		if id, ok := n.view.NodeOf(raft); ok && id != leader && n.unableToLead(id) == "" {
+		if id, ok := p.view.NodeOf(raft); ok && id != leader && p.whyCannotLead(id) == "" {
 			return nil
 		}
 	}
 	if len(voters) == 1 {
-		return core.Faultf(core.CodeNo, "no other member can lead: %s is the only voter", n.view.Name(leader)).
+		return core.Faultf(core.CodeNo, "no other member can lead: %s is the only voter", p.view.Name(leader)).
 			WithHint("a cluster of three members or more has three voters; hb voters lists them")
 	}
 	return core.Faultf(core.CodeNo, "no other member can lead: the other voters are down or drained").WithHint("hb voters lists them")
 }
 
-// unableToLead is what keeps a member from taking over; empty: nothing. One that is drained
-// would hand over again at once.
-func (n *Part) unableToLead(id core.NodeID) string {
-	raft, ok := n.view.RaftOf(id)
-	m, _ := n.view.Ledger().Member(id)
+// whyCannotLead returns why a member cannot take over, or "" if it can. A drained member
+// cannot, because it would step aside at once.
+func (p *Part) whyCannotLead(id core.NodeID) string {
+	raft, ok := p.view.RaftOf(id)
+	m, _ := p.view.Ledger().Member(id)
 	switch {
-	case !ok || n.view.Log().Role(raft) != "voter":
+	case !ok || p.view.Log().Role(raft) != "voter":
 		return "is not a voter"
-	case !n.view.Responsive(raft):
+	case !p.view.Responsive(raft):
 		return "does not answer"
 	case m.GetDrained():
 		return "is drained"
@@ -85,29 +92,22 @@ func (n *Part) unableToLead(id core.NodeID) string {
 	return ""
 }
 
-// HandleTransfer hands leadership over, to the given node or to the best.
-func (n *Part) HandleTransfer(to core.NodeID) {
-	raft, _ := n.view.RaftOf(to)
+// HandleTransfer hands leadership to a member, or to the Successor if to is 0.
+func (p *Part) HandleTransfer(to core.NodeID) {
+	raft, _ := p.view.RaftOf(to)
 	if to == 0 {
-		raft = n.Successor(n.view.ID())
+		raft = p.Successor(p.view.ID())
 	}
-	n.host.HandOver(raft)
+	p.host.HandOver(raft)
 }
 
-// Serve answers once another member leads.
-func (t *transferring) Serve() core.Instant {
-	n := t.n
-	if leader := n.view.Leader(); leader.ID != 0 && leader.ID != t.from {
-		n.clients.Reply(t.ID, n.view.LastLeaderView())
-	} else if n.view.Now() >= t.limit {
-		n.clients.Reply(t.ID, core.Faultf(core.CodeTimeout, "the leader did not change within %v", transferLimit))
+// Serve answers once another member leads or the deadline has passed.
+func (t *transferWaiter) Serve() core.Instant {
+	p := t.part
+	if leader := p.view.Leader(); leader.ID != 0 && leader.ID != t.from {
+		p.clients.Reply(t.ID, p.view.LastLeaderView())
+	} else if p.view.Now() >= t.deadline {
+		p.clients.Reply(t.ID, core.Faultf(core.CodeTimeout, "the leader did not change within %v", transferTimeout))
 	}
-	return t.limit
-}
-
-// TransferLeader is answered by a LeaderView of the new leader. A zero
-// node lets the leader choose.
-type TransferLeader struct {
-	request
-	To core.NodeID
+	return t.deadline
 }
