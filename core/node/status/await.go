@@ -7,115 +7,117 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
-	"hb/core/wire"
 )
 
-// awaiting is one client that waits for conditions.
-type awaiting struct {
+// Await asks to wait until all conditions hold at the same time. The answer is nil. It has
+// no timeout.
+type Await struct {
+	request
+	Conditions []Condition
+}
+
+// A Condition is one thing for which an Await waits.
+type Condition struct {
+	// Kind is one of these:
+	//
+	//	quorum   a quorum has answered since the request
+	//	leader   quorum holds, and this node knows a leader
+	//	ready    quorum holds, and this node has caught up, is up, and its offer is committed
+	//	members  N members are alive
+	//	voters   N members vote, and the configuration is not joint
+	//	applied  this node has applied entry N
+	//	gone     Node is down, has left or was forgotten
+	Kind string
+	// N is the minimum for members, voters and applied.
+	N uint64
+	// Node is the member's name or ID for gone.
+	Node string
+}
+
+// An awaitWaiter is an open Await.
+type awaitWaiter struct {
 	requests.Pending
-	n          *Part
+	part       *Part
 	conditions []Condition
-	// quorum is set by a confirmed read; asking says that one is under way.
-	quorum, asking bool
-	// target is the index to reach for "ready": what was committed when asked,
-	// as the quorum knows it. What this node knows itself may be long outdated.
+	quorum     bool // a read was confirmed
+	confirming bool // a read is in flight
+	// target is the commit index that the read returned. This node's own commit index
+	// may be far behind.
 	target uint64
 }
 
-// Serve answers when all conditions hold at once.
-func (a *awaiting) Serve() core.Instant {
-	n := a.n
-	if fault := n.vain(a); fault != nil {
-		n.clients.Reply(a.ID, fault)
-	} else if n.holdAll(a) {
-		n.clients.Reply(a.ID, nil)
+// Serve answers once all conditions hold, or one of them names an unknown member.
+func (a *awaitWaiter) Serve() core.Instant {
+	p := a.part
+	if fault := p.checkNames(a); fault != nil {
+		p.clients.Reply(a.ID, fault)
+	} else if p.allHold(a) {
+		p.clients.Reply(a.ID, nil)
 	}
 	return core.Never
 }
 
-func (n *Part) holdAll(a *awaiting) bool {
+func (p *Part) allHold(a *awaitWaiter) bool {
 	for _, c := range a.conditions {
-		if !n.holds(a, c) {
+		if !p.holds(a, c) {
 			return false
 		}
 	}
 	return true
 }
 
-func (n *Part) holds(a *awaiting, c Condition) bool {
+// holds reports whether c holds now. A condition of an unknown kind never does.
+func (p *Part) holds(a *awaitWaiter, c Condition) bool {
 	switch c.Kind {
 	case "ready":
-		return n.confirmQuorum(a) && n.view.IsUp() && n.view.Ledger().Applied() >= a.target && n.host.OfferCommitted()
+		return p.confirmQuorum(a) && p.view.IsUp() && p.view.Ledger().Applied() >= a.target && p.host.OfferCommitted()
 	case "leader":
-		return n.confirmQuorum(a) && n.view.Leader().ID != 0
+		return p.confirmQuorum(a) && p.view.Leader().ID != 0
 	case "quorum":
-		return n.confirmQuorum(a)
+		return p.confirmQuorum(a)
 	case "members":
-		return uint64(n.aliveCount()) >= c.N
+		_, alive := p.counts()
+		return uint64(alive) >= c.N
 	case "voters":
-		return !n.view.Log().Joint() && uint64(len(n.view.Log().Voters())) >= c.N
+		return !p.view.Log().Joint() && uint64(len(p.view.Log().Voters())) >= c.N
 	case "applied":
-		return n.view.Ledger().Applied() >= c.N
+		return p.view.Ledger().Applied() >= c.N
 	case "gone":
-		return n.gone(c.Node)
+		return p.gone(c.Node)
 	}
 	return false
 }
 
-// confirmQuorum keeps one read under way until it is confirmed, and says
-// whether it is.
-func (n *Part) confirmQuorum(a *awaiting) bool {
-	if !a.quorum && !a.asking {
-		a.asking = true
-		n.commit.Confirm(func(res commit.ReadIndex) { a.asking, a.quorum, a.target = false, res.OK, res.Index })
+// confirmQuorum reports whether a read has been confirmed for a, and keeps one in flight
+// until then.
+func (p *Part) confirmQuorum(a *awaitWaiter) bool {
+	if !a.quorum && !a.confirming {
+		a.confirming = true
+		p.commit.Confirm(func(res commit.ReadIndex) { a.confirming, a.quorum, a.target = false, res.OK, res.Index })
 	}
 	return a.quorum
 }
 
-// vain says why a client waits in vain: for the end of somebody of whom nobody
-// has ever heard, as far as a majority knows. That is a slip of the pen, and would
-// hold at once.
-func (n *Part) vain(a *awaiting) *core.Fault {
+// checkNames returns an error if a waits for the end of a member that is unknown even after
+// this node has caught up with a quorum. Such a name is most likely a typo.
+func (p *Part) checkNames(a *awaitWaiter) *core.Fault {
 	for _, c := range a.conditions {
-		if c.Kind == "gone" && !n.everHeardOf(c.Node) && n.confirmQuorum(a) && n.view.Ledger().Applied() >= a.target {
+		if c.Kind == "gone" && len(p.view.Lookup(c.Node)) == 0 && p.confirmQuorum(a) && p.view.Ledger().Applied() >= a.target {
 			return core.Faultf(core.CodeUnheard, "there is no member named %q, and there never was", c.Node).WithHint("hb members lists them")
 		}
 	}
 	return nil
 }
 
-// everHeardOf reports whether somebody of this name or ID is a member, or was.
-func (n *Part) everHeardOf(who string) bool {
-	return len(n.view.Lookup(who)) > 0 || slices.ContainsFunc(n.view.Ledger().Tombstones(), func(t *wire.Tombstone) bool {
-		return t.Name == who || core.NodeID(t.Node).String() == who
-	})
-}
-
-// gone reports whether a member, by name or ID, is agreed down, has left, or was
-// forgotten. One that was never agreed up is judged by this node alone. Of whom
-// nobody knows yet, nothing holds.
-func (n *Part) gone(who string) bool {
-	return !slices.ContainsFunc(n.view.Lookup(who), func(id core.NodeID) bool {
-		if m, agreed := n.view.Ledger().Member(id); agreed {
+// gone reports whether all members with this name or ID, of which there must be one, are
+// down, have left or were forgotten. For a member that the ledger lacks, gossip decides.
+func (p *Part) gone(name string) bool {
+	ids := p.view.Lookup(name)
+	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id core.NodeID) bool {
+		if m, agreed := p.view.Ledger().Member(id); agreed {
 			return m.State == ledger.Up
 		}
-		row, ok := n.view.Table().Get(id)
+		row, ok := p.view.Table().Get(id)
 		return ok && row.Living()
-	}) && n.everHeardOf(who)
-}
-
-// Await is answered by an empty Last once all conditions hold at once.
-type Await struct {
-	request
-	Conditions []Condition
-}
-
-// Condition is one thing to wait for.
-type Condition struct {
-	// Kind is ready, leader, quorum, members, voters, applied or gone.
-	Kind string
-	// N is the number for members, voters and applied.
-	N uint64
-	// Node is the name or ID for gone.
-	Node string
+	})
 }

@@ -11,23 +11,24 @@ import (
 	"hb/core/wire"
 )
 
-// commandsText says in words what an entry does.
-func (n *Part) commandsText(commands []*wire.Command) string {
+// commandsText describes the commands of an entry.
+func (p *Part) commandsText(commands []*wire.Command) string {
 	parts := make([]string, len(commands))
 	for i, c := range commands {
-		parts[i] = n.commandText(c)
+		parts[i] = p.commandText(c)
 	}
 	return strings.Join(parts, "; ")
 }
 
-func (n *Part) commandText(c *wire.Command) string {
+// commandText describes a command for hb log.
+func (p *Part) commandText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_MemberUp:
 		return "up: " + rowNames(b.MemberUp.Rows)
 	case *wire.Command_MemberDown:
 		names := make([]string, len(b.MemberDown.Ids))
 		for i, id := range b.MemberDown.Ids {
-			names[i] = n.view.Name(core.NodeID(id))
+			names[i] = p.view.Name(core.NodeID(id))
 		}
 		return fmt.Sprintf("down (%s): %s", b.MemberDown.Reason, strings.Join(names, " "))
 	case *wire.Command_Drain:
@@ -38,7 +39,7 @@ func (n *Part) commandText(c *wire.Command) string {
 		if b.Drain.Evict {
 			verb += "and empty "
 		}
-		return verb + n.view.Name(core.NodeID(b.Drain.Node))
+		return verb + p.view.Name(core.NodeID(b.Drain.Node))
 	case *wire.Command_SetHealth:
 		return fmt.Sprintf("health: %d broken links, %d impaired members", len(b.SetHealth.GetLinks()), len(b.SetHealth.GetMembers()))
 	case *wire.Command_Unpause:
@@ -50,52 +51,63 @@ func (n *Part) commandText(c *wire.Command) string {
 	case *wire.Command_SetVoters:
 		return fmt.Sprintf("voters: %d shall vote", b.SetVoters.Target)
 	case *wire.Command_SetVote:
-		return fmt.Sprintf("voters: %s is %s", n.view.Name(core.NodeID(b.SetVote.Node)), ledger.Vote(b.SetVote.Vote))
+		return fmt.Sprintf("voters: %s is %s", p.view.Name(core.NodeID(b.SetVote.Node)), ledger.Vote(b.SetVote.Vote))
 	case *wire.Command_RaiseFeatures:
 		return fmt.Sprintf("features: every member has level %d", b.RaiseFeatures.To)
 	case *wire.Command_Offer:
-		return n.view.Name(core.NodeID(b.Offer.Node)) + " runs " + OfferText(b.Offer)
+		return p.view.Name(core.NodeID(b.Offer.Node)) + " runs " + OfferText(b.Offer)
 	case *wire.Command_Forget:
-		return "forget " + n.view.Name(core.NodeID(b.Forget.Node))
+		return "forget " + p.view.Name(core.NodeID(b.Forget.Node))
 	}
-	if text := keyText(c) + scheduleText(c) + valueText(c) + n.lockText(c); text != "" {
+	if text := keyText(c) + scheduleText(c) + valueText(c) + p.lockText(c); text != "" {
 		return text
 	}
-	if text := n.admissionText(c); text != "" {
+	if text := p.admissionText(c); text != "" {
 		return text
 	}
-	return n.taskText(c)
+	return p.taskText(c)
 }
 
-func (n *Part) taskText(c *wire.Command) string {
+// taskText describes a command about a task. For any other command it returns "unknown".
+func (p *Part) taskText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_Submit:
-		return fmt.Sprintf("submit %s: %s", taskText(b.Submit.Task), commandText(b.Submit.Spec))
+		return fmt.Sprintf("submit %s: %s", taskIDText(b.Submit.Task), specText(b.Submit.Spec))
 	case *wire.Command_Assign:
-		return fmt.Sprintf("assign %s attempt %d to %s", taskText(b.Assign.Task), b.Assign.Attempt, n.view.Name(core.NodeID(b.Assign.Node)))
+		return fmt.Sprintf("assign %s attempt %d to %s", taskIDText(b.Assign.Task), b.Assign.Attempt, p.view.Name(core.NodeID(b.Assign.Node)))
 	case *wire.Command_Finish:
-		return fmt.Sprintf("finish %s: exit %d", taskText(b.Finish.Task), b.Finish.Result.GetExit())
+		return fmt.Sprintf("finish %s: exit %d", taskIDText(b.Finish.Task), b.Finish.Result.GetExit())
 	case *wire.Command_Requeue:
-		return fmt.Sprintf("requeue %s: %s", taskText(b.Requeue.Task), b.Requeue.Reason)
+		return fmt.Sprintf("requeue %s: %s", taskIDText(b.Requeue.Task), b.Requeue.Reason)
 	case *wire.Command_Cancel:
-		return fmt.Sprintf("cancel %s by %s", taskText(b.Cancel.Task), b.Cancel.By)
+		return fmt.Sprintf("cancel %s by %s", taskIDText(b.Cancel.Task), b.Cancel.By)
 	case *wire.Command_Release:
 		return "let tasks begin whose time has come"
 	case *wire.Command_DeleteTask:
-		return "delete " + taskText(b.DeleteTask.Task)
+		return "delete " + taskIDText(b.DeleteTask.Task)
 	case *wire.Command_Expire:
 		return fmt.Sprintf("expire %d records", len(b.Expire.Tasks))
 	}
 	return "unknown"
 }
 
-func taskText(b []byte) string {
+// taskIDText formats a task ID, or returns "?" if b is not one.
+func taskIDText(b []byte) string {
 	if len(b) != len(core.TaskID{}) {
 		return "?"
 	}
 	return core.TaskID(b).String()
 }
 
+// specText returns what a spec runs: a command line, or a named task and its arguments.
+func specText(spec *wire.Spec) string {
+	if len(spec.GetArgv()) > 0 {
+		return strings.Join(spec.Argv, " ")
+	}
+	return strings.Join(append([]string{spec.GetName()}, spec.GetArgs()...), " ")
+}
+
+// rowNames returns the names of rows, separated by spaces.
 func rowNames(rows []*wire.Row) string {
 	names := make([]string, len(rows))
 	for i, r := range rows {
@@ -104,48 +116,7 @@ func rowNames(rows []*wire.Row) string {
 	return strings.Join(names, " ")
 }
 
-// confText says in words what a change of the voters does.
-func (n *Part) confText(e *raftpb.Entry) string {
-	var v2 *raftpb.ConfChangeV2
-	if e.GetType() == raftpb.EntryConfChange {
-		cc := &raftpb.ConfChange{}
-		if wire.Unmarshal(e.Data, cc) != nil {
-			return "voters: unreadable"
-		}
-		v2 = cc.AsV2()
-	} else {
-		v2 = &raftpb.ConfChangeV2{}
-		if wire.Unmarshal(e.Data, v2) != nil {
-			return "voters: unreadable"
-		}
-	}
-	if len(v2.Changes) == 0 {
-		return "voters: leave the joint change"
-	}
-	parts := make([]string, len(v2.Changes))
-	for i, c := range v2.Changes {
-		who := core.RaftID(c.GetNodeId()).String()
-		if id, ok := n.view.NodeOf(core.RaftID(c.GetNodeId())); ok {
-			who = n.view.Name(id)
-		}
-		parts[i] = confVerb(c.GetType()) + " " + who
-	}
-	return "voters: " + strings.Join(parts, ", ")
-}
-
-func confVerb(t raftpb.ConfChangeType) string {
-	switch t {
-	case raftpb.ConfChangeAddNode:
-		return "add"
-	case raftpb.ConfChangeRemoveNode:
-		return "remove"
-	case raftpb.ConfChangeAddLearnerNode:
-		return "add learner"
-	}
-	return "update"
-}
-
-// keyText is a command about keys for people; empty for any other.
+// keyText describes a command about datagram keys, or returns "".
 func keyText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_RotateKey:
@@ -156,7 +127,7 @@ func keyText(c *wire.Command) string {
 	return ""
 }
 
-// valueText says in words what a command does to a value.
+// valueText describes a command about a value without showing the value, or returns "".
 func valueText(c *wire.Command) string {
 	switch v := c.GetSetValue(); {
 	case v == nil:
@@ -170,7 +141,7 @@ func valueText(c *wire.Command) string {
 	}
 }
 
-// scheduleText says in words what a command does about a schedule.
+// scheduleText describes a command about a schedule, or returns "".
 func scheduleText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_SetSchedule:
@@ -191,25 +162,25 @@ func scheduleText(c *wire.Command) string {
 			return fmt.Sprintf("schedule %s: rewind", b.Fire.Name)
 		}
 		if len(b.Fire.Task) > 0 {
-			return fmt.Sprintf("schedule %s: run now as %s", b.Fire.Name, taskText(b.Fire.Task))
+			return fmt.Sprintf("schedule %s: run now as %s", b.Fire.Name, taskIDText(b.Fire.Task))
 		}
 		return fmt.Sprintf("schedule %s: due at %d", b.Fire.Name, b.Fire.AtNanos/1e9)
 	}
 	return ""
 }
 
-// lockText says in words what a command does about a lock.
-func (n *Part) lockText(c *wire.Command) string {
+// lockText describes a command about a lock, or returns "".
+func (p *Part) lockText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_AcquireLock:
-		return fmt.Sprintf("lock %s for session %x, behind %s", b.AcquireLock.Name, b.AcquireLock.Session, n.view.Name(core.NodeID(b.AcquireLock.Node)))
+		return fmt.Sprintf("lock %s for session %x, behind %s", b.AcquireLock.Name, b.AcquireLock.Session, p.view.Name(core.NodeID(b.AcquireLock.Node)))
 	case *wire.Command_SetLockReady:
-		return fmt.Sprintf("lock %s: %s is ready: %v", b.SetLockReady.Name, n.view.Name(core.NodeID(b.SetLockReady.Node)), b.SetLockReady.Ready)
+		return fmt.Sprintf("lock %s: %s is ready: %v", b.SetLockReady.Name, p.view.Name(core.NodeID(b.SetLockReady.Node)), b.SetLockReady.Ready)
 	case *wire.Command_MoveLock:
 		if b.MoveLock.Forget {
 			return "forget lock " + b.MoveLock.Name
 		}
-		return fmt.Sprintf("move lock %s to %s", b.MoveLock.Name, n.view.Name(core.NodeID(b.MoveLock.Node)))
+		return fmt.Sprintf("move lock %s to %s", b.MoveLock.Name, p.view.Name(core.NodeID(b.MoveLock.Node)))
 	case *wire.Command_ReleaseLock:
 		if b.ReleaseLock.Lost {
 			return fmt.Sprintf("unlock session %x, whose lease is over", b.ReleaseLock.Session)
@@ -219,9 +190,8 @@ func (n *Part) lockText(c *wire.Command) string {
 	return ""
 }
 
-// admissionText says in words what a command about tokens and certificates does;
-// empty if it is none.
-func (n *Part) admissionText(c *wire.Command) string {
+// admissionText describes a command about tokens or certificates, or returns "".
+func (p *Part) admissionText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_CreateToken:
 		return fmt.Sprintf("token %x made", b.CreateToken.Id)
@@ -230,19 +200,64 @@ func (n *Part) admissionText(c *wire.Command) string {
 	case *wire.Command_Admit:
 		return fmt.Sprintf("%s (%v) asks to be let in, by token %x", b.Admit.Name, core.NodeID(b.Admit.Node), b.Admit.Token)
 	case *wire.Command_Certify:
-		return "certificate of " + n.view.Name(core.NodeID(b.Certify.Node)) + " until " + core.Stamp(b.Certify.UntilNanos)
+		return "certificate of " + p.view.Name(core.NodeID(b.Certify.Node)) + " until " + core.Stamp(b.Certify.UntilNanos)
 	case *wire.Command_Recertify:
-		return "further certificate asked for by " + n.view.Name(core.NodeID(b.Recertify.Node))
+		return "further certificate asked for by " + p.view.Name(core.NodeID(b.Recertify.Node))
 	case *wire.Command_Entrust:
 		if len(b.Entrust.Sealed) == 0 {
-			return "authority's key taken from " + n.view.Name(core.NodeID(b.Entrust.Node))
+			return "authority's key taken from " + p.view.Name(core.NodeID(b.Entrust.Node))
 		}
-		return "authority's key sealed for " + n.view.Name(core.NodeID(b.Entrust.Node))
+		return "authority's key sealed for " + p.view.Name(core.NodeID(b.Entrust.Node))
 	}
 	return ""
 }
 
-// OfferText says in words what a member runs, behind its name and "runs".
+// confText describes a change of the Raft configuration.
+func (p *Part) confText(e *raftpb.Entry) string {
+	var v2 *raftpb.ConfChangeV2
+	if e.GetType() == raftpb.EntryConfChange {
+		cc := &raftpb.ConfChange{}
+		if wire.Unmarshal(e.Data, cc) != nil {
+			return "voters: unreadable"
+		}
+		v2 = cc.AsV2()
+	} else {
+		v2 = &raftpb.ConfChangeV2{}
+		if wire.Unmarshal(e.Data, v2) != nil {
+			return "voters: unreadable"
+		}
+	}
+	if len(v2.Changes) == 0 {
+		return "voters: leave the joint change"
+	}
+	parts := make([]string, len(v2.Changes))
+	for i, c := range v2.Changes {
+		parts[i] = confVerb(c.GetType()) + " " + p.raftName(core.RaftID(c.GetNodeId()))
+	}
+	return "voters: " + strings.Join(parts, ", ")
+}
+
+func confVerb(t raftpb.ConfChangeType) string {
+	switch t {
+	case raftpb.ConfChangeAddNode:
+		return "add"
+	case raftpb.ConfChangeRemoveNode:
+		return "remove"
+	case raftpb.ConfChangeAddLearnerNode:
+		return "add learner"
+	}
+	return "update"
+}
+
+// raftName returns the name of the member with a Raft ID, or the ID as text if it is unknown.
+func (p *Part) raftName(raft core.RaftID) string {
+	if id, ok := p.view.NodeOf(raft); ok {
+		return p.view.Name(id)
+	}
+	return raft.String()
+}
+
+// OfferText describes what a member runs. The text continues "NAME runs ".
 func OfferText(o *wire.Offer) string {
 	words := []string{}
 	if o.Free {
@@ -264,19 +279,11 @@ func OfferText(o *wire.Offer) string {
 	return text
 }
 
-// UnableText says what a member cannot run, and why, behind its name.
+// UnableText describes what a member cannot run, and why. The text continues "NAME ".
 func UnableText(u *wire.Unable) string {
 	words := []string{}
 	if u.GetFree() {
 		words = append(words, "any command")
 	}
 	return "cannot run " + strings.Join(append(words, u.GetTasks()...), ", ") + ": " + u.GetWhy()
-}
-
-// commandText is what a spec has run: a command, or a task and its arguments.
-func commandText(spec *wire.Spec) string {
-	if len(spec.GetArgv()) > 0 {
-		return strings.Join(spec.Argv, " ")
-	}
-	return strings.Join(append([]string{spec.GetName()}, spec.GetArgs()...), " ")
 }

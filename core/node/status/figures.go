@@ -2,6 +2,7 @@ package status
 
 import (
 	"maps"
+	"slices"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -9,44 +10,41 @@ import (
 	"hb/core/wire"
 )
 
-// counted is what this node has counted since it started.
-type counted struct {
-	ended   map[string]uint64 // tasks, by their last status
-	refused map[string]uint64 // input from outside that was dropped, by Refusals
-	leaders uint64            // changes of the leader
-	led     uint64            // times that it was this node
-}
+// GetFigures asks for the node's metrics. The answer is a FiguresView.
+type GetFigures struct{ request }
 
-// FiguresView is what is worth a curve: of this node, and of the cluster as it
-// sees it.
+// A FiguresView holds the metrics of this node, and of the cluster as this node sees it.
+// Counters begin at the node's start.
 type FiguresView struct {
 	Status View
-	// Believed counts the members by status, Agreed by what the log says.
+	// Believed counts the members by their status in gossip, and Agreed by their state
+	// in the ledger.
 	Believed, Agreed map[string]int
 	Isolated         bool
 	Drained          bool
-	// Proposals wait for the log, Reads for a quorum; Requests are all that
-	// clients have asked for and have not been told the end of.
+	// Proposals, Reads and Requests count those that are open.
 	Proposals, Reads, Requests int
-	Leaders, Led               uint64
-	Refused                    map[string]uint64
-	Stalled                    bool  // the disk has an append and does not finish it
-	CertifiedUntil             int64 // Unix time in nanoseconds; 0: no certificate
-	Keys                       int   // generations of the datagrams' key
-	Locks, Schedules           int
+	Leaders, Led               uint64            // changes of leader, and those to this node
+	Refused                    map[string]uint64 // dropped datagrams and frames, by reason
+	Stalled                    bool              // the disk does not finish an append
+	CertifiedUntil             int64             // Unix time in nanoseconds; 0: no certificate
+	Keys                       int               // generations of the datagram key
+	Locks, Schedules           int               // locks that are held, and all schedules
 	LockRecords                []*wire.Lock
 	ScheduleRecords            []*wire.Schedule
 }
 
-// figuresView gathers them.
-func (n *Part) figuresView() FiguresView {
+// States returns the possible keys of FiguresView.Agreed.
+func States() []string { return []string{ledger.Up, ledger.Down, ledger.Left} }
+
+func (p *Part) figuresView() FiguresView {
 	v := FiguresView{
-		Status: n.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
-		Isolated: n.view.Members().Isolated(), Requests: n.clients.Len(),
-		Leaders: n.counted.leaders, Led: n.counted.led, Refused: maps.Clone(n.counted.refused), Stalled: n.host.DiskStalled(),
-		Keys: len(n.view.Ledger().DatagramKeys()), LockRecords: n.view.Ledger().Locks(), ScheduleRecords: n.view.Ledger().Schedules(),
+		Status: p.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
+		Isolated: p.view.Members().Isolated(), Requests: p.clients.Len(),
+		Leaders: p.counters.leaders, Led: p.counters.led, Refused: maps.Clone(p.counters.refused), Stalled: p.host.DiskStalled(),
+		Keys: len(p.view.Ledger().DatagramKeys()), LockRecords: p.view.Ledger().Locks(), ScheduleRecords: p.view.Ledger().Schedules(),
 	}
-	v.Proposals, v.Reads = n.commit.Pending()
+	v.Proposals, v.Reads = p.commit.Pending()
 	v.CertifiedUntil = v.Status.CertifiedUntil
 	v.Schedules = len(v.ScheduleRecords)
 	for _, l := range v.LockRecords {
@@ -54,33 +52,51 @@ func (n *Part) figuresView() FiguresView {
 			v.Locks++
 		}
 	}
-	n.view.Table().Each(func(r member.Row) bool {
-		if _, was := n.view.Ledger().Forgotten(r.ID); !was {
-			v.Believed[n.view.Status(r.ID).String()]++
+	p.view.Table().Each(func(r member.Row) bool {
+		if _, forgotten := p.view.Ledger().Forgotten(r.ID); !forgotten {
+			v.Believed[p.view.Status(r.ID).String()]++
 		}
 		return true
 	})
-	for _, m := range n.view.Ledger().Members() {
-		if _, was := n.view.Ledger().Forgotten(core.NodeID(m.Row.Id)); !was {
+	for _, m := range p.view.Ledger().Members() {
+		if _, forgotten := p.view.Ledger().Forgotten(core.NodeID(m.Row.Id)); !forgotten {
 			v.Agreed[m.State]++
 		}
 	}
-	if m, known := n.view.Ledger().Member(n.view.ID()); known {
+	if m, known := p.view.Ledger().Member(p.view.ID()); known {
 		v.Drained = m.Drained
 	}
 	return v
 }
 
-// States are those of Agreed.
-func States() []string { return []string{ledger.Up, ledger.Down, ledger.Left} }
+// counters holds what this node has counted since it started.
+type counters struct {
+	ended   map[string]uint64 // ended tasks, by final status
+	refused map[string]uint64 // dropped datagrams and frames, by reason; see node.Refusals
+	leaders uint64            // changes of leader
+	led     uint64            // terms in which this node led
+}
 
-// countEnded counts a task that has ended, and not one that the log tells again at a
-// start.
-func (n *Part) countEnded(t *wire.Task) {
-	if t.Final != 0 && t.EndedNanos >= n.view.WallAt(n.view.Self().Started) {
-		n.counted.ended[t.Status]++
+// Applied counts the tasks that a command has ended.
+func (p *Part) Applied(o *ledger.Outcome) {
+	if o.Task != nil && !slices.Contains(o.Also, o.Task) {
+		p.countEnded(o.Task)
+	}
+	for _, t := range o.Also {
+		p.countEnded(t)
 	}
 }
 
-// GetFigures is answered by a FiguresView.
-type GetFigures struct{ request }
+// countEnded counts t if it has ended since this node started. That excludes the entries
+// that are applied again after a restart.
+func (p *Part) countEnded(t *wire.Task) {
+	if t.Final != 0 && t.EndedNanos >= p.view.WallAt(p.view.Self().Started) {
+		p.counters.ended[t.Status]++
+	}
+}
+
+// Led counts a term in which this node leads.
+func (p *Part) Led() { p.counters.led++ }
+
+// CountRefused counts a datagram or frame that was dropped.
+func (p *Part) CountRefused(reason string) { p.counters.refused[reason]++ }

@@ -11,93 +11,95 @@ import (
 	"hb/core/text/hostlist"
 )
 
-// This file is what this node's log, which is the system's journal, says of the cluster: the
-// events that somebody on call reads first, in the words of hb events. Many of one kind share a
-// line, for each node of a large cluster logs them.
-
 const (
-	// headlinePause is how long the first events are gathered for a line, and headlineEvery
-	// how long those that follow are: of a rack that fails, or machines that are switched on.
-	headlinePause = time.Second
-	headlineEvery = 5 * time.Second
+	// headlineDelay is how long the first event waits for others to share its line.
+	headlineDelay = time.Second
+	// headlineInterval is the shortest time between two batches of lines, as when a rack
+	// fails or many machines are switched on.
+	headlineInterval = 5 * time.Second
 )
 
-// headlines are the events that wait to be logged.
+// headlines holds the events that wait to be written to the node's own log, which is the
+// system's journal. They are those that an operator on call reads first, worded as in hb
+// events. Similar events share a line, because every node of a large cluster logs them.
 type headlines struct {
 	waiting []events.Record
-	due     core.Instant // Never: none waits
-	told    core.Instant // when some were logged last
-	begun   bool         // the cluster's log knows of this start of the node
+	due     core.Instant // when to log them, or Never if none waits
+	flushed core.Instant // when the last batch was logged
+	begun   bool         // the ledger has listed this instance of the node as up
 }
 
-// weighty reports whether an event is one to log: not those of tasks and values, nor what only
-// this node believes of a member.
-func weighty(rec events.Record) bool {
-	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}, rec.Kind) ||
-		slices.Contains([]string{ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
-}
-
-// Headline has an event logged soon. What the cluster's log says before it knows of this start
-// of the node happened earlier: it stands in the journals of that time.
-func (n *Part) Headline(rec events.Record) {
-	h := &n.headlines
-	if h.begun = h.begun || n.view.IsUp(); rec.Index != 0 && !h.begun {
+// Headline queues an event to be logged soon. It drops the events of entries that precede
+// this instance of the node, because they were logged when they happened.
+func (p *Part) Headline(rec events.Record) {
+	h := &p.headlines
+	if h.begun = h.begun || p.view.IsUp(); rec.Index != 0 && !h.begun {
 		return
 	}
 	rec.Detail = ledger.WithAsker(rec.Kind, rec.Detail, rec.By)
 	if h.waiting = append(h.waiting, rec); len(h.waiting) == 1 {
-		h.due = max(n.view.Now().Add(headlinePause), h.told.Add(headlineEvery))
+		h.due = max(p.view.Now().Add(headlineDelay), h.flushed.Add(headlineInterval))
 	}
 }
 
-// Advance logs what waits, if it is time to.
-func (n *Part) Advance() {
-	if n.view.Now() >= n.headlines.due {
-		n.Flush()
+// Next returns when Advance must be called.
+func (p *Part) Next() core.Instant { return p.headlines.due }
+
+// Advance logs the waiting events if they are due.
+func (p *Part) Advance() {
+	if p.view.Now() >= p.headlines.due {
+		p.Flush()
 	}
 }
 
-// Flush logs what waits: a line for all that happened alike, in the order in which
-// it began.
-func (n *Part) Flush() {
-	waiting := n.headlines.waiting
-	slices.SortStableFunc(waiting, func(a, b events.Record) int { return cmp.Compare(a.Wall, b.Wall) }) // some come late from the log
-	n.headlines.waiting, n.headlines.due, n.headlines.told = nil, core.Never, n.view.Now()
+// Flush logs the waiting events now. Events of the same kind and detail share a line, and
+// the lines are in the order of their first events.
+func (p *Part) Flush() {
+	waiting := p.headlines.waiting
+	slices.SortStableFunc(waiting, func(a, b events.Record) int { return cmp.Compare(a.Wall, b.Wall) }) // events of the log may arrive late
+	p.headlines.waiting, p.headlines.due, p.headlines.flushed = nil, core.Never, p.view.Now()
 	for len(waiting) > 0 {
 		first := waiting[0]
 		var names []string
 		waiting = slices.DeleteFunc(waiting, func(rec events.Record) bool {
-			alike := rec.Kind == first.Kind && inCommon(rec) == inCommon(first)
-			if alike {
+			same := rec.Kind == first.Kind && sharedDetail(rec) == sharedDetail(first)
+			if same {
 				names = append(names, rec.Subject)
 			}
-			return alike
+			return same
 		})
 		slices.Sort(names)
 		names = slices.Compact(names)
 		detail := first.Detail
 		if len(names) > 1 {
-			detail = inCommon(first)
+			detail = sharedDetail(first)
 		}
 		text := first.Kind + " " + hostlist.Some(names)
 		if detail != "" {
 			text += ": " + detail
 		}
-		n.out.Log(alarming(first), text)
+		p.out.Log(isFailure(first), text)
 	}
 }
 
-// inCommon is the part of an event's detail that the others in its line must have, too. Where
-// a member is up is its own.
-func inCommon(rec events.Record) string {
+// isHeadline reports whether an event is important enough to be logged. Events of tasks and
+// values are not, and neither is this node's own opinion of a member.
+func isHeadline(rec events.Record) bool {
+	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}, rec.Kind) ||
+		slices.Contains([]string{ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
+}
+
+// sharedDetail returns the detail that events must have in common to share a line. That of
+// agreed-up is ignored, because it says where each member is.
+func sharedDetail(rec events.Record) string {
 	if rec.Kind == "agreed-up" {
 		return ""
 	}
 	return rec.Detail
 }
 
-// alarming reports whether an event is a failure, and nobody's wish.
-func alarming(rec events.Record) bool {
+// isFailure reports whether an event is a failure, as opposed to a requested change.
+func isFailure(rec events.Record) bool {
 	return rec.Kind == "member-unreachable" || rec.Kind == ledger.LinkDown || rec.Kind == ledger.MemberImpaired || rec.Kind == ledger.LockLost || rec.Kind == ledger.LockBlocked ||
 		rec.Kind == "agreed-down" && slices.Contains([]string{ledger.Crash, ledger.Unsteady, ledger.Overdue, ledger.Unreachable}, rec.Detail)
 }

@@ -8,78 +8,79 @@ import (
 	"hb/core/wire"
 )
 
-// FollowLog is answered by LogRecords from an index on (0: the oldest this
-// node has), then by an empty Last; with Follow it does not end.
+// FollowLog asks for the applied entries from the index From on, or from the oldest that
+// this node has if that is later. The replies are one LogRecord each, and then nil. With
+// Follow, new entries are sent as they are applied, and there is no last reply.
 type FollowLog struct {
 	request
 	From   uint64
 	Follow bool
-	// Paced holds further records back until a Taken says that the client has read some.
-	// If the node has dropped them by then, the last answer is a fault.
+	// Paced limits the records in flight: further ones wait until LogTaken reports that
+	// the client has read some. If they are compacted by then, the last reply is a fault.
 	Paced bool
 }
 
-// LogRecord is one entry of the log.
+// A LogRecord is one entry of the log.
 type LogRecord struct {
 	Index, Term uint64
 	Wall        int64
-	Kind        string // conf, empty, or commands
+	Kind        string // conf, empty or commands
 	Commands    []*wire.Command
-	Text        string // what it does, in words
-	Weight      int    // about how many bytes it takes; zero unless the request is Paced
+	Text        string // a description for people
+	Weight      int    // its approximate size in bytes; 0 unless the request is Paced
 }
 
-// logAhead is the weight of the records that may wait for a paced reader, and recordWeight what
-// a record weighs beside its data.
 const (
-	logAhead     = 32 << 10
+	// maxUnread is the weight of unread records at which a paced reader is held back.
+	maxUnread = 32 << 10
+	// recordWeight is the weight of a record without its data.
 	recordWeight = 512
 )
 
-// logReader is one client that reads the log.
+// A logReader is an open FollowLog.
 type logReader struct {
 	requests.Pending
-	n      *Part
-	next   uint64
+	part   *Part
+	next   uint64 // the next index to send
 	follow bool
-	end    uint64 // the last index to send, unless it follows
+	end    uint64 // the last index to send; it grows if follow is set
 	paced  bool
-	unread int  // the weight of the records that a paced client has not taken
-	behind bool // entry next was held back for that
+	unread int  // the weight of the records that a paced client has not read
+	behind bool // entry next is held back because too much is unread
 }
 
-// Serve tells what this node has of the log and the client has not read.
+// Serve sends the applied entries that the client lacks, as far as pacing allows.
 func (r *logReader) Serve() core.Instant {
-	n := r.n
-	if r.behind && r.next < n.host.Log().FirstIndex() {
-		n.clients.Reply(r.ID, core.Faultf(core.CodeBusy, "the log was read too slowly: this node no longer has entry %d", r.next))
+	p := r.part
+	if r.behind && r.next < p.host.Log().FirstIndex() {
+		p.clients.Reply(r.ID, core.Faultf(core.CodeBusy, "the log was read too slowly: this node no longer has entry %d", r.next))
 		return core.Never
 	}
 	if r.follow || !r.behind {
-		r.end = n.host.Log().Applied()
+		r.end = p.host.Log().Applied()
 	}
-	for r.next = max(r.next, n.host.Log().FirstIndex()); r.next <= r.end; r.next++ {
-		if r.behind = r.unread >= logAhead; r.behind {
+	for r.next = max(r.next, p.host.Log().FirstIndex()); r.next <= r.end; r.next++ {
+		if r.behind = r.unread >= maxUnread; r.behind {
 			return core.Never
 		}
-		if e := n.host.Log().EntryAt(r.next); e != nil {
-			record := n.logRecord(e)
+		if e := p.host.Log().EntryAt(r.next); e != nil {
+			record := p.logRecord(e)
 			if r.paced {
 				record.Weight = recordWeight + len(e.Data)
 				r.unread += record.Weight
 			}
-			n.clients.Stream(r.ID, record)
+			p.clients.Stream(r.ID, record)
 		}
 	}
 	if !r.follow {
-		n.clients.Reply(r.ID, nil)
+		p.clients.Reply(r.ID, nil)
 	}
 	return core.Never
 }
 
-// LogTaken makes room for more records to a paced reader.
-func (n *Part) LogTaken(client uint64, weight int) {
-	for r := range requests.Waiting[*logReader](n.clients) {
+// LogTaken records that the client of a paced FollowLog has read records of this weight.
+func (p *Part) LogTaken(client uint64, weight int) {
+	for r := range requests.Waiting[*logReader](p.clients) {
 		if r.ID == client {
 			r.unread -= weight
 			return
@@ -87,11 +88,11 @@ func (n *Part) LogTaken(client uint64, weight int) {
 	}
 }
 
-// logRecord decodes an entry for people.
-func (n *Part) logRecord(e *raftpb.Entry) LogRecord {
+// logRecord decodes and describes an entry.
+func (p *Part) logRecord(e *raftpb.Entry) LogRecord {
 	r := LogRecord{Index: e.GetIndex(), Term: e.GetTerm(), Kind: "commands"}
 	if e.GetType() != raftpb.EntryNormal {
-		r.Kind, r.Text = "conf", n.confText(e)
+		r.Kind, r.Text = "conf", p.confText(e)
 		return r
 	}
 	entry, err := wire.DecodeEntry(e.Data)
@@ -102,7 +103,7 @@ func (n *Part) logRecord(e *raftpb.Entry) LogRecord {
 		r.Kind, r.Text = "empty", "a leader begins its term"
 	default:
 		r.Wall, r.Commands = entry.WallNanos, entry.Commands
-		r.Text = n.commandsText(entry.Commands)
+		r.Text = p.commandsText(entry.Commands)
 	}
 	return r
 }

@@ -2,10 +2,9 @@ package status
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
-
-	"net/netip"
 	"time"
 
 	"hb/core"
@@ -17,47 +16,57 @@ import (
 	"hb/core/wire"
 )
 
-// MembersView is what is known of members, sorted by name.
+// GetMembers asks for the members in Of or, if that is empty, for those whose name or ID is
+// Called, or else for all. The answer is a MembersView. With Agreed, it waits until this
+// node has applied everything that was committed before the request.
+type GetMembers struct {
+	request
+	Agreed bool
+	Of     []core.NodeID
+	Called string
+}
+
+// A MembersView describes members, sorted by name.
 type MembersView struct {
 	Cluster cluster.Info
 	Members []MemberView
-	// Gone are the names of those that were forgotten, since old tasks ran there.
+	// Gone holds the names of forgotten members, to which old tasks may still refer.
 	Gone map[core.NodeID]string
-	// Isolated says that this node hears nobody, and so judges nobody.
+	// Isolated reports that this node hears no member, and therefore suspects none.
 	Isolated bool
 }
 
-// Members is what is known of these members.
-func (n *Part) Members(of []core.NodeID) MembersView {
-	v := MembersView{Cluster: n.view.Self().Info(), Gone: map[core.NodeID]string{}, Isolated: n.view.Members().Isolated()}
-	for _, id := range of {
-		if m, ok := n.Member(id); ok {
-			v.Members = append(v.Members, m)
-		} else if t, was := n.view.Ledger().Forgotten(id); was {
-			v.Gone[id] = t.Name
-		}
-	}
-	slices.SortFunc(v.Members, func(a, b MemberView) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
-	})
-	return v
+// A MemberView describes one member as this node sees it.
+type MemberView struct {
+	ID         core.NodeID
+	Name       string
+	Addr       netip.AddrPort
+	Status     core.Status
+	Agreed     string // up, down or left; empty if the ledger lacks the member
+	Role       string // leader, voter, learner, member
+	Self       bool
+	Drained    bool
+	StoppedRun string // the rolling run that ended and left it drained, if any
+	Load       core.Load
+	Loaded     bool          // Load is known
+	RTT        time.Duration // negative: unknown
+	Applied    uint64        // 0: unknown
+	Version    string
+	Tags       map[string]string
+	Instance   core.Instance
+	Since      int64 // Unix nanoseconds of the last change of Status
+	// Offer is what the member offers to run, or nil if it has not said.
+	Offer *wire.Offer
+	// Taken is how much of each of its resources its tasks hold.
+	Taken []*wire.Amount
+	// Blame explains which members suspect it and why, or another doubt about it.
+	Blame string
+	// LastContact is when a datagram last came from it, in Unix nanoseconds; 0: never.
+	LastContact int64
 }
 
-// Member is what is known of a member that was not forgotten.
-func (n *Part) Member(id core.NodeID) (MemberView, bool) {
-	if _, was := n.view.Ledger().Forgotten(id); was {
-		return MemberView{}, false
-	}
-	if row, ok := n.view.Table().Get(id); ok {
-		return n.memberView(row), true
-	}
-	if m, ok := n.view.Ledger().Member(id); ok {
-		return n.agreedOnly(m), true
-	}
-	return MemberView{}, false
-}
-
-// Find gives the one member that goes by a name or an ID.
+// Find returns the member with the ID or the unique name word. A member that has left is
+// found only by its ID.
 func (v *MembersView) Find(word string) (core.NodeID, *core.Fault) {
 	var found core.NodeID
 	id, err := core.ParseNodeID(word)
@@ -80,135 +89,118 @@ func (v *MembersView) Find(word string) (core.NodeID, *core.Fault) {
 	return found, nil
 }
 
-func (n *Part) memberView(row member.Row) MemberView {
-	v := MemberView{
-		ID: row.ID, Name: row.Name, Addr: row.Addr, Status: n.view.Status(row.ID), Role: n.view.Role(row.ID),
-		Self: row.ID == n.view.ID(), RTT: -1, Version: row.Version, Tags: row.Tags, Instance: row.Instance,
-		Since: n.view.WallAt(row.Since), Blame: n.view.Members().Blame(row.ID),
-	}
-	v.Blame = cmp.Or(v.Blame, n.reservation(row.ID))
-	if m, ok := n.view.Ledger().Member(row.ID); ok {
-		v.Agreed, v.Drained, v.Offer, v.Taken = m.State, m.Drained, m.Offer, n.view.Ledger().Taken(row.ID)
-		if run, stopped := n.view.Ledger().StoppedRun(m); stopped {
-			v.StoppedRun = run.String()
-		}
-	}
-	rtt, at, heard := n.host.Contact(row)
-	if v.RTT = rtt; heard && !v.Self {
-		v.LastContact = n.view.WallAt(at)
-	}
-	seen := n.view.Peer(row.ID)
-	v.Load, v.Loaded, v.Applied = seen.Load, seen.HasLoad, seen.Applied
-	if v.Self {
-		v.Load, v.Loaded, v.Applied, v.RTT = n.host.Load(), true, n.view.Ledger().Applied(), 0
-	}
-	// What the log has granted is exact, and the same wherever one asks.
-	v.Load.Running = uint16(len(n.view.Ledger().OpenOn(row.ID)))
-	return v
-}
-
-// reservation says what is to be said of a member that nobody suspects now, if
-// anything.
-func (n *Part) reservation(id core.NodeID) string {
-	if n.host.Unmet(id) {
-		return "other members list it, but this node has not heard from it yet"
-	}
-	if n.view.Members().Steadiness(n.view.Now(), id) != membership.Unsteady {
-		return ""
-	}
-	var names []string
-	for _, by := range n.view.Members().Unrest(n.view.Now(), id) {
-		names = append(names, n.view.Name(by))
-	}
-	return "suspected again and again, lately by " + strings.Join(names, ", ") + ", and refuted it each time"
-}
-
-// agreedOnly is a member that only the log knows.
-func (n *Part) agreedOnly(m *wire.Agreed) MemberView {
-	v := MemberView{
-		ID: core.NodeID(m.Row.Id), Name: m.Row.Name, Status: core.Dead, Agreed: m.State, Role: n.view.Role(core.NodeID(m.Row.Id)),
-		RTT: -1, Version: m.Row.Version, Tags: m.Row.Tags, Instance: core.Instance(m.Row.Instance), Since: m.SinceNanos,
-		Drained: m.Drained, Offer: m.Offer, Taken: n.view.Ledger().Taken(core.NodeID(m.Row.Id)),
-	}
-	if m.State == ledger.Left {
-		v.Status = core.Left
-	}
-	v.Addr, _ = n.view.Addr(v.ID)
-	return v
-}
-
-// GetMembers is answered by a MembersView: at once, or (Agreed) when this
-// node has applied all that a quorum had agreed on when asked. It has only those
-// members that Of names, or that go by the name or ID Called, if one is given.
-type GetMembers struct {
-	request
-	Agreed bool
-	Of     []core.NodeID
-	Called string
-}
-
-// MemberView is one member as this node sees it; durations below zero and
-// zero counts behind a false Known are unknown.
-type MemberView struct {
-	ID         core.NodeID
-	Name       string
-	Addr       netip.AddrPort
-	Status     core.Status
-	Agreed     string // up, down, left; empty when the log does not know it
-	Role       string // leader, voter, learner, member
-	Self       bool
-	Drained    bool
-	StoppedRun string // the rolling run that has ended in its turn, if any
-	Load       core.Load
-	Loaded     bool          // Load is known
-	RTT        time.Duration // negative: unknown
-	Applied    uint64        // 0: unknown
-	Version    string
-	Tags       map[string]string
-	Instance   core.Instance
-	Since      int64 // Unix nanoseconds of the last change of Status
-	// Offer is what it says that it runs; nil: it has not said.
-	Offer *wire.Offer
-	// Taken is how much its tasks have of what it has, by name.
-	Taken []*wire.Amount
-	// Blame says who suspects it and why, when somebody does.
-	Blame string
-	// LastContact is when a datagram last came from it, in Unix nanoseconds; 0: never.
-	LastContact int64
-}
-
-// askMembers answers who is there.
-func (n *Part) askMembers(id uint64, q GetMembers) {
+func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 	answer := func() {
 		if len(q.Of) == 0 {
-			q.Of = n.view.Lookup(q.Called)
+			q.Of = p.view.Lookup(q.Called)
 		}
-		n.clients.Reply(id, n.Members(q.Of))
+		p.clients.Reply(id, p.Members(q.Of))
 	}
 	if !q.Agreed {
 		answer()
 		return
 	}
-	n.commit.Read(func(res commit.ReadIndex) {
+	p.commit.Read(func(res commit.ReadIndex) {
 		if !res.OK {
-			n.clients.Reply(id, n.NoQuorum().WithHint("hb members --agreed --stale shows what this node knows"))
+			p.clients.Reply(id, p.NoQuorum().WithHint("hb members --agreed --stale shows what this node knows"))
 			return
 		}
 		answer()
 	})
 }
 
-// aliveCount is how many members this node believes alive, itself included.
-func (n *Part) aliveCount() int {
-	_, alive := n.counts()
-	return alive
+// Members describes the members with these IDs. It omits unknown ones.
+func (p *Part) Members(ids []core.NodeID) MembersView {
+	v := MembersView{Cluster: p.view.Self().Info(), Gone: map[core.NodeID]string{}, Isolated: p.view.Members().Isolated()}
+	for _, id := range ids {
+		if m, ok := p.Member(id); ok {
+			v.Members = append(v.Members, m)
+		} else if t, forgotten := p.view.Ledger().Forgotten(id); forgotten {
+			v.Gone[id] = t.Name
+		}
+	}
+	slices.SortFunc(v.Members, func(a, b MemberView) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+	return v
 }
 
-// counts are how many members there are, those that have left not among them, and
-// how many of them live.
-func (n *Part) counts() (all, alive int) {
-	n.view.Table().Each(func(r member.Row) bool {
-		switch n.view.Status(r.ID) {
+// Member describes a member, and reports false if it is unknown or was forgotten.
+func (p *Part) Member(id core.NodeID) (MemberView, bool) {
+	if _, forgotten := p.view.Ledger().Forgotten(id); forgotten {
+		return MemberView{}, false
+	}
+	if row, ok := p.view.Table().Get(id); ok {
+		return p.memberView(row), true
+	}
+	if m, ok := p.view.Ledger().Member(id); ok {
+		return p.ledgerMemberView(m), true
+	}
+	return MemberView{}, false
+}
+
+// memberView describes a member of the table, and adds what the ledger knows of it.
+func (p *Part) memberView(row member.Row) MemberView {
+	v := MemberView{
+		ID: row.ID, Name: row.Name, Addr: row.Addr, Status: p.view.Status(row.ID), Role: p.view.Role(row.ID),
+		Self: row.ID == p.view.ID(), RTT: -1, Version: row.Version, Tags: row.Tags, Instance: row.Instance,
+		Since: p.view.WallAt(row.Since), Blame: p.view.Members().Blame(row.ID),
+	}
+	v.Blame = cmp.Or(v.Blame, p.doubtAbout(row.ID))
+	if m, ok := p.view.Ledger().Member(row.ID); ok {
+		v.Agreed, v.Drained, v.Offer, v.Taken = m.State, m.Drained, m.Offer, p.view.Ledger().Taken(row.ID)
+		if run, stopped := p.view.Ledger().StoppedRun(m); stopped {
+			v.StoppedRun = run.String()
+		}
+	}
+	rtt, at, heard := p.host.Contact(row)
+	if v.RTT = rtt; heard && !v.Self {
+		v.LastContact = p.view.WallAt(at)
+	}
+	peer := p.view.Peer(row.ID)
+	v.Load, v.Loaded, v.Applied = peer.Load, peer.HasLoad, peer.Applied
+	if v.Self {
+		v.Load, v.Loaded, v.Applied, v.RTT = p.host.Load(), true, p.view.Ledger().Applied(), 0
+	}
+	// Unlike a load report, the ledger's count is exact and the same on every member.
+	v.Load.Running = uint16(len(p.view.Ledger().OpenOn(row.ID)))
+	return v
+}
+
+// doubtAbout returns a reason to doubt a member that is not suspected now, or "".
+func (p *Part) doubtAbout(id core.NodeID) string {
+	if p.host.Unmet(id) {
+		return "other members list it, but this node has not heard from it yet"
+	}
+	if p.view.Members().Steadiness(p.view.Now(), id) != membership.Unsteady {
+		return ""
+	}
+	var names []string
+	for _, by := range p.view.Members().Unrest(p.view.Now(), id) {
+		names = append(names, p.view.Name(by))
+	}
+	return "suspected again and again, lately by " + strings.Join(names, ", ") + ", and refuted it each time"
+}
+
+// ledgerMemberView describes a member that is in the ledger but not in the table.
+func (p *Part) ledgerMemberView(m *wire.Agreed) MemberView {
+	v := MemberView{
+		ID: core.NodeID(m.Row.Id), Name: m.Row.Name, Status: core.Dead, Agreed: m.State, Role: p.view.Role(core.NodeID(m.Row.Id)),
+		RTT: -1, Version: m.Row.Version, Tags: m.Row.Tags, Instance: core.Instance(m.Row.Instance), Since: m.SinceNanos,
+		Drained: m.Drained, Offer: m.Offer, Taken: p.view.Ledger().Taken(core.NodeID(m.Row.Id)),
+	}
+	if m.State == ledger.Left {
+		v.Status = core.Left
+	}
+	v.Addr, _ = p.view.Addr(v.ID)
+	return v
+}
+
+// counts returns the number of members that have not left, and how many of them are alive.
+// Both include this node.
+func (p *Part) counts() (all, alive int) {
+	p.view.Table().Each(func(r member.Row) bool {
+		switch p.view.Status(r.ID) {
 		case core.Left:
 			return true
 		case core.Alive:

@@ -1,16 +1,36 @@
-// Package status tells clients and the operator how the node and its cluster are.
+// Package status reports the state of the node and its cluster to clients and the operator.
+//
+// [Get], [GetFigures], [GetMembers] and [GetLeader] are answered from this node's view, the
+// last two optionally after a quorum has confirmed it. [GetVoters] and [GetPositions] first
+// ask other members about their logs. [FollowLog] and [FollowEvents] stream records, and
+// [Await] waits for conditions. For the operator, the part logs the important events as
+// headlines, and explains why there is no leader.
+//
+// The state is the journal of events, the headlines that wait to be logged, and a few
+// counters. The node passes in events, applied commands and changes of leader. Everything
+// else is read from the view and the Host when it is asked for.
+//
+// Invariants:
+//   - The part never proposes a command.
+//   - A leader is reported as confirmed only if a quorum answered after the request.
+//   - A request that asks other members is answered by its deadline, with the answers that
+//     came for it and no others.
+//   - Await does not take an unknown name for a member that is gone.
+//   - A paced reader of the log has a bounded weight of unread records, and is told if
+//     records that were held back for it are compacted.
+//   - After a restart, the entries that are applied again yield no headlines and do not
+//     count tasks as ended.
+//   - The reason for a lack of a leader is logged once, until it changes.
 package status
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
 	"hb/core/consensus/events"
-	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
@@ -24,7 +44,8 @@ import (
 type Host interface {
 	// Log returns the details of the replicated log.
 	Log() Log
-	// AskPosition asks a member how far its log is. The answer comes by HandlePosition.
+	// AskPosition asks a member for the position of its log. The node passes the answer
+	// to HandlePosition.
 	AskPosition(id core.NodeID, nonce uint64)
 
 	// Health returns healthy, degraded, isolated or no-quorum.
@@ -40,7 +61,7 @@ type Host interface {
 
 	// Load returns this machine's load.
 	Load() core.Load
-	// OfferCommitted reports whether the log says what this node runs.
+	// OfferCommitted reports whether the ledger has this node's current offer.
 	OfferCommitted() bool
 	// Certificate returns when this node's certificate expires, as Unix time in nanoseconds
 	// or 0 if it has none, and a message and a hint if it has expired.
@@ -48,7 +69,7 @@ type Host interface {
 	// Contact returns the round-trip time to a member, or a negative one, and when its last
 	// datagram came, if one ever did.
 	Contact(member.Row) (rtt time.Duration, last core.Instant, heard bool)
-	// Unmet reports whether this node knows a member only from what others say.
+	// Unmet reports whether this node knows a member only from other members.
 	Unmet(core.NodeID) bool
 }
 
@@ -84,54 +105,22 @@ type Part struct {
 	host    Host
 	opts    Options
 
-	events     *events.Journal
-	headlines  headlines
-	counted    counted
-	saidPlight string
+	events       *events.Journal
+	headlines    headlines
+	counters     counters
+	loggedReason string // the last noLeaderReason that LogNoLeader saw; empty under a leader
 }
 
-// New returns the part.
+// New returns a Part whose journal has the stored events of earlier starts.
 func New(env part.Env, host Host, o Options) *Part {
 	self := env.View.Self()
 	return &Part{
 		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host, opts: o,
 		events:    events.Open(o.Events, self.Name, self.Instance),
 		headlines: headlines{due: core.Never},
-		counted:   counted{ended: map[string]uint64{}, refused: map[string]uint64{}},
+		counters:  counters{ended: map[string]uint64{}, refused: map[string]uint64{}},
 	}
 }
-
-// Applied counts the tasks that a command has ended.
-func (n *Part) Applied(o *ledger.Outcome) {
-	if o.Task != nil && !slices.Contains(o.Also, o.Task) {
-		n.countEnded(o.Task)
-	}
-	for _, t := range o.Also {
-		n.countEnded(t)
-	}
-}
-
-// Led counts a term of this node.
-func (n *Part) Led() { n.counted.led++ }
-
-// LeaderChanged records and counts a new leader.
-func (n *Part) LeaderChanged(leader cluster.Leader) {
-	n.RecordState(n.leaderRecord(leader))
-	n.counted.leaders++
-}
-
-func (n *Part) leaderRecord(leader cluster.Leader) events.Record {
-	return events.Record{Wall: n.view.Wall(), Kind: "leader", Subject: n.view.Name(leader.ID), Detail: fmt.Sprintf("term %d", leader.Term)}
-}
-
-// CountRefused counts a datagram or frame that was dropped.
-func (n *Part) CountRefused(reason string) { n.counted.refused[reason]++ }
-
-// Snapshotting notes that the log is about to be compacted up to index.
-func (n *Part) Snapshotting(index uint64) { n.events.Reached(index, n.view.Ledger().Wall()) }
-
-// Next returns when Advance must be called.
-func (n *Part) Next() core.Instant { return n.headlines.due }
 
 // A Request is a request that the part handles.
 type Request interface {
@@ -145,26 +134,26 @@ type request struct{ requests.Base }
 func (request) forStatus() {}
 
 // Handle answers an open request, now or later.
-func (n *Part) Handle(id uint64, q Request) {
+func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case GetMembers:
-		n.askMembers(id, q)
+		p.handleGetMembers(id, q)
 	case Get:
-		n.clients.Reply(id, n.statusView())
+		p.clients.Reply(id, p.statusView())
 	case GetFigures:
-		n.clients.Reply(id, n.figuresView())
+		p.clients.Reply(id, p.figuresView())
 	case GetLeader:
-		n.askLeader(id, q)
+		p.handleGetLeader(id, q)
 	case FollowLog:
-		n.clients.Wait(&logReader{Pending: requests.Pending{ID: id}, n: n, next: q.From, follow: q.Follow, paced: q.Paced})
+		p.clients.Wait(&logReader{Pending: requests.Pending{ID: id}, part: p, next: q.From, follow: q.Follow, paced: q.Paced})
 	case FollowEvents:
-		n.followEvents(id, q)
+		p.handleFollowEvents(id, q)
 	case Await:
-		n.clients.Wait(&awaiting{Pending: requests.Pending{ID: id}, n: n, conditions: q.Conditions})
+		p.clients.Wait(&awaitWaiter{Pending: requests.Pending{ID: id}, part: p, conditions: q.Conditions})
 	case GetVoters:
-		n.askVoters(id)
+		p.handleGetVoters(id)
 	case GetPositions:
-		n.askPositions(id)
+		p.handleGetPositions(id)
 	default:
 		panic(fmt.Sprintf("status: no handler for %T", q))
 	}

@@ -9,53 +9,43 @@ import (
 	"hb/core/wire"
 )
 
-// surveyLimit is how long members may take to say how far their logs are.
-const surveyLimit = time.Second
+// surveyTimeout is how long a survey waits for answers on a local network.
+const surveyTimeout = time.Second
 
-// surveying is one client that waits for what members say of their logs.
-type surveying struct {
+// positions holds the answers to a survey, by member.
+type positions map[core.NodeID]*wire.Position
+
+// A survey is a request that waits for members to report the positions of their logs.
+type survey struct {
 	requests.Pending
-	n       *Part
-	nonce   uint64
-	limit   core.Instant
-	waiting []core.NodeID
-	answers map[core.NodeID]*wire.Position
-	view    func(map[core.NodeID]*wire.Position) any
+	part     *Part
+	nonce    uint64
+	deadline core.Instant
+	waiting  []core.NodeID // the members that have not answered
+	answers  positions
+	result   func(positions) any
 }
 
-// survey asks members how far their logs are, for a client: it gets a view of the
-// answers of those who gave one in time.
-func (n *Part) survey(id uint64, whom []core.NodeID, view func(map[core.NodeID]*wire.Position) any) {
-	s := &surveying{Pending: requests.Pending{ID: id}, n: n, nonce: n.clients.Ticket(), limit: n.view.Deadline(surveyLimit), answers: map[core.NodeID]*wire.Position{}, view: view}
-	for _, id := range whom {
-		if id == n.view.ID() {
-			s.answers[id] = n.OwnPosition(0)
+// startSurvey asks the targets for their positions. The request is answered with the result
+// of the answers that come in time.
+func (p *Part) startSurvey(id uint64, targets []core.NodeID, result func(positions) any) {
+	s := &survey{Pending: requests.Pending{ID: id}, part: p, nonce: p.clients.Ticket(), deadline: p.view.Deadline(surveyTimeout), answers: positions{}, result: result}
+	for _, peer := range targets {
+		if peer == p.view.ID() {
+			s.answers[peer] = p.OwnPosition(0)
 			continue
 		}
-		s.waiting = append(s.waiting, id)
+		s.waiting = append(s.waiting, peer)
 	}
-	for _, id := range s.waiting {
-		n.host.AskPosition(id, s.nonce)
+	for _, peer := range s.waiting {
+		p.host.AskPosition(peer, s.nonce)
 	}
-	n.clients.Wait(s)
+	p.clients.Wait(s)
 }
 
-// OwnPosition says how far this node's log is.
-func (n *Part) OwnPosition(nonce uint64) *wire.Position {
-	p := &wire.Position{
-		Nonce: nonce, Term: n.view.Log().Term(), Commit: n.view.Log().Commit(), Applied: n.view.Ledger().Applied(),
-		First: n.host.Log().FirstIndex(), Last: n.host.Log().LastIndex(), Snapshot: n.host.Log().SnapshotIndex(),
-		Role: n.view.Role(n.view.ID()), Settled: n.host.Log().Settled(),
-	}
-	for _, s := range n.host.Log().Standings() {
-		p.Standings = append(p.Standings, &wire.Standing{Raft: uint64(s.Raft), Match: s.Match, Why: s.Why})
-	}
-	return p
-}
-
-// HandlePosition is a member's answer.
-func (n *Part) HandlePosition(from core.NodeID, m *wire.Position) {
-	for s := range requests.Waiting[*surveying](n.clients) {
+// HandlePosition adds a member's answer to the survey that waits for it, if any.
+func (p *Part) HandlePosition(from core.NodeID, m *wire.Position) {
+	for s := range requests.Waiting[*survey](p.clients) {
 		if at := slices.Index(s.waiting, from); s.nonce == m.Nonce && at >= 0 {
 			s.waiting = slices.Delete(s.waiting, at, at+1)
 			s.answers[from] = m
@@ -63,11 +53,24 @@ func (n *Part) HandlePosition(from core.NodeID, m *wire.Position) {
 	}
 }
 
-// Serve answers when all have, or had their time.
-func (s *surveying) Serve() core.Instant {
-	n := s.n
-	if len(s.waiting) == 0 || n.view.Now() >= s.limit {
-		n.clients.Reply(s.ID, s.view(s.answers))
+// Serve answers once all members have answered or the deadline has passed.
+func (s *survey) Serve() core.Instant {
+	if len(s.waiting) == 0 || s.part.view.Now() >= s.deadline {
+		s.part.clients.Reply(s.ID, s.result(s.answers))
 	}
-	return s.limit
+	return s.deadline
+}
+
+// OwnPosition returns the position of this node's log, as the answer to a question with
+// this nonce.
+func (p *Part) OwnPosition(nonce uint64) *wire.Position {
+	pos := &wire.Position{
+		Nonce: nonce, Term: p.view.Log().Term(), Commit: p.view.Log().Commit(), Applied: p.view.Ledger().Applied(),
+		First: p.host.Log().FirstIndex(), Last: p.host.Log().LastIndex(), Snapshot: p.host.Log().SnapshotIndex(),
+		Role: p.view.Role(p.view.ID()), Settled: p.host.Log().Settled(),
+	}
+	for _, s := range p.host.Log().Standings() {
+		pos.Standings = append(pos.Standings, &wire.Standing{Raft: uint64(s.Raft), Match: s.Match, Why: s.Why})
+	}
+	return pos
 }

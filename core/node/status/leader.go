@@ -1,0 +1,141 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/node/commit"
+	"hb/core/wire"
+)
+
+// GetLeader asks who leads. The answer is a cluster.LeaderView that a quorum has confirmed
+// since the request or, with Stale, of the last leader that this node has known. Without a
+// quorum, the request fails with CodeNoQuorum after two seconds.
+type GetLeader struct {
+	request
+	Stale bool
+}
+
+func (p *Part) handleGetLeader(id uint64, q GetLeader) {
+	if q.Stale {
+		p.clients.Reply(id, p.view.LastLeaderView())
+		return
+	}
+	p.commit.Confirm(func(res commit.ReadIndex) {
+		if !res.OK {
+			p.clients.Reply(id, p.NoQuorum())
+			return
+		}
+		v := p.view.DescribeLeader(res.Leader, res.Term)
+		v.Confirmed = true
+		p.clients.Reply(id, v)
+	})
+}
+
+// NoQuorum returns the error for a request that no quorum has answered, with the cause if
+// it is known.
+func (p *Part) NoQuorum() *core.Fault {
+	if !p.view.Self().Joined {
+		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet")
+	}
+	if why, hint := p.noLeaderReason(); why != "" {
+		return core.Faultf(core.CodeNoQuorum, "no leader: %s", why).WithHint("%s", hint)
+	}
+	fault := core.Faultf(core.CodeNoQuorum, "there is no leader, or no quorum confirms it")
+	if i := slices.IndexFunc(p.host.BrokenLinks(), func(l *wire.BrokenLink) bool { return l.Via == 0 && !l.UdpOnly }); i >= 0 {
+		fault.Message += ": " + p.view.Ledger().LinkText(p.host.BrokenLinks()[i])
+		return fault.WithHint("hb probe --mesh shows which members reach each other")
+	}
+	return fault
+}
+
+// explainAfter is how long a node must have known no leader before it logs why. It is
+// longer than any election.
+const explainAfter = 5 * time.Second
+
+// LogNoLeader logs why there has been no leader for a while, once for each reason. If it
+// has done so, it also logs the next leader.
+func (p *Part) LogNoLeader() {
+	if leader := p.view.Leader(); leader.ID != 0 {
+		if p.loggedReason != "" {
+			p.Headline(p.leaderRecord(leader))
+		}
+		p.loggedReason = ""
+		return
+	}
+	if p.view.Leaderless() < explainAfter {
+		return
+	}
+	if why, hint := p.noLeaderReason(); why != p.loggedReason {
+		if p.loggedReason = why; why != "" {
+			p.out.Log(true, fmt.Sprintf("no leader: %s; %s", why, hint))
+		}
+	}
+}
+
+const recoverHint = "stop the node on a surviving machine and run hb recover --dry-run there, which explains what to do"
+
+// noLeaderReason returns why there is no leader and what the operator can do about it. Both
+// are empty if there is a leader, or if nothing is known to prevent an election.
+func (p *Part) noLeaderReason() (why, hint string) {
+	voters := p.view.Log().Voters()
+	if !p.view.Self().Joined || p.view.Leader().ID != 0 || len(voters) == 0 {
+		return "", ""
+	}
+	if _, why, hint = p.host.Certificate(); why != "" {
+		return why, hint
+	}
+	doubtful, void := p.host.Log().Doubtful(), p.host.Log().Void()
+	unresponsive := p.unresponsive(voters, void)
+	need := len(voters)/2 + 1
+	switch able := len(voters) - len(unresponsive) - len(void); {
+	case able < need:
+		return fmt.Sprintf("of the %d voters %d are needed to elect one%s%s", len(voters), need,
+				p.clause(unresponsive, "does not answer", "do not answer"), p.clause(void, "has lost its log", "have lost their logs")),
+			"start the missing voters, and nothing is lost; if too many are gone for good: " + recoverHint
+	case len(doubtful) > 0 && len(p.unresponsive(p.host.Log().Witnesses(), void)) > 0:
+		unresponsive = p.unresponsive(p.host.Log().Witnesses(), void)
+		return fmt.Sprintf("a crash cut short the last write of %s, and only %s could say what it contained%s",
+				p.namesOf(doubtful), p.namesOf(unresponsive), p.clause(unresponsive, "does not answer", "do not answer")),
+			fmt.Sprintf("start %s, and nothing is lost; if it is gone for good: %s", p.namesOf(unresponsive), recoverHint)
+	}
+	return "", ""
+}
+
+// unresponsive returns those of ids that do not answer, except the voters in void, which
+// have lost their logs.
+func (p *Part) unresponsive(ids, void []core.RaftID) (found []core.RaftID) {
+	for _, id := range ids {
+		if !slices.Contains(void, id) && !p.view.Responsive(id) {
+			found = append(found, id)
+		}
+	}
+	return found
+}
+
+// clause returns ", and NAMES PREDICATE" with the predicate one or many, or "" if ids is empty.
+func (p *Part) clause(ids []core.RaftID, one, many string) string {
+	switch len(ids) {
+	case 0:
+		return ""
+	case 1:
+		return ", and " + p.namesOf(ids) + " " + one
+	}
+	return ", and " + p.namesOf(ids) + " " + many
+}
+
+// namesOf returns the sorted names of voters, like "a, b and c".
+func (p *Part) namesOf(ids []core.RaftID) string {
+	var names []string
+	for _, raft := range ids {
+		names = append(names, p.raftName(raft))
+	}
+	slices.Sort(names)
+	if last := len(names) - 1; last > 0 {
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return strings.Join(names, "")
+}
