@@ -1,4 +1,17 @@
 // Package values serves the small values and secrets that users share through the log.
+//
+// The values are in the ledger, and the part has no state but that of its open watches.
+// Its only inputs are the requests [Get], [Set] and [Watch]. The [Host] encrypts secrets.
+//
+// Invariants:
+//   - No answer contains the content of a secret, not even encrypted.
+//   - A secret is encrypted before it is proposed.
+//   - Nothing is proposed until all members support values.
+//   - A Set is answered once this node has applied it, so a client reads its own writes
+//     here. The exception is a node that lags for longer than a read may take.
+//   - A node that is still copying the log does not show the old values that its ledger
+//     passes through.
+//   - After its first View, a Watch gets another only if one of its keys has changed.
 package values
 
 import (
@@ -43,14 +56,14 @@ type request struct{ requests.Base }
 func (request) forValues() {}
 
 // Handle answers an open request, now or later.
-func (n *Part) Handle(id uint64, q Request) {
+func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case Get:
-		n.getValues(id, q)
+		p.handleGet(id, q)
 	case Set:
-		n.setValue(id, q)
+		p.handleSet(id, q)
 	case Watch:
-		n.watchValues(id, q)
+		p.handleWatch(id, q)
 	default:
 		panic(fmt.Sprintf("values: no handler for %T", q))
 	}
