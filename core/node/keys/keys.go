@@ -1,9 +1,8 @@
-// Package keys keeps the cluster's keys for datagrams and secrets.
 package keys
 
 import (
-	"errors"
 	"fmt"
+	"math/rand/v2"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -23,11 +22,22 @@ type Host interface {
 	FetchLog(from core.NodeID, commit uint64)
 }
 
-// A Part is a node's part in the keys of datagrams. The log has each generation
-// wrapped to every member. The leader sees to it that there is one, that nobody
-// who was forgotten knows the newest, and that everybody who was let in does. A
-// member that hears of a generation it does not know, because it was asleep or
-// has just come, asks over a stream (keyask.go).
+// A Vault holds a node's private keys and does all that needs them. A call may take tens of
+// microseconds. The Vault has its own, unpredictable source of randomness.
+type Vault interface {
+	// Seal encrypts plain for the owner of a public wrapping key, who can open it only
+	// with the same context.
+	Seal(wrap []byte, context string, plain []byte) ([]byte, error)
+	// Open decrypts what was sealed for this node.
+	Open(context string, sealed []byte) ([]byte, error)
+	// Shared returns the secret that only this node and the owner of a wrapping key know.
+	Shared(wrap []byte) ([]byte, error)
+	// Secret returns n unpredictable bytes.
+	Secret(n int) []byte
+}
+
+// A Part holds a node's copy of the cluster key, and keeps the log's copies complete while
+// the node leads.
 type Part struct {
 	view    cluster.View
 	out     cluster.Out
@@ -36,20 +46,15 @@ type Part struct {
 	host    Host
 	vault   Vault
 
-	ring    *seal.Ring      // nil: not a member, or without credentials
-	sure    seal.Generation // the newest in the ring that came out of the log; 0: none
-	lent    lentKey         // a later one there that a member gave; zero: none
-	shared  map[core.NodeID]sharedSecret
-	changed bool                         // in the log, since it was looked at last
-	flying  bool                         // a command about keys is on its way
-	look    core.Instant                 // when the leader looks what the log lacks
-	asked   core.Instant                 // when this node last asked for a key
-	askee   core.NodeID                  // whom
-	askees  int                          // how many were asked in turn
-	strange int                          // how often that was because of a datagram
-	given   map[core.NodeID]core.Instant // when a member was last given one
-	lacks   core.Instant                 // since when this leader has lacked the newest key; 0: it has it
-	early   []*wire.Grant                // of tasks that ask for secrets, which this node may not have yet
+	ring       *seal.Ring      // nil before the node has joined, or without a vault
+	verified   seal.Generation // the newest in the ring that was read from the log, or 0
+	borrowed   borrowedKey     // a later one in the ring, or zero
+	shared     map[core.NodeID]sharedSecret
+	logChanged bool // the keys or credentials must be read from the ledger again
+
+	exchange exchange
+	rotation rotation
+	held     []*wire.Grant // that wait for the log, in the order of their arrival
 }
 
 // New returns the part. Vault is nil in a cluster without credentials.
@@ -57,52 +62,84 @@ func New(env part.Env, host Host, vault Vault) *Part {
 	return &Part{view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host, vault: vault}
 }
 
+// Joined creates an empty key ring, if the node has a vault and is in a cluster.
+func (p *Part) Joined(r *rand.Rand) {
+	self := p.view.Self()
+	if p.vault == nil || !self.Joined {
+		return
+	}
+	// Sealed datagrams always carry the tag of the first epoch, so that the members of a
+	// later epoch can see those left behind in an earlier one.
+	p.ring = seal.New(seal.Options{
+		Cluster: wire.TagOf(self.Cluster, 0), Self: self.ID, Instance: self.Instance,
+		Start: r.Uint32(), Shared: p.sharedWith,
+	})
+	p.ring.Advance(p.view.Wall())
+	p.verified, p.borrowed, p.shared, p.logChanged = 0, borrowedKey{}, map[core.NodeID]sharedSecret{}, true
+	p.exchange.askedAt, p.exchange.answeredAt = -core.Instant(keyRetry), map[core.NodeID]core.Instant{}
+}
+
 // Start gives the key ring the time of the node's first step.
-func (n *Part) Start() {
-	if n.ring != nil {
-		n.ring.Advance(n.view.Wall())
+func (p *Part) Start() {
+	if p.ring != nil {
+		p.ring.Advance(p.view.Wall())
 	}
 }
 
-// Applied takes note of a command that may have changed who knows which key.
-func (n *Part) Applied(o *ledger.Outcome) { n.changed = n.changed || touchesKeys(o) }
+// Applied notes a command that may have changed who knows which key.
+func (p *Part) Applied(o *ledger.Outcome) { p.logChanged = p.logChanged || affectsKeys(o.Command) }
 
-// LedgerReplaced has the keys read from the ledger again.
-func (n *Part) LedgerReplaced() { n.changed = true }
-
-// Led has a new leader check that every member has the newest key.
-func (n *Part) Led() { n.look = n.view.Now() }
-
-// AwaitsLog reports whether this node seals datagrams but has not found a key in the log
-// yet. It could give a newcomer neither the key nor the log.
-func (n *Part) AwaitsLog() bool { return n.ring != nil && n.sure == 0 }
-
-// Newest returns the newest generation that this node can open datagrams with, or 0.
-func (n *Part) Newest() seal.Generation {
-	if n.ring == nil {
-		return 0
+func affectsKeys(c *wire.Command) bool {
+	switch c.GetBody().(type) {
+	case *wire.Command_RotateKey, *wire.Command_WrapKey, *wire.Command_Admit, *wire.Command_Forget:
+		return true
 	}
-	return n.ring.Newest()
+	return c.GetMemberDown().GetReason() == ledger.Left
 }
 
-// ErrNotJoined is returned by Open before the node has joined a cluster.
-var ErrNotJoined = errors.New("this node has no keys yet")
+// LedgerReplaced makes the next Advance read the keys from the ledger again.
+func (p *Part) LedgerReplaced() { p.logChanged = true }
 
-// Seal seals a datagram for a member, or for any member if to is 0. With pair, no third
-// member can have made it. It reports false if the necessary key is missing.
-func (n *Part) Seal(to core.NodeID, pair bool, plain []byte) ([]byte, bool) {
-	if n.ring == nil {
-		return nil, false
+// Led makes a new leader check that every member has the newest key.
+func (p *Part) Led() { p.rotation.due = p.view.Now() }
+
+// Advance starts held grants, brings the ring up to date with the ledger, and asks for a
+// key that may be missing. On the leader it also proposes the keys that the log lacks.
+func (p *Part) Advance() {
+	if p.ring == nil {
+		return
 	}
-	return n.ring.Seal(n.view.Now(), make([]byte, 0, len(plain)+seal.Overhead), to, pair, plain)
+	now := p.view.Now()
+	p.ring.Turn(now)
+	p.releaseGrants()
+	p.expireBorrowed()
+	if p.logChanged {
+		p.logChanged, p.rotation.due = false, now
+		p.pruneShared()
+		p.loadKey()
+	}
+	if p.view.Members().Isolated() || p.ring.Newest() < p.newestInLog() {
+		p.askNextMember()
+	}
+	if p.view.Leading() && !p.rotation.inFlight && now >= p.rotation.due {
+		p.rotation.due = core.Never
+		p.maintainKey()
+	}
 }
 
-// Open opens a sealed datagram.
-func (n *Part) Open(data []byte) (seal.Header, []byte, error) {
-	if n.ring == nil {
-		return seal.Header{}, nil, ErrNotJoined
+// Next returns when Advance must be called.
+func (p *Part) Next() core.Instant {
+	next := core.Never
+	if p.ring == nil {
+		return next
 	}
-	return n.ring.Open(n.view.Now(), data)
+	if b := p.borrowed; b.generation != 0 && b.expires > p.view.Now() {
+		next = b.expires
+	}
+	if p.view.Leading() && !p.rotation.inFlight {
+		next = core.Earlier(next, p.rotation.due)
+	}
+	return next
 }
 
 // A Request is a request that the part handles.
@@ -117,13 +154,25 @@ type request struct{ requests.Base }
 func (request) forKeys() {}
 
 // Handle answers an open request, now or later.
-func (n *Part) Handle(id uint64, q Request) {
+func (p *Part) Handle(id uint64, q Request) {
 	switch q.(type) {
 	case Get:
-		n.askKeys(id)
+		p.handleGet(id)
 	case Rotate:
-		n.askRotation(id)
+		p.handleRotate(id)
 	default:
 		panic(fmt.Sprintf("keys: no handler for %T", q))
 	}
+}
+
+// checkEnabled returns an error unless the node is in a cluster with credentials.
+func (p *Part) checkEnabled() *core.Fault {
+	switch {
+	case !p.view.Self().Joined:
+		return core.Faultf(core.CodeNo, "this node is not in a cluster yet")
+	case p.vault == nil:
+		return core.Faultf(core.CodeNo, "this cluster has no credentials, so its datagrams are not encrypted").
+			WithHint("hb init creates a cluster with credentials")
+	}
+	return nil
 }

@@ -1,0 +1,59 @@
+package keys
+
+import (
+	"testing"
+	"time"
+
+	"hb/core"
+)
+
+func TestTheLeaderMakesTheFirstKeyAndReplacesOneThatAForgottenMemberKnows(t *testing.T) {
+	s := newScene(t, 1)
+	s.Settle()
+	s.wantKey(1, "the cluster begins", 1, 2, 3)
+	s.forget(3)
+	s.wantKey(2, "a member was forgotten", 1, 2)
+}
+
+func TestOnlyTheLeaderWrapsTheKeyForMembersThatLackIt(t *testing.T) {
+	s := newScene(t, 2)
+	s.rotateFor(1, 2)
+	s.wantKey(1, "", 1, 2)
+	s.Leader = 1
+	s.part.Led()
+	s.Settle()
+	s.wantKey(1, "", 1, 2, 3)
+}
+
+func TestAMemberWithAnInvalidPublicKeyIsSkipped(t *testing.T) {
+	s := newScene(t, 1)
+	s.vault.invalid = keyOf(2)
+	s.Settle()
+	s.wantKey(1, "the cluster begins", 1, 3)
+	if wait := s.part.Next().Sub(s.Now); wait != time.Second {
+		t.Errorf("the next attempt is in %v, want 1s", wait)
+	}
+}
+
+func TestALeaderWithoutTheKeyWaitsTenSecondsBeforeItMakesAnother(t *testing.T) {
+	s := newScene(t, 1)
+	s.rotateFor(2, 3)
+	s.Pass(9900 * time.Millisecond)
+	s.wantKey(1, "", 2, 3)
+	s.Pass(100 * time.Millisecond)
+	s.wantKey(2, "nobody knew the last", 1, 2, 3)
+}
+
+func TestRotateAnswersWithTheNewGenerationAndLogsTheUser(t *testing.T) {
+	s := newScene(t, 1)
+	s.Settle()
+	v := s.ask(Rotate{}).(View)
+	s.wantKey(2, "asked for by hb keys rotate", 1, 2, 3)
+	if k := v.Keys[0]; k.Generation != 2 || k.State != "current" || s.Committed[1].User != "alice" {
+		t.Errorf("key %+v, by %q", k, s.Committed[1].User)
+	}
+}
+
+func TestRotateIsRefusedWithoutALeader(t *testing.T) {
+	wantFault(t, newScene(t, 0).ask(Rotate{}), core.CodeNoQuorum)
+}
