@@ -1,4 +1,3 @@
-// Package admission lets machines into the cluster, and renews their certificates.
 package admission
 
 import (
@@ -11,7 +10,11 @@ import (
 	"hb/core/node/commit"
 	"hb/core/node/part"
 	"hb/core/node/requests"
+	"hb/core/wire"
 )
+
+// checkInterval is the longest time between two checks of the certificates.
+const checkInterval = time.Hour
 
 // Host is what the part needs of its node.
 type Host interface {
@@ -25,55 +28,80 @@ type Options struct {
 	Notary Notary
 	// CertifiedUntil is the Unix time in nanoseconds at which this node's certificate expires.
 	CertifiedUntil int64
-	// RenewBefore is how long before that it asks for the next.
+	// RenewBefore is how long before that the node asks for the next one.
 	RenewBefore time.Duration
 }
 
-// A Part is a node's part in letting machines in. Any member takes an Enroll
-// and proposes an Admit; the log judges it; a voter that holds the authority's key
-// makes the certificate, which the log brings to whoever waits for it. The same
-// way each member gets its next certificate, and each new voter the key.
+// A Part admits machines, signs certificates, and keeps this node's own valid.
 type Part struct {
 	view    cluster.View
 	out     cluster.Out
 	clients *requests.Table
 	commit  *commit.Pipeline
 	host    Host
-	opts    Options
+	notary  Notary
 
-	opened  []byte       // the sealed key that the notary has open; empty: none
-	look    core.Instant // when there may be something to do
-	until   int64        // Unix time at which this node's own certificate ends; 0: it has none
-	asked   core.Instant // when it last asked for another; 0: never
-	ended   bool         // it was said that it has ended
-	refused string       // what the notary last complained of
-	flying  int          // proposals of its own that are on their way
+	due core.Instant // when Advance checks the CA key and the certificates
+	own ownCertificate
+
+	openKey   []byte // the CA key that the notary has open, as sealed in the log, or nil
+	lastError string // the last error of the notary that was logged
+	inFlight  int    // counts the signer's open proposals
 }
 
 // New returns the part.
 func New(env part.Env, host Host, o Options) *Part {
-	return &Part{view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host, opts: o, until: o.CertifiedUntil}
-}
-
-// Applied takes note of a command about certificates or the authority's key.
-func (n *Part) Applied(o *ledger.Outcome) {
-	if touchesAdmission(o.Command) {
-		n.look = n.view.Now()
+	return &Part{
+		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host, notary: o.Notary,
+		own: ownCertificate{expires: o.CertifiedUntil, renewBefore: o.RenewBefore},
 	}
 }
 
-// LedgerReplaced has the credentials checked again.
-func (n *Part) LedgerReplaced() { n.look = n.view.Now() }
+// Applied schedules a check after a command about certificates or the CA key.
+func (p *Part) Applied(o *ledger.Outcome) {
+	switch o.Command.GetBody().(type) {
+	case *wire.Command_Admit, *wire.Command_Certify, *wire.Command_Recertify, *wire.Command_Entrust:
+		p.due = p.view.Now()
+	}
+}
 
-// Led has a new leader check who waits for a certificate.
-func (n *Part) Led() { n.look = n.view.Now() }
+// LedgerReplaced schedules a check of the new ledger's credentials.
+func (p *Part) LedgerReplaced() { p.due = p.view.Now() }
 
-// VotersChanged has the authority's key follow the votes.
-func (n *Part) VotersChanged() { n.look = n.view.Now() }
+// Led makes a new leader check which members wait for a certificate.
+func (p *Part) Led() { p.due = p.view.Now() }
 
-// CertifiedUntil returns the Unix time in nanoseconds at which this node's certificate
-// expires, or 0 if it has none.
-func (n *Part) CertifiedUntil() int64 { return n.until }
+// VotersChanged schedules a check of which members hold the CA key.
+func (p *Part) VotersChanged() { p.due = p.view.Now() }
+
+// Advance opens or closes the CA key, renews this node's certificate and does the signer's
+// work, if a check is due.
+func (p *Part) Advance() {
+	if !p.enabled() || p.view.Now() < p.due {
+		return
+	}
+	p.due = p.view.Now().Add(checkInterval)
+	p.updateCAKey()
+	p.checkOwnCertificate()
+	if p.inFlight == 0 && p.isSigner() {
+		p.certifyPending()
+		p.entrustVoters()
+	}
+}
+
+// Next returns when Advance must be called.
+func (p *Part) Next() core.Instant {
+	if !p.enabled() {
+		return core.Never
+	}
+	return p.due
+}
+
+// enabled reports whether the node is in a cluster with credentials.
+func (p *Part) enabled() bool { return p.notary != nil && p.view.Self().Joined }
+
+// checkWithin schedules the next check no later than d from now.
+func (p *Part) checkWithin(d time.Duration) { p.due = core.Earlier(p.due, p.view.Now().Add(d)) }
 
 // A Request is a request that the part handles.
 type Request interface {
@@ -87,21 +115,21 @@ type request struct{ requests.Base }
 func (request) forAdmission() {}
 
 // Handle answers an open request, now or later.
-func (n *Part) Handle(id uint64, q Request) {
+func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case Enroll:
-		n.enroll(id, q)
+		p.handleEnroll(id, q)
 	case Readmit:
-		n.readmit(id, q)
+		p.handleReadmit(id, q)
 	case Certified:
-		n.certified(q.Until)
-		n.clients.Reply(id, nil)
+		p.adoptCertificate(q.Until)
+		p.clients.Reply(id, nil)
 	case TryEnroll:
-		n.tryEnroll(id, q)
+		p.handleTryEnroll(id, q)
 	case GetTokens:
-		n.askTokens(id)
+		p.handleGetTokens(id)
 	case ChangeToken:
-		n.changeToken(id, q)
+		p.handleChangeToken(id, q)
 	default:
 		panic(fmt.Sprintf("admission: no handler for %T", q))
 	}

@@ -11,219 +11,121 @@ import (
 	"hb/core/wire"
 )
 
-// Notary is what can be done with the private key of the cluster's authority, for
-// a voter that holds it. A driver gives one to a node with credentials. It may
-// take as long as a signature does.
+// notaryRetry is how long after an error the notary is tried again.
+const notaryRetry = 2 * time.Second
+
+// A Notary does all that needs the private key of the cluster's certificate authority. The
+// driver gives one to each node with credentials. A call may take as long as a signature.
 type Notary interface {
-	// Open takes the key up: as the log has it, sealed to this node's own.
+	// Open decrypts and keeps the key, which the log has sealed for this node. Authority
+	// is the certificate of the CA.
 	Open(authority, sealed []byte) error
-	// Close puts it away.
+	// Close discards the key.
 	Close()
-	// Certify makes a member's certificate, at a Unix time in nanoseconds, and
-	// says when it ends.
+	// Certify signs a member's certificate at the time wall, and returns when it expires.
+	// Both are Unix times in nanoseconds.
 	Certify(c *wire.Credential, wall int64) (certificate []byte, until int64, err error)
-	// SealFor seals the key to another voter's wrapping key.
+	// SealFor encrypts the key for another voter's wrapping key.
 	SealFor(wrap []byte) ([]byte, error)
 }
 
-const (
-	// certifyLimit is how long whoever was let in waits for its certificate.
-	certifyLimit = 4 * time.Second
-	// certifyAgain is how long the notary is left alone after a complaint.
-	certifyAgain = 2 * time.Second
-	// renewLook is how often a member looks at the end of its certificate, and
-	// renewAgain how often it asks for another.
-	renewLook  = time.Hour
-	renewAgain = time.Minute
-)
-
-// touchesAdmission says whether an outcome may leave something to be done here.
-func touchesAdmission(c *wire.Command) bool {
-	switch c.GetBody().(type) {
-	case *wire.Command_Admit, *wire.Command_Certify, *wire.Command_Recertify, *wire.Command_Entrust:
-		return true
-	}
-	return false
-}
-
-// Advance does what there is to do about certificates and the key.
-func (n *Part) Advance() {
-	if n.opts.Notary == nil || !n.view.Self().Joined || n.view.Now() < n.look {
-		return
-	}
-	n.look = n.view.Now().Add(renewLook)
-	n.keepKey()
-	n.keepCertificate()
-	if n.flying == 0 && n.signs() {
-		n.certifyPending()
-		n.entrustVoters()
-	}
-}
-
-// lookSoon has keepAdmission look again after a while, or earlier.
-func (n *Part) lookSoon(after time.Duration) {
-	n.look = core.Earlier(n.look, n.view.Now().Add(after))
-}
-
-// Next is when keepAdmission has something to do.
-func (n *Part) Next() core.Instant {
-	if n.opts.Notary == nil || !n.view.Self().Joined {
-		return core.Never
-	}
-	return n.look
-}
-
-// keepKey opens the authority's key while this node votes and the log has it for
-// this node, and else puts it away.
-func (n *Part) keepKey() {
-	c, _ := n.view.Ledger().Credential(n.view.ID())
+// updateCAKey keeps the CA key open exactly while this node votes and the log has a copy for it.
+func (p *Part) updateCAKey() {
+	c, _ := p.view.Ledger().Credential(p.view.ID())
 	sealed := c.GetAuthority()
-	if !n.view.Votes() {
+	if !p.view.Votes() {
 		sealed = nil
 	}
-	if bytes.Equal(sealed, n.opened) {
+	if bytes.Equal(sealed, p.openKey) {
 		return
 	}
-	n.opts.Notary.Close()
-	n.opened = nil
+	p.notary.Close()
+	p.openKey = nil
 	if len(sealed) == 0 {
 		return
 	}
-	if err := n.opts.Notary.Open(n.view.Ledger().Authority(), sealed); err != nil {
-		n.complainOfNotary("this node cannot open the key of the cluster's certificate authority", err)
+	if err := p.notary.Open(p.view.Ledger().Authority(), sealed); err != nil {
+		p.notaryFailed("this node cannot open the key of the cluster's certificate authority", err)
 		return
 	}
-	n.opened = sealed
+	p.openKey = sealed
 }
 
-// complainOfNotary tells a fault of the notary, once, and has it asked again.
-func (n *Part) complainOfNotary(what string, err error) {
-	n.lookSoon(certifyAgain)
-	if text := fmt.Sprintf("%s: %v", what, err); text != n.refused {
-		n.refused = text
-		n.out.Log(true, text)
-	}
-}
+// hasCAKey reports whether the notary can sign.
+func (p *Part) hasCAKey() bool { return len(p.openKey) > 0 }
 
-// keepCertificate has the driver keep a later certificate that the log brings, and
-// asks for one in time.
-func (n *Part) keepCertificate() {
-	c, known := n.view.Ledger().Credential(n.view.ID())
-	if n.until == 0 || !known {
-		return
-	}
-	if len(c.Certificate) > 0 && c.UntilNanos > n.until {
-		n.until = c.UntilNanos
-		n.host.SaveCertificate(c.Certificate)
-		n.out.Log(false, "this node's certificate was renewed and is valid until "+core.Stamp(n.until))
-		return
-	}
-	if why, _ := n.Expired(); why != "" && n.certifyItself(c) {
-		return
-	}
-	n.tellEnd()
-	if n.view.WallOffset() == 0 || len(c.Certificate) == 0 || n.view.Wall() < min(n.until, c.UntilNanos)-int64(n.opts.RenewBefore) {
-		return
-	}
-	n.lookSoon(renewAgain)
-	if n.asked != 0 && n.view.Now() < n.asked.Add(renewAgain) {
-		return
-	}
-	n.asked = n.view.Now()
-	ask := &wire.Recertify{Node: uint64(n.view.ID()), UntilNanos: c.UntilNanos}
-	n.commit.Propose(&wire.Command{Body: &wire.Command_Recertify{Recertify: ask}}, func(commit.Result) {})
-}
-
-// Expired says that this node's certificate has ended, and what to do about
-// it; empty while it holds. A node that was cut off for long, or slept, finds
-// itself so: nobody opens a stream to it or takes one from it. It goes on, since
-// the clock may be what is wrong.
-func (n *Part) Expired() (why, hint string) {
-	left := time.Duration(n.until - n.view.Wall())
-	if n.until == 0 || n.view.WallOffset() == 0 || left > 0 {
-		return "", ""
-	}
-	return "this node's certificate expired at " + core.Stamp(n.until),
-		"the node asks the other members for a new one; if none answers, stop the node and type hb join TOKEN, which keeps its ID; if this machine's clock is wrong, set it"
-}
-
-// tellEnd logs that, once, and has it looked at when it is due.
-func (n *Part) tellEnd() {
-	why, hint := n.Expired()
-	switch {
-	case why == "":
-		n.ended = false
-		n.lookSoon(time.Duration(n.until - n.view.Wall()))
-	case !n.ended:
-		n.ended = true
-		n.out.Log(true, why+", so other members refuse its connections; "+hint)
+// notaryFailed schedules another attempt, and logs the error unless it repeats the last.
+func (p *Part) notaryFailed(what string, err error) {
+	p.checkWithin(notaryRetry)
+	if text := fmt.Sprintf("%s: %v", what, err); text != p.lastError {
+		p.lastError = text
+		p.out.Log(true, text)
 	}
 }
 
-// signs says whether this node is the one to make certificates: the leader, or
-// while that does not hold the key, the first voter that does and lives. If two
-// think so, the log takes the first.
-func (n *Part) signs() bool {
-	leader := n.view.Leader().ID
-	if len(n.opened) == 0 || leader == 0 {
+// isSigner reports whether this node signs for the cluster. The signer is the leader or,
+// while the leader lacks the CA key, the living holder with the lowest ID. If two nodes sign
+// at once, the ledger keeps the first certificate.
+func (p *Part) isSigner() bool {
+	self, leader := p.view.ID(), p.view.Leader().ID
+	if !p.hasCAKey() || leader == 0 {
 		return false
 	}
-	if c, _ := n.view.Ledger().Credential(leader); leader == n.view.ID() || len(c.GetAuthority()) > 0 {
-		return leader == n.view.ID()
+	if c, _ := p.view.Ledger().Credential(leader); leader == self || len(c.GetAuthority()) > 0 {
+		return leader == self
 	}
-	for _, c := range n.view.Ledger().Credentials() {
+	for _, c := range p.view.Ledger().Credentials() {
 		id := core.NodeID(c.Node)
-		row, seen := n.view.Table().Get(id)
-		if len(c.Authority) > 0 && seen && row.Living() {
-			return id == n.view.ID()
+		if row, known := p.view.Table().Get(id); len(c.Authority) > 0 && known && row.Living() {
+			return id == self
 		}
 	}
 	return false
 }
 
-// certifyPending makes the certificates that somebody waits for.
-func (n *Part) certifyPending() {
-	for _, c := range n.view.Ledger().Credentials() {
+// certifyPending proposes a certificate for each credential that has none.
+func (p *Part) certifyPending() {
+	for _, c := range p.view.Ledger().Credentials() {
 		if len(c.Certificate) > 0 {
 			continue
 		}
-		certificate, until, err := n.opts.Notary.Certify(c, n.view.ClusterWall())
+		certificate, until, err := p.notary.Certify(c, p.view.ClusterWall())
 		if err != nil {
-			n.complainOfNotary("this node cannot make a certificate for "+c.Name, err)
+			p.notaryFailed("this node cannot make a certificate for "+c.Name, err)
 			continue
 		}
-		made := &wire.Certify{Node: c.Node, SignKey: c.SignKey, Certificate: certificate, UntilNanos: until}
-		n.proposeOwn(&wire.Command{Body: &wire.Command_Certify{Certify: made}})
+		certify := &wire.Certify{Node: c.Node, SignKey: c.SignKey, Certificate: certificate, UntilNanos: until}
+		p.proposeAsSigner(&wire.Command{Body: &wire.Command_Certify{Certify: certify}})
 	}
 }
 
-// entrustVoters seals the authority's key to voters that do not have it, and takes
-// it from members that do not vote any more.
-func (n *Part) entrustVoters() {
-	for _, c := range n.view.Ledger().Credentials() {
-		raft, _ := n.view.RaftOf(core.NodeID(c.Node))
-		votes := slices.Contains(n.view.Log().Voters(), raft)
+// entrustVoters proposes a copy of the CA key for each voter that has none, and the removal
+// of the copies of members that no longer vote.
+func (p *Part) entrustVoters() {
+	for _, c := range p.view.Ledger().Credentials() {
+		raft, _ := p.view.RaftOf(core.NodeID(c.Node))
+		votes := slices.Contains(p.view.Log().Voters(), raft)
 		if votes == (len(c.Authority) > 0) {
 			continue
 		}
-		trust := &wire.Entrust{Node: c.Node, WrapKey: c.WrapKey}
+		entrust := &wire.Entrust{Node: c.Node, WrapKey: c.WrapKey}
 		if votes {
-			sealed, err := n.opts.Notary.SealFor(c.WrapKey)
+			sealed, err := p.notary.SealFor(c.WrapKey)
 			if err != nil {
-				n.complainOfNotary("this node cannot encrypt the key of the cluster's certificate authority for "+c.Name, err)
+				p.notaryFailed("this node cannot encrypt the key of the cluster's certificate authority for "+c.Name, err)
 				continue
 			}
-			trust.Sealed = sealed
+			entrust.Sealed = sealed
 		}
-		n.proposeOwn(&wire.Command{Body: &wire.Command_Entrust{Entrust: trust}})
+		p.proposeAsSigner(&wire.Command{Body: &wire.Command_Entrust{Entrust: entrust}})
 	}
 }
 
-// proposeOwn proposes what nobody here waits for, and looks again what came of it.
-func (n *Part) proposeOwn(c *wire.Command) {
-	n.flying++
-	n.commit.Propose(c, func(commit.Result) {
-		n.flying--
-		n.lookSoon(0)
+// proposeAsSigner proposes c, and schedules a check for when it has succeeded or failed.
+func (p *Part) proposeAsSigner(c *wire.Command) {
+	p.inFlight++
+	p.commit.Propose(c, func(commit.Result) {
+		p.inFlight--
+		p.checkWithin(0)
 	})
 }

@@ -6,47 +6,37 @@ import (
 	"hb/core/wire"
 )
 
-// GetTokens is answered by a TokensView, read linearizably.
+// GetTokens asks for the join tokens. The answer is a [TokensView], read linearizably.
 type GetTokens struct{ request }
 
-// ChangeToken proposes a command about a join token; answered by a TokensView.
+// A TokensView lists the join tokens, oldest first.
+type TokensView struct {
+	// Authority is the certificate of the cluster's CA (DER), or empty if there is none.
+	Authority []byte
+	Tokens    []*wire.JoinToken // read only
+	// Wall is this node's Unix time in nanoseconds.
+	Wall int64
+}
+
+func (p *Part) handleGetTokens(id uint64) {
+	p.commit.ReadFor(id, func() {
+		state := p.view.Ledger()
+		p.clients.Reply(id, TokensView{Authority: state.Authority(), Tokens: state.Tokens(), Wall: p.view.Wall()})
+	})
+}
+
+// ChangeToken asks to commit a command that creates or revokes a join token. The answer is
+// a [TokensView] that includes the change.
 type ChangeToken struct {
 	request
 	Command *wire.Command
 }
 
-// TokensView is the join tokens, in the order of their making.
-type TokensView struct {
-	// Authority is the certificate of the cluster's CA (DER); empty: it has none.
-	Authority []byte
-	Tokens    []*wire.JoinToken // read only
-	// Wall is the Unix time in nanoseconds, as this node knows it.
-	Wall int64
-}
-
-// askTokens shows the join tokens.
-func (n *Part) askTokens(id uint64) {
-	n.commit.ReadFor(id, func() { n.clients.Reply(id, n.tokensView()) })
-}
-
-func (n *Part) tokensView() TokensView {
-	return TokensView{Authority: n.view.Ledger().Authority(), Tokens: n.view.Ledger().Tokens(), Wall: n.view.Wall()}
-}
-
-// changeToken proposes a command about a token, and shows what there is then.
-func (n *Part) changeToken(id uint64, q ChangeToken) {
-	if f := n.knowsLapse(q.Command.GetCreateToken()); f != nil {
-		n.clients.Reply(id, f)
+func (p *Part) handleChangeToken(id uint64, q ChangeToken) {
+	if q.Command.GetCreateToken().GetForgetAfterNanos() != 0 && p.view.Ledger().Features() < core.FeaturesLapse {
+		p.clients.Reply(id, core.Faultf(core.CodeBusy, "not every member's hb can forget members automatically yet").
+			WithHint("hb status names the members that run an older hb"))
 		return
 	}
-	n.commit.ProposeFor(id, q.Command, func(commit.Result) { n.askTokens(id) })
-}
-
-// knowsLapse refuses a token that not all members know.
-func (n *Part) knowsLapse(c *wire.CreateToken) *core.Fault {
-	if c.GetForgetAfterNanos() == 0 || n.view.Ledger().Features() >= core.FeaturesLapse {
-		return nil
-	}
-	return core.Faultf(core.CodeBusy, "not every member's hb can forget members automatically yet").
-		WithHint("hb status names the members that run an older hb")
+	p.commit.ProposeFor(id, q.Command, func(commit.Result) { p.handleGetTokens(id) })
 }
