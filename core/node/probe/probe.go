@@ -1,4 +1,3 @@
-// Package probe tests the links from this node to members, and between members.
 package probe
 
 import (
@@ -17,11 +16,11 @@ import (
 
 // Host is what the part needs of its node.
 type Host interface {
-	// SendDatagram sends a packet to a member at an address, or to whoever is there if id is 0.
+	// SendDatagram sends a packet to a member at an address, or to any node there if id is 0.
 	SendDatagram(to netip.AddrPort, id core.NodeID, data []byte)
-	// SendEcho sends a frame on a stream of its own to whoever is at an address.
+	// SendEcho sends a frame on a stream of its own to the node at an address.
 	SendEcho(to netip.AddrPort, e *wire.Envelope)
-	// Reach has other members ping a target. Their answers come by Reached.
+	// Reach has other members ping a target. The node passes each result to Part.Reached.
 	Reach(membership.Reach)
 }
 
@@ -32,9 +31,9 @@ type Part struct {
 	clients *requests.Table
 	host    Host
 
-	prober    *linkprobe.Machine
-	stepper   part.Stepper[linkprobe.Event, linkprobe.Effect]
-	meshParts []*meshPart
+	prober   *linkprobe.Machine
+	stepper  part.Stepper[linkprobe.Event, linkprobe.Effect]
+	meshJobs []*meshJob
 }
 
 // New returns the part. Sealed reports whether the node seals its datagrams.
@@ -43,23 +42,23 @@ func New(env part.Env, host Host, sealed bool) *Part {
 	if sealed {
 		o.Overhead = seal.Overhead
 	}
-	n := &Part{view: env.View, out: env.Out, clients: env.Clients, host: host, prober: linkprobe.New(o)}
-	n.stepper = part.NewStepper(n.prober.Step, n.carryProber)
-	return n
+	p := &Part{view: env.View, out: env.Out, clients: env.Clients, host: host, prober: linkprobe.New(o)}
+	p.stepper = part.NewStepper(p.prober.Step, p.performProber)
+	return p
 }
 
 // Advance sends the probes that are due.
-func (n *Part) Advance() {
-	if n.view.Now() >= n.prober.Next() {
-		n.stepper.Do(n.view.Now(), linkprobe.Tick{})
+func (p *Part) Advance() {
+	if p.view.Now() >= p.prober.Next() {
+		p.stepper.Do(p.view.Now(), linkprobe.Tick{})
 	}
 }
 
 // Next returns when Advance must be called.
-func (n *Part) Next() core.Instant { return n.prober.Next() }
+func (p *Part) Next() core.Instant { return p.prober.Next() }
 
 // LastContact returns when a datagram last came from a member, if one ever did.
-func (n *Part) LastContact(id core.NodeID) (core.Instant, bool) { return n.prober.Contacts.Last(id) }
+func (p *Part) LastContact(id core.NodeID) (core.Instant, bool) { return p.prober.Contacts.Last(id) }
 
 // A Request is a request that the part handles.
 type Request interface {
@@ -73,12 +72,12 @@ type request struct{ requests.Base }
 func (request) forProbe() {}
 
 // Handle answers an open request, now or later.
-func (n *Part) Handle(id uint64, q Request) {
+func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case Target:
-		n.start(id, q)
+		p.handleTarget(id, q)
 	case Mesh:
-		n.probeMesh(id, q)
+		p.handleMeshRequest(id, q)
 	default:
 		panic(fmt.Sprintf("probe: no handler for %T", q))
 	}
