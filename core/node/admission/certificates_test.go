@@ -37,6 +37,7 @@ func TestTheLogHasTheCAKeyOnlyForVoters(t *testing.T) {
 
 func TestTheNotaryClosesTheCAKeyWhenTheNodeStopsVoting(t *testing.T) {
 	s := newScene(t)
+	s.Leader = 2 // the log keeps its copy, so only the vote counts
 	before := s.notary.open
 	s.setVoters(2)
 	if !before || s.notary.open {
