@@ -1,10 +1,25 @@
-// Package locks connects the clients of locks to the lock machine and the log.
+// Package locks serves the clients of cluster-wide locks.
+//
+// The ledger records which sessions hold a lock or wait for it, and a lock.Machine, the
+// part's only state, times their leases. On every member, the machine has the leader renew
+// the leases of the local clients. On the leader, it also releases the sessions of any
+// member whose leases have expired. The part connects the machine to the clients and the
+// log, and refuses or removes what not all members support.
+//
+// Its inputs are the requests of clients, applied entries, changes of leadership, lease
+// requests and their answers, and the passing of time.
+//
+// Invariants:
+//   - A client learns that it holds a lock only after the ledger says so, and only for
+//     the time of a lease. If the lease is not renewed, its [Hold] ends with an error.
+//   - A session is released when its local client goes away or its lease expires.
+//   - Once a client has returned to a session, no earlier release of it is sent again.
+//   - Only the leader renews a lease, and only for the member that the session is on.
+//   - No command uses a feature above the cluster's level.
 package locks
 
 import (
-	"bytes"
 	"fmt"
-	"slices"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -22,7 +37,7 @@ type Host interface {
 	AskLease(*wire.LeaseAsk)
 }
 
-// A Part serves the locks of a node's clients and, on the leader, everybody's leases.
+// A Part serves the locks of a node's clients and, on the leader, the leases of all members.
 type Part struct {
 	view    cluster.View
 	clients *requests.Table
@@ -33,63 +48,12 @@ type Part struct {
 	stepper part.Stepper[lock.Event, lock.Effect]
 }
 
-// New returns the part.
+// New returns a Part without clients.
 func New(env part.Env, host Host) *Part {
-	n := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host}
-	n.machine = lock.New(lock.Options{Self: env.View.ID(), Ledger: env.View.Ledger})
-	n.stepper = part.NewStepper(n.machine.Step, n.carryLock)
-	return n
-}
-
-func (n *Part) step(ev lock.Event) { n.stepper.Do(n.view.Now(), ev) }
-
-// EntryApplied follows the outcomes of one entry.
-func (n *Part) EntryApplied(outcomes []ledger.Outcome) {
-	for i := range outcomes {
-		if outcomes[i].Locked {
-			n.step(lock.Changed{})
-			return
-		}
-	}
-}
-
-// LedgerReplaced has all locks read from the ledger again.
-func (n *Part) LedgerReplaced() { n.step(lock.Changed{}) }
-
-// Led has this node time everybody's leases.
-func (n *Part) Led() { n.step(lock.Led{}) }
-
-// Deposed ends that.
-func (n *Part) Deposed() { n.step(lock.Deposed{}) }
-
-// Advance renews and ends the leases that are due.
-func (n *Part) Advance() {
-	if n.view.Now() >= n.machine.Next() {
-		n.step(lock.Tick{})
-	}
-}
-
-// Next returns when Advance must be called.
-func (n *Part) Next() core.Instant { return n.machine.Next() }
-
-// RenewLeases renews those sessions of a member that the ledger still has, and returns them
-// with their fencing tokens. The caller has confirmed, after the question, that it leads.
-func (n *Part) RenewLeases(from core.NodeID, ask *wire.LeaseAsk) (sessions [][]byte, fences []uint64) {
-	for _, id := range ask.Locks {
-		if n.machine.Renew(n.view.Now(), from, id) {
-			_, x, _ := n.view.Ledger().Lock(lock.Session(id))
-			sessions, fences = append(sessions, id), append(fences, x.Fence)
-			if slices.ContainsFunc(ask.Ready, func(ready []byte) bool { return bytes.Equal(ready, id) }) {
-				n.machine.ReportReady(n.view.Now(), id)
-			}
-		}
-	}
-	return sessions, fences
-}
-
-// HandleLeaseGiven takes the leader's answer to AskLease.
-func (n *Part) HandleLeaseGiven(given *wire.LeaseGiven) {
-	n.step(lock.Leased{ID: given.Id, Sessions: given.Locks, Fences: given.LockFences})
+	p := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host}
+	p.machine = lock.New(lock.Options{Self: env.View.ID(), Ledger: env.View.Ledger})
+	p.stepper = part.NewStepper(p.machine.Step, p.perform)
+	return p
 }
 
 // A Request is a request that the part handles.
@@ -104,19 +68,86 @@ type request struct{ requests.Base }
 func (request) forLocks() {}
 
 // Handle answers an open request, now or later.
-func (n *Part) Handle(id uint64, q Request) {
+func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case Hold:
-		n.holdLock(id, q)
+		p.handleHold(id, q)
 	case Renew:
-		n.renewLock(id, q)
-	case Move:
-		n.moveLock(id, q)
+		p.handleRenew(id, q)
 	case End:
-		n.endLock(id, q)
+		p.handleEnd(id, q)
 	case List:
-		n.clients.Reply(id, ListView{Locks: n.view.Ledger().Locks()})
+		p.clients.Reply(id, ListView{Locks: p.view.Ledger().Locks()})
+	case Move:
+		p.handleMove(id, q)
 	default:
 		panic(fmt.Sprintf("locks: no handler for %T", q))
 	}
+}
+
+// EntryApplied compares the sessions with the ledger if an entry has changed a lock.
+func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
+	for i := range outcomes {
+		if outcomes[i].Locked {
+			p.step(lock.Changed{})
+			return
+		}
+	}
+}
+
+// LedgerReplaced compares the sessions with the new ledger.
+func (p *Part) LedgerReplaced() { p.step(lock.Changed{}) }
+
+// Led starts timing the leases of all members.
+func (p *Part) Led() { p.step(lock.Led{}) }
+
+// Deposed stops timing those leases, and fails the clients that hold the leader lock.
+func (p *Part) Deposed() { p.step(lock.Deposed{}) }
+
+// Advance renews and expires the leases that are due.
+func (p *Part) Advance() {
+	if p.view.Now() >= p.machine.Next() {
+		p.step(lock.Tick{})
+	}
+}
+
+// Next returns when Advance must be called.
+func (p *Part) Next() core.Instant { return p.machine.Next() }
+
+func (p *Part) step(ev lock.Event) { p.stepper.Do(p.view.Now(), ev) }
+
+// perform performs one effect of the machine.
+func (p *Part) perform(f lock.Effect) {
+	switch f := f.(type) {
+	case lock.Acquire:
+		p.performAcquire(f)
+	case lock.End:
+		p.commit.Propose(f.Command, func(commit.Result) {}) // if a release fails, the lease expires
+	case lock.AskLease:
+		p.host.AskLease(&wire.LeaseAsk{Id: f.ID, Locks: f.Sessions, Ready: f.Ready})
+	case lock.Waiting:
+		p.clients.Stream(f.Client, View{})
+	case lock.Held:
+		p.clients.Stream(f.Client, View{Held: true, Fence: f.Fence, Until: f.Until, Left: f.Until.Sub(p.view.Now())})
+	case lock.Lost:
+		p.clients.Reply(f.Client, f.Fault)
+	default:
+		panic(fmt.Sprintf("node: no way to carry out %T", f))
+	}
+}
+
+// proposeAndReply proposes c, even if the client goes away, and answers with nil or the error.
+func (p *Part) proposeAndReply(client uint64, c *wire.Command) {
+	p.commit.Propose(c, func(r commit.Result) {
+		if f := r.Err(); f != nil {
+			p.clients.Reply(client, f)
+			return
+		}
+		p.clients.Reply(client, nil)
+	})
+}
+
+// needsServices returns the error for a feature that is used below core.FeaturesServices.
+func needsServices(feature string) *core.Fault {
+	return core.Faultf(core.CodeBusy, "%s needs hb 0.3 on every member", feature).WithHint("hb status names the members that run an older hb")
 }

@@ -1,9 +1,7 @@
 package locks
 
 import (
-	"fmt"
 	"strings"
-
 	"time"
 
 	"hb/core"
@@ -14,136 +12,135 @@ import (
 	"hb/core/wire"
 )
 
-// carryLock carries out one effect of the locks.
-func (n *Part) carryLock(f lock.Effect) {
-	switch f := f.(type) {
-	case lock.Acquire:
-		n.keepSession(f.Session)
-		for w := range requests.Waiting[*locking](n.clients) {
-			if w.session == f.Session {
-				n.commit.WithUser(w.ID, f.Command)
-			}
-		}
-		n.commit.Propose(f.Command, func(a commit.Result) {
-			n.step(lock.Answered{Session: f.Session, Fence: a.Fence, Fault: a.Err()})
-		})
-	case lock.End:
-		n.commit.Propose(f.Command, func(commit.Result) {}) // what the log does not take ends with its lease
-	case lock.AskLease:
-		n.host.AskLease(&wire.LeaseAsk{Id: f.ID, Locks: f.Sessions, Ready: f.Ready})
-	case lock.Waiting:
-		n.clients.Stream(f.Client, View{})
-	case lock.Held:
-		n.clients.Stream(f.Client, View{Held: true, Fence: f.Fence, Until: f.Until, Left: f.Until.Sub(n.view.Now())})
-	case lock.Lost:
-		n.clients.Reply(f.Client, f.Fault)
-	default:
-		panic(fmt.Sprintf("node: no way to carry out %T", f))
-	}
+// Hold asks for a lock. Its answer is a stream of [View]: one if the client has to wait,
+// one when it gets the lock, and one for each extension of its lease. The stream ends when
+// the client goes away, or with an error if it loses the lock or cannot get it.
+type Hold struct {
+	request
+	Service *wire.LockService  // nil for a plain command
+	Remote  bool               // the client must send Renew, since its connection proves nothing
+	Lease   time.Duration      // how long the lock outlives this machine; 0 is core.Lease
+	Session ledger.LockSession // a second Hold with the same session continues the first
+	Name    string
+	Wait    bool // queue for a lock that is taken, instead of failing with core.CodeNo
+	Leader  bool // ignore Name, and hold the lock while this node leads
 }
 
-// keepSession takes back this node's wishes to end a session whose client has come back.
-// Sent once more, as nobody has answered, such a wish could reach the log behind the new one
-// to have the lock, and another would get it while the client believes to have it.
-func (n *Part) keepSession(id lock.Session) {
-	n.commit.Withdraw(func(c *wire.Command) bool {
-		end := c.GetReleaseLock()
-		return end != nil && lock.Session(end.Session) == id
-	}, core.Faultf(core.CodeNo, "the client of this session has come back"))
+// A View is the state of a client's session.
+type View struct {
+	Held  bool          // false while the client waits
+	Fence core.Fence    // the holder's fencing token
+	Until core.Instant  // the end of the lease on this machine's clock, unless a later View extends it
+	Left  time.Duration // from when the View was sent to Until
+	Yield string        // why the holder is asked to release the lock; only in answer to Renew
 }
 
-// holdLock begins what a client has of a lock, or goes on with it.
-func (n *Part) holdLock(id uint64, q Hold) {
-	if f := n.mayLock(q); f != nil {
-		n.clients.Reply(id, f)
+// handleHold opens a session, or returns a client to one.
+func (p *Part) handleHold(id uint64, q Hold) {
+	if f := p.checkHold(q); f != nil {
+		p.clients.Reply(id, f)
 		return
 	}
-	n.clients.Wait(&locking{Pending: requests.Pending{ID: id}, n: n, session: q.Session})
+	p.clients.Wait(&holdWaiter{Pending: requests.Pending{ID: id}, part: p, session: q.Session})
 	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease, Remote: q.Remote}
-	if n.view.Ledger().Features() >= core.FeaturesServices {
+	level := p.view.Ledger().Features()
+	if level >= core.FeaturesServices {
 		open.Service = q.Service
 	}
-	if n.view.Ledger().Features() < core.FeaturesShortLease {
-		open.Lease = 0 // members that lead next know no other
+	if level < core.FeaturesShortLease {
+		open.Lease = 0 // the next leader may know only core.Lease
 	}
-	n.step(open)
+	p.step(open)
 }
 
-// locking is one client of the locks, which know when it has something to hear.
-type locking struct {
-	requests.Pending
-	n       *Part
-	session lock.Session
-}
-
-func (*locking) Serve() core.Instant { return core.Never }
-func (l *locking) NeedsLog() bool    { return l.n.machine.Waits() }
-func (l *locking) Cancelled()        { l.n.step(lock.Close{Client: l.ID}) }
-
-func (n *Part) mayLock(q Hold) *core.Fault {
-	switch {
-	case !n.view.Self().Joined:
+// checkHold returns an error if q must be refused without a proposal.
+func (p *Part) checkHold(q Hold) *core.Fault {
+	switch state := p.view.Ledger(); {
+	case !p.view.Self().Joined:
 		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet")
-	case len(n.view.Ledger().Members()) > 0 && n.view.Ledger().Features() < core.FeaturesLocks:
+	case len(state.Members()) > 0 && state.Features() < core.FeaturesLocks:
 		return core.Faultf(core.CodeBusy, "not every member's hb supports locks yet").WithHint("hb status names the members that run an older hb")
-	case q.Service.GetNeedsReady() && n.view.Ledger().Features() < core.FeaturesServices:
-		return olderMembers("a lock for ready waiters only")
+	case q.Service.GetNeedsReady() && state.Features() < core.FeaturesServices:
+		return needsServices("a lock for ready waiters only")
 	case !q.Leader && strings.HasPrefix(q.Name, lock.Reserved):
 		return core.Faultf(core.CodeUsage, "lock %q: names that begin with %s are reserved for hb", q.Name, lock.Reserved)
-	case q.Leader && !q.Wait && n.view.Leader().ID == 0: // it is not so that another leads
-		return n.commit.NoQuorum()
+	case q.Leader && !q.Wait && p.view.Leader().ID == 0: // core.CodeNo would mean that another member leads
+		return p.commit.NoQuorum()
 	}
 	return nil
 }
 
-// endLock ends a session for its client, who waits until nobody thinks any more
-// that it has the lock.
-func (n *Part) endLock(id uint64, q End) {
-	n.step(lock.Ended{Session: q.Session})
-	release := lock.Release(q.Session, n.view.ID())
-	if n.view.Ledger().Features() >= core.FeaturesServices {
-		release.GetReleaseLock().Reason = q.Reason
-	}
-	n.commit.Propose(release, func(a commit.Result) { // also when the client has gone
-		if f := a.Err(); f != nil {
-			n.clients.Reply(id, f)
-			return
+// A holdWaiter keeps a Hold open. Its replies are effects of the machine, so Serve has
+// nothing to do.
+type holdWaiter struct {
+	requests.Pending
+	part    *Part
+	session lock.Session
+}
+
+func (*holdWaiter) Serve() core.Instant { return core.Never }
+func (w *holdWaiter) NeedsLog() bool    { return w.part.machine.Waits() }
+func (w *holdWaiter) Cancelled()        { w.part.step(lock.Close{Client: w.ID}) }
+
+// performAcquire proposes that a session gets its lock, in the name of the client's user.
+func (p *Part) performAcquire(f lock.Acquire) {
+	p.withdrawReleases(f.Session)
+	for w := range requests.Waiting[*holdWaiter](p.clients) {
+		if w.session == f.Session {
+			p.commit.WithUser(w.ID, f.Command)
 		}
-		n.clients.Reply(id, nil)
+	}
+	p.commit.Propose(f.Command, func(r commit.Result) {
+		p.step(lock.Answered{Session: f.Session, Fence: r.Fence, Fault: r.Err()})
 	})
 }
 
-// Hold is answered by LockViews, each time that the lock is held longer
-// than was told before, until the client goes, or a fault says that it has the
-// lock no more or cannot have it. With Wait it queues behind those that have
-// the lock, else they make it CodeNo. With Leader it is not about a named lock:
-// it is held while this node leads. The same session again is the same wish. Lease is
-// how long the lock outlives this machine; 0: core.Lease.
-// A Remote client must send Renew. Service is nil for a plain command.
-type Hold struct {
-	request
-	Service *wire.LockService
-	Remote  bool
-	Lease   time.Duration
-	Session ledger.LockSession
-	Name    string
-	Wait    bool
-	Leader  bool
+// withdrawReleases withdraws this node's unanswered releases of a session whose client has
+// returned. If one were sent again, it could reach the log after the new acquire, and another
+// client would get the lock while this one believes that it holds it.
+func (p *Part) withdrawReleases(session lock.Session) {
+	p.commit.Withdraw(func(c *wire.Command) bool {
+		release := c.GetReleaseLock()
+		return release != nil && lock.Session(release.Session) == session
+	}, core.Faultf(core.CodeNo, "the client of this session has come back"))
 }
 
-// End is answered by an empty Last once the session has ended for all.
+// Renew reports that the client of an open session is alive. Its answer is a [View].
+type Renew struct {
+	request
+	Session ledger.LockSession
+	Ready   bool // the client is ready to take the lock over
+}
+
+func (p *Part) handleRenew(id uint64, q Renew) {
+	p.step(lock.Heard{Session: q.Session, Ready: q.Ready})
+	until, open := p.machine.Lease(q.Session)
+	if !open {
+		p.clients.Reply(id, core.Faultf(core.CodeUnheard, "no client of this node has the session %x open", q.Session))
+		return
+	}
+	v := View{Until: until, Left: until.Sub(p.view.Now())}
+	if l, session, known := p.view.Ledger().Lock(q.Session); known && p.machine.Told(q.Session) {
+		v.Held, v.Fence = true, core.Fence(session.Fence)
+		if l.Move != nil {
+			v.Yield = "an administrator moves the lock to " + p.view.Name(core.NodeID(l.Move.Node))
+		}
+	}
+	p.clients.Reply(id, v)
+}
+
+// End releases a session. Its answer is nil, once the release is committed.
 type End struct {
 	request
 	Session ledger.LockSession
-	Reason  string // for the events
+	Reason  string // appears in the cluster's events
 }
 
-// View is how a client stands to its lock: it waits, or has it until an
-// instant of this machine, unless it is told a later one.
-type View struct {
-	Held  bool
-	Fence core.Fence
-	Until core.Instant
-	Left  time.Duration // until Until, when this was said
-	Yield string        // why the holder is asked to release the lock; only for Renew
+func (p *Part) handleEnd(id uint64, q End) {
+	p.step(lock.Ended{Session: q.Session})
+	c := lock.Release(q.Session, p.view.ID())
+	if p.view.Ledger().Features() >= core.FeaturesServices {
+		c.GetReleaseLock().Reason = q.Reason
+	}
+	p.proposeAndReply(id, c)
 }
