@@ -2,125 +2,98 @@ package work
 
 import (
 	"fmt"
-	"slices"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/node/commit"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 
-// WithGrants puts, behind each submit of an entry, the grant that the
-// dispatcher would give the task at once.
-func (n *Part) WithGrants(commands []*wire.Command) []*wire.Command {
-	out := make([]*wire.Command, 0, 2*len(commands))
-	for _, c := range commands {
-		out = append(out, c)
-		if sub, ok := c.Body.(*wire.Command_Submit); ok && n.view.Leading() {
-			if assign, ok := n.dispatcher.PlanFor(n.view.Now(), sub.Submit); ok {
-				out = append(out, assign)
-			}
-		}
-	}
-	return out
-}
+// StepDispatcher passes an event to the dispatcher.
+func (p *Part) StepDispatcher(ev dispatch.Event) { p.dispatcherStepper.Do(p.view.Now(), ev) }
 
-// carryDispatch carries out one effect of the dispatcher.
-func (n *Part) carryDispatch(f dispatch.Effect) {
+// performDispatcher performs one effect of the dispatcher.
+func (p *Part) performDispatcher(f dispatch.Effect) {
 	switch f := f.(type) {
 	case dispatch.Propose:
-		if n.view.Leading() {
-			n.commit.Enqueue(f.Command)
+		if p.view.Leading() {
+			p.commit.Enqueue(f.Command)
 		}
 	case dispatch.Grant:
-		if f.Node == n.view.ID() {
-			n.HandleGrant(f.Grant)
+		if f.Node == p.view.ID() {
+			p.HandleGrant(f.Grant)
 			return
 		}
-		n.out.Send(f.Node, &wire.Envelope{Body: &wire.Envelope_Grant{Grant: f.Grant}})
+		p.out.Send(f.Node, &wire.Envelope{Body: &wire.Envelope_Grant{Grant: f.Grant}})
 	case dispatch.Kill:
-		if f.Node == n.view.ID() {
-			n.HandleKill(f.Kill)
+		if f.Node == p.view.ID() {
+			p.HandleKill(f.Kill)
 			return
 		}
-		n.out.Send(f.Node, &wire.Envelope{Body: &wire.Envelope_Kill{Kill: f.Kill}})
+		p.out.Send(f.Node, &wire.Envelope{Body: &wire.Envelope_Kill{Kill: f.Kill}})
 	case dispatch.Start:
-		n.host.Started(f)
+		p.host.Started(f)
 	default:
 		panic(fmt.Sprintf("node: no way to carry out %T", f))
 	}
 }
 
-// HandleDone is a runner's report to the leader: it goes into the log once, and
-// is acknowledged when it is there or does not matter any more.
-func (n *Part) HandleDone(from core.NodeID, d *wire.Done) {
-	fence := core.Fence(d.Fence)
-	if !n.view.Leading() || n.finishing[fence] || len(d.Task) != len(core.TaskID{}) {
-		return
-	}
-	if n.settled(core.TaskID(d.Task), fence) {
-		n.ackDone(from, fence)
-		return
-	}
-	if !n.ranBy(from, core.TaskID(d.Task), fence) {
-		return
-	}
-	n.finishing[fence] = true
-	c := &wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: d.Task, Fence: d.Fence, Result: n.view.Ledger().Brief(core.TaskID(d.Task), d.Result)}}}
-	n.commit.Propose(c, func(a commit.Result) {
-		delete(n.finishing, fence)
-		if a.Unanswered == nil && a.Fence != 0 {
-			n.ackDone(from, fence)
-		}
-	})
+// Led starts placing tasks.
+func (p *Part) Led() { p.StepDispatcher(dispatch.Led{}) }
+
+// Deposed stops placing tasks.
+func (p *Part) Deposed() { p.StepDispatcher(dispatch.Deposed{}) }
+
+// EntryApplied passes the outcomes of one entry to the dispatcher.
+func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
+	p.StepDispatcher(dispatch.Applied{Outcomes: outcomes})
 }
 
-// settled says whether the log already has the end of an attempt, or has
-// forgotten the task.
-func (n *Part) settled(task core.TaskID, fence core.Fence) bool {
-	if fence.Index() > n.view.Ledger().Applied() {
-		return false // granted by a later leader, of whom this one has not heard
+// AdvanceDispatcher ticks the dispatcher if it is due.
+func (p *Part) AdvanceDispatcher() {
+	if p.view.Now() >= p.dispatcher.Next() {
+		p.StepDispatcher(dispatch.Tick{})
 	}
-	t, ok := n.view.Ledger().Task(task)
-	if !ok {
-		return true
-	}
-	for _, a := range t.Attempts {
-		if a.Fence == uint64(fence) {
-			return a.Outcome == ledger.Ended || a.Outcome == ledger.Superseded
+}
+
+// WithGrants returns the commands of an entry, each submit followed by its grant if the
+// dispatcher can place the task at once. Such a task starts after a single commit.
+func (p *Part) WithGrants(commands []*wire.Command) []*wire.Command {
+	all := make([]*wire.Command, 0, 2*len(commands))
+	for _, c := range commands {
+		all = append(all, c)
+		if body, ok := c.Body.(*wire.Command_Submit); ok && p.view.Leading() {
+			if assign, ok := p.dispatcher.PlanFor(p.view.Now(), body.Submit); ok {
+				all = append(all, assign)
+			}
 		}
 	}
-	return true
+	return all
 }
 
-// ranBy says whether an attempt is not known to be another node's.
-func (n *Part) ranBy(id core.NodeID, task core.TaskID, fence core.Fence) bool {
-	t, _ := n.view.Ledger().Task(task)
-	return !slices.ContainsFunc(t.GetAttempts(), func(a *wire.Attempt) bool {
-		return a.Fence == uint64(fence) && core.NodeID(a.Node) != id
-	})
-}
-
-func (n *Part) ackDone(to core.NodeID, fence core.Fence) {
-	if to == n.view.ID() {
-		n.HandleDoneAck(fence)
-		return
-	}
-	n.out.Send(to, &wire.Envelope{Body: &wire.Envelope_DoneAck{DoneAck: &wire.DoneAck{Fence: uint64(fence)}}})
-}
-
-func (n *Part) HandleRefused(from core.NodeID, r *wire.Refused) {
+// HandleRefused passes a runner's refusal of a grant to the dispatcher.
+func (p *Part) HandleRefused(from core.NodeID, r *wire.Refused) {
 	if len(r.Task) != len(core.TaskID{}) {
 		return
 	}
-	n.StepDispatcher(dispatch.Refused{Node: from, Task: core.TaskID(r.Task), Fence: core.Fence(r.Fence), Reason: r.Reason})
+	p.StepDispatcher(dispatch.Refused{Node: from, Task: core.TaskID(r.Task), Fence: core.Fence(r.Fence), Reason: r.Reason})
 }
 
-func (n *Part) HandleRunning(from core.NodeID, instance core.Instance, r *wire.Running) {
-	begun := make(map[core.Fence]int64, len(r.Begun))
-	for i, f := range r.Begun {
-		begun[core.Fence(f)] = at(r.BegunNanos, i)
+// HandleRunning passes a runner's list of its attempts to the dispatcher.
+func (p *Part) HandleRunning(from core.NodeID, instance core.Instance, r *wire.Running) {
+	p.StepDispatcher(dispatch.Held{
+		Node: from, Instance: instance,
+		Fences: fencesFromWire(r.Fences), Waiting: fencesFromWire(r.Waiting), Begun: startTimes(r.Begun, r.BegunNanos),
+	})
+}
+
+// RenewLeases renews those of a member's attempts whose grants are open, and returns their
+// fences. The caller must have confirmed that this node leads after it received ask.
+func (p *Part) RenewLeases(from core.NodeID, ask *wire.LeaseAsk) (fences []uint64) {
+	for _, f := range ask.Fences {
+		if p.dispatcher.Renew(p.view.Now(), from, core.Fence(f)) {
+			fences = append(fences, f)
+		}
 	}
-	n.StepDispatcher(dispatch.Held{Node: from, Instance: instance, Fences: fencesOf(r.Fences), Waiting: fencesOf(r.Waiting), Begun: begun})
+	return fences
 }

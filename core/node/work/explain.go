@@ -6,42 +6,44 @@ import (
 	"hb/core/wire"
 )
 
-// HandleExplain answers another node.
-func (n *Part) HandleExplain(from core.NodeID, q *wire.Explain) {
-	n.out.Send(from, &wire.Envelope{Body: &wire.Envelope_Explained{Explained: n.Explain(q)}})
+// HandleExplain sends the result of Explain to the member that asks.
+func (p *Part) HandleExplain(from core.NodeID, q *wire.Explain) {
+	p.out.Send(from, &wire.Envelope{Body: &wire.Envelope_Explained{Explained: p.Explain(q)}})
 }
 
-// Explain is what this node's dispatcher says.
-func (n *Part) Explain(q *wire.Explain) *wire.Explained {
-	out := &wire.Explained{Id: q.Id, Leading: n.view.Leading()}
-	if !n.view.Leading() || q.Spec == nil {
-		return out
+// Explain returns where the dispatcher would place a task now, or why the task waits. If
+// this node does not lead, the answer says only that.
+func (p *Part) Explain(q *wire.Explain) *wire.Explained {
+	answer := &wire.Explained{Id: q.Id, Leading: p.view.Leading()}
+	if !answer.Leading || q.Spec == nil {
+		return answer
 	}
-	if n.view.Ledger().Paused() {
-		out.Waits = "the cluster was restored with --paused, until hb resume --cluster"
-		out.WaitsCause = string(core.CauseOther)
-		return out
+	state := p.view.Ledger()
+	if state.Paused() {
+		answer.Waits = "the cluster was restored with --paused, until hb resume --cluster"
+		answer.WaitsCause = string(core.CauseOther)
+		return answer
 	}
 	var task core.TaskID
 	copy(task[:], q.Task)
-	e := n.dispatcher.Explain(n.view.Now(), q.Spec, task)
-	out.Choice, out.DemandNanos = uint64(e.Choice), int64(e.Demand)
-	if t, known := n.view.Ledger().Task(task); known && t.N > 0 && q.Spec.Turns != nil {
-		if why := n.host.TurnWaits(core.TaskID(t.Parent)); why != "" {
+	e := p.dispatcher.Explain(p.view.Now(), q.Spec, task)
+	answer.Choice, answer.DemandNanos = uint64(e.Choice), int64(e.Demand)
+	if t, known := state.Task(task); known && t.N > 0 && q.Spec.Turns != nil { // a step of a rolling run
+		if why := p.host.TurnWaits(core.TaskID(t.Parent)); why != "" {
 			e.Waits, e.Cause = why, core.CauseOther
-		} else if why, cause := n.view.Ledger().WhyNotItsTurn(t); why != "" {
+		} else if why, cause := state.WhyNotItsTurn(t); why != "" {
 			e.Waits, e.Cause = why, cause
 		}
 	}
-	out.Waits, out.WaitsCause = e.Waits, string(e.Cause)
-	out.Once = n.view.Ledger().OnceBy(q.Spec)
+	answer.Waits, answer.WaitsCause = e.Waits, string(e.Cause)
+	answer.Once = state.OnceBy(q.Spec)
 	for i := range e.Candidates {
-		out.Candidates = append(out.Candidates, candidateOf(&e.Candidates[i]))
+		answer.Candidates = append(answer.Candidates, candidateToWire(&e.Candidates[i]))
 	}
-	return out
+	return answer
 }
 
-func candidateOf(c *dispatch.Candidate) *wire.Candidate {
+func candidateToWire(c *dispatch.Candidate) *wire.Candidate {
 	return &wire.Candidate{
 		Node: uint64(c.Node), Name: c.Name, Slots: uint32(c.Slots), Busy: uint32(c.Busy), Known: c.Known,
 		Stress: uint32(c.Stress), OthersPermille: uint32(c.OthersPermille), Slowness: c.Slowness,

@@ -8,74 +8,67 @@ import (
 	"hb/core/membership/member"
 )
 
-// This file is what a node remembers of everybody's load, for people who come after
-// something has happened. It is in memory only.
+// maxMinutes is how many minutes of load a node remembers.
+const maxMinutes = 60
 
-// minutesKept is how many minutes a node remembers.
-const minutesKept = 60
+// GetLoad asks what this node remembers of the members' loads. Its answer is a [LoadView].
+type GetLoad struct{ request }
 
-type (
-	// GetLoad is answered by a LoadView.
-	GetLoad struct{ request }
+// A LoadView holds the minutes of the last hour, oldest first. They must not be changed.
+type LoadView struct{ Minutes []MinuteView }
 
-	// LoadView is the load of the last hour, oldest first.
-	LoadView struct{ Minutes []MinuteView } // read only
+// A MinuteView is what a node knew at the end of a minute.
+type MinuteView struct {
+	Wall    int64 // the end of the minute, as Unix time in nanoseconds
+	Queued  int   // tasks that waited for a member
+	Members []MinuteLoad
+}
 
-	// MinuteView is what a node knew at the end of a minute.
-	MinuteView struct {
-		Wall    int64 // Unix nanoseconds of that end
-		Queued  int   // tasks that waited for a member
-		Members []MinuteLoad
-	}
+// A MinuteLoad holds the highest stress that a member reported in a minute, and the number
+// of its open attempts at the end of that minute.
+type MinuteLoad struct {
+	ID              core.NodeID
+	Stress, Running uint16
+}
 
-	// MinuteLoad is the highest stress of a member that was heard of in a minute, and the
-	// tasks that it had at its end.
-	MinuteLoad struct {
-		ID              core.NodeID
-		Stress, Running uint16
-	}
-)
-
-// history is the load of the last hour.
-type history struct {
+// A loadHistory holds the loads of the last hour, so that an operator can look into an
+// incident afterwards. It is kept in memory only.
+type loadHistory struct {
 	minutes []MinuteView
-	next    core.Instant           // when the minute ends that goes on
-	highest map[core.NodeID]uint16 // stress in it
+	end     core.Instant           // of the current minute; 0 before the first
+	peak    map[core.NodeID]uint16 // the highest stress in the current minute
 }
 
-// heard takes a load report into the minute that goes on.
-func (h *history) heard(id core.NodeID, load core.Load) {
-	if h.highest == nil {
-		h.highest = map[core.NodeID]uint16{}
-	}
-	h.highest[id] = max(h.highest[id], load.Stress)
+// observe adds a load report to the current minute.
+func (h *loadHistory) observe(id core.NodeID, load core.Load) {
+	h.peak[id] = max(h.peak[id], load.Stress)
 }
 
-// remember ends the minute when it is over. A node steps at least every ten seconds
-// (loadIdle), so that Next need not tell of it.
-func (n *Part) remember() {
-	h := &n.history
-	if h.next == 0 {
-		h.next = n.view.Now().Add(time.Minute)
+func (h *loadHistory) view() LoadView { return LoadView{slices.Clone(h.minutes)} }
+
+// advanceHistory records the current minute if it is over. It needs no timer of its own,
+// because load reports wake the node every cluster.LoadInterval.
+func (p *Part) advanceHistory() {
+	h, now := &p.history, p.view.Now()
+	if h.end == 0 {
+		h.end = now.Add(time.Minute)
 	}
-	if n.view.Now() < h.next {
+	if now < h.end {
 		return
 	}
-	h.next = n.view.Now().Add(time.Minute)
-	minute := MinuteView{Wall: n.view.Wall(), Queued: n.view.Ledger().Waiting()}
-	n.view.Table().Each(func(r member.Row) bool {
-		stress, heard := h.highest[r.ID]
-		if last := n.view.Peer(r.ID); !heard && last.HasLoad { // in a large cluster not everybody is heard each minute
-			stress, heard = last.Load.Stress, true
+	h.end = now.Add(time.Minute)
+	state := p.view.Ledger()
+	minute := MinuteView{Wall: p.view.Wall(), Queued: state.Waiting()}
+	p.view.Table().Each(func(r member.Row) bool {
+		stress, known := h.peak[r.ID]
+		if peer := p.view.Peer(r.ID); !known && peer.HasLoad { // in a large cluster, not every member is heard each minute
+			stress, known = peer.Load.Stress, true
 		}
-		if heard && r.Living() {
-			minute.Members = append(minute.Members, MinuteLoad{ID: r.ID, Stress: stress, Running: uint16(len(n.view.Ledger().OpenOn(r.ID)))})
+		if known && r.Living() {
+			minute.Members = append(minute.Members, MinuteLoad{ID: r.ID, Stress: stress, Running: uint16(len(state.OpenOn(r.ID)))})
 		}
 		return true
 	})
-	h.minutes = append(h.minutes[max(0, len(h.minutes)-minutesKept+1):], minute)
-	clear(h.highest)
+	h.minutes = append(h.minutes[max(0, len(h.minutes)-maxMinutes+1):], minute)
+	clear(h.peak)
 }
-
-// loadView is what is remembered.
-func (n *Part) loadView() LoadView { return LoadView{slices.Clone(n.history.minutes)} }

@@ -10,51 +10,88 @@ import (
 	"hb/core/wire"
 )
 
-// MembersChanged gives the dispatcher what members said of their load before the
-// directory had them.
-func (n *Part) MembersChanged(members []*wire.Agreed) {
+const (
+	// minLoadInterval is the time between reports while the load keeps changing.
+	minLoadInterval = time.Second
+	// stressThreshold is the change of stress, in permille, times the seconds since the
+	// last report that justifies a new one: 40% after one second, or 5% after eight. The
+	// failure detector's acks carry the load as well.
+	stressThreshold = 400
+)
+
+// loadState holds this machine's load.
+type loadState struct {
+	slots      int
+	sample     core.Load // the driver's last measurement
+	reported   core.Load
+	reportedAt core.Instant
+}
+
+// due reports whether load must be reported: it has changed enough, or the last report is old.
+func (s *loadState) due(now core.Instant, load core.Load) bool {
+	last, age := s.reported, now.Sub(s.reportedAt)
+	drift := max(load.Stress, last.Stress) - min(load.Stress, last.Stress)
+	changed := load.Running != last.Running || load.Slots != last.Slots || load.Granted != last.Granted ||
+		load.Slowdown != last.Slowdown || float64(drift)*age.Seconds() >= stressThreshold
+	return age >= cluster.LoadInterval || changed && age >= minLoadInterval
+}
+
+// Load returns this machine's load as it was last reported.
+func (p *Part) Load() core.Load { return p.load.reported }
+
+// Measured records the driver's sample of this machine's load, and reports it if that is due.
+func (p *Part) Measured(load core.Load) {
+	p.load.sample = load
+	p.history.observe(p.view.ID(), load)
+	p.reportLoadIfDue()
+}
+
+// AdvanceLoad reports the load, and adds a minute to the history, if they are due.
+func (p *Part) AdvanceLoad() {
+	p.reportLoadIfDue()
+	p.advanceHistory()
+}
+
+// ReportLoad reports this machine's load at once.
+func (p *Part) ReportLoad() { p.sendLoad(p.currentLoad()) }
+
+func (p *Part) reportLoadIfDue() {
+	if load := p.currentLoad(); p.load.due(p.view.Now(), load) {
+		p.sendLoad(load)
+	}
+}
+
+// currentLoad returns the last sample, completed with the runner's state. It has no slots
+// if this node cannot start tasks.
+func (p *Part) currentLoad() core.Load {
+	load := p.load.sample
+	load.Slots, load.Running = uint16(p.load.slots), uint16(p.runner.Running())
+	load.Granted = p.runner.LastGrant()
+	if p.host.Obstacle() != "" || p.host.Leaving() || p.host.Stopping() {
+		load.Slots = 0
+	}
+	return load
+}
+
+func (p *Part) sendLoad(load core.Load) {
+	p.load.reported, p.load.reportedAt = load, p.view.Now()
+	p.host.ReportLoad(load)
+}
+
+// HeardLoad passes the load of a member, which may be this node, to the history and the
+// dispatcher.
+func (p *Part) HeardLoad(id core.NodeID, load core.Load) {
+	p.history.observe(id, load)
+	p.StepDispatcher(dispatch.Heard{Node: id, Load: load, Known: true})
+}
+
+// MembersChanged passes the last loads of these members to the dispatcher. A member may
+// have reported its load before the ledger listed it.
+func (p *Part) MembersChanged(members []*wire.Agreed) {
 	for _, m := range members {
 		id := core.NodeID(m.Row.Id)
-		if p := n.view.Peer(id); p.HasLoad && m.State == ledger.Up {
-			n.StepDispatcher(dispatch.Heard{Node: id, Load: p.Load, Known: true})
+		if peer := p.view.Peer(id); peer.HasLoad && m.State == ledger.Up {
+			p.StepDispatcher(dispatch.Heard{Node: id, Load: peer.Load, Known: true})
 		}
 	}
 }
-
-// Measured takes the driver's sample and completes it with the runner's part.
-func (n *Part) Measured(load core.Load) {
-	n.sample = load
-	n.history.heard(n.view.ID(), load)
-	n.reportLoad(false)
-}
-
-const (
-	// loadEvery is the period of load reports while tasks come and go; loadIdle
-	// that of an idle member.
-	loadEvery = time.Second
-	loadIdle  = cluster.LoadInterval
-	// loadStep is how far off the stress as reported must be for how long to be
-	// worth a report, in permille times seconds: 40 % after a second, 5 % after
-	// eight. Acks carry the load as well.
-	loadStep = 400
-)
-
-// reportLoad tells the leader this machine's load when it is time to.
-func (n *Part) reportLoad(now bool) {
-	load := n.sample
-	load.Slots, load.Running = uint16(n.slots), uint16(n.runner.Running())
-	load.Granted = n.runner.LastGrant()
-	if n.host.Obstacle() != "" || n.host.Leaving() || n.host.Stopping() {
-		load.Slots = 0
-	}
-	since := n.view.Now().Sub(n.loadSent)
-	changed := load.Running != n.load.Running || load.Slots != n.load.Slots || load.Granted != n.load.Granted || load.Slowdown != n.load.Slowdown ||
-		float64(diff(load.Stress, n.load.Stress))*since.Seconds() >= loadStep
-	if !now && since < loadIdle && !(changed && since >= loadEvery) {
-		return
-	}
-	n.load, n.loadSent = load, n.view.Now()
-	n.host.ReportLoad(load)
-}
-
-func diff(a, b uint16) uint16 { return max(a, b) - min(a, b) }

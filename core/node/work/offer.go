@@ -6,84 +6,80 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/commit"
-	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 
-// offerAgain is how long this node waits before it says once more what it runs,
-// when the log did not take it.
-const offerAgain = time.Second
+// offerRetry is the time between two proposals of an offer that the log did not take.
+const offerRetry = time.Second
 
-// offering is this node's word on what it runs, on its way to the log.
-type offering struct {
-	flying bool
-	again  core.Instant
-	seen   offerSeen
-	same   bool // what SameOffer said of seen
+// offerState tracks this node's offer on its way into the log.
+type offerState struct {
+	inFlight bool
+	retry    core.Instant // the earliest time of the next proposal
+
+	// committed caches the result of OfferCommitted for the inputs in compared.
+	compared  offerInputs
+	committed bool
 }
 
-// offerSeen is what offered depends on. Offers are replaced, never changed in place.
-type offerSeen struct {
+// offerInputs are the values that OfferCommitted depends on. Comparing the pointers is
+// enough, because offers are replaced and never changed in place.
+type offerInputs struct {
 	logged, own *wire.Offer
 	level       core.Features
 }
 
-// AdvanceOffer has the log say what this node runs: it may have another configuration
-// than when it last ran. Without a word it is taken to run any command.
-func (n *Part) AdvanceOffer() {
-	if n.view.Now() < n.offering.again || !n.offerDue() {
+// AdvanceOffer proposes this node's offer if the ledger has another, as after a change of
+// configuration. A member that has made no offer is taken to run any command.
+func (p *Part) AdvanceOffer() {
+	now := p.view.Now()
+	if now < p.offer.retry || !p.offerDue() {
 		return
 	}
-	n.offering.flying = true
-	n.offering.again = n.view.Now().Add(offerAgain)
-	o := n.view.Ledger().Offerable(n.view.Self().Offer)
-	o.Node = uint64(n.view.ID())
-	n.commit.Propose(&wire.Command{Body: &wire.Command_Offer{Offer: o}}, func(a commit.Result) {
-		n.offering.flying = false
-		if !ledger.SameOffer(o, n.view.Ledger().Offerable(n.view.Self().Offer)) {
-			n.offering.again = n.view.Now() // reconfigured meanwhile
+	p.offer.inFlight, p.offer.retry = true, now.Add(offerRetry)
+	offer := p.ownOffer()
+	offer.Node = uint64(p.view.ID())
+	p.commit.Propose(&wire.Command{Body: &wire.Command_Offer{Offer: offer}}, func(r commit.Result) {
+		p.offer.inFlight = false
+		if !ledger.SameOffer(offer, p.ownOffer()) {
+			p.offer.retry = p.view.Now() // reconfigured meanwhile
 		}
-		if f := a.Err(); f != nil && f.Code != core.CodeNoQuorum && f.Code != core.CodeTimeout {
-			n.out.Log(true, "the cluster refuses the tasks that this node's hb.toml defines: "+f.Message)
+		if f := r.Err(); f != nil && f.Code != core.CodeNoQuorum && f.Code != core.CodeTimeout {
+			p.out.Log(true, "the cluster refuses the tasks that this node's hb.toml defines: "+f.Message)
 		}
 	})
 }
 
-// Reconfigured takes over another number of slots, and the offer that the view now has.
-// The log hears of the offer in the same step.
-func (n *Part) Reconfigured(slots int) {
-	n.slots, n.offering.again = max(1, slots), n.view.Now()
-	n.StepRunner(runner.Resized{Slots: n.slots, Has: n.view.Self().Offer.GetHas()})
-	n.reportLoad(true)
-}
-
-// OfferCommitted says whether the log says what this node runs, as far as it can. It is asked
-// with every step, and compares only what has changed.
-func (n *Part) OfferCommitted() bool {
-	level := n.view.Ledger().Features()
+// OfferCommitted reports whether the ledger has as much of this node's offer as the cluster's
+// feature level allows. It is called at every step, so it caches its result.
+func (p *Part) OfferCommitted() bool {
+	level := p.view.Ledger().Features()
 	if level < core.FeaturesNamedTasks {
 		return true
 	}
-	m, known := n.view.Ledger().Member(n.view.ID())
+	m, known := p.view.Ledger().Member(p.view.ID())
 	if !known {
 		return false
 	}
-	if now := (offerSeen{m.Offer, n.view.Self().Offer, level}); now != n.offering.seen {
-		n.offering.seen, n.offering.same = now, ledger.SameOffer(m.Offer, n.view.Ledger().Offerable(n.view.Self().Offer))
+	if inputs := (offerInputs{m.Offer, p.view.Self().Offer, level}); inputs != p.offer.compared {
+		p.offer.compared, p.offer.committed = inputs, ledger.SameOffer(m.Offer, p.ownOffer())
 	}
-	return n.offering.same
+	return p.offer.committed
 }
 
-// offerDue says whether that is to be mended.
-func (n *Part) offerDue() bool {
-	m, known := n.view.Ledger().Member(n.view.ID())
-	return known && m.State == ledger.Up && !n.offering.flying && !n.host.Leaving() && !n.OfferCommitted()
+// ownOffer returns a copy of this node's offer without what not all members support.
+func (p *Part) ownOffer() *wire.Offer { return p.view.Ledger().Offerable(p.view.Self().Offer) }
+
+// offerDue reports whether the offer must be proposed.
+func (p *Part) offerDue() bool {
+	m, known := p.view.Ledger().Member(p.view.ID())
+	return known && m.State == ledger.Up && !p.offer.inFlight && !p.host.Leaving() && !p.OfferCommitted()
 }
 
-// nextOffer is when offer has something to do.
-func (n *Part) nextOffer() core.Instant {
-	if n.offerDue() {
-		return n.offering.again
+// nextOffer returns when AdvanceOffer must be called.
+func (p *Part) nextOffer() core.Instant {
+	if p.offerDue() {
+		return p.offer.retry
 	}
 	return core.Never
 }

@@ -4,77 +4,78 @@ import (
 	"fmt"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 
-// carryRunner carries out one effect of the runner.
-func (n *Part) carryRunner(f runner.Effect) {
+// StepRunner passes an event to the runner.
+func (p *Part) StepRunner(ev runner.Event) { p.runnerStepper.Do(p.view.Now(), ev) }
+
+// performRunner performs one effect of the runner.
+func (p *Part) performRunner(f runner.Effect) {
 	switch f := f.(type) {
 	case runner.Journal, runner.Order, runner.Fetch:
-		n.host.Perform(f)
+		p.host.Perform(f)
 	case runner.AskLease:
-		n.host.AskLease(&wire.LeaseAsk{Id: f.ID, Fences: rawFences(f.Fences)})
+		p.host.AskLease(&wire.LeaseAsk{Id: f.ID, Fences: fencesToWire(f.Fences)})
 	case runner.Note:
-		n.out.Log(f.Warn, f.Text)
+		p.out.Log(f.Warn, f.Text)
 	case runner.Report:
-		done := &wire.Done{Task: f.Done.Task, Fence: f.Done.Fence, Result: n.view.Ledger().Tellable(f.Done.Result)}
-		cluster.ToLeader(n.view, n.out, &wire.Envelope{Body: &wire.Envelope_Done{Done: done}}, func() { n.HandleDone(n.view.ID(), done) })
+		done := &wire.Done{Task: f.Done.Task, Fence: f.Done.Fence, Result: p.view.Ledger().Tellable(f.Done.Result)}
+		cluster.ToLeader(p.view, p.out, &wire.Envelope{Body: &wire.Envelope_Done{Done: done}},
+			func() { p.HandleDone(p.view.ID(), done) })
 	case runner.Refuse:
-		cluster.ToLeader(n.view, n.out, &wire.Envelope{Body: &wire.Envelope_Refused{Refused: f.Refused}}, func() { n.HandleRefused(n.view.ID(), f.Refused) })
+		cluster.ToLeader(p.view, p.out, &wire.Envelope{Body: &wire.Envelope_Refused{Refused: f.Refused}},
+			func() { p.HandleRefused(p.view.ID(), f.Refused) })
 	case runner.Held:
-		r := &wire.Running{Fences: rawFences(f.Fences), Waiting: rawFences(f.Waiting)}
-		for _, b := range f.Begun {
-			since := b.Nanos
-			if since == 0 && b.At != core.Never {
-				since = n.view.WallAt(b.At)
-			}
-			r.Begun, r.BegunNanos = append(r.Begun, uint64(b.Fence)), append(r.BegunNanos, since)
-		}
-		cluster.ToLeader(n.view, n.out, &wire.Envelope{Body: &wire.Envelope_Running{Running: r}}, func() { n.HandleRunning(n.view.ID(), n.view.Self().Instance, r) })
+		p.sendRunning(f)
 	default:
 		panic(fmt.Sprintf("node: no way to carry out %T", f))
 	}
 }
 
-func (n *Part) HandleGrant(g *wire.Grant) {
-	if n.host.Leaving() || n.host.Stopping() {
-		return // the leader asks again elsewhere once this node is down
+// sendRunning sends the list of this node's attempts to the leader, with their start times
+// as Unix times.
+func (p *Part) sendRunning(held runner.Held) {
+	r := &wire.Running{Fences: fencesToWire(held.Fences), Waiting: fencesToWire(held.Waiting)}
+	for _, b := range held.Begun {
+		since := b.Nanos
+		if since == 0 && b.At != core.Never {
+			since = p.view.WallAt(b.At)
+		}
+		r.Begun, r.BegunNanos = append(r.Begun, uint64(b.Fence)), append(r.BegunNanos, since)
 	}
-	n.StepRunner(runner.Granted{Grant: g, Uptime: n.view.Now().Sub(n.view.Self().Started)})
+	cluster.ToLeader(p.view, p.out, &wire.Envelope{Body: &wire.Envelope_Running{Running: r}},
+		func() { p.HandleRunning(p.view.ID(), p.view.Self().Instance, r) })
 }
 
-func (n *Part) HandleKill(k *wire.Kill) { n.StepRunner(runner.Killed{Kill: k}) }
+// AdvanceRunner ticks the runner if it is due.
+func (p *Part) AdvanceRunner() {
+	if p.view.Now() >= p.runner.Next() {
+		p.StepRunner(runner.Tick{})
+	}
+}
 
-func (n *Part) HandleDoneAck(f core.Fence) { n.StepRunner(runner.Acked{Fence: f}) }
-
-// Applied tells the runner here that its report has arrived.
-func (n *Part) Applied(o *ledger.Outcome) {
-	f, ok := o.Command.Body.(*wire.Command_Finish)
-	if !ok || o.Task == nil {
+// HandleGrant passes a grant to the runner. A node that is leaving or stopping ignores it:
+// the leader places the task elsewhere once the node is down.
+func (p *Part) HandleGrant(g *wire.Grant) {
+	if p.host.Leaving() || p.host.Stopping() {
 		return
 	}
-	for _, a := range o.Task.Attempts {
-		if a.Fence == f.Finish.Fence && core.NodeID(a.Node) == n.view.ID() {
-			n.StepRunner(runner.Acked{Fence: core.Fence(a.Fence)})
-		}
-	}
+	p.StepRunner(runner.Granted{Grant: g, Uptime: p.view.Now().Sub(p.view.Self().Started)})
 }
 
-func rawFences(fences []core.Fence) []uint64 {
-	raw := make([]uint64, len(fences))
-	for i, f := range fences {
-		raw[i] = uint64(f)
-	}
-	return raw
+// HandleKill passes the leader's order to end an attempt to the runner.
+func (p *Part) HandleKill(k *wire.Kill) { p.StepRunner(runner.Killed{Kill: k}) }
+
+// HandleLeaseGiven extends the leases that the leader has renewed in answer to AskLease.
+func (p *Part) HandleLeaseGiven(given *wire.LeaseGiven) {
+	p.StepRunner(runner.Leased{ID: given.Id, Fences: fencesFromWire(given.Fences)})
 }
 
-func fencesOf(raw []uint64) []core.Fence {
-	fences := make([]core.Fence, len(raw))
-	for i, f := range raw {
-		fences[i] = core.Fence(f)
-	}
-	return fences
-}
+// Busy reports whether this node has attempts that a shutdown can wait for.
+func (p *Part) Busy() bool { return p.runner.Busy() }
+
+// HasAttempts reports whether the runner holds any grant.
+func (p *Part) HasAttempts() bool { return len(p.runner.Fences()) > 0 }
