@@ -1,10 +1,9 @@
 package tasks
 
 import (
-	"time"
-
 	"cmp"
 	"math"
+	"time"
 
 	"hb/core"
 	"hb/core/node/requests"
@@ -12,105 +11,104 @@ import (
 )
 
 const (
-	// endedMost is how many elements one answer to ListEnded has at most.
-	endedMost = 1024
-	// endedTogether is how long the first of an answer may wait for others: what ends at
-	// speed is asked for fifty times a second, and not a thousand.
-	endedTogether = 20 * time.Millisecond
+	// maxEnded is the largest number of elements in an EndedView.
+	maxEnded = 1024
+	// endedDelay is how long an ended element waits for others to share its EndedView. The
+	// client of a fast task then asks fifty times a second, and not a thousand.
+	endedDelay = 20 * time.Millisecond
 )
 
-type (
-	// ListEnded asks for the elements of a task that have ended, in the order of their
-	// ends, but for the first After of them. It is answered by an EndedView: with some of
-	// them, or, when there is none left, once the task has ended, too.
-	ListEnded struct {
-		request
-		Task  core.TaskID
-		After int
-	}
-
-	// EndedView answers it. Task is the whole task if that has ended, and these are the
-	// last of its elements.
-	EndedView struct {
-		Elements []*wire.Task
-		Task     *wire.Task
-	}
-)
-
-// listEnded answers it. That the task is known is asked of a quorum once.
-func (n *Part) listEnded(id uint64, q ListEnded) {
-	w := &endedWait{Pending: requests.Pending{ID: id}, n: n, ListEnded: q, due: core.Never}
-	if q.After > 0 {
-		n.clients.Wait(w)
-		return
-	}
-	n.withTask(id, q.Task, func(*wire.Task) { n.clients.Wait(w) })
-}
-
-// endedWait is one client that waits for elements to end.
-type endedWait struct {
-	requests.Pending
-	n *Part
-	ListEnded
-	seen  uint64       // how far the log was when this was last looked at
-	due   core.Instant // when the client gets what there is; core.Never: there is nothing
-	moved bool         // the history is asked
-}
-
-func (w *endedWait) Serve() core.Instant {
-	n := w.n
-	if w.moved || w.seen == n.view.Ledger().Applied() && n.view.Now() < w.due {
-		return w.due
-	}
-	w.seen = n.view.Ledger().Applied()
-	count, over, known := n.view.Ledger().Ended(w.Task)
-	switch {
-	case !known:
-		w.moved, w.due = true, core.Never
-		n.listArchivedEnds(w.ID, w.ListEnded)
-		return core.Never
-	case count <= w.After && !over:
-		w.due = core.Never
-	case over, count-w.After >= endedMost, n.view.Now() >= w.due:
-		v := EndedView{Elements: n.view.Ledger().EndedElements(w.Task, w.After, endedMost)}
-		if over && w.After+len(v.Elements) >= count {
-			v.Task, _ = n.view.Ledger().Task(w.Task)
-		}
-		n.clients.Reply(w.ID, v)
-		return core.Never
-	case w.due == core.Never:
-		w.due = n.view.Now().Add(endedTogether)
-	}
-	return w.due
-}
-
-// ListElements is answered by a ListView of a task's elements, as this
-// node has applied them: those after the first After, and at most Limit unless that is 0.
+// ListElements asks for the elements of a task, as this node has applied them. Its answer
+// is a [ListView] that skips the first After, and has at most Limit unless that is 0.
 type ListElements struct {
 	request
 	Task         core.TaskID
 	After, Limit int
 }
 
-func (n *Part) listElements(client uint64, q ListElements) {
-	most := cmp.Or(q.Limit, math.MaxInt32)
-	_, _, known := n.view.Ledger().Ended(q.Task)
-	list := n.view.Ledger().ElementsLater(q.Task, q.After, most)
-	n.later(client, func(h History) (any, error) {
-		if known || h == nil {
+func (p *Part) handleListElements(id uint64, q ListElements) {
+	limit := cmp.Or(q.Limit, math.MaxInt32)
+	_, _, inLedger := p.view.Ledger().Ended(q.Task)
+	list := p.view.Ledger().ElementsLater(q.Task, q.After, limit)
+	p.replyLater(id, func(h History) (any, error) {
+		if inLedger || h == nil {
 			return ListView{Tasks: list()}, nil
 		}
-		elements, err := h.Elements(q.Task, q.After, most)
+		elements, err := h.Elements(q.Task, q.After, limit)
 		return ListView{Tasks: elements}, err
 	})
 }
 
-// listArchivedEnds answers a ListEnded about a task that the ledger does not have.
-func (n *Part) listArchivedEnds(client uint64, q ListEnded) {
-	n.findTask(client, q.Task, func(t *wire.Task) {
-		n.later(client, func(h History) (_ any, err error) {
-			var v EndedView
-			if v.Elements, err = h.Ended(q.Task, q.After, endedMost); q.After+len(v.Elements) >= int(t.Elements) {
+// ListEnded asks for the elements of a task in the order in which they end, without the
+// first After. Its answer is an [EndedView], once there are some or the task has ended.
+type ListEnded struct {
+	request
+	Task  core.TaskID
+	After int
+}
+
+// An EndedView holds elements that have ended.
+type EndedView struct {
+	Elements []*wire.Task
+	Task     *wire.Task // the whole task, if it has ended and no elements follow
+}
+
+// handleListEnded waits for elements. Only a client's first request takes a linearizable
+// read: one that skips elements has already found the task.
+func (p *Part) handleListEnded(id uint64, q ListEnded) {
+	w := &endedWaiter{Pending: requests.Pending{ID: id}, part: p, q: q, due: core.Never}
+	if q.After > 0 {
+		p.clients.Wait(w)
+		return
+	}
+	p.readTask(id, q.Task, func(*wire.Task) { p.clients.Wait(w) })
+}
+
+// An endedWaiter waits for elements to end.
+type endedWaiter struct {
+	requests.Pending
+	part      *Part
+	q         ListEnded
+	checked   uint64       // the applied index at the last check
+	due       core.Instant // when the elements are sent, or core.Never while there are none
+	recalling bool         // the answer comes from the history
+}
+
+// Serve answers when the task has ended, an EndedView is full, or endedDelay is over.
+func (w *endedWaiter) Serve() core.Instant {
+	p, q := w.part, w.q
+	state, now := p.view.Ledger(), p.view.Now()
+	if w.recalling || w.checked == state.Applied() && now < w.due {
+		return w.due
+	}
+	w.checked = state.Applied()
+	count, final, inLedger := state.Ended(q.Task)
+	switch {
+	case !inLedger:
+		w.recalling, w.due = true, core.Never
+		p.listEndedFromHistory(w.ID, q)
+	case count <= q.After && !final:
+		w.due = core.Never
+	case final, count-q.After >= maxEnded, now >= w.due:
+		v := EndedView{Elements: state.EndedElements(q.Task, q.After, maxEnded)}
+		if final && q.After+len(v.Elements) >= count {
+			v.Task, _ = state.Task(q.Task)
+		}
+		p.clients.Reply(w.ID, v)
+		return core.Never
+	case w.due == core.Never:
+		w.due = now.Add(endedDelay)
+	}
+	return w.due
+}
+
+// listEndedFromHistory answers a ListEnded for a task that the ledger does not have.
+func (p *Part) listEndedFromHistory(client uint64, q ListEnded) {
+	p.findTask(client, q.Task, func(t *wire.Task) {
+		p.replyLater(client, func(h History) (any, error) {
+			elements, err := h.Ended(q.Task, q.After, maxEnded)
+			v := EndedView{Elements: elements}
+			if q.After+len(elements) >= int(t.Elements) {
 				v.Task = t
 			}
 			return v, err

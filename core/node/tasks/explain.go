@@ -8,51 +8,62 @@ import (
 	"hb/core/wire"
 )
 
-// explainLimit is how long a question about a choice may stay open.
-const explainLimit = 2 * time.Second
+// explainTimeout is how long an Explain waits for the leader on a local network.
+const explainTimeout = 2 * time.Second
 
-// explain answers a client, now or when the leader has: only its dispatcher knows.
-func (n *Part) explain(client uint64, q Explain) {
-	ask := &wire.Explain{Id: n.clients.Ticket(), Spec: q.Spec}
-	if !q.Task.IsZero() {
-		ask.Task = q.Task[:]
-	}
-	n.clients.AskLeader(n.view, n.out, requests.Question{
-		Client: client, Ticket: ask.Id, Deadline: n.view.Deadline(explainLimit),
-		Frame:    &wire.Envelope{Body: &wire.Envelope_Explain{Explain: ask}},
-		Local:    func() any { return n.host.Explain(ask) },
-		Fallback: func() any { return n.commit.NoQuorum() },
-	})
-}
-
-// Explain is answered by a *wire.Explained: how the leader would place
-// the task now, and of a Task that waits (zero: none), why.
+// Explain asks where the leader would place a task now, or why the task waits. Its answer
+// is a *wire.Explained.
 type Explain struct {
 	request
 	Spec *wire.Spec
-	Task core.TaskID
+	Task core.TaskID // zero if the task has not been submitted
 }
 
-// notInVain goes on unless a task would wait in vain for others. A submit is judged by the log
-// alone, for it may be a repeated one; this is for whoever only asks.
-func (n *Part) notInVain(id uint64, spec *wire.Spec, then func()) {
-	if n.view.Ledger().InVain(spec) == nil {
+// handleExplain refuses a new task as a submit would, and otherwise asks the leader.
+func (p *Part) handleExplain(id uint64, q Explain) {
+	if !q.Task.IsZero() {
+		p.askDispatcher(id, q)
+		return
+	}
+	p.ifRunnable(id, q.Spec, func(*wire.Spec) {
+		p.ifSatisfiable(id, q.Spec, func() { p.askDispatcher(id, q) })
+	})
+}
+
+// askDispatcher puts q to the leader's dispatcher.
+func (p *Part) askDispatcher(client uint64, q Explain) {
+	ask := &wire.Explain{Id: p.clients.Ticket(), Spec: q.Spec}
+	if !q.Task.IsZero() {
+		ask.Task = q.Task[:]
+	}
+	p.clients.AskLeader(p.view, p.out, requests.Question{
+		Client: client, Ticket: ask.Id, Deadline: p.view.Deadline(explainTimeout),
+		Frame:    &wire.Envelope{Body: &wire.Envelope_Explain{Explain: ask}},
+		Local:    func() any { return p.host.Explain(ask) },
+		Fallback: func() any { return p.commit.NoQuorum() },
+	})
+}
+
+// ifSatisfiable refuses a task whose dependencies can never be fulfilled, and otherwise calls
+// then. A Submit leaves this check to the ledger, because it may repeat an accepted one.
+func (p *Part) ifSatisfiable(id uint64, spec *wire.Spec, then func()) {
+	if p.view.Ledger().InVain(spec) == nil {
 		then()
 		return
 	}
-	n.commit.ReadFor(id, func() {
+	p.commit.ReadFor(id, func() {
 		c := &wire.Submit{Task: make([]byte, len(core.TaskID{})), Spec: spec}
-		judge := func(*wire.Task) {
-			if f := n.view.Ledger().InVain(spec, c.Met...).Fault(); f != nil {
-				n.clients.Reply(id, f)
+		check := func(*wire.Task) {
+			if f := p.view.Ledger().InVain(spec, c.Met...).Fault(); f != nil {
+				p.clients.Reply(id, f)
 				return
 			}
 			then()
 		}
-		if n.view.Ledger().HasArchived() {
-			n.vouch(id, c, judge)
+		if p.view.Ledger().HasArchived() {
+			p.addHistory(id, c, check)
 			return
 		}
-		judge(nil)
+		check(nil)
 	})
 }

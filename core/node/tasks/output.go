@@ -11,308 +11,255 @@ import (
 	"hb/core/wire"
 )
 
-// A spool is a sequence of records: one byte for the stream (1 stdout, 2
-// stderr), three bytes for the length, big-endian, then as many bytes of
-// output. Offsets always stand at the start of a record.
-const spoolHeader = 4
-
 const (
-	// outputChunk is how much of a spool travels in one frame, at most: eight of
-	// the longest records that a driver makes, whole.
-	outputChunk = 8 * (spoolHeader + 32<<10)
-	// pacedChunk replaces it for a paced client.
-	pacedChunk = outputChunk / 4
-	// outputAhead is how much output may wait for a client, by Output.Weight, before no more is
-	// asked for: it waits on the disk of its member.
-	outputAhead = 4 << 20
-	// outputEach is what a piece counts beside its bytes: many are a word or a line, and a
-	// client for whom too many wait is taken for one that reads no more.
-	outputEach = 1 << 10
-	// outputAgain is when an unanswered pull is repeated; a runner answers one
-	// of a silent task after half a second.
-	outputAgain = 2 * time.Second
-	// outputUnreachable is how long there may be no path to the member of an attempt
-	// that has ended before the rest of its output is given up.
-	outputUnreachable = 4 * time.Second
-	// outputRepeats is after how many repeats a runner process may count as stuck.
-	outputRepeats = 3
-	// outputPause is the wait before asking again for a spool that is not
-	// there yet.
-	outputPause = 50 * time.Millisecond
+	// maxUnread is the weight of output that may wait for a client before pulling stops.
+	// The rest stays on the disk of the member that has it.
+	maxUnread = 4 << 20
+	// outputOverhead is what an Output weighs in addition to its data. It bounds the number
+	// of small ones, because a client with too many waiting replies is taken to be stuck.
+	outputOverhead = 1 << 10
+	// pullRetry is how long an unanswered pull waits before it is repeated. A runner answers
+	// after half a second even if the task is silent.
+	pullRetry = 2 * time.Second
+	// pullPause is the wait before the next pull from a spool that does not exist yet.
+	pullPause = 50 * time.Millisecond
+	// stuckRetries is the number of retries after which a runner process may count as stuck.
+	stuckRetries = 3
+	// unreachableAfter is how long the member of a closed attempt may be unreachable before
+	// the rest of its output is given up.
+	unreachableAfter = 4 * time.Second
 )
 
-// Weight is how much a piece of output counts while it waits for its client.
-func (o Output) Weight() int { return len(o.Data) + outputEach }
-
-// follower reads one task's output for one client, attempt by attempt.
-type follower struct {
-	requests.Pending
-	n         *Part
-	last      *wire.Task // see record
-	recalling bool
-	follow    bool
-	paced     bool
-	attempt   int    // position in the task's attempts
-	from      uint64 // byte of that attempt's spool
-	pull      uint64 // the pull under way; 0: none
-	unread    int    // the weight of what the client has not taken yet
-	// over says that the attempt had ended when its runner was asked: only then
-	// does an answer of "no output here" mean that there will be none.
-	over bool
-	// holds says that the task is held back for this client, and its runner is told now and
-	// then that he is there.
-	holds   bool
-	again   core.Instant
-	repeats int // of the pull under way
-}
-
-// record returns the task as it is now, or as it was last seen if the ledger has it no more.
-func (f *follower) record(n *Part) *wire.Task {
-	if ended(f.last) {
-		return f.last
-	}
-	if t, ok := n.view.Ledger().Task(core.TaskID(f.last.Id)); ok {
-		f.last = t
-	} else if !f.recalling {
-		f.recalling = true
-		n.findTask(f.ID, core.TaskID(f.last.Id), func(t *wire.Task) { f.last = t })
-	}
-	return f.last
-}
-
-func (n *Part) newFollower(id uint64, q FollowOutput, t *wire.Task) *follower {
-	return &follower{Pending: requests.Pending{ID: id}, n: n, last: t, follow: q.Follow, paced: q.Paced}
-}
-
-// pulls are the output questions under way: of this node's clients, and of
-// other nodes to this runner.
-type pulls struct {
-	next uint64
-	// remote are other nodes' questions that the driver reads for, by ticket.
-	remote map[uint64]outputAsk
-}
-
-type outputAsk struct {
-	from  core.NodeID
-	pull  *wire.OutputPull
-	local bool
-}
-
-// Serve repeats what went unanswered, and gives up on a runner that is gone once the
-// log says that its attempt is over.
-func (f *follower) Serve() core.Instant {
-	n := f.n
-	if f.pull != 0 && (n.view.Now() >= f.again || f.repeats >= outputRepeats) {
-		switch t := f.record(n); {
-		case f.pull == pausedPull || f.attempt >= len(t.Attempts):
-			f.pull = 0
-		case n.unreachableRunner(t.Attempts[f.attempt]), f.repeats >= outputRepeats && n.stuckRunner(t.Attempts[f.attempt]):
-			f.pull, f.repeats, f.attempt, f.from = 0, 0, f.attempt+1, 0
-		case n.view.Now() >= f.again: // under the same ID, so that a late answer counts
-			if n.view.PathDown(core.NodeID(t.Attempts[f.attempt].Node)) == 0 {
-				f.repeats++ // one that had no path says nothing of the runner
-			}
-			n.sendPull(f, t.Attempts[f.attempt])
-		}
-	}
-	n.advanceOutput(f)
-	if f.pull == 0 && !f.holds {
-		return core.Never
-	}
-	return f.again
-}
-
-// advanceOutput asks for what comes next, or ends the request when the task
-// has ended and all its output was given.
-func (n *Part) advanceOutput(f *follower) {
-	t := f.record(n)
-	if f.pull != 0 {
-		return
-	}
-	if f.unread >= outputAhead || f.paced && f.unread > 0 {
-		n.holdOutput(f, t)
-		return
-	}
-	f.holds = false
-	if f.attempt < len(t.Attempts) {
-		n.pullOutput(f, t.Attempts[f.attempt])
-		return
-	}
-	if ended(t) || !f.follow {
-		n.clients.Reply(f.ID, t)
-	}
-}
-
-// holdOutput tells the runner of a task that is to lose no output that its reader is there, and
-// has not taken yet what he was given.
-func (n *Part) holdOutput(f *follower, t *wire.Task) {
-	if f.holds = t.Spec.GetNoTruncate() && f.attempt < len(t.Attempts); !f.holds || n.view.Now() < f.again {
-		return
-	}
-	f.again = n.view.Now().Add(outputAgain)
-	n.askOutput(t.Attempts[f.attempt], &wire.OutputPull{Task: f.last.Id, From: f.from, Reader: f.ID, Later: true})
-}
-
-// pullOutput asks the attempt's runner for the next piece of its spool.
-func (n *Part) pullOutput(f *follower, a *wire.Attempt) {
-	n.pulls.next++
-	f.pull, f.over, f.repeats = n.pulls.next, a.Outcome != "", 0
-	n.sendPull(f, a)
-}
-
-// pausedPull stands in follower.pull while the follower waits to ask again.
-const pausedPull = ^uint64(0)
-
-// sendPull sends the pull under way. Repeats slow down, or a link that is slower than they
-// are would fill with copies of one piece.
-func (n *Part) sendPull(f *follower, a *wire.Attempt) {
-	f.again = n.view.Now().Add(outputAgain<<min(f.repeats/3, 2) + cluster.TimeoutTrips*n.host.PathRTT(core.NodeID(a.Node)))
-	pull := &wire.OutputPull{Id: f.pull, Task: f.last.Id, From: f.from, MaxBytes: outputChunk, Reader: f.ID}
-	if f.paced {
-		pull.MaxBytes = pacedChunk
-	}
-	n.askOutput(a, pull)
-}
-
-// PathChanged has the pulls from a member repeated at once, on a new path.
-func (n *Part) PathChanged(from core.NodeID) {
-	for f := range requests.Waiting[*follower](n.clients) {
-		if t := f.record(n); f.pull != 0 && f.attempt < len(t.Attempts) && core.NodeID(t.Attempts[f.attempt].Node) == from {
-			f.again, f.repeats = n.view.Now(), 0
-		}
-	}
-}
-
-// askOutput gives a question to the runner of an attempt.
-func (n *Part) askOutput(a *wire.Attempt, pull *wire.OutputPull) {
-	pull.Fence = a.Fence
-	if runner := core.NodeID(a.Node); runner != n.view.ID() {
-		n.out.Send(runner, &wire.Envelope{Body: &wire.Envelope_OutputPull{OutputPull: pull}})
-		return
-	}
-	n.readSpool(outputAsk{pull: pull, local: true})
-}
-
-// HandleOutputPull is another node's question for a spool of this one.
-func (n *Part) HandleOutputPull(from core.NodeID, pull *wire.OutputPull) {
-	n.readSpool(outputAsk{from: from, pull: pull})
-}
-
-func (n *Part) readSpool(ask outputAsk) {
-	// Members count their clients each for itself.
-	read := &wire.RunnerRead{Fence: ask.pull.Fence, From: ask.pull.From, MaxBytes: outputChunk, Reader: uint64(ask.from) + ask.pull.Reader}
-	if ask.pull.MaxBytes == pacedChunk {
-		read.MaxBytes = pacedChunk
-	}
-	if !ask.pull.Later {
-		n.pulls.next++
-		n.pulls.remote[n.pulls.next] = ask
-		read.Ticket = n.pulls.next
-	}
-	n.host.ReadOutput(read)
-}
-
-// OutputRead is what the runner process has read.
-func (n *Part) OutputRead(o *wire.RunnerOutput) {
-	ask, ok := n.pulls.remote[o.Ticket]
-	if !ok {
-		return
-	}
-	delete(n.pulls.remote, o.Ticket)
-	c := &wire.OutputChunk{Id: ask.pull.Id, Fence: ask.pull.Fence, From: ask.pull.From, Data: o.Data, Eof: o.Eof, Error: o.Error, Skipped: o.Skipped, At: o.At}
-	if ask.local {
-		n.HandleOutputChunk(c)
-		return
-	}
-	n.out.Answer(ask.from, &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: c}})
-}
-
-// HandleOutputChunk gives a piece of output to the client that waits for it.
-func (n *Part) HandleOutputChunk(c *wire.OutputChunk) {
-	for f := range requests.Waiting[*follower](n.clients) {
-		if f.pull != 0 && f.pull == c.Id {
-			f.pull = 0
-			n.outputPiece(f, c)
-			return
-		}
-	}
-}
-
-func (n *Part) outputPiece(f *follower, c *wire.OutputChunk) {
-	t := f.record(n)
-	if f.attempt >= len(t.Attempts) {
-		n.advanceOutput(f)
-		return
-	}
-	a, rest, at := t.Attempts[f.attempt], c.Data, c.At
-	for len(rest) >= spoolHeader {
-		size := int(binary.BigEndian.Uint32(rest) & 0xffffff)
-		if size > len(rest)-spoolHeader {
-			break
-		}
-		out := Output{Attempt: a.N, Stream: int(rest[0]), Data: rest[spoolHeader : spoolHeader+size], At: at}
-		f.unread += out.Weight()
-		n.clients.Stream(f.ID, out)
-		rest, at = rest[spoolHeader+size:], 0
-	}
-	f.from += c.Skipped + uint64(len(c.Data)-len(rest))
-	switch {
-	case c.Eof, c.Error != "" && f.over:
-		f.attempt, f.from = f.attempt+1, 0
-	case c.Error != "": // granted, but not started when asked
-		f.pull, f.again = pausedPull, n.view.Now().Add(outputPause)
-		return
-	case !f.follow && len(c.Data) == 0:
-		f.attempt = len(t.Attempts)
-	}
-	n.advanceOutput(f)
-}
-
-// OutputTaken goes on with a client that has read what waited for it.
-func (n *Part) OutputTaken(client uint64, weight int) {
-	for f := range requests.Waiting[*follower](n.clients) {
-		if f.ID == client {
-			f.unread -= weight
-			n.advanceOutput(f)
-			return
-		}
-	}
-}
-
-// unreachableRunner says whether the rest of an attempt's output can't be had.
-func (n *Part) unreachableRunner(a *wire.Attempt) bool {
-	if a.Outcome == "" {
-		return false
-	}
-	m, ok := n.view.Ledger().Member(core.NodeID(a.Node))
-	return !ok || m.State != ledger.Up || n.view.PathDown(core.NodeID(a.Node)) >= outputUnreachable
-}
-
-// stuckRunner reports whether there is no use in waiting longer for the output of a closed
-// attempt: it was taken back without a result, or its member cannot run anything.
-func (n *Part) stuckRunner(a *wire.Attempt) bool {
-	p := n.view.Peer(core.NodeID(a.Node))
-	if core.NodeID(a.Node) == n.view.ID() {
-		p = cluster.Peer{Load: n.host.Load(), HasLoad: true}
-	}
-	return a.Outcome != "" && (a.Result == nil || p.NoSlots())
-}
-
-// FollowOutput is answered by any number of Output and, Last, by the
-// *wire.Task. With Follow it goes on, over attempts, until the task ends.
+// FollowOutput asks for the output of a task's attempts. Its answer is a stream of [Output]
+// that ends with the *wire.Task.
 type FollowOutput struct {
 	request
 	Task   core.TaskID
-	Follow bool
-	Paced  bool // a small chunk at a time, each after the one before is Taken
+	Follow bool // continue, through further attempts, until the task ends
+	Paced  bool // pull small chunks, each after the client has taken the one before
 }
 
-// Output is a piece of a task's output.
+// An Output is a piece of a task's output.
 type Output struct {
 	Attempt uint32
-	Stream  int // 1 stdout, 2 stderr
+	Stream  int // 1 is stdout, 2 is stderr
 	Data    []byte
-	// At is, behind a gap, how many bytes of the attempt's output come
-	// before the data, those that are missing counted; 0: no gap.
+	// At is 0 unless output is missing before Data. It then is the offset of Data in the
+	// attempt's output, missing bytes included.
 	At uint64
+}
+
+// Weight returns how much o counts while it waits for its client.
+func (o Output) Weight() int { return len(o.Data) + outputOverhead }
+
+func (p *Part) handleFollowOutput(id uint64, q FollowOutput, t *wire.Task) {
+	p.clients.Wait(&outputReader{Pending: requests.Pending{ID: id}, part: p, task: t, follow: q.Follow, paced: q.Paced})
+}
+
+// HandleOutputChunk passes a chunk to the client whose pull it answers.
+func (p *Part) HandleOutputChunk(c *wire.OutputChunk) {
+	for r := range requests.Waiting[*outputReader](p.clients) {
+		if r.pull != 0 && r.pull == c.Id {
+			r.pull = 0
+			r.deliver(c)
+			return
+		}
+	}
+}
+
+// OutputTaken records that a client has read output of this weight, and pulls more if it can.
+func (p *Part) OutputTaken(client uint64, weight int) {
+	for r := range requests.Waiting[*outputReader](p.clients) {
+		if r.ID == client {
+			r.unread -= weight
+			r.advance()
+			return
+		}
+	}
+}
+
+// PathChanged makes the open pulls from a member due at once, since they may have been lost
+// on the old path.
+func (p *Part) PathChanged(from core.NodeID) {
+	for r := range requests.Waiting[*outputReader](p.clients) {
+		if t := r.record(); r.pull != 0 && r.attempt < len(t.Attempts) && core.NodeID(t.Attempts[r.attempt].Node) == from {
+			r.due, r.retries = p.view.Now(), 0
+		}
+	}
+}
+
+// An outputReader pulls the output of a task for one client, attempt by attempt.
+type outputReader struct {
+	requests.Pending
+	part   *Part
+	follow bool
+	paced  bool
+
+	task      *wire.Task // as last seen; use record
+	recalling bool       // the task has left the ledger, and the history was asked
+
+	attempt int    // index into the task's attempts
+	offset  uint64 // into that attempt's spool
+	unread  int    // the weight of the output that the client has not taken yet
+
+	pull    uint64       // the ID of the open pull, 0 or pausedPull
+	retries int          // of the open pull
+	due     core.Instant // of the next retry or keepalive, or the end of a pause
+	// wasClosed reports whether the attempt was closed when the pull was first sent. Only
+	// then does a missing spool mean that there will be no output.
+	wasClosed bool
+	// keepingAlive reports whether the reader sends keepalives instead of pulls.
+	keepingAlive bool
+}
+
+// pausedPull is the value of outputReader.pull during a pullPause.
+const pausedPull = ^uint64(0)
+
+// record returns the current record of the task. While that is looked up in the history, it
+// returns the last one that it has seen.
+func (r *outputReader) record() *wire.Task {
+	if ended(r.task) {
+		return r.task
+	}
+	id := core.TaskID(r.task.Id)
+	if t, ok := r.part.view.Ledger().Task(id); ok {
+		r.task = t
+	} else if !r.recalling {
+		r.recalling = true
+		r.part.findTask(r.ID, id, func(t *wire.Task) { r.task = t })
+	}
+	return r.task
+}
+
+// Serve repeats an unanswered pull, skips a closed attempt whose runner is gone, and advances.
+func (r *outputReader) Serve() core.Instant {
+	p := r.part
+	late, mayBeStuck := p.view.Now() >= r.due, r.retries >= stuckRetries
+	if r.pull != 0 && (late || mayBeStuck) {
+		switch t := r.record(); {
+		case r.pull == pausedPull || r.attempt >= len(t.Attempts):
+			r.pull = 0
+		case p.runnerUnreachable(t.Attempts[r.attempt]), mayBeStuck && p.runnerStuck(t.Attempts[r.attempt]):
+			r.pull, r.retries, r.attempt, r.offset = 0, 0, r.attempt+1, 0
+		case late:
+			a := t.Attempts[r.attempt]
+			if p.view.PathDown(core.NodeID(a.Node)) == 0 {
+				r.retries++ // without a path, silence says nothing about the runner
+			}
+			r.sendPull(a)
+		}
+	}
+	r.advance()
+	if r.pull == 0 && !r.keepingAlive {
+		return core.Never
+	}
+	return r.due
+}
+
+// advance pulls the next chunk if the client has room for it, or ends the request if all
+// output has been sent.
+func (r *outputReader) advance() {
+	p, t := r.part, r.record()
+	if r.pull != 0 {
+		return
+	}
+	if r.unread >= maxUnread || r.paced && r.unread > 0 {
+		r.keepAlive(t)
+		return
+	}
+	r.keepingAlive = false
+	if r.attempt < len(t.Attempts) {
+		a := t.Attempts[r.attempt]
+		p.lastOutputID++
+		r.pull, r.wasClosed, r.retries = p.lastOutputID, a.Outcome != "", 0
+		r.sendPull(a)
+		return
+	}
+	if ended(t) || !r.follow {
+		p.clients.Reply(r.ID, t)
+	}
+}
+
+// keepAlive reports to the runner, every pullRetry, that a slow client is still there. The
+// runner then blocks a task with NoTruncate instead of dropping its output.
+func (r *outputReader) keepAlive(t *wire.Task) {
+	now := r.part.view.Now()
+	r.keepingAlive = t.Spec.GetNoTruncate() && r.attempt < len(t.Attempts)
+	if !r.keepingAlive || now < r.due {
+		return
+	}
+	r.due = now.Add(pullRetry)
+	r.part.sendToRunner(t.Attempts[r.attempt], &wire.OutputPull{Task: r.task.Id, From: r.offset, Reader: r.ID, Later: true})
+}
+
+// sendPull sends the open pull. A retry keeps the ID, so that a late answer counts. Retries
+// back off, or a slow link would fill with copies of one chunk.
+func (r *outputReader) sendPull(a *wire.Attempt) {
+	p := r.part
+	r.due = p.view.Now().Add(pullRetry<<min(r.retries/3, 2) + cluster.TimeoutTrips*p.host.PathRTT(core.NodeID(a.Node)))
+	pull := &wire.OutputPull{Id: r.pull, Task: r.task.Id, From: r.offset, MaxBytes: maxChunk, Reader: r.ID}
+	if r.paced {
+		pull.MaxBytes = maxPacedChunk
+	}
+	p.sendToRunner(a, pull)
+}
+
+// deliver sends the whole records of a chunk to the client, and advances past them.
+func (r *outputReader) deliver(c *wire.OutputChunk) {
+	p, t := r.part, r.record()
+	if r.attempt >= len(t.Attempts) {
+		r.advance()
+		return
+	}
+	a, rest, at := t.Attempts[r.attempt], c.Data, c.At
+	for len(rest) >= recordHeader {
+		end := recordHeader + int(binary.BigEndian.Uint32(rest)&0xffffff)
+		if end > len(rest) {
+			break
+		}
+		out := Output{Attempt: a.N, Stream: int(rest[0]), Data: rest[recordHeader:end], At: at}
+		r.unread += out.Weight()
+		p.clients.Stream(r.ID, out)
+		rest, at = rest[end:], 0
+	}
+	r.offset += c.Skipped + uint64(len(c.Data)-len(rest))
+	switch {
+	case c.Eof, c.Error != "" && r.wasClosed:
+		r.attempt, r.offset = r.attempt+1, 0
+	case c.Error != "": // the attempt is granted, but has not started
+		r.pull, r.due = pausedPull, p.view.Now().Add(pullPause)
+		return
+	case !r.follow && len(c.Data) == 0:
+		r.attempt = len(t.Attempts)
+	}
+	r.advance()
+}
+
+// sendToRunner sends a pull to the member of an attempt, which may be this node.
+func (p *Part) sendToRunner(a *wire.Attempt, pull *wire.OutputPull) {
+	pull.Fence = a.Fence
+	if to := core.NodeID(a.Node); to != p.view.ID() {
+		p.out.Send(to, &wire.Envelope{Body: &wire.Envelope_OutputPull{OutputPull: pull}})
+		return
+	}
+	p.readSpool(spoolRead{pull: pull, local: true})
+}
+
+// runnerUnreachable reports whether an attempt is closed, and its member is down or unreachable.
+func (p *Part) runnerUnreachable(a *wire.Attempt) bool {
+	if a.Outcome == "" {
+		return false
+	}
+	m, ok := p.view.Ledger().Member(core.NodeID(a.Node))
+	return !ok || m.State != ledger.Up || p.view.PathDown(core.NodeID(a.Node)) >= unreachableAfter
+}
+
+// runnerStuck reports whether it is useless to keep waiting for a silent runner: the attempt
+// is closed, and either it has no result or its member cannot run anything.
+func (p *Part) runnerStuck(a *wire.Attempt) bool {
+	peer := p.view.Peer(core.NodeID(a.Node))
+	if core.NodeID(a.Node) == p.view.ID() {
+		peer = cluster.Peer{Load: p.host.Load(), HasLoad: true}
+	}
+	return a.Outcome != "" && (a.Result == nil || peer.NoSlots())
 }

@@ -9,85 +9,74 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
-	"hb/core/tasks/timetable"
 	"hb/core/text/cron"
 	"hb/core/wire"
 )
 
-// carryTimetable carries out one effect of the timetable.
-func (n *Part) carryTimetable(f timetable.Effect) {
-	if f.Note != "" {
-		n.out.Log(true, f.Note)
-	}
-	if f.Propose != nil && n.view.Leading() {
-		n.commit.Enqueue(f.Propose)
-	}
+// ListSchedules asks for all schedules as this node has applied them or, with a Name, for
+// that schedule, read linearizably. Its answer is a [SchedulesView].
+type ListSchedules struct {
+	request
+	Name string
 }
 
-// isScheduling says whether a command may change what is due.
-func isScheduling(c *wire.Command) bool {
-	return c.GetSetSchedule() != nil || c.GetDropSchedule() != nil || c.GetPauseSchedule() != nil || c.GetFire() != nil
-}
+// A SchedulesView holds schedules, sorted by name.
+type SchedulesView struct{ Schedules []*wire.Schedule }
 
-// listSchedules answers with all, or with one.
-func (n *Part) listSchedules(id uint64, q ListSchedules) {
+func (p *Part) handleListSchedules(id uint64, q ListSchedules) {
 	if q.Name == "" {
-		n.clients.Reply(id, SchedulesView{Schedules: n.view.Ledger().Schedules()})
+		p.clients.Reply(id, SchedulesView{Schedules: p.view.Ledger().Schedules()})
 		return
 	}
-	n.commit.ReadFor(id, func() {
-		if sc, known := n.view.Ledger().Schedule(q.Name); known {
-			n.clients.Reply(id, SchedulesView{Schedules: []*wire.Schedule{sc}})
+	p.commit.ReadFor(id, func() {
+		if sc, known := p.view.Ledger().Schedule(q.Name); known {
+			p.clients.Reply(id, SchedulesView{Schedules: []*wire.Schedule{sc}})
 			return
 		}
-		n.clients.Reply(id, core.Faultf(core.CodeUnheard, "there is no schedule %q", q.Name).WithHint("hb schedule list lists them"))
+		p.clients.Reply(id, core.Faultf(core.CodeUnheard, "there is no schedule %q", q.Name).WithHint("hb schedule list lists them"))
 	})
 }
 
-// changeSchedule puts a command in the log.
-func (n *Part) changeSchedule(id uint64, q ChangeSchedule) {
-	if err := wire.CheckText(q.Command); err != nil || !isScheduling(q.Command) {
-		n.clients.Reply(id, core.Faultf(core.CodeBadInput, "the schedule's %v", err))
+// ChangeSchedule proposes a command that sets, drops, pauses or fires a schedule. Once the
+// command is committed, the answer is a [Submitted] if it made a task, and otherwise nil.
+type ChangeSchedule struct {
+	request
+	Command *wire.Command
+	Dry     bool // only check a SetSchedule, and answer with a ScheduleChange
+}
+
+// A ScheduleChange describes what a SetSchedule would do.
+type ScheduleChange struct {
+	What     string         // such as ledger.ScheduleAdded
+	Schedule *wire.Schedule // as it would be proposed
+}
+
+func (p *Part) handleChangeSchedule(id uint64, q ChangeSchedule) {
+	if err := wire.CheckText(q.Command); err != nil || !isScheduleCommand(q.Command) {
+		p.clients.Reply(id, core.Faultf(core.CodeBadInput, "the schedule's %v", err))
 		return
 	}
-	if set := q.Command.GetSetSchedule(); set.GetSchedule().GetSpec() != nil {
-		if f := cmp.Or(n.unknownSchedule(set.Schedule), n.readable(set.Schedule)); f != nil {
-			n.clients.Reply(id, f)
+	if sc := q.Command.GetSetSchedule().GetSchedule(); sc.GetSpec() != nil {
+		if f := cmp.Or(p.checkScheduleFeatures(sc), p.pinCronReading(sc)); f != nil {
+			p.clients.Reply(id, f)
 			return
 		}
-		n.runnable(id, set.Schedule.Spec, func(spec *wire.Spec) {
-			set.Schedule.Spec = spec
-			n.proposeSchedule(id, q)
+		p.ifRunnable(id, sc.Spec, func(spec *wire.Spec) {
+			sc.Spec = spec
+			p.proposeSchedule(id, q)
 		})
 		return
 	}
-	if sc, known := n.view.Ledger().Schedule(q.Command.GetFire().GetName()); known { // by hand
-		n.runnable(id, sc.Spec, func(*wire.Spec) { n.proposeSchedule(id, q) })
+	if sc, known := p.view.Ledger().Schedule(q.Command.GetFire().GetName()); known { // a user fires it now
+		p.ifRunnable(id, sc.Spec, func(*wire.Spec) { p.proposeSchedule(id, q) })
 		return
 	}
-	n.proposeSchedule(id, q)
+	p.proposeSchedule(id, q)
 }
 
-// ScheduleChange is what a definition would change (ledger.ScheduleAdded and the like), and
-// the definition as the log would have it.
-type ScheduleChange struct {
-	What     string
-	Schedule *wire.Schedule
-}
-
-// replyChange tells what a definition would change.
-func (n *Part) replyChange(id uint64, set *wire.SetSchedule) {
-	what, refused := n.view.Ledger().Changes(set)
-	if refused != nil {
-		n.clients.Reply(id, refused.Fault())
-		return
-	}
-	n.clients.Reply(id, ScheduleChange{What: what, Schedule: set.Schedule})
-}
-
-// unknownSchedule refuses a schedule with something that members of an older hb would leave out.
-func (n *Part) unknownSchedule(sc *wire.Schedule) *core.Fault {
-	switch level := n.view.Ledger().Features(); {
+// checkScheduleFeatures returns an error if sc has a field that older members would ignore.
+func (p *Part) checkScheduleFeatures(sc *wire.Schedule) *core.Fault {
+	switch level := p.view.Ledger().Features(); {
 	case strings.Contains(sc.Event, ":") && level < core.FeaturesDownDetails:
 		return cluster.Unsupported("how to tell events by their details")
 	case sc.WithinNanos != 0 && level < core.FeaturesWithin:
@@ -100,11 +89,11 @@ func (n *Part) unknownSchedule(sc *wire.Schedule) *core.Fault {
 	return nil
 }
 
-// readable has a schedule's line read as every member can, as long as the cluster has
-// members that know only the first way. A line that they cannot read at all is refused:
-// one of them may lead, and would never make a task.
-func (n *Part) readable(sc *wire.Schedule) *core.Fault {
-	if sc.Cron == "" || n.view.Ledger().Features() >= core.FeaturesCronie {
+// pinCronReading sets sc to the cron dialect cron.First while some members know no other.
+// It returns an error if the line is invalid in that dialect, because such a member may
+// become the leader, and would never fire the schedule.
+func (p *Part) pinCronReading(sc *wire.Schedule) *core.Fault {
+	if sc.Cron == "" || p.view.Ledger().Features() >= core.FeaturesCronie {
 		return nil
 	}
 	sc.Reading = uint32(cron.First)
@@ -114,35 +103,27 @@ func (n *Part) readable(sc *wire.Schedule) *core.Fault {
 	return nil
 }
 
-func (n *Part) proposeSchedule(id uint64, q ChangeSchedule) {
+// proposeSchedule proposes a command that has been checked, unless q is a dry run.
+func (p *Part) proposeSchedule(id uint64, q ChangeSchedule) {
 	if q.Dry {
-		n.commit.ReadFor(id, func() { n.replyChange(id, q.Command.GetSetSchedule()) })
+		p.commit.ReadFor(id, func() { p.replyScheduleChange(id, q.Command.GetSetSchedule()) })
 		return
 	}
-	n.commit.ProposeFor(id, q.Command, func(a commit.Result) {
-		if len(a.Task) != len(core.TaskID{}) {
-			n.clients.Reply(id, nil)
+	p.commit.ProposeFor(id, q.Command, func(r commit.Result) {
+		if len(r.Task) != len(core.TaskID{}) {
+			p.clients.Reply(id, nil)
 			return
 		}
-		n.clients.Reply(id, Submitted{Task: core.TaskID(a.Task), Index: a.Fence.Index(), Node: a.Node, Name: n.view.Name(a.Node)})
+		p.replySubmitted(id, core.TaskID(r.Task), r)
 	})
 }
 
-// ListSchedules is answered by a SchedulesView of what this node has applied,
-// or, with a Name, of that one schedule, read linearizably.
-type ListSchedules struct {
-	request
-	Name string
-}
-
-// SchedulesView is schedules by name.
-type SchedulesView struct{ Schedules []*wire.Schedule }
-
-// ChangeSchedule proposes a command about a schedule. It is answered by an
-// empty Last once the log has it, a Fire by the Submitted of its task. With Dry a
-// SetSchedule is only judged: the answer is a ScheduleChange.
-type ChangeSchedule struct {
-	request
-	Command *wire.Command
-	Dry     bool
+// replyScheduleChange answers with what set would change, or why the ledger would refuse it.
+func (p *Part) replyScheduleChange(id uint64, set *wire.SetSchedule) {
+	what, refusal := p.view.Ledger().Changes(set)
+	if refusal != nil {
+		p.clients.Reply(id, refusal.Fault())
+		return
+	}
+	p.clients.Reply(id, ScheduleChange{What: what, Schedule: set.Schedule})
 }

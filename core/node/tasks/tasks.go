@@ -1,5 +1,3 @@
-// Package tasks answers the requests of clients about tasks and schedules, and fires the
-// schedules on the leader.
 package tasks
 
 import (
@@ -20,9 +18,9 @@ import (
 type Host interface {
 	// Archive passes records that have left the ledger to the history.
 	Archive(ledger.Moved)
-	// Recall has the driver look tasks up in the history. The answer comes by HandleRecalled.
+	// Recall asks the driver to look tasks up in the history. The answer goes to HandleRecalled.
 	Recall(ticket uint64, ids []core.TaskID)
-	// ReadOutput has the runner process read output. The answer comes by OutputRead.
+	// ReadOutput asks the runner process to read a spool. The answer goes to OutputRead.
 	ReadOutput(*wire.RunnerRead)
 	// Explain returns how this node's dispatcher would place a task.
 	Explain(*wire.Explain) *wire.Explained
@@ -46,60 +44,25 @@ type Part struct {
 
 	history History
 	recalls map[uint64]func(Recalled) // by ticket
-	pulls   pulls
 
-	timetable  *timetable.Machine
-	timetables part.Stepper[timetable.Event, timetable.Effect]
-	nextDue    int64 // of the ledger, as the timetable last saw it
+	spoolReads   map[uint64]spoolRead // by ticket
+	lastOutputID uint64               // numbers both pulls and the tickets of spoolReads
+
+	timetable *timetable.Machine
+	stepper   part.Stepper[timetable.Event, timetable.Effect]
+	nextDue   int64 // the ledger's NextDue after the last entry
 }
 
-// New returns the part. It reads history only in a requests.Later.
+// New returns a Part that finds the records of older tasks in history.
 func New(env part.Env, host Host, history History) *Part {
-	n := &Part{
+	p := &Part{
 		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host,
-		history: history, recalls: map[uint64]func(Recalled){}, pulls: pulls{remote: map[uint64]outputAsk{}},
+		history: history, recalls: map[uint64]func(Recalled){}, spoolReads: map[uint64]spoolRead{},
 		timetable: timetable.New(timetable.Options{Ledger: env.View.Ledger}),
 	}
-	n.timetables = part.NewStepper(n.timetable.Step, n.carryTimetable)
-	return n
+	p.stepper = part.NewStepper(p.timetable.Step, p.performTimetable)
+	return p
 }
-
-func (n *Part) stepTimetable(ev timetable.Event) { n.timetables.Do(n.view.Now(), ev) }
-
-// EntryApplied tells the timetable if the outcomes of an entry may change what is due.
-func (n *Part) EntryApplied(outcomes []ledger.Outcome) {
-	due, _ := n.view.Ledger().NextDue()
-	changed := due != n.nextDue
-	n.nextDue = due
-	for i := range outcomes {
-		changed = changed || isScheduling(outcomes[i].Command)
-		for _, ev := range outcomes[i].Events {
-			changed = changed || ev.Kind == ledger.ScheduleRecovered // it can become overdue again
-		}
-	}
-	if changed {
-		n.stepTimetable(timetable.Changed{})
-	}
-}
-
-// Led has this node fire the schedules.
-func (n *Part) Led() { n.stepTimetable(timetable.Led{}) }
-
-// Deposed ends that.
-func (n *Part) Deposed() { n.stepTimetable(timetable.Deposed{}) }
-
-// ClockJudged gives the timetable the clock by which it fires.
-func (n *Part) ClockJudged(c timetable.Clock) { n.stepTimetable(c) }
-
-// Advance fires the schedules that are due.
-func (n *Part) Advance() {
-	if n.view.Now() >= n.timetable.Next() {
-		n.stepTimetable(timetable.Tick{})
-	}
-}
-
-// Next returns when Advance must be called.
-func (n *Part) Next() core.Instant { return n.timetable.Next() }
 
 // A Request is a request that the part handles.
 type Request interface {
@@ -113,42 +76,38 @@ type request struct{ requests.Base }
 func (request) forTasks() {}
 
 // Handle answers an open request, now or later.
-func (n *Part) Handle(id uint64, q Request) {
+func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case Submit:
-		n.submit(id, q)
-	case Get:
-		n.withTask(id, q.Task, func(t *wire.Task) { n.clients.Reply(id, t) })
-	case Wait:
-		n.withTask(id, q.Task, func(t *wire.Task) { n.waitTask(id, t) })
-	case ListEnded:
-		n.listEnded(id, q)
-	case ListElements:
-		n.listElements(id, q)
-	case List:
-		n.listTasks(id, q.Query)
-	case Explain:
-		if !q.Task.IsZero() {
-			n.explain(id, q)
-			break
-		}
-		n.runnable(id, q.Spec, func(*wire.Spec) { n.notInVain(id, q.Spec, func() { n.explain(id, q) }) })
+		p.handleSubmit(id, q)
 	case Retry:
-		n.withTask(id, q.Task, func(t *wire.Task) { n.retry(id, q, t) })
+		p.readTask(id, q.Task, func(t *wire.Task) { p.handleRetry(id, q, t) })
+	case Explain:
+		p.handleExplain(id, q)
+	case Get:
+		p.readTask(id, q.Task, func(t *wire.Task) { p.clients.Reply(id, t) })
+	case Wait:
+		p.readTask(id, q.Task, func(t *wire.Task) { p.handleWait(id, t) })
 	case Cancel:
-		n.withTask(id, q.Task, func(t *wire.Task) { n.cancel(id, t) })
-	case FollowOutput:
-		n.withTask(id, q.Task, func(t *wire.Task) { n.clients.Wait(n.newFollower(id, q, t)) })
-	case GetBlobs:
-		n.commit.ReadFor(id, func() { n.clients.Reply(id, BlobsView{n.view.Ledger().Blobs()}) })
-	case GetRetention:
-		n.clients.Reply(id, n.retentionView(q))
+		p.readTask(id, q.Task, func(t *wire.Task) { p.handleCancel(id, t) })
 	case Delete:
-		n.withTask(id, q.Task, func(t *wire.Task) { n.deleteTask(id, t) })
+		p.readTask(id, q.Task, func(t *wire.Task) { p.handleDelete(id, t) })
+	case FollowOutput:
+		p.readTask(id, q.Task, func(t *wire.Task) { p.handleFollowOutput(id, q, t) })
+	case List:
+		p.handleList(id, q)
+	case ListElements:
+		p.handleListElements(id, q)
+	case ListEnded:
+		p.handleListEnded(id, q)
+	case GetBlobs:
+		p.commit.ReadFor(id, func() { p.clients.Reply(id, BlobsView{p.view.Ledger().Blobs()}) })
+	case GetRetention:
+		p.handleGetRetention(id, q)
 	case ListSchedules:
-		n.listSchedules(id, q)
+		p.handleListSchedules(id, q)
 	case ChangeSchedule:
-		n.changeSchedule(id, q)
+		p.handleChangeSchedule(id, q)
 	default:
 		panic(fmt.Sprintf("tasks: no handler for %T", q))
 	}

@@ -1,0 +1,104 @@
+package tasks
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/wire"
+)
+
+// ifRunnable refuses a task that no member may run, because it would wait for ever.
+// Otherwise it calls then with the spec to propose, which is a copy if it had to be changed.
+// A refusal that rests on the members' offers is checked again after a linearizable read,
+// since this node's ledger may lag.
+func (p *Part) ifRunnable(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
+	if f := p.checkFeatures(spec); f != nil {
+		p.clients.Reply(id, f)
+		return
+	}
+	if f := p.checkPlacement(spec); f != nil {
+		p.clients.Reply(id, f)
+		return
+	}
+	if spec.GetRerun() && p.view.Ledger().Features() < core.FeaturesRunOnce { // there is no run_once to override
+		spec = proto.CloneOf(spec)
+		spec.Rerun = false
+	}
+	if checked, f := p.checkOffers(spec); f == nil {
+		then(checked)
+		return
+	}
+	p.commit.ReadFor(id, func() {
+		checked, f := p.checkOffers(spec)
+		if f != nil {
+			p.clients.Reply(id, f)
+			return
+		}
+		then(checked)
+	})
+}
+
+// checkFeatures returns an error if spec has a field that older members would ignore.
+func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
+	switch level := p.view.Ledger().Features(); {
+	case spec.GetEscaped() && level < core.FeaturesEscaped:
+		return cluster.Unsupported("how to run words that are not UTF-8")
+	case spec.GetItems() != nil && level < core.FeaturesItems:
+		return cluster.Unsupported("how to run a line each")
+	case (spec.GetFiles() != nil || spec.GetInput() != nil) && level < core.FeaturesBlobs:
+		return cluster.Unsupported("how to bring files to tasks")
+	case len(spec.GetNeed())+len(spec.GetAtMost()) > 0 && level < core.FeaturesNeeds:
+		return cluster.Unsupported("what tasks can need")
+	case spec.GetNoTruncate() && level < core.FeaturesBlobs:
+		return cluster.Unsupported("how to hold a task back for who reads its output")
+	case spec.GetTurns() != nil && level < core.FeaturesTurns:
+		return cluster.Unsupported("how to go over the members in turns")
+	case ledger.Waits(spec) && level < core.FeaturesOrder:
+		return cluster.Unsupported("how tasks wait for others, or for a time")
+	case len(spec.GetAmong()) > 0 && level < core.FeaturesItems:
+		return cluster.Unsupported("how to run a task on some of all members")
+	}
+	return nil
+}
+
+// checkPlacement returns an error if --on and --where match no member. Members that are
+// down count, since the task can wait for them, and so do those that are not in the ledger yet.
+func (p *Part) checkPlacement(spec *wire.Spec) *core.Fault {
+	if spec.On != "" && spec.On != ledger.OnLeader {
+		if f := p.host.CheckMember(spec.On); f != nil {
+			return f
+		}
+	}
+	matches := func(id core.NodeID) bool {
+		row := p.host.Labels(id)
+		return row != nil && ledger.MeantFor(spec, row)
+	}
+	if len(spec.Where) == 0 || slices.ContainsFunc(p.view.Lookup(""), matches) {
+		return nil
+	}
+	return core.Faultf(core.CodeDenied, "no member may run it: no member matches --where %s", strings.Join(spec.Where, " ")).
+		WithHint("to give a member a tag, type hb tag disk=big there, or set tags = {disk = \"big\"} under [node] in its hb.toml")
+}
+
+// checkOffers returns an error if no member's offer allows the task. Otherwise it returns
+// spec, or a copy with Once set if the task's definition is not idempotent.
+func (p *Part) checkOffers(spec *wire.Spec) (*wire.Spec, *core.Fault) {
+	state := p.view.Ledger()
+	if v := state.Hopeless(spec); v != nil {
+		return spec, v.Fault()
+	}
+	if !state.RunsOnce(spec) || spec.Once {
+		return spec, nil
+	}
+	if spec.Retries > 0 {
+		return spec, core.Faultf(core.CodeBadInput, "the task %s must not run a second time, since hb.toml says idempotent = false", spec.Name)
+	}
+	spec = proto.CloneOf(spec)
+	spec.Once = true
+	return spec, nil
+}

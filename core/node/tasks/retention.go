@@ -1,0 +1,50 @@
+package tasks
+
+import (
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// GetBlobs asks which blobs are still needed. Its answer is a [BlobsView], read
+// linearizably, because a node that has just restarted may not know the latest tasks.
+type GetBlobs struct{ request }
+
+// A BlobsView holds the IDs of the blobs that open tasks and schedules refer to.
+type BlobsView struct{ Wanted map[string]bool }
+
+// GetRetention asks for what decides how long this node keeps the output and files of
+// tasks. Its answer is a [RetentionView].
+type GetRetention struct {
+	request
+	Brief bool // leave out Records, Schedules and Members
+}
+
+// A RetentionView describes this node's ledger at the index Applied.
+type RetentionView struct {
+	Self      core.NodeID
+	Applied   uint64
+	Records   ledger.View
+	Schedules []*wire.Schedule
+	Members   []*wire.Agreed
+	Keys      int
+	// Ended and Since are the results of ledger.State.EndedRecords.
+	Ended int
+	Since int64
+	// Now is the cluster's Unix time in nanoseconds, or 0 unless the clocks are known to agree.
+	Now int64
+}
+
+func (p *Part) handleGetRetention(id uint64, q GetRetention) {
+	p.Archive()
+	state := p.view.Ledger()
+	v := RetentionView{Self: p.view.ID(), Applied: state.Applied(), Keys: state.Keys()}
+	v.Ended, v.Since = state.EndedRecords()
+	if !q.Brief {
+		v.Records, v.Schedules, v.Members = state.View(), state.Schedules(), state.Members()
+	}
+	if !p.view.ClocksDisputed() && !p.view.ClockPending() {
+		v.Now = p.view.ClusterWall()
+	}
+	p.clients.Reply(id, v)
+}

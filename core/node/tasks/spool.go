@@ -1,0 +1,61 @@
+package tasks
+
+import (
+	"hb/core"
+	"hb/core/wire"
+)
+
+const (
+	// recordHeader is the size of a record's header in a spool. A spool is a sequence of
+	// records: one byte for the stream (1 is stdout, 2 is stderr), three bytes for the
+	// length, big-endian, and that many bytes of output. An offset into a spool is always
+	// the start of a record.
+	recordHeader = 4
+	// maxChunk is the most bytes of a spool in one frame: eight whole records of the
+	// largest size that a driver writes.
+	maxChunk = 8 * (recordHeader + 32<<10)
+	// maxPacedChunk replaces maxChunk for a paced client.
+	maxPacedChunk = maxChunk / 4
+)
+
+// A spoolRead is a pull that waits for this node's runner process.
+type spoolRead struct {
+	from  core.NodeID // 0 if local
+	pull  *wire.OutputPull
+	local bool // the pull is of this node's own client
+}
+
+// HandleOutputPull reads a spool of this node for another member.
+func (p *Part) HandleOutputPull(from core.NodeID, pull *wire.OutputPull) {
+	p.readSpool(spoolRead{from: from, pull: pull})
+}
+
+// readSpool passes a pull to the runner process. A keepalive gets no ticket, and no answer.
+func (p *Part) readSpool(r spoolRead) {
+	// Each member numbers its own clients, so the member's ID is added to tell them apart.
+	read := &wire.RunnerRead{Fence: r.pull.Fence, From: r.pull.From, MaxBytes: maxChunk, Reader: uint64(r.from) + r.pull.Reader}
+	if r.pull.MaxBytes == maxPacedChunk {
+		read.MaxBytes = maxPacedChunk
+	}
+	if !r.pull.Later {
+		p.lastOutputID++
+		read.Ticket = p.lastOutputID
+		p.spoolReads[read.Ticket] = r
+	}
+	p.host.ReadOutput(read)
+}
+
+// OutputRead answers a pull with what the runner process has read.
+func (p *Part) OutputRead(o *wire.RunnerOutput) {
+	r, ok := p.spoolReads[o.Ticket]
+	if !ok {
+		return
+	}
+	delete(p.spoolReads, o.Ticket)
+	c := &wire.OutputChunk{Id: r.pull.Id, Fence: r.pull.Fence, From: r.pull.From, Data: o.Data, Eof: o.Eof, Error: o.Error, Skipped: o.Skipped, At: o.At}
+	if r.local {
+		p.HandleOutputChunk(c)
+		return
+	}
+	p.out.Answer(r.from, &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: c}})
+}

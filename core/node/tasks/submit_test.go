@@ -1,0 +1,126 @@
+package tasks_test
+
+import (
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node/tasks"
+	"hb/core/wire"
+)
+
+// specWith returns spec() with the fields of extra.
+func specWith(extra *wire.Spec) *wire.Spec {
+	s := spec()
+	proto.Merge(s, extra)
+	return s
+}
+
+func after(id core.TaskID) *wire.Spec { return specWith(&wire.Spec{After: [][]byte{id[:]}}) }
+
+func TestARepeatedIDOrKeyFindsTheFirstTask(t *testing.T) {
+	f := newFixture(t)
+	keyed := specWith(&wire.Spec{Key: "k"})
+	first := f.submit(taskID(1), keyed)
+	if want := (tasks.Submitted{Task: taskID(1), Index: f.Ledger.Applied()}); first != want {
+		t.Fatalf("answer %+v, want %+v", first, want)
+	}
+	if sameID, sameKey := f.submit(taskID(1), keyed), f.submit(taskID(2), keyed); sameID != first || sameKey != first {
+		t.Errorf("answers %+v and %+v, want %+v", sameID, sameKey, first)
+	}
+}
+
+func TestARepeatedSubmitFindsTheFirstTaskInTheHistory(t *testing.T) {
+	f := newFixture(t)
+	first := f.archive(taskID(1), 0)
+	if again := f.submit(taskID(1), spec()); again != first || f.Ledger.Waiting() != 0 {
+		t.Errorf("answer %+v with %d queued tasks, want %+v with none", again, f.Ledger.Waiting(), first)
+	}
+}
+
+func TestAnOldIDIsAcceptedOnlyIfTheHistoryKnowsThatItIsUnused(t *testing.T) {
+	f := newFixture(t)
+	f.archive(taskID(2), 0)
+	f.history.fetching = true
+	f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: spec()}), core.Code(ledger.TooOld(taskID(1)).Code))
+	f.history.fetching = false
+	if got := f.submit(taskID(1), spec()); got.Index != f.Ledger.Applied() || f.Ledger.Waiting() != 1 {
+		t.Errorf("answer %+v with %d queued tasks, want a new one", got, f.Ledger.Waiting())
+	}
+}
+
+func TestDependenciesAreLookedUpInTheHistory(t *testing.T) {
+	f := newFixture(t)
+	f.archive(taskID(1), 0)
+	f.archive(taskID(2), 1)
+	f.submit(taskID(3), after(taskID(1)))
+	if f.Ledger.Waiting() != 1 {
+		t.Errorf("%d tasks are queued after a success, want 1", f.Ledger.Waiting())
+	}
+	want := ledger.NotAfter(f.history.records[taskID(2)]).Message
+	for _, q := range []tasks.Request{tasks.Submit{Task: taskID(4), Spec: after(taskID(2))}, tasks.Explain{Spec: after(taskID(2))}} {
+		if got := answer[*core.Fault](f, f.ask(q)).Message; got != want {
+			t.Errorf("%T after a failure: %q, want %q", q, got, want)
+		}
+	}
+	if e := answer[*wire.Explained](f, f.ask(tasks.Explain{Spec: after(taskID(1))})); e.Choice != 3 {
+		t.Errorf("explanation %v, want the dispatcher's", e)
+	}
+}
+
+func TestATaskThatNoMemberMayRunIsNotProposed(t *testing.T) {
+	for _, test := range []struct {
+		spec *wire.Spec
+		want core.Code
+	}{
+		{specWith(&wire.Spec{Cwd: "\xff"}), core.CodeBadInput},
+		{specWith(&wire.Spec{On: "n9"}), core.CodeUnheard},
+		{specWith(&wire.Spec{Where: []string{"disk=big"}}), core.CodeDenied},
+		{&wire.Spec{Name: "undefined"}, core.CodeUnheard},
+	} {
+		f := newFixture(t)
+		if f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: test.spec}), test.want); len(f.Committed) != 0 {
+			t.Errorf("committed %v", f.Committed)
+		}
+	}
+}
+
+func TestATaskThatOlderMembersWouldMisreadIsNotProposed(t *testing.T) {
+	for _, extra := range []*wire.Spec{
+		{Escaped: true}, {Items: &wire.Blob{}}, {Files: &wire.Blob{}}, {Input: &wire.Blob{}}, {Need: []*wire.Amount{{}}},
+		{AtMost: []*wire.Amount{{}}}, {NoTruncate: true}, {Turns: &wire.Turns{}}, {AtNanos: 1}, {Among: []uint64{1}},
+	} {
+		f := newFixture(t)
+		f.downgrade(4)
+		if f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: specWith(extra)}), core.CodeBusy); len(f.Committed) != 0 {
+			t.Errorf("committed %v", f.Committed)
+		}
+	}
+}
+
+func TestADefinitionThatArrivesDuringTheReadCounts(t *testing.T) {
+	f := newFixture(t)
+	f.NoQuorum = true
+	once, retried := f.ask(tasks.Submit{Task: taskID(1), Spec: &wire.Spec{Name: "pay"}}), f.ask(tasks.Submit{Task: taskID(2), Spec: &wire.Spec{Name: "pay", Retries: 1}})
+	f.apply(&wire.Command{Proposer: 2, Body: &wire.Command_Offer{Offer: &wire.Offer{Node: 2, Tasks: []*wire.Definition{{Name: "pay", Once: true}}}}})
+	f.NoQuorum = false
+	f.Settle()
+	if task, _ := f.Ledger.Task(answer[tasks.Submitted](f, once).Task); !task.Spec.Once {
+		t.Errorf("spec %v, want Once as in the definition", task.Spec)
+	}
+	f.wantFault(retried, core.CodeBadInput)
+}
+
+func TestRetrySubmitsAnEndedTaskWithoutItsKey(t *testing.T) {
+	f := newFixture(t)
+	f.submit(taskID(1), specWith(&wire.Spec{Key: "k"}))
+	retry := tasks.Retry{Task: taskID(1), As: taskID(2)}
+	f.wantFault(f.ask(retry), core.CodeNo)
+	f.finish(taskID(1), f.assign(taskID(1), 2), 0)
+	got := answer[tasks.Submitted](f, f.ask(retry))
+	if task, _ := f.Ledger.Task(taskID(2)); got.Task != taskID(2) || !proto.Equal(task.Spec, spec()) {
+		t.Errorf("answer %+v with the record %v", got, task)
+	}
+}

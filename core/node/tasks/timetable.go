@@ -1,0 +1,60 @@
+package tasks
+
+import (
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/tasks/timetable"
+	"hb/core/wire"
+)
+
+// Led starts firing schedules.
+func (p *Part) Led() { p.stepTimetable(timetable.Led{}) }
+
+// Deposed stops firing schedules.
+func (p *Part) Deposed() { p.stepTimetable(timetable.Deposed{}) }
+
+// ClockJudged sets the clock by which schedules fire.
+func (p *Part) ClockJudged(c timetable.Clock) { p.stepTimetable(c) }
+
+// EntryApplied updates the timetable if an entry may have changed what is due.
+func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
+	due, _ := p.view.Ledger().NextDue()
+	changed := due != p.nextDue
+	p.nextDue = due
+	for i := range outcomes {
+		changed = changed || isScheduleCommand(outcomes[i].Command)
+		for _, ev := range outcomes[i].Events {
+			changed = changed || ev.Kind == ledger.ScheduleRecovered // it can become overdue again
+		}
+	}
+	if changed {
+		p.stepTimetable(timetable.Changed{})
+	}
+}
+
+// isScheduleCommand reports whether c sets, drops, pauses or fires a schedule.
+func isScheduleCommand(c *wire.Command) bool {
+	return c.GetSetSchedule() != nil || c.GetDropSchedule() != nil || c.GetPauseSchedule() != nil || c.GetFire() != nil
+}
+
+// Advance fires the schedules that are due, and releases the tasks whose start time has come.
+func (p *Part) Advance() {
+	if p.view.Now() >= p.timetable.Next() {
+		p.stepTimetable(timetable.Tick{})
+	}
+}
+
+// Next returns when Advance must be called.
+func (p *Part) Next() core.Instant { return p.timetable.Next() }
+
+func (p *Part) stepTimetable(ev timetable.Event) { p.stepper.Do(p.view.Now(), ev) }
+
+// performTimetable performs one effect of the timetable.
+func (p *Part) performTimetable(f timetable.Effect) {
+	if f.Note != "" {
+		p.out.Log(true, f.Note)
+	}
+	if f.Propose != nil && p.view.Leading() {
+		p.commit.Enqueue(f.Propose)
+	}
+}
