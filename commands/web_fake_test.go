@@ -236,7 +236,7 @@ func (s *scene) status() status.View {
 		}
 	}
 	if s.trouble {
-		v.Health, v.Plight, v.ToDo = "no-quorum", "3 of 5 voters are dead: web2, web3, web4", "start hb on two of them: systemctl start hb.service"
+		v.Health, v.NoLeaderReason, v.NoLeaderHint = "no-quorum", "3 of 5 voters are dead: web2, web3, web4", "start hb on two of them: systemctl start hb.service"
 	}
 	return v
 }

@@ -49,7 +49,7 @@ func (s server) probeOne(ctx context.Context, members *status.MembersView, targe
 	if fault != nil {
 		return Probe{}, fault
 	}
-	ask.Among = among
+	ask.Concurrent = among
 	v, err := one[probe.View](ctx, s, ask)
 	return probeOf(v, target), err
 }

@@ -19,7 +19,7 @@ import (
 func (d *daemon) stranger(ctx context.Context, from netip.AddrPort, conn *tls.Conn) error {
 	desk := enroll.Desk{Program: d.options.Version}
 	desk.Try = func(ctx context.Context, a *wire.Admit) error {
-		f, is := d.door(ctx, admission.TryEnroll{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(*core.Fault)
+		f, is := d.door(ctx, admission.TryEnroll{Admit: a, SkipRead: d.knocks.tooMany(from.Addr(), time.Now())}).(*core.Fault)
 		if !is {
 			return nil
 		}
@@ -27,7 +27,7 @@ func (d *daemon) stranger(ctx context.Context, from netip.AddrPort, conn *tls.Co
 		return f
 	}
 	desk.Admit = func(ctx context.Context, a *wire.Admit) (*wire.Enrolled, error) {
-		switch v := d.door(ctx, admission.Enroll{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(type) {
+		switch v := d.door(ctx, admission.Enroll{Admit: a, SkipRead: d.knocks.tooMany(from.Addr(), time.Now())}).(type) {
 		case *core.Fault:
 			d.turnAway(from.Addr(), fmt.Sprintf("refused to let the machine at %v join as %.63q: %v", from.Addr(), a.Name, v))
 			return nil, v
@@ -39,7 +39,7 @@ func (d *daemon) stranger(ctx context.Context, from netip.AddrPort, conn *tls.Co
 		}
 	}
 	desk.Readmit = func(ctx context.Context, a *wire.Admit) (*wire.Enrolled, error) {
-		switch v := d.door(ctx, admission.Readmit{Admit: a, Unread: d.knocks.tooMany(from.Addr(), time.Now())}).(type) {
+		switch v := d.door(ctx, admission.Readmit{Admit: a, SkipRead: d.knocks.tooMany(from.Addr(), time.Now())}).(type) {
 		case *core.Fault:
 			d.turnAway(from.Addr(), fmt.Sprintf("refused to renew the certificate of the machine at %v, which calls itself %.63q: %v", from.Addr(), a.Name, v))
 			return nil, v

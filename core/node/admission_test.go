@@ -212,9 +212,9 @@ func TestAMachineWithAMadeUpTokenLeavesNothingInTheLog(t *testing.T) {
 	for i := range 50 {
 		made := admitOf(uint64(1000+i), "n2")
 		made.Admit.Token, made.Admit.Hash = []byte{byte(i)}, bytesOf(byte(i))
-		made.Unread = i%2 == 1
+		made.SkipRead = i%2 == 1
 		code := core.CodeDenied
-		if made.Unread {
+		if made.SkipRead {
 			code = core.CodeBusy
 		}
 		if f := s.fault(made, code); !strings.Contains(f.Message, "this cluster does not know the token") {
@@ -226,7 +226,7 @@ func TestAMachineWithAMadeUpTokenLeavesNothingInTheLog(t *testing.T) {
 	if now := s.n.replog.LastIndex(); now != before {
 		t.Errorf("the log went from %d to %d", before, now)
 	}
-	if v, ok := s.one(admission.Enroll{Admit: admitOf(42, "n2").Admit, Unread: true}).(admission.Enrolled); !ok {
+	if v, ok := s.one(admission.Enroll{Admit: admitOf(42, "n2").Admit, SkipRead: true}).(admission.Enrolled); !ok {
 		t.Errorf("whoever has a token is not let in where others were refused: %v", v)
 	}
 	if log := s.ask(status.FollowLog{}); !slices.ContainsFunc(log, func(r Reply) bool {

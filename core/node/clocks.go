@@ -80,7 +80,7 @@ func (n *Node) judgeClocks() {
 	before := n.clocks.Last()
 	j := n.clocks.Judge(n.now, n.clockVoters())
 	if j.Verdict != before.Verdict || j.Offset != before.Offset {
-		n.tasks.ClockJudged(timetable.Clock{
+		n.tasks.SetClock(timetable.Clock{
 			Offset: j.Offset, Pending: j.Verdict == clocks.Pending, Confirmed: j.Verdict == clocks.Agrees || j.Verdict == clocks.Wrong,
 		})
 	}

@@ -128,12 +128,12 @@ func (h tasksHost) Labels(id core.NodeID) *wire.Row {
 
 type workHost struct{ n *Node }
 
-func (h workHost) AskLease(ask *wire.LeaseAsk)      { h.n.askLease(ask) }
-func (h workHost) Started(s dispatch.Start)         { h.n.fitness.Started(health.Start(s)) }
-func (h workHost) Obstacle() string                 { return h.n.fitness.CheckObstacle() }
-func (h workHost) Leaving() bool                    { return h.n.lifecycle.Leaving() }
-func (h workHost) Stopping() bool                   { return h.n.lifecycle.Stopping() }
-func (h workHost) TurnWaits(run core.TaskID) string { return h.n.turns.Waits(run) }
+func (h workHost) AskLease(ask *wire.LeaseAsk)           { h.n.askLease(ask) }
+func (h workHost) Started(s dispatch.Start)              { h.n.fitness.Started(health.Start(s)) }
+func (h workHost) Obstacle() string                      { return h.n.fitness.CheckObstacle() }
+func (h workHost) Leaving() bool                         { return h.n.lifecycle.Leaving() }
+func (h workHost) Stopping() bool                        { return h.n.lifecycle.Stopping() }
+func (h workHost) TurnWaitReason(run core.TaskID) string { return h.n.turns.WaitReason(run) }
 
 func (h workHost) Perform(f runner.Effect) {
 	switch f := f.(type) {

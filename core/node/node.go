@@ -9,9 +9,9 @@
 // snapshots, the clocks and the table of rights. It passes each event to whatever it
 // concerns, and then lets everything go on that is due (settle, in step.go):
 //
-//	datagram → discovery, membership → agreement ─┐
-//	request  → a part ────────────────────────────┼→ commit → log → ledger → the parts
-//	frame    → rights → the log or a part ────────┘
+//	Datagram → discovery, membership → agreement ─┐
+//	Request  → a part ────────────────────────────┼→ commit → log → ledger → the parts
+//	Frame    → rights → the log or a part ────────┘
 //
 // # Parts
 //

@@ -294,7 +294,7 @@ func (n *Node) heardLoad(id core.NodeID, load core.Load) {
 	}
 	p.Load, p.HasLoad = load, true
 	n.peers[id] = p
-	n.work.HeardLoad(id, load)
+	n.work.HandleLoad(id, load)
 }
 
 // sendLoad reports to a remote leader.

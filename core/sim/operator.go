@@ -89,7 +89,7 @@ func (o *operator) queries() []func(*host) node.Request {
 		always(status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "members", N: uint64(len(o.w.hosts))}}}),
 		always(keys.Get{}), always(admission.GetTokens{}), always(locks.List{}), always(tasks.ListSchedules{}),
 		always(tasks.GetBlobs{}), always(tasks.GetRetention{Brief: coin()}), always(probe.Mesh{}),
-		always(admission.Enroll{Admit: stranger, Unread: coin()}), always(admission.TryEnroll{Admit: stranger}), always(admission.Readmit{Admit: stranger}),
+		always(admission.Enroll{Admit: stranger, SkipRead: coin()}), always(admission.TryEnroll{Admit: stranger}), always(admission.Readmit{Admit: stranger}),
 		func(*host) node.Request { return status.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
 		func(*host) node.Request { return probe.Target{Node: o.member()} },
 		func(*host) node.Request { return tasks.ListElements{Task: o.task()} },

@@ -49,8 +49,8 @@ func TestATornLogBesideAVoterLostForGoodSaysWhatIsMissingAndIsRecovered(t *testi
 		want := "a crash cut short the last write of " + w.hosts[ill].name + ", and only " + lost + " could say what it contained, and " + lost + " does not answer"
 		for _, i := range []int{late, ill} {
 			v := answer[status.View](t, w, w.Ask(i, status.Get{}))
-			if v.Plight != want || !strings.HasPrefix(v.ToDo, "start "+lost+", and nothing is lost; if it is gone for good: ") {
-				t.Fatalf("seed %d: host %d says %q, %q", seed, i, v.Plight, v.ToDo)
+			if v.NoLeaderReason != want || !strings.HasPrefix(v.NoLeaderHint, "start "+lost+", and nothing is lost; if it is gone for good: ") {
+				t.Fatalf("seed %d: host %d says %q, %q", seed, i, v.NoLeaderReason, v.NoLeaderHint)
 			}
 			c := w.Ask(i, status.GetLeader{})
 			until(t, w, 10*time.Second, func() bool { return c.Done })
@@ -90,7 +90,7 @@ func TestAMinoritySaysWhoIsMissing(t *testing.T) {
 	pass(t, w, 20*time.Second)
 	v := answer[status.View](t, w, w.Ask(left, status.Get{}))
 	names := []string{w.hosts[min(a, b)].name, w.hosts[max(a, b)].name}
-	if want := "of the 3 voters 2 are needed to elect one, and " + strings.Join(names, " and ") + " do not answer"; v.Plight != want || !strings.HasPrefix(v.ToDo, "start the missing voters") {
-		t.Fatalf("it says %q, %q", v.Plight, v.ToDo)
+	if want := "of the 3 voters 2 are needed to elect one, and " + strings.Join(names, " and ") + " do not answer"; v.NoLeaderReason != want || !strings.HasPrefix(v.NoLeaderHint, "start the missing voters") {
+		t.Fatalf("it says %q, %q", v.NoLeaderReason, v.NoLeaderHint)
 	}
 }

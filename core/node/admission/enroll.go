@@ -19,9 +19,9 @@ const certifyTimeout = 4 * time.Second
 type Enroll struct {
 	request
 	Admit *wire.Admit
-	// Unread makes the node refuse by its own ledger, without a read from a quorum. The
+	// SkipRead makes the node refuse by its own ledger, without a read from a quorum. The
 	// driver sets it for an address that has been refused too often.
-	Unread bool
+	SkipRead bool
 }
 
 // Enrolled holds what an admitted machine needs to join.
@@ -35,7 +35,7 @@ type Enrolled struct {
 // handleEnroll checks the token's expiry by the log's time, which may lag, and not by this
 // machine's clock. The leader's clock decides, in Screen.
 func (p *Part) handleEnroll(id uint64, q Enroll) {
-	if f := p.refuseEarly(q.Admit, q.Unread, p.view.Ledger().Wall()); f != nil {
+	if f := p.refuseEarly(q.Admit, q.SkipRead, p.view.Ledger().Wall()); f != nil {
 		p.clients.Reply(id, f)
 		return
 	}
@@ -77,12 +77,12 @@ func (w *enrollment) Serve() core.Instant {
 type TryEnroll struct {
 	request
 	Admit *wire.Admit
-	// Unread is as in Enroll.
-	Unread bool
+	// SkipRead is as in Enroll.
+	SkipRead bool
 }
 
 func (p *Part) handleTryEnroll(id uint64, q TryEnroll) {
-	if f := p.refuseEarly(q.Admit, q.Unread, p.view.ClusterWall()); f != nil {
+	if f := p.refuseEarly(q.Admit, q.SkipRead, p.view.ClusterWall()); f != nil {
 		p.clients.Reply(id, f)
 		return
 	}

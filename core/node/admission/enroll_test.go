@@ -30,7 +30,7 @@ func TestARefusalIsFinalOnlyIfAQuorumHasConfirmedIt(t *testing.T) {
 	s.wantFault(admission.Enroll{Admit: bad}, core.CodeDenied, "does not know the token")
 	s.NoQuorum = true
 	s.wantFault(admission.Enroll{Admit: bad}, core.CodeNoQuorum, "no quorum")
-	s.wantFault(admission.Enroll{Admit: bad, Unread: true}, core.CodeBusy, "as far as this member knows")
+	s.wantFault(admission.Enroll{Admit: bad, SkipRead: true}, core.CodeBusy, "as far as this member knows")
 	s.wantNothingCommitted()
 }
 
@@ -106,7 +106,7 @@ func TestReadmitSignsForAMemberWithoutChangingTheLog(t *testing.T) {
 func TestReadmitSignsNothingWithoutTheKeyAQuorumAndTheCAKey(t *testing.T) {
 	s, impostor := newScene(t), &wire.Admit{Node: 1, SignKey: keyOf(7)}
 	s.wantFault(admission.Readmit{Admit: impostor}, core.CodeDenied, "with this key")
-	s.wantFault(admission.Readmit{Admit: impostor, Unread: true}, core.CodeBusy, "as far as this member knows")
+	s.wantFault(admission.Readmit{Admit: impostor, SkipRead: true}, core.CodeBusy, "as far as this member knows")
 	s.NoQuorum = true
 	s.wantFault(admission.Readmit{Admit: admit(1)}, core.CodeNoQuorum, "no quorum")
 	s.setVoters(2)

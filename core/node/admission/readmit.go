@@ -15,8 +15,8 @@ type Readmit struct {
 	// Admit names the member by Node and SignKey; its other fields are ignored. The driver
 	// has verified that the member holds the private key.
 	Admit *wire.Admit
-	// Unread is as in Enroll.
-	Unread bool
+	// SkipRead is as in Enroll.
+	SkipRead bool
 }
 
 func (p *Part) handleReadmit(id uint64, q Readmit) {
@@ -24,7 +24,7 @@ func (p *Part) handleReadmit(id uint64, q Readmit) {
 		p.clients.Reply(id, core.Faultf(core.CodeBusy, "%s does not hold the key of the cluster's certificate authority", self.Name).WithHint("ask another member"))
 		return
 	}
-	if f := p.checkMember(q.Admit); f != nil && q.Unread {
+	if f := p.checkMember(q.Admit); f != nil && q.SkipRead {
 		p.clients.Reply(id, unconfirmed(wire.VerdictOf(f)))
 		return
 	}

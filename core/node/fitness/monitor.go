@@ -90,7 +90,7 @@ func (p *Part) perform(f health.Effect) {
 		}
 		p.host.ProposeDown(down)
 	default:
-		panic(fmt.Sprintf("node: no way to carry out %T", f))
+		panic(fmt.Sprintf("fitness: unknown effect %T", f))
 	}
 }
 

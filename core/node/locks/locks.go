@@ -132,7 +132,7 @@ func (p *Part) perform(f lock.Effect) {
 	case lock.Lost:
 		p.clients.Reply(f.Client, f.Fault)
 	default:
-		panic(fmt.Sprintf("node: no way to carry out %T", f))
+		panic(fmt.Sprintf("locks: unknown effect %T", f))
 	}
 }
 

@@ -51,7 +51,7 @@ func (p *Part) perform(f route.Effect) {
 	case route.Changed:
 		p.linksChanged()
 	default:
-		panic(fmt.Sprintf("node: no way to carry out %T", f))
+		panic(fmt.Sprintf("paths: unknown effect %T", f))
 	}
 }
 

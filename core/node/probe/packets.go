@@ -33,7 +33,7 @@ func (p *Part) performProber(f linkprobe.Effect) {
 		}
 		p.finishMeshJob(f)
 	default:
-		panic(fmt.Sprintf("node: no way to carry out %T", f))
+		panic(fmt.Sprintf("probe: unknown effect %T", f))
 	}
 }
 

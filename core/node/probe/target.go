@@ -31,8 +31,8 @@ type Target struct {
 	request
 	Node core.NodeID
 	Addr netip.AddrPort
-	// Among is how many targets the client probes at the same time.
-	Among int
+	// Concurrent is how many targets the client probes at the same time.
+	Concurrent int
 }
 
 // A View reports each way to a target: by datagram, by stream, and from each helper.
@@ -90,7 +90,7 @@ func (p *Part) handleTarget(id uint64, q Target) {
 	p.host.Reach(membership.Reach{Ticket: w.ticket, Target: q.Node, Addr: addr, Helpers: Helpers, Wait: baseTimeout})
 	peer := p.linkPeer(q.Node, addr)
 	w.result.Mode = peer.Mode
-	p.stepper.Do(p.view.Now(), linkprobe.Start{Ticket: w.ticket, Peers: []linkprobe.Peer{peer}, Helpers: p.linkHelpers(), Links: q.Among})
+	p.stepper.Do(p.view.Now(), linkprobe.Start{Ticket: w.ticket, Peers: []linkprobe.Peer{peer}, Helpers: p.linkHelpers(), Links: q.Concurrent})
 }
 
 // countHelpers returns how many members Host.Reach will ask to ping target.

@@ -17,31 +17,31 @@ type Get struct{ request }
 
 // A View is a summary of this node, as hb status shows it.
 type View struct {
-	ID              core.NodeID
-	Name, Version   string
-	Cluster         cluster.Info
-	Features        FeaturesView
-	Detector        string
-	Leader          cluster.LeaderView // zero ID: none known
-	Term            uint64
-	Commit, Applied uint64
-	Voters          []core.NodeID
-	Role            string
-	Health          string // healthy, degraded, isolated, no-quorum
-	Plight, ToDo    string // why there is no leader, if that is known, and the remedy
-	Stress          uint16
-	Uptime          time.Duration
-	Work            WorkView
-	MembersAlive    int
-	Members         int
-	Unable          []*wire.Unable // what this node is configured to run and cannot
-	Unconfined      string         // why a task's processes may escape from it here; empty if they cannot
-	Unlimited       []string       // the task limits that are not enforced here, by their keys in hb.toml
-	CertifiedUntil  int64          // Unix time in nanoseconds; 0: no certificate
-	Paused          bool           // the cluster was restored paused
-	OnceBy          string         // the member whose hb.toml makes tasks run at most once, if any
-	Faults          FaultsView
-	RoundTrip       time.Duration // to the leader or to a majority of the voters, whichever is longer
+	ID                           core.NodeID
+	Name, Version                string
+	Cluster                      cluster.Info
+	Features                     FeaturesView
+	Detector                     string
+	Leader                       cluster.LeaderView // zero ID: none known
+	Term                         uint64
+	Commit, Applied              uint64
+	Voters                       []core.NodeID
+	Role                         string
+	Health                       string // healthy, degraded, isolated, no-quorum
+	NoLeaderReason, NoLeaderHint string // why there is no leader, if that is known, and the remedy
+	Stress                       uint16
+	Uptime                       time.Duration
+	Work                         WorkView
+	MembersAlive                 int
+	Members                      int
+	Unable                       []*wire.Unable // what this node is configured to run and cannot
+	Unconfined                   string         // why a task's processes may escape from it here; empty if they cannot
+	Unlimited                    []string       // the task limits that are not enforced here, by their keys in hb.toml
+	CertifiedUntil               int64          // Unix time in nanoseconds; 0: no certificate
+	Paused                       bool           // the cluster was restored paused
+	OnceBy                       string         // the member whose hb.toml makes tasks run at most once, if any
+	Faults                       FaultsView
+	RoundTrip                    time.Duration // to the leader or to a majority of the voters, whichever is longer
 }
 
 // A WorkView counts tasks. Ended counts those that have ended since this node started, by
@@ -93,7 +93,7 @@ func (p *Part) statusView() View {
 	v.Features, v.Faults, v.RoundTrip = p.featuresView(), p.faultsView(), p.view.RoundTrip()
 	v.Work = WorkView{Queued: p.view.Ledger().Waiting(), Held: p.view.Ledger().Held(), Granted: p.view.Ledger().Granted(), Ended: maps.Clone(p.counters.ended)}
 	v.Unable, v.Unconfined, v.Unlimited = p.view.Self().Offer.GetUnable(), p.opts.Unconfined, p.opts.Unlimited
-	v.Plight, v.ToDo = p.noLeaderReason()
+	v.NoLeaderReason, v.NoLeaderHint = p.noLeaderReason()
 	v.OnceBy, v.Paused = p.view.Ledger().OnceBy(nil), p.view.Ledger().Paused()
 	v.CertifiedUntil, _, _ = p.host.Certificate()
 	v.Members, v.MembersAlive = p.counts()

@@ -25,7 +25,7 @@ func (f *fixture) schedule() *wire.Schedule {
 
 func TestOnlyTheLeaderFiresSchedules(t *testing.T) {
 	f := newFixture(t)
-	f.part.ClockJudged(timetable.Clock{Offset: f.Offset, Confirmed: true})
+	f.part.SetClock(timetable.Clock{Offset: f.Offset, Confirmed: true})
 	f.part.Led()
 	f.ask(set(&wire.Schedule{Cron: "* * * * *"}))
 	f.Pass(time.Minute)

@@ -13,8 +13,8 @@ func (p *Part) Led() { p.stepTimetable(timetable.Led{}) }
 // Deposed stops firing schedules.
 func (p *Part) Deposed() { p.stepTimetable(timetable.Deposed{}) }
 
-// ClockJudged sets the clock by which schedules fire.
-func (p *Part) ClockJudged(c timetable.Clock) { p.stepTimetable(c) }
+// SetClock sets the clock by which schedules fire.
+func (p *Part) SetClock(c timetable.Clock) { p.stepTimetable(c) }
 
 // EntryApplied updates the timetable if an entry may have changed what is due.
 func (p *Part) EntryApplied(outcomes []ledger.Outcome) {

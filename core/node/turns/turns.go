@@ -81,5 +81,5 @@ func (p *Part) Advance() {
 // Next returns when Advance must be called.
 func (p *Part) Next() core.Instant { return p.machine.Next() }
 
-// Waits returns why a rolling run gives no member its turn now, or "".
-func (p *Part) Waits(run core.TaskID) string { return p.machine.Waits(run) }
+// WaitReason returns why a rolling run gives no member its turn now, or "".
+func (p *Part) WaitReason(run core.TaskID) string { return p.machine.Waits(run) }

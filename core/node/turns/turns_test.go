@@ -134,13 +134,13 @@ func TestARunWaitsWhileTheQuorumNeedsEveryVoter(t *testing.T) {
 	f.Pass(3 * time.Second)
 	f.wantTurns()
 	const why = "without n2 too few of the voters would be there"
-	if got := f.part.Waits(run); got != why || len(f.Lines) != 1 || !strings.HasSuffix(f.Lines[0], why) {
+	if got := f.part.WaitReason(run); got != why || len(f.Lines) != 1 || !strings.HasSuffix(f.Lines[0], why) {
 		t.Errorf("Waits = %q with the log %q, want %q once in both", got, f.Lines, why)
 	}
 	f.fragile = false
 	f.Pass(time.Second)
 	f.wantTurns(2)
-	if got := f.part.Waits(run); got != "" {
+	if got := f.part.WaitReason(run); got != "" {
 		t.Errorf("Waits = %q during a turn", got)
 	}
 }

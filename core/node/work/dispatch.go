@@ -34,7 +34,7 @@ func (p *Part) performDispatcher(f dispatch.Effect) {
 	case dispatch.Start:
 		p.host.Started(f)
 	default:
-		panic(fmt.Sprintf("node: no way to carry out %T", f))
+		panic(fmt.Sprintf("work: unknown effect %T", f))
 	}
 }
 

@@ -45,7 +45,7 @@ func TestGrantsAndKillsAreSentToTheirMember(t *testing.T) {
 func TestOnlyTheLeaderAddsAGrantToASubmit(t *testing.T) {
 	for leader, want := range map[core.NodeID]int{1: 2, 2: 1} {
 		f := newFixture(t, leader)
-		f.part.HeardLoad(3, core.Load{Slots: 2})
+		f.part.HandleLoad(3, core.Load{Slots: 2})
 		if got := f.part.WithGrants([]*wire.Command{submit("n3")}); len(got) != want || want == 2 && got[1].GetAssign().GetNode() != 3 {
 			t.Errorf("with leader %v: commands %v, want %d", leader, got, want)
 		}
@@ -170,7 +170,7 @@ func TestAFollowerAsksTheLeaderWhichAttemptsRun(t *testing.T) {
 func TestOnlyTheLeaderExplainsAPlacement(t *testing.T) {
 	for leader, want := range map[core.NodeID]uint64{1: 3, 2: 0} {
 		f := newFixture(t, leader)
-		f.part.HeardLoad(3, core.Load{Slots: 2})
+		f.part.HandleLoad(3, core.Load{Slots: 2})
 		f.part.HandleExplain(2, &wire.Explain{Id: 5, Spec: spec("n3")})
 		if e := parttest.Sent[*wire.Envelope_Explained](f.Cluster)[0].GetExplained(); e.Id != 5 || e.Leading != (leader == 1) || e.Choice != want {
 			t.Errorf("with leader %v: %v, want the choice %d", leader, e, want)

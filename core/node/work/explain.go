@@ -29,7 +29,7 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	e := p.dispatcher.Explain(p.view.Now(), q.Spec, task)
 	answer.Choice, answer.DemandNanos = uint64(e.Choice), int64(e.Demand)
 	if t, known := state.Task(task); known && t.N > 0 && q.Spec.Turns != nil { // a step of a rolling run
-		if why := p.host.TurnWaits(core.TaskID(t.Parent)); why != "" {
+		if why := p.host.TurnWaitReason(core.TaskID(t.Parent)); why != "" {
 			e.Waits, e.Cause = why, core.CauseOther
 		} else if why, cause := state.WhyNotItsTurn(t); why != "" {
 			e.Waits, e.Cause = why, cause

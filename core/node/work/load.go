@@ -78,9 +78,9 @@ func (p *Part) sendLoad(load core.Load) {
 	p.host.ReportLoad(load)
 }
 
-// HeardLoad passes the load of a member, which may be this node, to the history and the
+// HandleLoad passes the load of a member, which may be this node, to the history and the
 // dispatcher.
-func (p *Part) HeardLoad(id core.NodeID, load core.Load) {
+func (p *Part) HandleLoad(id core.NodeID, load core.Load) {
 	p.history.observe(id, load)
 	p.StepDispatcher(dispatch.Heard{Node: id, Load: load, Known: true})
 }

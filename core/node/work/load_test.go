@@ -59,8 +59,8 @@ func TestTheHistoryKeepsEachMinutesPeakForAnHour(t *testing.T) {
 	f := newFixture(t, 2)
 	f.Peers[3] = cluster.Peer{Load: core.Load{Stress: 5}, HasLoad: true} // not heard again
 	for minute := range uint16(62) {
-		f.part.HeardLoad(2, core.Load{Stress: 100 - minute})
-		f.part.HeardLoad(2, core.Load{Stress: 1})
+		f.part.HandleLoad(2, core.Load{Stress: 100 - minute})
+		f.part.HandleLoad(2, core.Load{Stress: 1})
 		f.Now = f.Now.Add(time.Minute)
 		f.Settle()
 	}

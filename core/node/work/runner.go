@@ -31,7 +31,7 @@ func (p *Part) performRunner(f runner.Effect) {
 	case runner.Held:
 		p.sendRunning(f)
 	default:
-		panic(fmt.Sprintf("node: no way to carry out %T", f))
+		panic(fmt.Sprintf("work: unknown effect %T", f))
 	}
 }
 

@@ -30,8 +30,8 @@ type Host interface {
 	Leaving() bool
 	// Stopping reports whether this node is shutting down.
 	Stopping() bool
-	// TurnWaits returns why a rolling run gives no member its turn now, or "".
-	TurnWaits(run core.TaskID) string
+	// TurnWaitReason returns why a rolling run gives no member its turn now, or "".
+	TurnWaitReason(run core.TaskID) string
 }
 
 // Options configures the part.

@@ -70,13 +70,13 @@ func (f *fixture) Perform(effect runner.Effect) {
 	}
 }
 
-func (f *fixture) ReportLoad(load core.Load)  { f.reports = append(f.reports, load) }
-func (f *fixture) Obstacle() string           { return f.obstacle }
-func (f *fixture) Leaving() bool              { return f.leaving }
-func (f *fixture) Stopping() bool             { return f.stopping }
-func (*fixture) AskLease(*wire.LeaseAsk)      {}
-func (*fixture) Started(dispatch.Start)       {}
-func (*fixture) TurnWaits(core.TaskID) string { return "" }
+func (f *fixture) ReportLoad(load core.Load)       { f.reports = append(f.reports, load) }
+func (f *fixture) Obstacle() string                { return f.obstacle }
+func (f *fixture) Leaving() bool                   { return f.leaving }
+func (f *fixture) Stopping() bool                  { return f.stopping }
+func (*fixture) AskLease(*wire.LeaseAsk)           {}
+func (*fixture) Started(dispatch.Start)            {}
+func (*fixture) TurnWaitReason(core.TaskID) string { return "" }
 
 func spec(on string) *wire.Spec { return &wire.Spec{Name: "true", Argv: []string{"true"}, On: on} }
 
@@ -87,7 +87,7 @@ func submit(on string) *wire.Command {
 // grantTo has the dispatcher place the task on a member, and returns the attempt's fence.
 func (f *fixture) grantTo(node core.NodeID) uint64 {
 	f.t.Helper()
-	f.part.HeardLoad(node, core.Load{Slots: 2})
+	f.part.HandleLoad(node, core.Load{Slots: 2})
 	f.Apply(submit(f.View.Name(node)))
 	f.Settle()
 	attempts := f.record().Attempts
