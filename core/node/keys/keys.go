@@ -100,8 +100,9 @@ func affectsKeys(c *wire.Command) bool {
 // LedgerReplaced makes the next Advance read the keys from the ledger again.
 func (p *Part) LedgerReplaced() { p.logChanged = true }
 
-// Led makes a new leader check that every member has the newest key.
-func (p *Part) Led() { p.rotation.due = p.view.Now() }
+// Led makes a new leader check that every member has the newest key. If it lacks that key
+// itself, its wait begins now, however long it has waited in an earlier term.
+func (p *Part) Led() { p.rotation.due, p.rotation.missingSince = p.view.Now(), 0 }
 
 // Advance starts held grants, brings the ring up to date with the ledger, and asks for a
 // key that may be missing. On the leader it also proposes the keys that the log lacks.

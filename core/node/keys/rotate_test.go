@@ -44,6 +44,19 @@ func TestALeaderWithoutTheKeyWaitsTenSecondsBeforeItMakesAnother(t *testing.T) {
 	s.wantKey(2, "nobody knew the last", 1, 2, 3)
 }
 
+// The new key would lose all secrets, although other members may have the old one.
+func TestALeaderWithoutTheKeyWaitsAnewInEachTerm(t *testing.T) {
+	s := newScene(t, 1)
+	s.rotateFor(2, 3)
+	s.Pass(time.Second)
+	s.Leader = 2
+	s.Pass(time.Minute)
+	s.Leader = 1
+	s.part.Led()
+	s.Pass(9900 * time.Millisecond)
+	s.wantKey(1, "", 2, 3)
+}
+
 func TestRotateAnswersWithTheNewGenerationAndLogsTheUser(t *testing.T) {
 	s := newScene(t, 1)
 	s.Settle()
