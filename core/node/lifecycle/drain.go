@@ -22,6 +22,9 @@ type Drain struct {
 	KillAfter time.Duration
 }
 
+// evictRetry is the pause before an eviction that no leader has taken is proposed again.
+const evictRetry = 500 * time.Millisecond
+
 // A drainWaiter is a Drain whose command is committed.
 type drainWaiter struct {
 	requests.Pending
@@ -70,7 +73,11 @@ func (d *drainWaiter) Serve() core.Instant {
 		p.clients.Reply(d.ID, nil)
 	case p.view.Now() >= d.evictAt:
 		d.evictAt = core.Never
-		p.commit.Propose(p.commit.WithUser(d.ID, drainCommand(d.request.Node, true, true)), func(commit.Result) {})
+		p.commit.Propose(p.commit.WithUser(d.ID, drainCommand(d.request.Node, true, true)), func(r commit.Result) {
+			if r.Unanswered != nil || r.Err() != nil && r.Err().Code == core.CodeBusy {
+				d.evictAt = p.view.Now().Add(evictRetry)
+			}
+		})
 	}
 	return d.evictAt
 }

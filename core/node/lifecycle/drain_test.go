@@ -52,6 +52,18 @@ func TestAnEvictionBeginsAfterKillAfterAndSurvivesAnotherDrain(t *testing.T) {
 	}
 }
 
+func TestAnEvictionThatFallsIntoAnOutageIsProposedAgain(t *testing.T) {
+	f := newFixture(3, 1)
+	f.runTask(t, 2)
+	f.ask(Drain{Node: 2, On: true, Wait: true, KillAfter: 2 * time.Second})
+	f.Leader = 0
+	f.Pass(20 * time.Second)
+	f.Leader = 1
+	if f.Pass(time.Second); !f.member(2).Evict {
+		t.Error("not evicted")
+	}
+}
+
 func TestADrainedLeaderStepsAsideOnceASecond(t *testing.T) {
 	f := newFixture(3, 1)
 	f.part.Led()
