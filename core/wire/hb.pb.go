@@ -3913,7 +3913,7 @@ type OutputChunk struct {
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	From          uint64                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
-	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`          // whole spool records (core/runner says how laid out)
+	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`          // whole spool records (core/tasks/runner says how laid out)
 	Eof           bool                   `protobuf:"varint,5,opt,name=eof,proto3" json:"eof,omitempty"`           // the attempt has ended and this was its last byte
 	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`        // the spool is not here
 	Skipped       uint64                 `protobuf:"varint,145,opt,name=skipped,proto3" json:"skipped,omitempty"` // bytes of the spool before the data that are not kept
@@ -4159,7 +4159,7 @@ type Enrolled struct {
 	Cluster          []byte                 `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	ClusterName      string                 `protobuf:"bytes,5,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
 	Detector         string                 `protobuf:"bytes,6,opt,name=detector,proto3" json:"detector,omitempty"`                                              // kind of the cluster's failure detector
-	DatagramKeys     []byte                 `protobuf:"bytes,7,opt,name=datagram_keys,json=datagramKeys,proto3" json:"datagram_keys,omitempty"`                  // for sealed datagrams, as core/seal lays them out
+	DatagramKeys     []byte                 `protobuf:"bytes,7,opt,name=datagram_keys,json=datagramKeys,proto3" json:"datagram_keys,omitempty"`                  // for sealed datagrams, as core/trust/seal lays them out
 	WallNanos        int64                  `protobuf:"varint,8,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"`                          // Unix time, as the answering member's clock goes
 	Program          string                 `protobuf:"bytes,330,opt,name=program,proto3" json:"program,omitempty"`                                              // version of the member's program, to a trial
 	ForgetAfterNanos int64                  `protobuf:"varint,331,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"` // as in CreateToken, of the token by which it came
@@ -4320,7 +4320,7 @@ func (x *Entry) GetCommands() []*Command {
 	return nil
 }
 
-// Command is one change of the replicated state (core/ledger says what each
+// Command is one change of the replicated state (core/consensus/ledger says what each
 // means and when it is refused).
 type Command struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -5541,7 +5541,7 @@ func (x *SetVoters) GetTarget() uint32 {
 	return 0
 }
 
-// SetVote says whether a member shall vote (core/ledger: Vote).
+// SetVote says whether a member shall vote (core/consensus/ledger: Vote).
 type SetVote struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -5709,7 +5709,7 @@ func (x *Forget) GetLapsed() bool {
 	return false
 }
 
-// AcquireLock asks for a lock in the name of a client (core/ledger, locks.go).
+// AcquireLock asks for a lock in the name of a client (core/consensus/ledger, locks.go).
 type AcquireLock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -6386,7 +6386,7 @@ func (*Release) Descriptor() ([]byte, []int) {
 type Schedule struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Name         string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Cron         string                 `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`                      // when: core/cron reads it; empty with event
+	Cron         string                 `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`                      // when: core/text/cron reads it; empty with event
 	Zone         string                 `protobuf:"bytes,3,opt,name=zone,proto3" json:"zone,omitempty"`                      // of cron: an IANA name; empty is UTC
 	Event        string                 `protobuf:"bytes,4,opt,name=event,proto3" json:"event,omitempty"`                    // or: at each event of this kind in the log
 	Overlap      string                 `protobuf:"bytes,5,opt,name=overlap,proto3" json:"overlap,omitempty"`                // while the last task is open: skip, queue, allow
@@ -6400,7 +6400,7 @@ type Schedule struct {
 	FiredNanos   int64                  `protobuf:"varint,13,opt,name=fired_nanos,json=firedNanos,proto3" json:"fired_nanos,omitempty"`        // when that was
 	Fired        uint64                 `protobuf:"varint,14,opt,name=fired,proto3" json:"fired,omitempty"`                                    // how many were made
 	Skipped      uint64                 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`                                // how many were not, though they were due
-	Reading      uint32                 `protobuf:"varint,16,opt,name=reading,proto3" json:"reading,omitempty"`                                // of cron: core/cron.Reading
+	Reading      uint32                 `protobuf:"varint,16,opt,name=reading,proto3" json:"reading,omitempty"`                                // of cron: core/text/cron.Reading
 	Ended        *LastEnd               `protobuf:"bytes,17,opt,name=ended,proto3" json:"ended,omitempty"`                                     // the last of its tasks that ended; since feature level 5
 	WithinNanos  int64                  `protobuf:"varint,18,opt,name=within_nanos,json=withinNanos,proto3" json:"within_nanos,omitempty"`     // what was due longer ago is not made good; 0: as catch_up says; since feature level 5
 	Group        string                 `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`                                     // the schedules that are applied together with it; since feature level 5
@@ -7321,7 +7321,7 @@ type DatagramKey struct {
 	SinceNanos    int64                  `protobuf:"varint,3,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"`
 	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"` // of the entry that brought it
 	Why           string                 `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`
-	Earlier       []byte                 `protobuf:"bytes,6,opt,name=earlier,proto3" json:"earlier,omitempty"` // of the newest generation only: the keys that secrets of earlier ones are sealed with, sealed with its own (core/seal, secret.go)
+	Earlier       []byte                 `protobuf:"bytes,6,opt,name=earlier,proto3" json:"earlier,omitempty"` // of the newest generation only: the keys that secrets of earlier ones are sealed with, sealed with its own (core/trust/seal, secret.go)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8484,7 +8484,7 @@ func (x *FetchPlan) GetWaited() bool {
 	return false
 }
 
-// Turns is how a task for all members goes over them (core/ledger, turns.go): each is drained,
+// Turns is how a task for all members goes over them (core/consensus/ledger, turns.go): each is drained,
 // does its steps, and is resumed.
 type Turns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8747,7 +8747,7 @@ func (x *Place) GetAdmin() bool {
 	return false
 }
 
-// Blob names bytes that members keep beside the log (core/blobs). Without an id there are
+// Blob names bytes that members keep beside the log (core/files/blobs). Without an id there are
 // none.
 type Blob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10555,7 +10555,7 @@ type Agreed struct {
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
 	Drained       bool                   `protobuf:"varint,40,opt,name=drained,proto3" json:"drained,omitempty"`
 	Evict         bool                   `protobuf:"varint,41,opt,name=evict,proto3" json:"evict,omitempty"`                          // what runs there is to be ended
-	Vote          uint32                 `protobuf:"varint,70,opt,name=vote,proto3" json:"vote,omitempty"`                            // core/ledger: Vote
+	Vote          uint32                 `protobuf:"varint,70,opt,name=vote,proto3" json:"vote,omitempty"`                            // core/consensus/ledger: Vote
 	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"`                          // what it runs; its node is not repeated here
 	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`                             // the task for which it is drained; empty: somebody has asked for that
 	TurnState     *TurnState             `protobuf:"bytes,320,opt,name=turn_state,json=turnState,proto3" json:"turn_state,omitempty"` // since feature level 6
@@ -11179,7 +11179,7 @@ func (x *Attempt) GetHas() []*Share {
 }
 
 // ToRunner is an order of a node to its runner process, the process that runs its
-// tasks. core/runner gives the orders and core/supervise carries them out; what is
+// tasks. core/tasks/runner gives the orders and core/tasks/supervise carries them out; what is
 // between them hands the same value on. Either process may be older than the other:
 // fields and bodies are only ever added, and one that is not understood is left out.
 type ToRunner struct {
