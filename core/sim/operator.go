@@ -24,6 +24,8 @@ const (
 	operatorPause = 600 * time.Millisecond
 	// operatorPatience is how long the operator stays with a request that never ends.
 	operatorPatience = 2 * time.Second
+	// leaderWatchInterval is how often the operator looks for a new leader.
+	leaderWatchInterval = 5 * time.Millisecond
 	// adminLimit is how long a request may take in a healthy cluster.
 	adminLimit = 30 * time.Second
 )
@@ -40,6 +42,7 @@ type operator struct {
 func (w *World) startOperator() *operator {
 	o := &operator{w: w, luck: w.chance("operator")}
 	w.after(time.Second, o.next)
+	o.watchLeader(-1)
 	return o
 }
 
@@ -72,6 +75,23 @@ func (o *operator) next() {
 		patience = operatorPatience
 	}
 	w.after(patience, func() { w.leave(call) })
+}
+
+// watchLeader asks each new leader who leads, and then the one before it. A leader that does
+// not know yet that it was deposed exists only for moments, which random reads rarely meet.
+func (o *operator) watchLeader(before int) {
+	w := o.w
+	if w.crowd.calm {
+		return
+	}
+	leader := w.Leader()
+	switch {
+	case leader < 0:
+		leader = before
+	case leader != before && before >= 0:
+		w.ask(w.hosts[leader], status.GetLeader{}, func(*Call) { w.Ask(before, status.GetLeader{}) })
+	}
+	w.after(leaderWatchInterval, func() { o.watchLeader(leader) })
 }
 
 func always(q node.Request) func(*host) node.Request {
