@@ -64,3 +64,47 @@ func TestAMemberIsFoundWhereverItsMachineIs(t *testing.T) {
 		c.foundAt(moving, n, 35)
 	}
 }
+
+// Every machine has a NAT card with the same address and the default route, as virtual
+// machines do. The members reach each other only by their other cards.
+func TestMembersAdvertiseTheCardThatLeadsToTheOthers(t *testing.T) {
+	t.Parallel()
+	l, c := newLAN(t, 2), &cluster{t: t}
+	for i := range 2 {
+		l.ip("-n", l.host(i), "link", "add", "nat0", "up", "type", "veth", "peer", "name", "nat1")
+		l.ip("-n", l.host(i), "addr", "add", "10.0.2.15/24", "dev", "nat0")
+		l.ip("-n", l.host(i), "route", "add", "default", "via", "10.0.2.2")
+	}
+	founder, joiner := c.set(l, 0, "n1"), c.set(l, 1, "n2")
+	r := founder.run(t, "init", "--name", founder.Name, "--data", founder.Data())
+	if r.code != 0 {
+		t.Fatalf("hb init: exit %d, %q", r.code, r.err)
+	}
+	c.start(founder)
+	c.must(founder, "wait", "ready", "leader", "--timeout", "60s")
+	if r = joiner.run(t, "join", strings.TrimSpace(r.out), founder.Addr, "--name", joiner.Name, "--data", joiner.Data()); r.code != 0 {
+		t.Fatalf("hb join: exit %d, %q", r.code, r.err)
+	}
+	// This seed has to be resolved, like a name.
+	joiner.Instead = []string{binary(t), "node", "--config", joiner.Config, "--seed", "exec:/bin/echo " + founder.Addr}
+	c.start(joiner)
+	together := func() {
+		t.Helper()
+		c.must(joiner, "wait", "ready", "members=2", "leader", "--timeout", "60s")
+		c.foundAt(founder, joiner, 1)
+		c.foundAt(joiner, founder, 2)
+	}
+	together()
+
+	l.address(1, 0)
+	untilTrue(t, "n2 falls back on its NAT card", func() bool {
+		return strings.Contains(c.must(joiner, "members", joiner.Name, "-o", "plain"), "\t10.0.2.15:7117\t")
+	})
+	l.address(1, 2)
+	together()
+
+	c.kill(founder)
+	c.start(founder)
+	c.must(founder, "wait", "ready", "leader", "--timeout", "60s")
+	together()
+}
