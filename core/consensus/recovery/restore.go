@@ -75,9 +75,14 @@ func (s *Snapshot) Lacks() string {
 	return strings.Join(parts, "; and ")
 }
 
-// LacksMoreThan reports whether an earlier snapshot may have records that s lacks.
+// Records returns the number of records of tasks in the snapshot.
+func (s *Snapshot) Records() int { return s.Ledger.Records() + int(s.Older.Records) }
+
+// LacksMoreThan reports whether an earlier snapshot may have records that s lacks, other
+// than those that have expired.
 func (s *Snapshot) LacksMoreThan(earlier *Snapshot) bool {
-	return s.Older.Fetching && !earlier.Older.Fetching || s.Older.LostUntil > earlier.Older.LostUntil
+	stillToCome := s.Older.Fetching && (!earlier.Older.Fetching || s.Records() < earlier.Records())
+	return earlier.Records() > 0 && (stillToCome || s.Older.LostUntil > earlier.Older.LostUntil)
 }
 
 // Restored says what became of a restored snapshot.
