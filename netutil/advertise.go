@@ -1,12 +1,13 @@
 package netutil
 
 import (
-	"cmp"
-	"iter"
 	"net"
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 // What an address is looked for with, best first, when nobody names one.
@@ -25,23 +26,16 @@ type Wanted struct {
 	Only []string
 	// IPv4 says that the process hears no IPv6.
 	IPv4 bool
-	// Toward are the addresses of seeds, and Members those that other members advertise.
-	// In both, earlier ones count for more.
-	Toward, Members []netip.Addr
-	// Current is the address that is advertised now, if any. It is given up only for one
-	// that leads to other machines.
-	Current netip.Addr
+	// Toward are machines that others are known to be at: the address by which this
+	// one gets there is the best of all.
+	Toward []netip.Addr
 }
 
-// Addresses for documentation (RFC 5737, RFC 9637), to which only a default route leads.
-var (
-	outside4 = netip.MustParseAddr("203.0.113.1")
-	outside6 = netip.MustParseAddr("3fff::1")
-)
-
-// Advertise chooses the address at which the routes to the seeds and members begin. If
-// there are none, it keeps the current address while the machine has it, and otherwise
-// guesses. Without any address the error is an *Absent.
+// Advertise chooses the address: private IPv4, then public, then any other but
+// link-local, then IPv6; among equals the one that the kernel would send from to the
+// world outside. Addresses that lead to this machine itself only, such as docker0's,
+// come last of all. Loopback is only given when it was asked for. Without any address the
+// error is an *Absent.
 func Advertise(w Wanted) (netip.Addr, error) {
 	chosen, err := Interfaces(w.Only)
 	if err != nil {
@@ -51,45 +45,12 @@ func Advertise(w Wanted) (netip.Addr, error) {
 	if err != nil {
 		return netip.Addr{}, err
 	}
-	all, err := localAddrs()
-	if err != nil {
-		return netip.Addr{}, err
-	}
-	// A member that advertises an address of this machine is wrong, as with a NAT card that
-	// has the same address everywhere. A seed with such an address is this machine.
-	members := slices.DeleteFunc(slices.Clone(w.Members), func(a netip.Addr) bool { return on(chosen, a) })
-	r := routing{
-		current: w.Current, defaults: []netip.Addr{SourceTo(outside4), SourceTo(outside6)},
-		seeds: sourcesTo(w.Toward), members: sourcesTo(members),
-	}
-	for _, l := range all {
-		if a := l.Addr(); on(outer, a) && !a.IsLoopback() && (a.Is4() || !w.IPv4 && a.IsGlobalUnicast()) {
-			r.local = append(r.local, l)
+	for _, to := range w.Toward {
+		if from := sourceTo(to); from.IsValid() && !(w.IPv4 && from.Is6()) && !from.IsLoopback() && has(outer, from) {
+			return from, nil
 		}
 	}
-	if a := r.choose(); a.IsValid() {
-		return a, nil
-	}
-	a, err := guess(w, chosen, outer, inner, all)
-	if !w.Current.IsValid() {
-		return a, err
-	}
-	return cmp.Or(r.addrFor(a), w.Current), nil
-}
-
-// guess chooses an address by its kind: private IPv4, then public, then any other but
-// link-local, then IPv6; among equals the one that the kernel would send from to the
-// world outside. Addresses that lead to this machine itself only, such as docker0's,
-// come last of all. Loopback is only given when it was asked for.
-func guess(w Wanted, chosen, outer, inner []Interface, all []localAddr) (netip.Addr, error) {
-	outward := SourceTo(outside4)
-	ranks := map[string]rank{}
-	for _, l := range all {
-		ranks[l.Addr().String()] = l.rank
-	}
-	if ranks[outward.String()] > rankSingle {
-		outward = netip.Addr{}
-	}
+	outward := sourceTo(netip.AddrFrom4([4]byte{203, 0, 113, 1})) // documentation's own (RFC 5737)
 	for _, among := range [][]Interface{outer, inner} {
 		for _, text := range []string{privateAddrs, publicAddrs, otherAddrs, public6Addrs} {
 			if w.IPv4 && text == public6Addrs {
@@ -99,9 +60,7 @@ func guess(w Wanted, chosen, outer, inner []Interface, all []localAddr) (netip.A
 			if err != nil {
 				return netip.Addr{}, err
 			}
-			addrs := strings.Fields(words)
-			slices.SortStableFunc(addrs, func(a, b string) int { return cmp.Compare(ranks[a], ranks[b]) })
-			if best, ok := pick(addrs, among, outward); ok {
+			if best, ok := pick(lasting(strings.Fields(words)), among, outward); ok {
 				return best, nil
 			}
 		}
@@ -117,6 +76,17 @@ func guess(w Wanted, chosen, outer, inner []Interface, all []localAddr) (netip.A
 	return netip.Addr{}, absent("no interface that is up has an address to give to others (up: %s)", names(chosen))
 }
 
+// LeadsOut says whether an address is on one of the interfaces (as in Interfaces), and
+// others can reach this machine there.
+func LeadsOut(a netip.Addr, only []string) bool {
+	chosen, err := Interfaces(only)
+	if err != nil {
+		return false
+	}
+	outer, _, err := apart(chosen)
+	return err == nil && has(outer, a)
+}
+
 // apart tells interfaces that lead out from those that only exist here.
 func apart(chosen []Interface) (outer, inner []Interface, err error) {
 	hidden, err := secluded()
@@ -128,6 +98,10 @@ func apart(chosen []Interface) (outer, inner []Interface, err error) {
 		}
 	}
 	return outer, inner, err
+}
+
+func has(on []Interface, a netip.Addr) bool {
+	return slices.ContainsFunc(on, func(i Interface) bool { return i.answersTo(a.String()) })
 }
 
 // pick takes the preferred address if it is among the words and on a chosen
@@ -149,21 +123,31 @@ func pick(words []string, chosen []Interface, preferred netip.Addr) (best netip.
 	return best, ok
 }
 
-// sourcesTo yields the source address of the route to each of addrs.
-func sourcesTo(addrs []netip.Addr) iter.Seq[netip.Addr] {
-	return func(yield func(netip.Addr) bool) {
-		for _, a := range addrs {
-			if !yield(SourceTo(a)) {
-				return
-			}
+// lasting puts addresses that may be gone tomorrow, or on another machine, behind the
+// others: IPv6 ones that change each day for privacy (RFC 8981), and those that were given to
+// an interface beside its own, as a shared one is (hb lock --address, keepalived).
+func lasting(words []string) []string {
+	addrs, err := listAddresses(nil, netlink.FAMILY_ALL)
+	if err != nil {
+		return words
+	}
+	passes := map[string]int{}
+	for _, a := range addrs {
+		const passing = unix.IFA_F_SECONDARY | unix.IFA_F_TEMPORARY | unix.IFA_F_DEPRECATED | unix.IFA_F_DADFAILED
+		p, ok := prefixOf(a.IPNet)
+		if ok && (a.Flags&passing != 0 || isShared(a) || p.Addr().Is4() && p.IsSingleIP()) {
+			passes[p.Addr().String()] = 1
 		}
 	}
+	words = slices.Clone(words)
+	slices.SortStableFunc(words, func(a, b string) int { return passes[a] - passes[b] })
+	return words
 }
 
-// SourceTo is the address the kernel would send from to another machine; invalid
+// sourceTo is the address the kernel would send from to another machine; invalid
 // without a way there. Connecting a UDP socket sends nothing: it only looks up the
 // route.
-func SourceTo(to netip.Addr) netip.Addr {
+func sourceTo(to netip.Addr) netip.Addr {
 	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 9)))
 	if err != nil {
 		return netip.Addr{}

@@ -34,9 +34,11 @@ func TestTheBridgeOfContainersIsToldToOthersOnlyWhereThereIsNothingElse(t *testi
 		t.Errorf("beside a cable: %s", got)
 	}
 	for a, leads := range map[string]bool{"172.17.0.1": false, "198.18.5.1": true, "198.18.5.2": false} {
-		if kept := me.advertised(Wanted{Current: netip.MustParseAddr(a)}) == a; kept != leads {
-			t.Errorf("%s is kept: %v", a, kept)
-		}
+		me.do(func() {
+			if LeadsOut(netip.MustParseAddr(a), nil) != leads {
+				t.Errorf("%s leads out: %v", a, !leads)
+			}
+		})
 	}
 	if got := me.advertised(Wanted{Only: []string{"docker0"}}); got != "172.17.0.1" {
 		t.Errorf("asked for: %s", got)

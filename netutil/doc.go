@@ -5,7 +5,6 @@
 //	beacon.go     broadcast and multicast on chosen interfaces
 //	interfaces.go which interfaces
 //	advertise.go  which of their addresses to give others; links.go those that lead out
-//	choose.go     the address that follows from the routes to other machines
 //	names.go      users, groups and hosts, as the machine has them
 //	frame.go      frames on a byte stream
 //	pool.go       outgoing streams, one an address; answers to strangers, bounded

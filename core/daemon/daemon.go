@@ -104,7 +104,6 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	d.group.Go(func() { d.announce(ctx) })
 	d.group.Go(func() { d.keepSocket(d.socket.(*lasting)) })
 	d.group.Go(d.followMachine)
-	d.group.Go(d.followRoutes)
 	d.group.Go(d.keepAdmitted)
 	d.herald.follow(ctx)
 
@@ -232,13 +231,9 @@ func (d *daemon) saveSnapshot(f node.SaveSnapshot) {
 
 // resolve answers ResolveSeeds.
 func (d *daemon) resolve() {
-	seeds := *d.seeds.Load()
-	addrs, failed := resolve(d.ctx, seeds)
+	addrs, failed := resolve(d.ctx, *d.seeds.Load())
 	if d.ctx.Err() == nil {
 		d.tellUnresolved(failed)
-	}
-	if d.place.setSeeds(seeds, addrs) {
-		d.checkAddress() // before the node gives its address to these seeds
 	}
 	d.queue.tell(node.Seeds{Addrs: addrs})
 }
@@ -266,7 +261,7 @@ func (d *daemon) announce(ctx context.Context) {
 	}
 	if d.options.Ready != nil {
 		d.options.Ready(Info{
-			Socket: d.options.Config.Node.Socket, Addr: d.place.current(), DataDir: d.options.Config.Node.Data,
+			Socket: d.options.Config.Node.Socket, Addr: d.place.now, DataDir: d.options.Config.Node.Data,
 			Node: status.ID, Name: status.Name, Cluster: status.Cluster.ID,
 		})
 	}

@@ -34,9 +34,8 @@ type network struct {
 	tunnels *netutil.Calls // those that end here
 	queue   *queue
 	figures *figures
-	guard   *netutil.Guard  // of all streams; nil: they are in the clear
-	calls   *netutil.Calls  // for the server that other members call
-	dialled chan netip.Addr // where streams were dialled to; drops what does not fit
+	guard   *netutil.Guard // of all streams; nil: they are in the clear
+	calls   *netutil.Calls // for the server that other members call
 	// stranger answers whoever has no certificate.
 	stranger func(context.Context, netip.AddrPort, *tls.Conn) error
 	log      func(warn bool, text string)
@@ -189,14 +188,7 @@ func (n *network) openPools() {
 	lost := func(to netip.AddrPort, refused bool) { n.queue.tell(node.StreamLost{To: to, Refused: refused}) }
 	n.pool, n.answer = netutil.NewPool(n.guard, lost), netutil.NewAnswers(n.guard, mostStrangers, lost)
 	n.pool.Call(func(at netip.AddrPort) { n.queue.tell(node.Undialled{To: at}) })
-	n.dialled = make(chan netip.Addr, 1)
-	n.pool.OnDial(func(to netip.AddrPort) {
-		n.queue.offer(node.Dialled{To: to})
-		select {
-		case n.dialled <- to.Addr():
-		default:
-		}
-	})
+	n.pool.OnDial(func(to netip.AddrPort) { n.queue.offer(node.Dialled{To: to}) })
 	n.pool.OnStall(func(to netip.AddrPort) { n.queue.offer(node.Stalled{To: to}) })
 	n.relayed, n.routes = map[netip.AddrPort]*netutil.Pool{}, &routes{guard: n.guard, tell: n.queue.tell}
 	n.tunnels = netutil.NewCalls(&net.TCPAddr{})

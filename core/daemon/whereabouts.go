@@ -3,11 +3,8 @@ package daemon
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"hb/core"
@@ -20,26 +17,19 @@ import (
 // one away before it gives the new one.
 const calmAfter = time.Second
 
-// recheckEvery is how often the address is checked when nothing suggests a change.
-const recheckEvery = time.Minute
-
 // whereabouts is where others reach this node: what was wished for, or what the machine's
 // addresses make of it.
 type whereabouts struct {
 	wish  []string       // as hb.toml has it
 	bound netip.AddrPort // of the first socket
 	only  []string       // interfaces; empty: all
-	deaf  bool           // the machine has not got bound's address any more
-
-	mu    sync.Mutex
 	now   netip.AddrPort // what others were told
-	seeds []netip.Addr   // the addresses that the seeds last resolved to
+	deaf  bool           // the machine has not got bound's address any more
 }
 
 // first settles it at the start. A fault of CodeBusy may pass by itself.
 func (p *whereabouts) first(toward []netip.Addr) *core.Fault {
-	p.seeds = toward
-	at, err := p.look(nil)
+	at, err := p.look(toward)
 	var later *netutil.Absent
 	switch {
 	case err == nil:
@@ -63,8 +53,8 @@ func (p *whereabouts) hasIPv6() bool {
 	return err == nil && a.Is6()
 }
 
-// look works out what others are to be told, given where the other members are.
-func (p *whereabouts) look(members []netip.Addr) (netip.AddrPort, error) {
+// look works out what others are to be told, given where some of them are.
+func (p *whereabouts) look(toward []netip.Addr) (netip.AddrPort, error) {
 	wish, err := netutil.ExpandAddr(p.wish)
 	if err != nil {
 		return wish, err
@@ -75,8 +65,7 @@ func (p *whereabouts) look(members []netip.Addr) (netip.AddrPort, error) {
 	case !p.bound.Addr().IsUnspecified():
 		a = p.bound.Addr()
 	default:
-		w := netutil.Wanted{Only: p.only, IPv4: p.bound.Addr().Is4(), Toward: p.seeds, Members: members, Current: p.now.Addr()}
-		if a, err = netutil.Advertise(w); err != nil {
+		if a, err = netutil.Advertise(netutil.Wanted{Only: p.only, IPv4: p.bound.Addr().Is4(), Toward: toward}); err != nil {
 			return wish, err
 		}
 	}
@@ -86,82 +75,19 @@ func (p *whereabouts) look(members []netip.Addr) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(a, port), nil
 }
 
-// fixed reports whether the configuration names the address, so that it never changes.
-func (p *whereabouts) fixed() bool {
-	if p.varies() {
+// moved looks whether the machine has got another address, and takes it. What others
+// were told stands as long as they can reach this machine there, and as long as there is
+// nothing better: an interface may be gone for a moment.
+func (p *whereabouts) moved(toward []netip.Addr) bool {
+	if !p.varies() && netutil.LeadsOut(p.now.Addr(), p.only) {
 		return false
 	}
-	named, _ := netutil.ExpandAddr(p.wish) // first has reported any error
-	return named.Addr().IsValid() && !named.Addr().IsUnspecified() || !p.bound.Addr().IsUnspecified()
-}
-
-// current returns the advertised address.
-func (p *whereabouts) current() netip.AddrPort {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.now
-}
-
-// setSeeds records what the seeds resolved to, and reports whether that has changed. The
-// literal seeds stay in front, as at the start. An empty result, as while the name
-// servers are down, changes nothing unless no seeds are configured.
-func (p *whereabouts) setSeeds(configured []string, resolved []netip.AddrPort) bool {
-	seeds := literal(configured)
-	for _, at := range resolved {
-		if !slices.Contains(seeds, at.Addr()) {
-			seeds = append(seeds, at.Addr())
-		}
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(seeds) == 0 && len(configured) > 0 || slices.Equal(seeds, p.seeds) {
+	at, err := p.look(toward)
+	if err != nil || at == p.now || !p.varies() && !netutil.LeadsOut(at.Addr(), p.only) {
 		return false
 	}
-	p.seeds = seeds
+	p.now = at
 	return true
-}
-
-// checkAddress chooses the address again, and tells the node if it has changed.
-func (d *daemon) checkAddress() {
-	p := &d.place
-	if p.fixed() {
-		return
-	}
-	p.mu.Lock() // held until the node has answered, so that it gets changes in order
-	defer p.mu.Unlock()
-	if at, err := p.look(d.memberAddrs()); err == nil && at != p.now {
-		p.now = at
-		<-d.Ask(d.ctx, node.Moved{Addr: at})
-	}
-}
-
-// followRoutes checks the address when the node dials a machine from another address than
-// it advertises, and every recheckEvery.
-func (d *daemon) followRoutes() {
-	if d.place.fixed() {
-		return
-	}
-	d.checkAddress() // the first choice was made without the members in the log
-	tick := time.NewTicker(recheckEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case to := <-d.network.dialled:
-			if netutil.SourceTo(to) == d.place.current().Addr() {
-				continue
-			}
-		case <-tick.C:
-		case <-d.ctx.Done():
-			return
-		}
-		// The jitter keeps two members from moving to each other's network at the same time.
-		select {
-		case <-time.After(calmAfter + rand.N(calmAfter)):
-			d.checkAddress()
-		case <-d.ctx.Done():
-			return
-		}
-	}
 }
 
 // followMachine follows the machine's interfaces and addresses while the node runs.
@@ -201,23 +127,19 @@ func (d *daemon) lookAround() {
 			d.logger.line(false, fmt.Sprintf("this machine has the address %v again", a))
 		}
 	}
-	d.checkAddress()
+	if p.moved(append(d.neighbours(), literal(*d.seeds.Load())...)) {
+		<-d.Ask(d.ctx, node.Moved{Addr: p.now})
+	}
 }
 
-// memberAddrs returns the addresses of the other members, the living ones first. Dead ones
-// count, because this node's own address may be why they seem dead.
-func (d *daemon) memberAddrs() []netip.Addr {
+// neighbours are the addresses of the other living members, as far as this node knows.
+func (d *daemon) neighbours() (addrs []netip.Addr) {
 	reply := <-d.Ask(d.ctx, status.GetMembers{})
 	view, _ := reply.Body.(status.MembersView)
-	var living, dead []netip.Addr
 	for i := range view.Members {
-		switch m := &view.Members[i]; {
-		case m.Self || m.Status == core.Left || !m.Addr.IsValid():
-		case m.Status == core.Alive || m.Status == core.Suspect:
-			living = append(living, m.Addr.Addr())
-		default:
-			dead = append(dead, m.Addr.Addr())
+		if m := &view.Members[i]; !m.Self && (m.Status == core.Alive || m.Status == core.Suspect) {
+			addrs = append(addrs, m.Addr.Addr())
 		}
 	}
-	return append(living, dead...)
+	return addrs
 }
