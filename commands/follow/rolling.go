@@ -51,7 +51,7 @@ func (r *run) runRolling(ctx context.Context) error {
 		return rollingError(ctx, r.console, err)
 	}
 	if !r.console.IsJSON() && !task.IsLocal() {
-		r.console.Tipf("hb: task %s continues even if this command ends; hb task wait %[1]s follows it again", task.ID)
+		r.console.Notef("hb: task %s continues even if this command ends; hb task wait %[1]s follows it again", task.ID)
 	}
 	return r.follow(ctx, task)
 }
