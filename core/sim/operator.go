@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -175,6 +176,7 @@ func (o *operator) shrink() {
 	o.require(stays, node.SetVote{Node: w.Node(stays).ID(), Vote: ledger.VoteWanted})
 	w.hosts[leaves].asked = true
 	o.require(leaves, lifecycle.Leave{})
+	o.awaitVoters(stays)
 	if w.broken != nil {
 		return
 	}
@@ -183,6 +185,24 @@ func (o *operator) shrink() {
 	o.require(forgotten, node.Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")})
 	o.require(stays, node.Forget{Node: id, Force: true})
 	o.require(stays, node.AppendNote{Text: []byte("the last note")})
+}
+
+// awaitVoters waits until every voter that a host knows of runs, so that any one may be
+// stopped. A voter that has lost its log is replaced only after a while.
+func (o *operator) awaitVoters(at int) {
+	w := o.w
+	missing := func(raft core.RaftID) bool {
+		return !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.up() && w.Node(h.i).Part().Raft == raft })
+	}
+	for end := w.now + adminLimit; w.broken == nil; _ = w.For(100 * time.Millisecond) {
+		part := w.Node(at).Part()
+		if !part.Joint && !slices.ContainsFunc(part.Voters, missing) {
+			return
+		}
+		if w.now > end {
+			w.fail("voters that are gone are replaced", "%s has the voters %v", w.hosts[at].name, part.Voters)
+		}
+	}
 }
 
 // request waits for the answer to q.
