@@ -40,11 +40,12 @@ func (v View) ClockPending() bool { return v.Clock().Verdict == clocks.Pending }
 // ClocksDisputed reports whether no majority of the voters agrees on the time.
 func (v View) ClocksDisputed() bool { return v.Clock().Verdict == clocks.Disputed }
 
-// Deadline returns the end of a timeout that suits a local network, extended for the
-// round trips to the leader and from there to a quorum.
-func (v View) Deadline(local time.Duration) core.Instant {
-	return v.Now().Add(local + TimeoutTrips*v.RoundTrip())
-}
+// Timeout extends a timeout that suits a local network by the round trips to the leader
+// and from there to a quorum.
+func (v View) Timeout(local time.Duration) time.Duration { return local + TimeoutTrips*v.RoundTrip() }
+
+// Deadline returns when Timeout(local) ends if it begins now.
+func (v View) Deadline(local time.Duration) core.Instant { return v.Now().Add(v.Timeout(local)) }
 
 // Name returns a member's name, or its ID as text if the name is unknown.
 func (v View) Name(id core.NodeID) string {

@@ -26,7 +26,7 @@ const (
 	// stuckRetries is the number of retries after which a runner process may count as stuck.
 	stuckRetries = 3
 	// unreachableAfter is how long the member of a closed attempt may be unreachable before
-	// the rest of its output is given up.
+	// the rest of its output is given up, on a local network. A relay is found sooner.
 	unreachableAfter = 4 * time.Second
 )
 
@@ -251,7 +251,7 @@ func (p *Part) runnerUnreachable(a *wire.Attempt) bool {
 		return false
 	}
 	m, ok := p.view.Ledger().Member(core.NodeID(a.Node))
-	return !ok || m.State != ledger.Up || p.view.PathDown(core.NodeID(a.Node)) >= unreachableAfter
+	return !ok || m.State != ledger.Up || p.view.PathDown(core.NodeID(a.Node)) >= p.view.Timeout(unreachableAfter)
 }
 
 // runnerStuck reports whether it is useless to keep waiting for a silent runner: the attempt

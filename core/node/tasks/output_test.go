@@ -179,3 +179,14 @@ func TestAMissingSpoolIsFinalOnlyIfTheAttemptWasClosedBeforeThePull(t *testing.T
 		t.Errorf("record %v after %d pulls", got, len(f.pulls()))
 	}
 }
+
+func TestOutputWaitsLongerForARelayOnASlowNetwork(t *testing.T) {
+	f := newFixture(t)
+	f.RoundTrip = 250 * time.Millisecond
+	id, fence := f.follow(2, spec(), false)
+	f.finish(taskID(1), fence, 0)
+	f.PathDown[2] = 5 * time.Second
+	f.Pass(3 * time.Second)
+	f.answerPull(&wire.OutputChunk{Data: record(1, "late")})
+	f.wantOutput(id, "1/1/late")
+}
