@@ -27,7 +27,7 @@ import (
 // making one takes longer than many a task.
 type cgroups struct {
 	root   string   // "": there are none
-	tag    string   // begins the names of places, where an elder has its own under the same root
+	tag    string   // begins the names of this process's cgroups; see newName
 	limits []string // of hb.toml that do not bind in them
 
 	mu   sync.Mutex
@@ -102,13 +102,11 @@ func makeCgroups(dataDir, prefix string, shared bool) (*cgroups, error) {
 	if err != nil {
 		return &cgroups{}, err
 	}
-	c := &cgroups{root: filepath.Join(own, prefix+"-"+name)}
+	c := &cgroups{root: filepath.Join(own, prefix+"-"+name), tag: rand.Text()[:8] + "-"}
 	if err := os.Mkdir(c.root, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return &cgroups{}, err
 	}
-	if shared {
-		c.tag = rand.Text()[:8] + "-"
-	} else {
+	if !shared {
 		c.clear()
 		c.close()
 		err = os.Mkdir(c.root, 0o755)
@@ -197,22 +195,23 @@ func (c *cgroups) apart() *cgroup {
 	if err := os.Mkdir(c.keep(), 0o755); err == nil {
 		enable(c.keep())
 	}
-	for {
-		c.made++
-		path := filepath.Join(c.keep(), strconv.Itoa(c.made))
-		err := os.Mkdir(path, 0o755)
-		if errors.Is(err, fs.ErrExist) { // what an earlier runner process has left runs there
-			continue
-		}
-		if err != nil {
-			return nil
-		}
-		g := openPlace(path)
-		if g != nil {
-			g.apart = true
-		}
-		return g
+	path := filepath.Join(c.keep(), c.newName())
+	if err := os.Mkdir(path, 0o755); err != nil {
+		return nil
 	}
+	g := openPlace(path)
+	if g != nil {
+		g.apart = true
+	}
+	return g
+}
+
+// newName returns a cgroup name that no other runner process has used. An earlier runner
+// may still have attempts under the same root, and its watchdogs kill cgroups by name.
+// The caller holds c.mu.
+func (c *cgroups) newName() string {
+	c.made++
+	return c.tag + strconv.Itoa(c.made)
 }
 
 // leave gives up a place and lets what is in it go on.
@@ -248,8 +247,7 @@ func (c *cgroups) take() *cgroup {
 	case !errors.Is(err, fs.ErrExist):
 		return nil
 	}
-	c.made++
-	path := filepath.Join(c.root, c.tag+strconv.Itoa(c.made))
+	path := filepath.Join(c.root, c.newName())
 	if err := os.Mkdir(path, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/core/proc"
 	"hb/core/tasks/supervise"
 	"hb/core/wire"
@@ -17,7 +18,8 @@ import (
 func TestAnAttemptWithALeaseEndsWhateverHappensToTheRunner(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
 		t.Run(sig.String(), func(t *testing.T) {
-			w := &workshop{t: t, dir: t.TempDir()}
+			// The watchdog of a killed runner may outlive the test, so no other uses this fence.
+			w := &workshop{t: t, dir: t.TempDir(), fence: core.Fence(time.Now().UnixNano())}
 			if err := Start(Options{DataDir: w.dir, Build: "test", Linger: supervise.Forever}); err != nil {
 				t.Fatal(err)
 			}
@@ -50,6 +52,27 @@ func TestAnAttemptWithALeaseEndsWhateverHappensToTheRunner(t *testing.T) {
 			w.send(&wire.ToRunner{Body: &wire.ToRunner_Quit{Quit: true}})
 			proc.AwaitEnd(int(w.pid), patience)
 		})
+	}
+}
+
+// The watchdog of a killed runner kills its attempt's cgroup by name, perhaps after the
+// next runner has started.
+func TestTheNextRunnerReusesNoCgroupName(t *testing.T) {
+	dir := t.TempDir()
+	if err := Confine(dir); err != nil {
+		t.Skipf("SKIPPED: the names of cgroups are NOT tested in this run: %v", err)
+	}
+	used := map[proc.Cgroup]bool{}
+	for range 2 {
+		c := openCgroups(dir, false)
+		for _, g := range []*cgroup{c.take(), c.apart()} {
+			if g == nil || used[g.path()] {
+				t.Errorf("cgroup %q is missing or was used before", g.path())
+			}
+			used[g.path()] = true
+			c.give(g)
+		}
+		c.close()
 	}
 }
 
