@@ -202,6 +202,8 @@ func (t *tree) listedIn(dir string) (names []string, doc *file) {
 
 var tableRow = regexp.MustCompile(`^//\t([a-z]+(?:, [a-z]+)*)  +\S`)
 
+var goFileName = regexp.MustCompile(`\b[a-z]+(?:/[a-z_]+)*\.go\b`)
+
 // mapRule: the comments of core and of its subjects list the packages below them.
 var mapRule = rule{
 	name: "map",
@@ -213,6 +215,11 @@ var mapRule = rule{
 			listed, doc := t.listedIn(dir)
 			if doc == nil {
 				continue // packageDocsRule reports it
+			}
+			for _, name := range goFileName.FindAllString(doc.ast.Doc.Text(), -1) {
+				if dir == "core" && t.texts[name] == nil && t.texts["core/"+name] == nil {
+					found = append(found, t.at(doc, doc.ast.Package, "the package comment names %s, which is not there", name))
+				}
 			}
 			below := map[string]bool{}
 			for _, other := range t.dirs() {
@@ -236,6 +243,7 @@ var mapRule = rule{
 	},
 	bad: []fixture{
 		{"core/doc.go": "// Package core is a map.\n//\n//\twire   bytes\npackage core\n"},
+		{"core/doc.go": "// Package core is a map. See core/lost.go.\npackage core\n"},
 		{"core/tasks/doc.go": "// Package tasks is a subject.\npackage tasks\n", "core/tasks/runner/a.go": "package runner\n"},
 	},
 	good: fixture{

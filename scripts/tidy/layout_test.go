@@ -22,7 +22,7 @@ type sideways struct {
 	why      string
 }
 
-// allowedSideways lists the sideways imports that product code may have. From floor 3
+// allowedSideways lists the sideways imports that product code may have. From floor 2
 // on, a package may also import those below its own directory.
 func allowedSideways() []sideways {
 	const (
