@@ -89,6 +89,7 @@
 // # Limits
 //
 // A leader without followers sends no frames, so World.Leader does not see it.
-// A Step takes no virtual time, and a host's processor is never busy. Clocks jump
-// but do not drift. Nothing here measures speed.
+// A Step takes no virtual time unless Options.Cores is set; then the hosts share a
+// processor, and pay for each step, packet and handshake (cpu.go). Clocks jump but do
+// not drift.
 package sim

@@ -135,6 +135,7 @@ func (h *host) boot() {
 	}
 	h.m, h.storage.disk.failed = m, false
 	h.w.trace.note(h, "starts, life %d", h.life)
+	h.w.cpu.charge(h, costStart)
 	if h.step(h.clockEvent()); !h.up() {
 		return // it does not like what it found
 	}
@@ -180,7 +181,7 @@ func (h *host) deliver(life int, ev node.Event) {
 		return
 	}
 	if !h.paused {
-		h.step(ev)
+		h.w.cpu.run(h, func() { h.step(ev) })
 		return
 	}
 	if _, ok := ev.(node.Datagram); ok {
@@ -231,6 +232,7 @@ func (h *host) step(ev node.Event) {
 	if !ok {
 		return
 	}
+	w.cpu.chargeStep(h, ev, effects)
 	m, size := h.m, 0
 	for _, eff := range effects {
 		w.trace.effect(h, eff)
@@ -268,7 +270,7 @@ func (h *host) schedule() {
 	}
 	h.tickAt = at
 	life := h.life
-	h.w.queue.Add(at, func() { h.tick(life, at) })
+	h.w.queue.Add(at, func() { h.w.cpu.run(h, func() { h.tick(life, at) }) })
 }
 
 func (h *host) tick(life int, at moment) {

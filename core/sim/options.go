@@ -35,6 +35,9 @@ type Options struct {
 	Tokens bool
 	// Voters is how many nodes vote; default 3.
 	Voters int
+	// Cores is how many processor cores all hosts share (cpu.go); by default nothing
+	// takes processor time.
+	Cores float64
 	// Net is the network in ordinary times; the zero value is a healthy one.
 	Net Network
 	// Disk is the disks in ordinary times; the zero value is healthy.

@@ -234,6 +234,10 @@ func (n *network) moves(s *stream, l *lane) bool {
 	switch {
 	case !lost && n.connects(s.from, s.to) && !n.tooLarge(s, l):
 		if s.to.up() && s.to.life == s.life[1] {
+			if !s.made {
+				n.w.cpu.charge(s.from, costHandshake)
+				n.w.cpu.charge(s.to, costHandshake)
+			}
 			s.made, s.stalled, l.stuck = true, never, 0
 			delete(n.behind, [2]int{s.from.i, s.to.i})
 			return true

@@ -24,6 +24,7 @@ type World struct {
 	queue   agenda.Agenda[moment]
 	hosts   []*host
 	network *network
+	cpu     *cpu
 	referee *referee
 	trace   *trace
 	crowd   *crowd
@@ -48,7 +49,7 @@ func New(o Options) *World {
 	o = o.withDefaults()
 	w := &World{options: o, restore: seedEntropy(o.Seed), build: buildNode}
 	w.trace = newTrace(o.Trace)
-	w.network = newNetwork(w, o.Net)
+	w.network, w.cpu = newNetwork(w, o.Net), newCPU(w)
 	w.referee = newReferee(w)
 	for i := range o.Nodes {
 		w.hosts = append(w.hosts, newHost(w, i))
