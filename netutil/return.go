@@ -1,6 +1,7 @@
 package netutil
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -11,6 +12,10 @@ import (
 	"net/netip"
 	"time"
 )
+
+// returnLimit is how long the called member may take to dial back and shake hands, which
+// takes three round trips, if the caller's own dial fails.
+const returnLimit = dialTimeout
 
 // awaited is a call that the called member may return, until done is closed.
 type awaited struct {
@@ -41,7 +46,7 @@ func (g *Guard) callEither(ctx context.Context, to netip.AddrPort) (net.Conn, er
 	call, back := rand.Uint64(), awaited{make(chan net.Conn), ctx.Done()}
 	g.await(call, back)
 	defer g.await(call, awaited{})
-	recalled, failed := false, error(nil)
+	recalled, failed := time.Time{}, error(nil)
 	late := time.NewTimer(callAfter)
 	defer late.Stop()
 	for {
@@ -51,7 +56,7 @@ func (g *Guard) callEither(ctx context.Context, to netip.AddrPort) (net.Conn, er
 				return c.conn, nil
 			}
 			failed = c.err
-			late.Reset(callAfter)
+			late.Reset(returnLimit - time.Since(cmp.Or(recalled, time.Now())))
 		case conn := <-back.come:
 			return conn, nil
 		case <-late.C:
@@ -68,8 +73,8 @@ func (g *Guard) callEither(ctx context.Context, to netip.AddrPort) (net.Conn, er
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		if !recalled {
-			recalled = true
+		if recalled.IsZero() {
+			recalled = time.Now()
 			g.Recall(to, call)
 		}
 	}

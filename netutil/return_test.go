@@ -62,6 +62,18 @@ func TestWhoIsCalledBehindAFirewallReturnsTheCall(t *testing.T) {
 	}
 }
 
+func TestARefusedCallWaitsForAMemberThatIsSlowToReturnIt(t *testing.T) {
+	calls, at, called, answers := between(t)
+	calls.Recall = func(_ netip.AddrPort, call uint64) {
+		time.AfterFunc(2*callAfter, func() { called.Return(t.Context(), at, call, answers) })
+	}
+	conn, err := calls.Call(t.Context(), netip.MustParseAddrPort("127.0.0.1:1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close()
+}
+
 func TestACallThatNobodyReturnsFailsAsItsDialDid(t *testing.T) {
 	calls, at, called, answers := between(t)
 	var number uint64
