@@ -9,22 +9,35 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
 // ifRunnable refuses a task that no member may run, because it would wait for ever.
 // Otherwise it calls then with the spec to propose, which is a copy if it had to be changed.
-// A refusal that rests on the members' offers is checked again after a linearizable read,
+// A refusal that rests on the members' tags or offers is checked again after a linearizable read,
 // since this node's ledger may lag.
 func (p *Part) ifRunnable(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 	if f := p.checkFeatures(spec); f != nil {
 		p.clients.Reply(id, f)
 		return
 	}
-	if f := p.checkPlacement(spec); f != nil {
-		p.clients.Reply(id, f)
+	place := func() {
+		if f := p.checkPlacement(spec); f != nil {
+			p.clients.Reply(id, f)
+		} else if p.clients.IsOpen(id) {
+			p.ifOffered(id, spec, then)
+		}
+	}
+	if p.checkPlacement(spec) == nil || p.view.Leader().ID == 0 {
+		place()
 		return
 	}
+	p.commit.Read(func(commit.ReadIndex) { place() }) // without a quorum, this node's knowledge decides
+}
+
+// ifOffered is the part of ifRunnable that checks the members' offers.
+func (p *Part) ifOffered(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 	if spec.GetRerun() && p.view.Ledger().Features() < core.FeaturesRunOnce { // there is no run_once to override
 		spec = proto.CloneOf(spec)
 		spec.Rerun = false
