@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -66,6 +67,8 @@ type Guard struct {
 	credentials         func() (Credentials, error)
 	now                 func() time.Time // the clock that certificates are about
 
+	rejections atomic.Uint64
+
 	mu     sync.Mutex
 	barred map[PeerID]bool
 	in     map[PeerID][]net.Conn    // the streams that were accepted, oldest first
@@ -86,6 +89,10 @@ func NewGuard(protocol, strangers string, credentials func() (Credentials, error
 		backs: map[netip.AddrPort]*back{}, awaits: map[uint64]awaited{},
 	}
 }
+
+// Rejections returns how many dialled streams the other side has ended without a word after
+// the handshake. In TLS 1.3 that is how a client learns that its certificate was refused.
+func (g *Guard) Rejections() uint64 { return g.rejections.Load() }
 
 // Barred is why a stream was not opened: its peer is known, and kept out.
 type Barred struct{ Peer PeerID }

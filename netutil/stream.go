@@ -58,12 +58,15 @@ func (p *Pool) open(ctx context.Context, s *stream, to netip.AddrPort, d *dialer
 	ended, heard := make(chan error, 1), &tally{Conn: conn}
 	s.tcp, s.conn, s.sent, s.heard, s.ended = tcp, conn, 0, heard, ended
 	go func() {
+		var err error
 		if answered {
-			ended <- p.hear(tcp, heard, who)
-			return
+			err = p.hear(tcp, heard, who)
+		} else { // the other side never sends: whatever ends this read ends the stream
+			_, err = io.ReadFull(conn, make([]byte, 1))
 		}
-		// The other side never sends: whatever ends this read ends the stream.
-		_, err := io.ReadFull(conn, make([]byte, 1))
+		if p.guard != nil && heard.bytes.Load() == 0 && !errors.Is(err, net.ErrClosed) {
+			p.guard.rejections.Add(1)
+		}
 		ended <- err
 	}()
 	return nil

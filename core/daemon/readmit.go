@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -19,7 +20,7 @@ import (
 const (
 	// readmitEvery is how often a node whose certificate has ended asks for another.
 	readmitEvery = 2 * time.Second
-	// outcastEvery is how often a node that hears nobody asks whether it is a member still,
+	// outcastEvery is how often a node that hears nobody, and whose streams are rejected, asks whether it is a member still,
 	// at first; the pauses double up to outcastMost, since whoever it asks may have many to
 	// answer.
 	outcastEvery = 10 * time.Second
@@ -32,7 +33,7 @@ func (d *daemon) keepAdmitted() {
 	if d.credentials == nil {
 		return
 	}
-	pause := outcastEvery
+	pause, rejections := outcastEvery, uint64(0)
 	for said := ""; ; {
 		again := pause
 		if own := d.credentials.now.Load(); own.Valid(time.Now()) != nil && !time.Now().Before(own.Begin()) {
@@ -41,7 +42,8 @@ func (d *daemon) keepAdmitted() {
 				said = why.Error()
 				d.logger.line(true, fmt.Sprintf("this node's certificate has expired, and no member has renewed it yet: %v", why))
 			}
-		} else if d.hearsNobody() {
+		} else if seen := d.network.guard.Rejections(); seen > rejections && d.hearsNobody() {
+			rejections = seen
 			_ = d.askForCertificate(own.Credentials)
 			pause = min(2*pause, outcastMost)
 			again = pause*3/4 + rand.N(pause/2)
@@ -91,15 +93,18 @@ func (d *daemon) hearsNobody() bool {
 	return is && v.Leader.ID == 0 && v.MembersAlive <= 1 && v.Uptime >= outcastEvery
 }
 
-// elsewhere is where other members may be: where the log or others have them, and the
-// seeds.
+// elsewhere returns the addresses at which other members may be: those that discovery has
+// found, those of the member table, and the seeds.
 func (d *daemon) elsewhere() (addrs []string) {
-	reply := <-d.Ask(d.ctx, status.GetMembers{})
-	view, _ := reply.Body.(status.MembersView)
+	found, _ := (<-d.Ask(d.ctx, node.GetFound{})).Body.([]netip.AddrPort)
+	view, _ := (<-d.Ask(d.ctx, status.GetMembers{})).Body.(status.MembersView)
 	for i := range view.Members {
-		if m := &view.Members[i]; !m.Self && m.Status != core.Left && m.Addr != (netip.AddrPort{}) {
-			addrs = append(addrs, m.Addr.String())
+		if m := &view.Members[i]; !m.Self && m.Status != core.Left && m.Addr.IsValid() && !slices.Contains(found, m.Addr) {
+			found = append(found, m.Addr)
 		}
+	}
+	for _, addr := range found {
+		addrs = append(addrs, addr.String())
 	}
 	return append(addrs, *d.seeds.Load()...)
 }
