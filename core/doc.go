@@ -25,7 +25,8 @@
 //	daemon, sim           its two drivers
 //	api, client, control  the local HTTP API: its types, its Go library, its server
 //	fetch, items, bundle, delta, metric   formats that the API's users share
-//	wire, config, enroll, proc, agenda    messages, hb.toml, joining, processes, virtual time
+//	wire, config, enroll, proc            messages, hb.toml, joining, processes
+//	agenda, overload                      virtual time; slowing down when short of CPU
 //
 // # The way of a task
 //

@@ -50,6 +50,7 @@ func (p *pace) step(now core.Instant) {
 type sampler struct {
 	stat, memory procFile
 	pressure     pressure
+	queue        runQueue
 	cgroup       cgroup
 	strength     strength
 	dev          bool // all machines count alike
@@ -69,13 +70,14 @@ func newSampler(own *attempts) (*sampler, error) {
 		stat.close()
 		return nil, err
 	}
-	return &sampler{stat: stat, memory: memory, pressure: openPressure(), cgroup: ownCgroup().limited(), own: own, dev: true}, nil
+	return &sampler{stat: stat, memory: memory, pressure: openPressure(), queue: openRunQueue(), cgroup: ownCgroup().limited(), own: own, dev: true}, nil
 }
 
 func (s *sampler) close() {
 	s.stat.close()
 	s.memory.close()
 	s.pressure.close()
+	s.queue.close()
 }
 
 // run samples whenever it is due, until quit is closed. A sample that fails is
@@ -86,7 +88,7 @@ func (s *sampler) run(quit <-chan struct{}, p *pace, tell func(node.Event) bool,
 	for n := 1; ; n++ {
 		c.look(collections())
 		if load, err := s.sample(); err == nil {
-			tell(node.Measured{Load: load})
+			tell(node.Measured{Load: load, Waiting: s.queue.waiting()})
 		}
 		if n%clockEvery == 0 {
 			tell(node.Clock{Offset: offset()})

@@ -10,6 +10,7 @@ import (
 	"hb/core/membership/detect"
 	"hb/core/membership/member"
 	"hb/core/membership/spread"
+	"hb/core/overload"
 	"hb/core/wire"
 )
 
@@ -33,6 +34,8 @@ type Options struct {
 	// Departed says whether it is known for certain that a start of a member has
 	// left; nil: whoever says so is believed.
 	Departed func(core.NodeID, core.Instance) bool
+	// Overload slows probes, news and anti-entropy; nil if there is no gauge.
+	Overload *overload.Gauge
 	// Gap is the time between two bulletins; default spread.Gap.
 	Gap time.Duration
 	// Without are the mechanisms to leave out, Known is what the node knows from
@@ -49,6 +52,7 @@ type Machine struct {
 	self        core.NodeID
 	newDetector detect.Factory
 	period      time.Duration
+	overload    *overload.Gauge
 	rand        *rand.Rand
 	without     detect.Extras
 	departed    func(core.NodeID, core.Instance) bool
@@ -98,7 +102,7 @@ func New(o Options) *Machine {
 		table = member.NewOn(o.Known, o.Self, !o.Share)
 	}
 	return &Machine{
-		self: o.Self.ID, newDetector: o.NewDetector, period: o.Period, rand: o.Rand, without: o.Without, departed: o.Departed,
+		self: o.Self.ID, newDetector: o.NewDetector, period: o.Period, overload: o.Overload, rand: o.Rand, without: o.Without, departed: o.Departed,
 		cluster: o.Cluster, table: table,
 		news:  newNews(o),
 		notes: notes{said: map[string]bool{}}, testimonies: map[core.NodeID]testimony{}, unrest: map[core.NodeID]*unrest{},
@@ -158,7 +162,7 @@ func (m *Machine) wake(now core.Instant) {
 	if m.detector != nil || m.cluster.IsZero() {
 		return
 	}
-	m.detector = m.newDetector(detect.Options{Table: m.table, Period: m.period, Rand: m.rand, Now: now, Without: m.without})
+	m.detector = m.newDetector(detect.Options{Table: m.table, Period: m.period, Rand: m.rand, Now: now, Overload: m.overload, Without: m.without})
 	m.heal.next, m.reconcile.born = m.healTime(now), now
 	if own := m.table.Self(); own.Status == core.Left && own.Incarnation < math.MaxUint32 {
 		own.Status = core.Alive
@@ -198,9 +202,14 @@ func (m *Machine) tellLeader(now core.Instant) {
 		return
 	}
 	m.leader = m.hints.log.Leader
+	m.news.haste.SetLogged(m.leader != 0)
 	m.detect(now, detect.Leads{ID: m.leader})
 	if m.leader == 0 {
 		return
+	}
+	// The leader puts arrivals in the log, which brings them to all others.
+	if row, known := m.table.Get(m.leader); known && m.leader != m.self && m.news.queue.Has(m.self) {
+		m.tell(now, row.ID, row.Addr, m.table.Self())
 	}
 	for _, r := range m.table.Pick(m.rand, tellLeaderTo, func(r member.Row) bool { return r.Living() && r.ID != m.self && r.ID != m.leader }) {
 		m.tellLog(r.ID, r.Addr)

@@ -22,7 +22,7 @@ type news struct {
 }
 
 func newNews(o Options) news {
-	n := news{mode: o.Spread, queue: spread.NewQueue(o.Self.ID), haste: spread.NewHaste(o.Rand, o.Gap)}
+	n := news{mode: o.Spread, queue: spread.NewQueue(o.Self.ID), haste: spread.NewHaste(o.Rand, o.Gap, o.Overload)}
 	if o.Ticking {
 		n.haste = spread.NewTicking(o.Rand, o.Gap)
 	}

@@ -41,18 +41,19 @@ const (
 	newcomer = 5
 	// quiet is for how many bulletins nothing has changed then.
 	quiet = 2
-	// manyYoung is how many members make a newcomer take twice that time: among
-	// hundreds the table is seldom quiet, and each comparison costs connections.
-	manyYoung = 50
 	// enoughAgree is how many members must have the same view before news of
 	// newcomers is not passed on any further: whoever has missed it, though all of
 	// three have not, finds out by its own next pings.
 	enoughAgree = 3
 )
 
+// eager reports whether a newcomer may compare tables at once. Each comparison may cost a
+// connection, and under a leader the log brings the missing members anyway.
+func (m *Machine) eager() bool { return m.leader == 0 && m.overload.Slack() == 0 }
+
 // young says that this node has come a short while ago, and has the time to ask.
 func (m *Machine) young(now core.Instant) bool {
-	return now < m.reconcile.born.Add(newcomer*m.period) && !m.without.Has(detect.AntiEntropy) && !m.news.haste.Late()
+	return now < m.reconcile.born.Add(newcomer*m.period) && !m.without.Has(detect.AntiEntropy) && m.eager()
 }
 
 // unsettled notes that somebody has come, or gone, or is another than before.
@@ -92,15 +93,15 @@ func (m *Machine) compare(now core.Instant, from netip.AddrPort, p *wire.Packet)
 	// News goes round in Limit bulletins; twice that is ample.
 	settled, least := max(m.period, 2*spread.Gap*time.Duration(spread.Limit(m.table.Living()))), m.period
 	if m.young(now) {
-		settled = quiet * spread.Gap * time.Duration(1+m.table.Living()/manyYoung)
+		settled = quiet * spread.Gap
 		least = settled
 	}
-	if !m.reconcile.fresh && now < m.reconcile.changed.Add(settled) {
+	if !(m.reconcile.fresh && m.eager()) && now < m.reconcile.changed.Add(settled+m.overload.Slack()) {
 		return
 	}
 	m.reconcile.fresh = false
 	m.reconcile.wait = min(max(2*m.reconcile.wait, least), maxSyncWait)
-	m.reconcile.next = now.Add(m.reconcile.wait)
+	m.reconcile.next = now.Add(m.reconcile.wait + m.overload.Slack())
 	if row, ok := m.table.Get(p.From); ok {
 		from = row.Addr
 	}

@@ -68,6 +68,8 @@ func (n *Node) handle(ev Asked) {
 	case Forgotten:
 		n.clients.Reply(ev.ID, nil)
 		n.forgotten(q.Why.Message, q.Why.Hint)
+	case GetFound:
+		n.clients.Reply(ev.ID, n.discovery.Found())
 	case Moved:
 		n.moved(ev.ID, q.Addr)
 	default:

@@ -94,8 +94,12 @@ type (
 	// Clock tells the wall clock: Unix time minus the Instant of Step.
 	Clock struct{ Offset time.Duration }
 
-	// Measured brings a fresh sample of this machine's load.
-	Measured struct{ Load core.Load }
+	// Measured brings a fresh sample of this machine's load. Waiting is how many threads
+	// wait for each of its cores.
+	Measured struct {
+		Load    core.Load
+		Waiting int
+	}
 
 	// Seeds brings the addresses that the configured seeds resolve to now.
 	Seeds struct{ Addrs []netip.AddrPort }

@@ -13,6 +13,7 @@ import (
 	"hb/core/membership/discover"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -34,8 +35,13 @@ type joining struct {
 	alone    bool         // as discovery was last told
 	among    int          // likewise
 	welcomed core.Instant // when another member last sent its table
+	source   core.NodeID  // which member that was
 	refusal  string       // the last one that was logged
 }
+
+// GetFound asks for the addresses at which discovery has lately found a node, the latest
+// first. The answer is a []netip.AddrPort.
+type GetFound struct{ requests.Base }
 
 // checkWay stops a node that is in no cluster and could never ask to be let in.
 func (n *Node) checkWay() {
@@ -122,6 +128,12 @@ func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 			Hint:   "join with an empty data directory, or name a node of that other cluster"}
 	case len(j.Cluster) != 0 && core.Epoch(e.Epoch) != n.self.Epoch:
 		return n.epochRefusal()
+	case !n.mayBelong(from) && !n.leading && !hasLeft(n.ledger, from):
+		r := &wire.Refusal{Reason: fmt.Sprintf("%s does not know this node, but its log may be behind", n.self.Name)}
+		if addr, known := n.view.Addr(n.leader().ID); known {
+			r.Leader = addr.String()
+		}
+		return r
 	case !n.mayBelong(from):
 		return &wire.Refusal{
 			Reason: fmt.Sprintf("according to the log of %s, %s", n.self.Name, notAMember),
@@ -190,6 +202,7 @@ func (n *Node) identitySaved() {
 // knownAgain takes in the table of the node's own cluster, and begins to fetch the
 // log: a newcomer does not know yet who votes, and could not wait there for news.
 func (n *Node) knownAgain(from core.NodeID, w *wire.Welcome) {
+	n.joining.source = from
 	n.keys.Borrow(from, w.Key, w.Commit)
 	n.memberships.Do(n.now, membership.Rows{Rows: w.Rows})
 	if w.Log != nil {
@@ -243,11 +256,12 @@ func (n *Node) refused(e *wire.Envelope, r *wire.Refusal) {
 	}
 	// A member goes on without who refuses it, but a seed of another cluster is
 	// somebody's mistake.
-	if (!n.self.Joined || r.Final) && n.joining.refusal != text {
+	if (!n.self.Joined && r.Leader == "" || r.Final) && n.joining.refusal != text {
 		n.joining.refusal = text
 		n.log(true, text)
 	}
-	n.discover(discover.Refused{Addr: from, Final: r.Final, Reason: r.Reason})
+	leader, _ := netip.ParseAddrPort(r.Leader) // discovery ignores an invalid address
+	n.discover(discover.Refused{Addr: from, Instead: leader, Final: r.Final, Reason: r.Reason})
 	if r.Final && !n.self.Joined {
 		n.stop(core.Faultf(core.CodeBadInput, "this node was not let in: %s", r.Reason).WithHint("%s", r.Hint))
 	}

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
 	"hb/core/wire"
 )
 
@@ -120,9 +122,11 @@ func membersOwn(from core.NodeID, ids ...uint64) right {
 }
 
 var (
-	errNoRight  = errors.New("frame of a node that has no right to it")
-	errNobody   = errors.New("frame on a stream without a certificate")
-	errImpostor = errors.New("frame that names another sender than its stream's certificate does")
+	errNoRight       = errors.New("frame of a node that has no right to it")
+	errNobody        = errors.New("frame on a stream without a certificate")
+	errImpostor      = errors.New("frame that names another sender than its stream's certificate does")
+	errUnknownMember = errors.New("it answers for this cluster, but is not a member in this node's log; " +
+		"if all members that this node knew have been replaced, stop the node and type hb join TOKEN")
 	errOtherKey = errors.New("frame on a stream with another key than the log has of its sender")
 )
 
@@ -138,10 +142,15 @@ func (n *Node) whyNotHear(ev Frame, e *wire.Envelope) error {
 	if c, known := n.ledger.Credential(from); known && !n.opts.Plain && !bytes.Equal(c.SignKey, ev.Key[:]) {
 		return errOtherKey
 	}
-	if !n.has(from, frameRight(e)) {
+	switch {
+	case n.has(from, frameRight(e)):
+		return nil
+	case e.GetWelcome() == nil || n.isForgotten(from) || hasLeft(n.ledger, from):
 		return fmt.Errorf("%w: %s", errNoRight, kindOf(e))
+	case n.joining.alone && copiesLog(n.ledger, n.self.Self):
+		return nil // it has restarted while copying, or lost its source
 	}
-	return nil
+	return errUnknownMember
 }
 
 // has says whether a node has a right.
@@ -176,20 +185,31 @@ type doubtful struct {
 	since  core.Instant
 }
 
-// mayBelong says whether the log has let somebody in, for all that is known here. A
-// certificate alone does not show that: whoever has the disk of a former voter may
-// have the authority's key, and make as many as they like; and that of a member
-// that has left is good until its time is over. That the log here is old does not
-// change it: a node that lags fetches what it lacks from those whom it knows. Only
-// one that has not yet come in the log to where it was let in itself does not know
-// whom to ask, and believes certificates.
+// mayBelong reports whether the log has admitted a node, as far as it is applied here.
+// A certificate does not show that: the disk of a former voter may hold the authority's
+// key, and the certificate of a member that has left stays valid. So a node that lags
+// fetches the log from members that it knows. There are two exceptions. A node that has not
+// read its own admission knows nobody yet, and believes certificates. One that is still
+// copying the log goes on believing the member from which it is copying it.
 func (n *Node) mayBelong(id core.NodeID) bool {
 	if len(n.ledger.Authority()) == 0 || id == n.self.ID {
 		return true // there are no credentials, or nothing is known yet
 	}
-	_, letIn := n.ledger.Credential(id)
+	_, admitted := n.ledger.Credential(id)
 	_, own := n.ledger.Credential(n.self.ID)
-	return letIn || !own
+	return admitted || !own || id == n.joining.source && copiesLog(n.ledger, n.self.Self) && !hasLeft(n.ledger, id)
+}
+
+// copiesLog reports whether a node that began with an empty log has yet to read of its own
+// return. It has a new Raft ID, which the log has only from then on.
+func copiesLog(l *ledger.State, self cluster.Self) bool {
+	m, known := l.Member(self.ID)
+	return !known || core.RaftID(m.Row.Raft) != self.Raft
+}
+
+func hasLeft(l *ledger.State, id core.NodeID) bool {
+	m, known := l.Member(id)
+	return known && m.State == ledger.Left
 }
 
 // mayLead says whether somebody may be a voter, for all that is known here.

@@ -43,6 +43,9 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 	if n.stopped {
 		return n.effects
 	}
+	if due := min(n.membership.Next(), n.discovery.Next(), n.replog.Next()); due > n.now && due <= now {
+		n.overload.Observe(now, due)
+	}
 	n.now = max(n.now, now)
 	n.outer(ev)
 	n.settle()
@@ -87,6 +90,7 @@ func (n *Node) outer(ev Event) {
 		n.streamLost(ev)
 	case Dialled:
 		n.paths.Dialled(ev.To)
+		n.discover(discover.Connected{Addr: ev.To})
 	case Undialled:
 		n.paths.Undialled(ev.To, ev.Call)
 	case Calling:
@@ -100,6 +104,7 @@ func (n *Node) outer(ev Event) {
 	case Clock:
 		n.setClock(ev.Offset)
 	case Measured:
+		n.overload.ObserveQueue(n.now, ev.Waiting)
 		n.work.Measured(ev.Load)
 	case Asked:
 		n.asked(ev)

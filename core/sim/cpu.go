@@ -126,6 +126,14 @@ func (c *cpu) turn() {
 	})
 }
 
+// waiting returns how many hosts wait for each core.
+func (c *cpu) waiting() int {
+	if c == nil {
+		return 0
+	}
+	return int(float64(len(c.ready)) / max(c.cores, 1))
+}
+
 // CPUTime returns the processor time that all hosts have used; 0 without Options.Cores.
 func (w *World) CPUTime() (sum time.Duration) {
 	if w.cpu != nil {

@@ -300,6 +300,6 @@ func (h *host) measure() {
 	busy := uint16(h.luck.IntN(300))
 	load := core.Load{Stress: busy, BusyPermille: busy, FreeMemoryMiB: 2048 + uint32(h.luck.IntN(2048))}
 	load.Slots = uint16(h.w.options.Slots)
-	h.deliver(h.life, node.Measured{Load: load})
+	h.deliver(h.life, node.Measured{Load: load, Waiting: h.w.cpu.waiting()})
 	h.ifAlive(measureEvery, h.measure)
 }

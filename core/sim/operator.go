@@ -133,6 +133,7 @@ func (o *operator) changes() []func(*host) node.Request {
 		always(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
 		func(*host) node.Request { return tasks.Retry{Task: o.task(), As: o.w.mintTask()} },
 		func(h *host) node.Request { return node.Moved{Addr: h.addr} },
+		func(*host) node.Request { return node.GetFound{} },
 		func(h *host) node.Request { return admission.Certified{Until: h.until} },
 	}
 	if !o.w.options.Faults.none() { // without faults, a run must keep its leader

@@ -1309,6 +1309,7 @@ type Refusal struct {
 	Final         bool                   `protobuf:"varint,3,opt,name=final,proto3" json:"final,omitempty"`          // asking again will not help
 	Forgotten     bool                   `protobuf:"varint,70,opt,name=forgotten,proto3" json:"forgotten,omitempty"` // the cluster has forgotten whoever asked: its IDs are void
 	Start         uint32                 `protobuf:"varint,117,opt,name=start,proto3" json:"start,omitempty"`        // this start (instance) of whoever asked is over: a later one is known
+	Leader        string                 `protobuf:"bytes,118,opt,name=leader,proto3" json:"leader,omitempty"`       // the sender's log may be behind: the address of the leader, which knows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1376,6 +1377,13 @@ func (x *Refusal) GetStart() uint32 {
 		return x.Start
 	}
 	return 0
+}
+
+func (x *Refusal) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
 }
 
 // Rows is a part or the whole of a membership table (anti-entropy).
@@ -12392,13 +12400,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x06commit\x18\x05 \x01(\x04R\x06commit\x12\x12\n" +
 	"\x04term\x18\x06 \x01(\x04R\x04term\x12\x1f\n" +
 	"\x03key\x18\xf4\x01 \x01(\v2\f.hb.KeyGivenR\x03key\x12\x1b\n" +
-	"\x03log\x18\xf5\x01 \x01(\v2\b.hb.PageR\x03log\"\x7f\n" +
+	"\x03log\x18\xf5\x01 \x01(\v2\b.hb.PageR\x03log\"\x97\x01\n" +
 	"\aRefusal\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04hint\x18\x02 \x01(\tR\x04hint\x12\x14\n" +
 	"\x05final\x18\x03 \x01(\bR\x05final\x12\x1c\n" +
 	"\tforgotten\x18F \x01(\bR\tforgotten\x12\x14\n" +
-	"\x05start\x18u \x01(\rR\x05start\"z\n" +
+	"\x05start\x18u \x01(\rR\x05start\x12\x16\n" +
+	"\x06leader\x18v \x01(\tR\x06leader\"z\n" +
 	"\x04Rows\x12\x1b\n" +
 	"\x04rows\x18\x01 \x03(\v2\a.hb.RowR\x04rows\x12\x14\n" +
 	"\x05reply\x18\x02 \x01(\bR\x05reply\x12\x17\n" +

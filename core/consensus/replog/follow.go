@@ -15,16 +15,17 @@ import (
 )
 
 const (
-	pullTimeout = 2 * time.Second        // silence after which a pull goes elsewhere, at first
-	liveWait    = 10 * time.Second       // how long a pull for news stays open
-	lateNews    = 500 * time.Millisecond // and how much longer once others tell the news
-	shyAtFirst  = 500 * time.Millisecond
-	shyAtMost   = 10 * time.Second
-	usualWait   = 300 * time.Millisecond // how long the usual source may take to have the news, too
-	allKept     = 32                     // members, to all of whom connections may stay open
-	pieceTries  = 3                      // failures after which a snapshot is begun anew elsewhere
-	maxLate     = 8                      // pulls that were given up and may still be answered
-	maxUnsynced = 4                      // pages on their way to the disk while the next is pulled
+	pullTimeout   = 2 * time.Second        // silence after which a pull goes elsewhere, at first
+	lenderTimeout = 10 * time.Second       // the same for the lender
+	liveWait      = 10 * time.Second       // how long a pull for news stays open
+	lateNews      = 500 * time.Millisecond // and how much longer once others tell the news
+	shyAtFirst    = 500 * time.Millisecond
+	shyAtMost     = 10 * time.Second
+	usualWait     = 300 * time.Millisecond // how long the usual source may take to have the news, too
+	allKept       = 32                     // members, to all of whom connections may stay open
+	pieceTries    = 3                      // failures after which a snapshot is begun anew elsewhere
+	maxLate       = 8                      // pulls that were given up and may still be answered
+	maxUnsynced   = 4                      // pages on their way to the disk while the next is pulled
 )
 
 // follow is the log of a member that runs no engine: it pulls what is committed
@@ -56,6 +57,8 @@ type follow struct {
 	// lender is who gave the snapshot that was installed last, until this member is
 	// level with it: others may have dropped the entries behind that, and have it pull
 	// theirs. One that fits into a page is soon pulled again, and ties nobody to its giver.
+	// A newcomer's lender is the member that let it in: others may not have read yet that
+	// it is a member, and would not answer.
 	lender core.NodeID
 	pace   pace
 
@@ -153,7 +156,11 @@ func (l *Log) pullMore() {
 	if f.piece != nil {
 		p.SnapshotIndex, p.SnapshotOffset = f.piece.GetMetadata().GetIndex(), uint64(len(f.piece.Data))
 	}
-	f.asked = asked{to: to, nonce: f.nonce, at: l.now, deadline: l.now.Add(f.pace.timeout() + wait), news: wait == liveWait}
+	timeout := f.pace.timeout() + l.opt.Overload.Slack()
+	if to == f.lender { // it would be asked again, and the same pull would wait in its queue twice
+		timeout = max(timeout, lenderTimeout)
+	}
+	f.asked = asked{to: to, nonce: f.nonce, at: l.now, deadline: l.now.Add(timeout + wait), news: wait == liveWait}
 	l.emit(Pull{To: to, Pull: p})
 }
 
@@ -167,7 +174,7 @@ func (l *Log) source() core.NodeID {
 	if l.follow.most <= l.Commit() {
 		return 0
 	}
-	if lender := l.follow.lender; l.follow.heard[lender] > l.Commit() {
+	if lender := l.follow.lender; l.follow.heard[lender] > l.Commit() && !l.peers.silent(lender) {
 		return l.unlessShy(lender)
 	}
 	l.follow.lender = 0
@@ -317,14 +324,17 @@ func soundConf(meta *raftpb.SnapshotMetadata) bool {
 	return err == nil
 }
 
-// resting says that a tick would do nothing: this member runs no engine, has
-// all that it knows to be committed, on disk and applied, asks nobody and owes
-// nobody an answer.
+// idle reports whether this member runs no engine, has written and applied all that it
+// has, and owes nobody an answer. A tick can then only send a pull, or give one up.
+func (l *Log) idle() bool {
+	return l.engine == nil && !l.follow.astray && l.follow.whole == nil && l.state.applied == l.Commit() &&
+		l.disk.installing == 0 && len(l.disk.pending) == 0 && (l.Term() == 0 || !l.unwritten()) && len(l.serve.waiting) == 0
+}
+
+// resting reports whether a tick would do nothing.
 func (l *Log) resting() bool {
 	f := &l.follow
-	return l.engine == nil && !f.astray && !f.live && f.piece == nil && f.whole == nil && f.asked.to == 0 && f.nudge == 0 &&
-		f.most <= l.Commit() && l.state.applied == l.Commit() && l.disk.installing == 0 && len(l.disk.pending) == 0 &&
-		(l.Term() == 0 || !l.unwritten()) && len(l.serve.waiting) == 0
+	return l.idle() && !f.live && f.piece == nil && f.asked.to == 0 && f.nudge == 0 && f.most <= l.Commit()
 }
 
 func (l *Log) tickFollow() {

@@ -128,6 +128,8 @@ func (l *Log) nextTick() core.Instant {
 	switch {
 	case l.next != 0 && l.resting():
 		return core.Never
+	case l.next != 0 && l.idle() && l.follow.asked.to != 0:
+		return max(l.next, l.follow.asked.deadline)
 	case l.patient():
 		return l.next.Add(l.opt.Tick)
 	}

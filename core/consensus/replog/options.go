@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/overload"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -31,6 +32,9 @@ type Options struct {
 	// ReplaceAfter is how long a voter must have been down, and its successor
 	// up, before it is replaced. 10 s: longer than a restart.
 	ReplaceAfter time.Duration
+
+	// Overload slows the pulls of a member that does not vote; nil if there is no gauge.
+	Overload *overload.Gauge
 
 	Limits Limits
 }

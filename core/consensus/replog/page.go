@@ -14,6 +14,7 @@ func (l *Log) pageCame(ev PageCame) {
 	f := &l.follow
 	if ev.Unasked && l.Commit() == 0 && f.asked.to == 0 && f.piece == nil {
 		f.asked = asked{to: ev.From, nonce: ev.Page.GetNonce(), at: l.now}
+		f.lender = ev.From
 	}
 	if i := l.cameLate(ev); i >= 0 {
 		f.asked, f.late[i] = f.late[i], f.asked

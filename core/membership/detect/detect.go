@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/membership/member"
+	"hb/core/overload"
 	"hb/core/wire"
 )
 
@@ -21,6 +22,8 @@ type Options struct {
 	// Now is the time at which it is made. The rows in Table by then count as
 	// just added.
 	Now core.Instant
+	// Overload lengthens the period by its slack; nil if there is no gauge.
+	Overload *overload.Gauge
 	// Without are the mechanisms to leave out: for laboratories only.
 	Without Extras
 }

@@ -15,50 +15,41 @@ const (
 	firstPause  = 150 * time.Millisecond
 	longPause   = 10 * time.Second
 	beaconPause = 10 * time.Second
-	// seedsFirst is how long whoever has seeds waits for them before it calls everybody,
-	// unless they have refused it before.
-	seedsFirst = 2 * joinPatience
+	// seedsFirst is how long a node with seeds waits for them before it calls everybody,
+	// unless they have all refused it.
+	seedsFirst = 6 * time.Second
 	// callGap is the time between two calls of whoever they are by: everybody has to hear
 	// each, so that hundreds of machines that start at once leave more of it to others.
 	callGap = 50 * time.Millisecond
-	// joinPatience is how long a join may take before the next one is asked, at first:
-	// longer than a dial, whose end says more. Each that is not answered in time doubles
-	// it, up to longPause, since a member that has many to let in needs longer.
-	joinPatience = 3 * time.Second
-	// joinEach is how much longer it may take for each call heard from others that seek:
-	// they ask the same few.
-	joinEach = 25 * time.Millisecond
 	// finalFor is how long a final refusal keeps an address from being asked.
 	finalFor = time.Minute
 	// speakers is how many members answer a call, and how many of those that hear each
 	// other look for the rest at a time, on average.
 	speakers = 4
-	// maxCandidates and maxSources bound what strangers can make a node keep.
+	// maxCandidates and maxSources bound what strangers can make a node keep, and maxSeeds
+	// what a list of seeds can.
 	maxCandidates = 64
+	maxSeeds      = 4096
 	maxSources    = 256
 )
 
 // Machine finds clusters.
 type Machine struct {
-	o          Options
-	rand       *rand.Rand
-	cluster    wire.Tag // zero while in none
-	found      wire.Tag // the first cluster that beacons told of, while in none
-	alone      bool
-	among      int // members that hear each other, and no leader
-	leading    Leading
-	call       timer // beacons
-	calling    int   // how many others have called since this machine did
-	heardCalls int   // how many others have called since it began to look
-	ask        timer // seeds, pass by pass
-	// candidates are addresses still to be asked, each once.
-	candidates []netip.AddrPort
-	asking     netip.AddrPort // whose answer is awaited
-	patience   time.Duration  // for how long
-	askedUntil core.Instant
-	refused    map[netip.AddrPort]core.Instant // final refusals, until when they count
-	said       map[string]bool
-	out        []Effect
+	o        Options
+	rand     *rand.Rand
+	cluster  wire.Tag // zero while in none
+	found    wire.Tag // the first cluster that beacons told of, while in none
+	alone    bool
+	among    int // members that hear each other, and no leader
+	leading  Leading
+	call     timer            // beacons
+	calling  int              // how many others have called since this machine did
+	ask      timer            // seeds, pass by pass
+	answered []netip.AddrPort // see Found
+	joins    joins
+	refused  map[netip.AddrPort]core.Instant // final refusals, until when they count
+	said     map[string]bool
+	out      []Effect
 }
 
 // timer fires with growing pauses.
@@ -82,7 +73,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	switch e := ev.(type) {
 	case Seeds:
 		for _, addr := range e.Addrs {
-			m.candidate(now, addr)
+			m.candidate(now, addr, maxSeeds)
 		}
 		if len(e.Addrs) == 0 && m.cluster.IsZero() && !m.o.Beacons {
 			m.once("seeds", "this node belongs to no cluster, and has no member to ask: name one in hb.toml, as seeds under [cluster]")
@@ -103,6 +94,12 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Moved:
 		m.o.Addr = e.Addr
 		m.call, m.ask = timer{}, timer{} // another network, perhaps, with others in it
+	case Connected:
+		if m.joins.index(e.Addr) >= 0 {
+			others := slices.DeleteFunc(m.answered, func(a netip.AddrPort) bool { return a == e.Addr })
+			m.answered = slices.Insert(others[:min(len(others), maxCandidates-1)], 0, e.Addr)
+		}
+		m.joins.connected(now, e.Addr, m.o.Overload.Slack(), m.rand)
 	case Refused:
 		m.refusal(now, e)
 	case Alone:
@@ -124,7 +121,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 func (m *Machine) Next() core.Instant {
 	next := core.Never
 	if m.calls() || m.announces() {
-		next = m.call.due
+		next = m.callDue()
 	}
 	if !m.seeking() {
 		return next
@@ -132,17 +129,18 @@ func (m *Machine) Next() core.Instant {
 	if m.o.Seeds {
 		next = core.Earlier(next, m.ask.due)
 	}
-	if m.asking.IsValid() {
-		return core.Earlier(next, m.askedUntil)
-	}
-	if len(m.candidates) > 0 {
-		return 0
-	}
-	return next
+	return core.Earlier(next, m.joins.next())
 }
+
+// Found returns the addresses that have accepted a connection for a join, the latest first.
+func (m *Machine) Found() []netip.AddrPort { return slices.Clone(m.answered) }
 
 // seeking says that the node wants to be let in somewhere.
 func (m *Machine) seeking() bool { return m.cluster.IsZero() || m.alone }
+
+// callDue returns when the next beacon is due. Every node on the network has to read it, so
+// a node whose join has reached a host waits for that answer first.
+func (m *Machine) callDue() core.Instant { return max(m.call.due, m.joins.awaited()) }
 
 func (m *Machine) calls() bool { return m.o.Beacons && m.seeking() }
 
@@ -153,11 +151,11 @@ func (m *Machine) tick(now core.Instant) {
 		m.call = timer{due: now.Add(seedsFirst), pause: seedsFirst}
 	}
 	switch {
-	case m.calls() && now >= m.call.due:
+	case m.calls() && now >= m.callDue():
 		if m.speaks(m.among) {
 			m.beacon()
 		}
-		m.call.grow(now, m.rand)
+		m.call.grow(now, m.o.Overload.Slack(), m.rand)
 		m.call.due = max(m.call.due, now.Add(jitter(time.Duration(m.calling)*callGap, m.rand)))
 		m.calling = 0
 	case m.announces() && now >= m.call.due:
@@ -171,35 +169,23 @@ func (m *Machine) tick(now core.Instant) {
 		if m.speaks(m.among) {
 			m.out = append(m.out, ResolveSeeds{})
 		}
-		m.ask.grow(now, m.rand)
+		m.ask.grow(now, m.o.Overload.Slack(), m.rand)
 	}
-	if m.asking.IsValid() && now >= m.askedUntil {
-		m.asking, m.patience = netip.AddrPort{}, min(2*m.patience, longPause)
+	for _, addr := range m.joins.due(now, m.o.Overload.Slack(), m.rand) {
+		m.out = append(m.out, AskJoin{To: addr})
 	}
-	m.askNext(now)
-}
-
-// askNext asks the next candidate, one at a time.
-func (m *Machine) askNext(now core.Instant) {
-	if m.asking.IsValid() || len(m.candidates) == 0 {
-		return
-	}
-	m.patience = max(m.patience, min(joinPatience+time.Duration(m.heardCalls)*joinEach, longPause))
-	m.asking, m.askedUntil = m.candidates[0], now.Add(jitter(m.patience, m.rand))
-	m.candidates = slices.Delete(m.candidates, 0, 1)
-	m.out = append(m.out, AskJoin{To: m.asking})
 }
 
 // candidate puts an address on the list, unless it is there or has refused for
-// good.
-func (m *Machine) candidate(now core.Instant, addr netip.AddrPort) {
+// good, or the list has reached the limit.
+func (m *Machine) candidate(now core.Instant, addr netip.AddrPort, limit int) {
 	if until, ok := m.refused[addr]; ok && now < until {
 		return
 	}
 	delete(m.refused, addr)
 	usable := addr.IsValid() && addr.Port() != 0 && !addr.Addr().IsUnspecified() && addr != m.o.Addr
-	if usable && m.seeking() && addr != m.asking && !slices.Contains(m.candidates, addr) && len(m.candidates) < maxCandidates {
-		m.candidates = append(m.candidates, addr)
+	if usable && m.seeking() {
+		m.joins.add(addr, limit)
 	}
 }
 
@@ -215,7 +201,6 @@ func (m *Machine) heard(now core.Instant, e Heard) {
 	}
 	if p.Kind == wire.KindBeacon {
 		m.calling++
-		m.heardCalls++
 	}
 	switch {
 	case p.Cluster.IsZero():
@@ -227,7 +212,7 @@ func (m *Machine) heard(now core.Instant, e Heard) {
 	case p.Cluster != m.cluster:
 		m.once("cluster at "+from.Addr().String(), "another cluster, %s, calls from %s; this one is %s", p.Cluster, from, m.cluster)
 	case m.seeking():
-		m.candidate(now, p.Addr)
+		m.candidate(now, p.Addr, maxCandidates)
 	case p.Kind == wire.KindBeacon && p.Log.Leader != p.From:
 		m.answer(e) // of a member that hears nobody
 	}
@@ -247,7 +232,7 @@ func (m *Machine) invited(now core.Instant, p *wire.Packet) {
 			m.found, p.Cluster, p.Addr)
 		return
 	}
-	m.candidate(now, p.Addr)
+	m.candidate(now, p.Addr, maxCandidates)
 }
 
 // speaks has one of so many members do what a few are enough for.
@@ -285,10 +270,13 @@ func (m *Machine) packet(kind wire.Kind) wire.Packet {
 // refusal ends the join that was asked, and says why. Refusals that answer no
 // join of this machine's are not its business.
 func (m *Machine) refusal(now core.Instant, e Refused) {
-	if !m.seeking() || e.Addr != m.asking {
+	if !m.seeking() || !m.joins.end(e.Addr) {
 		return
 	}
-	m.asking = netip.AddrPort{}
+	if e.Instead.IsValid() {
+		m.candidate(now, e.Instead, maxSeeds)
+		m.joins.prefer(e.Instead)
+	}
 	m.seedless(now)
 	if e.Final {
 		m.refused[e.Addr] = now.Add(finalFor)
@@ -301,7 +289,7 @@ func (m *Machine) refusal(now core.Instant, e Refused) {
 
 // seedless has everybody called at once when none of the seeds is there.
 func (m *Machine) seedless(now core.Instant) {
-	if !m.asking.IsValid() && len(m.candidates) == 0 && m.call.pause == seedsFirst {
+	if m.joins.idle() && m.call.pause == seedsFirst {
 		m.call.due = now
 	}
 }
@@ -309,7 +297,7 @@ func (m *Machine) seedless(now core.Instant) {
 // settle begins anew as a member of a cluster, or of none.
 func (m *Machine) settle(cluster wire.Tag) {
 	m.cluster, m.found, m.alone, m.among = cluster, wire.Tag{}, false, 0
-	m.candidates, m.asking, m.patience, m.heardCalls = nil, netip.AddrPort{}, 0, 0
+	m.joins = joins{}
 	m.call, m.ask = timer{}, timer{}
 	m.refused = map[netip.AddrPort]core.Instant{}
 	if !cluster.IsZero() {
@@ -324,7 +312,7 @@ func (m *Machine) settle(cluster wire.Tag) {
 // again as fast as it is answered.
 func (m *Machine) rest(now core.Instant, alone bool) {
 	m.alone, m.found = alone, wire.Tag{}
-	m.candidates, m.asking = nil, netip.AddrPort{}
+	m.joins = joins{timeouts: m.joins.timeouts}
 	m.refused = map[netip.AddrPort]core.Instant{}
 	for _, t := range []*timer{&m.call, &m.ask} {
 		if now >= t.due.Add(longPause) {
@@ -334,9 +322,9 @@ func (m *Machine) rest(now core.Instant, alone bool) {
 }
 
 // grow sets the timer after a pause, and doubles that up to longPause.
-func (t *timer) grow(now core.Instant, r *rand.Rand) {
+func (t *timer) grow(now core.Instant, slack time.Duration, r *rand.Rand) {
 	t.pause = min(max(2*t.pause, firstPause), longPause)
-	t.due = now.Add(jitter(t.pause, r))
+	t.due = now.Add(jitter(t.pause+slack, r))
 }
 
 // jitter is d ± 25 %.

@@ -1,7 +1,9 @@
 package discover_test
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -319,21 +321,53 @@ func TestAMemberThatIsWelcomedAndHearsNobodyAsksMoreAndMoreSeldom(t *testing.T) 
 }
 
 // Everybody hears every call: the more there are, the fewer each of them makes.
-func TestAmongHundredsThatSeekWhoIsAskedHasLonger(t *testing.T) {
-	waits := func(others int) time.Duration {
-		m := machine(1, wire.Tag{}, true, false)
-		for range others {
-			m.Step(start, discover.Heard{From: addr(9), P: &wire.Packet{Kind: wire.KindBeacon, From: 9, Addr: addr(9)}})
-		}
-		m.Step(start, discover.Seeds{Addrs: []netip.AddrPort{addr(2), addr(3)}})
-		for wait := time.Duration(0); ; wait += 100 * time.Millisecond {
-			if len(of[discover.AskJoin](m.Step(start.Add(wait), discover.Tick{}))) > 0 {
-				return wait
+func TestASlowSeedIsNotAskedAgainAndNobodyIsCalledMeanwhile(t *testing.T) {
+	m := machine(1, wire.Tag{}, true, true)
+	seeds := discover.Seeds{Addrs: []netip.AddrPort{addr(2), addr(3)}}
+	m.Step(start, seeds)
+	m.Step(start, discover.Connected{Addr: addr(2)})
+	first := map[string]time.Duration{}
+	for wait := time.Duration(0); wait < 20*time.Second; wait += 100 * time.Millisecond {
+		for _, e := range m.Step(start.Add(wait), seeds) {
+			what := fmt.Sprintf("%T", e)
+			if ask, is := e.(discover.AskJoin); is {
+				what = ask.To.String()
 			}
+			first[what] = cmp.Or(first[what], wait)
 		}
 	}
-	if few, many := waits(3), waits(200); few > 5*time.Second || many < 5*time.Second || many > 20*time.Second {
-		t.Errorf("the next is asked after %v among a few, %v among hundreds", few, many)
+	if other := first[addr(3).String()]; other < 2*time.Second || other > 4*time.Second {
+		t.Errorf("the other seed is asked after %v", other)
+	}
+	if again, call := first[addr(2).String()], first["discover.Beacon"]; again < 7*time.Second || call < 7*time.Second {
+		t.Errorf("the slow seed is asked again after %v, and everybody is called after %v", again, call)
+	}
+	if found := m.Found(); len(found) != 1 || found[0] != addr(2) {
+		t.Errorf("found %v", found)
+	}
+}
+
+func TestSilentSeedsAreAskedSideBySide(t *testing.T) {
+	for silent, limit := range map[int]time.Duration{1: time.Second, 40: 5 * time.Second, 400: 45 * time.Second} {
+		m := machine(1, wire.Tag{}, true, false)
+		var seeds discover.Seeds
+		for i := range silent + 1 {
+			seeds.Addrs = append(seeds.Addrs, netip.AddrPortFrom(addr(2).Addr(), uint16(1000+i)))
+		}
+		m.Step(start, seeds)
+		effects, _ := drive(m, start, limit)
+		if asks := of[discover.AskJoin](effects); !slices.Contains(asks, discover.AskJoin{To: seeds.Addrs[silent]}) {
+			t.Errorf("%d of %d silent seeds are asked within %v, and not the one behind them", len(asks), silent, limit)
+		}
+	}
+}
+
+func TestTheMemberThatARefusalNamesIsAskedNext(t *testing.T) {
+	m := machine(1, wire.Tag{}, true, false)
+	m.Step(start, discover.Seeds{Addrs: []netip.AddrPort{addr(2), addr(3)}})
+	asks := of[discover.AskJoin](m.Step(start, discover.Refused{Addr: addr(2), Instead: addr(9)}))
+	if len(asks) != 1 || asks[0].To != addr(9) {
+		t.Errorf("asks %v", asks)
 	}
 }
 

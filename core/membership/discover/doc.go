@@ -4,11 +4,11 @@
 //
 // # Whoever has no cluster
 //
-// asks. Its seeds, in turn, one join at a time, all over again with growing
+// asks. Its seeds, in their order and several at a time (joins.go), all over again with growing
 // pauses (150 ms doubling to 10 s, ±25 %) until it is welcomed; the names are
 // resolved anew for each pass. And everybody near, by beacons with the same
 // pauses: a call with the zero cluster. Whoever answers is asked to let it in.
-// Where there are seeds, these calls begin a second later. A refusal that is
+// Where there are seeds, these calls begin six seconds later. A refusal that is
 // final takes an address off the list until the next answer or resolution
 // brings it again no sooner than a minute later.
 //

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"hb/core"
+	"hb/core/overload"
 	"hb/core/wire"
 )
 
@@ -21,6 +22,8 @@ type Options struct {
 	// Seeds says that ResolveSeeds brings something; Beacons that the driver
 	// can send and hear beacons.
 	Seeds, Beacons bool
+	// Overload lengthens pauses and timeouts; nil if there is no gauge.
+	Overload *overload.Gauge
 	// Rand is the machine's only source of chance.
 	Rand *rand.Rand
 }
@@ -61,12 +64,17 @@ type (
 	// Moved says that others reach this node at another address from now on.
 	Moved struct{ Addr netip.AddrPort }
 
+	// Connected says that the host at an address has accepted a connection.
+	Connected struct{ Addr netip.AddrPort }
+
 	// Refused says that a join failed: the other end refused it, with a
 	// reason, or cannot be reached. Final: asking again will not help.
+	// Instead is a member that may know better, if the other end has named one.
 	Refused struct {
-		Addr   netip.AddrPort
-		Final  bool
-		Reason string
+		Addr    netip.AddrPort
+		Instead netip.AddrPort
+		Final   bool
+		Reason  string
 	}
 
 	// Alone says whether the node, a member, hears no other member although
@@ -88,6 +96,7 @@ func (OtherVersion) event() {}
 func (Joined) event()       {}
 func (Left) event()         {}
 func (Moved) event()        {}
+func (Connected) event()    {}
 func (Refused) event()      {}
 func (Alone) event()        {}
 func (Leading) event()      {}

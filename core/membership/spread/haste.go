@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/membership/member"
+	"hb/core/overload"
 )
 
 // A bulletin goes to Fanout random members every Gap while there is news. News that
@@ -16,21 +17,22 @@ import (
 // has been news without a pause for Storm, the others leave Calmer times as seldom, and are
 // fuller.
 //
-// A member that is late for a bulletin is short of processor time, and its receivers may
-// be, too. It backs off by Yield times its lateness. That adds up to at most MostGap while it
-// stays late, and halves with each bulletin that is on time. When it is more than Ahead gaps
-// late, no bulletin leaves early. Otherwise hundreds of members that start at once on a few
-// processors keep each other from starting.
+// Under a leader, and under overload, bulletins that only tell of arrivals are rationed:
+// ArrivalBurst in a row, which is enough for one arrival, and then one every ArrivalGap. Each
+// of N members would otherwise pass on each of N arrivals, which the log brings to all anyway.
+//
+// On an overloaded node the pause grows by the slack, up to MostGap, and no bulletin
+// leaves early.
 const (
 	Fanout  = 3
 	Gap     = 50 * time.Millisecond
 	Ahead   = 4
 	Storm   = time.Second
 	Calmer  = 4
-	Yield   = 4
 	MostGap = time.Second
 
-	onTime = 5 * time.Millisecond // less lateness than this is a timer's usual error
+	ArrivalBurst = 6
+	ArrivalGap   = 2 * time.Second
 )
 
 // Haste says when bulletins leave, and to whom.
@@ -42,10 +44,10 @@ type Haste struct {
 	ahead int
 	// busy is since when there has always been news.
 	busy core.Instant
-	// late says that the latest bulletin left more than Ahead gaps behind its time.
-	late bool
-	// backoff is added to the pause between bulletins.
-	backoff time.Duration
+	// rationed is the earliest time of a bulletin that only tells of arrivals.
+	rationed core.Instant
+	logged   bool
+	load     *overload.Gauge
 	// first are told before random members: the accused.
 	first []core.NodeID
 	to    []member.Row // the latest receivers
@@ -55,16 +57,15 @@ type Haste struct {
 }
 
 // NewHaste makes one that may send at once, and then every gap.
-func NewHaste(r *rand.Rand, gap time.Duration) *Haste { return &Haste{rand: r, gap: gap, idle: true} }
+func NewHaste(r *rand.Rand, gap time.Duration, load *overload.Gauge) *Haste {
+	return &Haste{rand: r, gap: gap, load: load, idle: true}
+}
 
 // NewTicking makes one that sends by a clock of its own, as programs do that
 // gossip from a timer, and does not hurry where it has been idle: for experiments.
 func NewTicking(r *rand.Rand, gap time.Duration) *Haste {
 	return &Haste{rand: r, gap: gap, ticking: true, next: core.Instant(r.Int64N(int64(gap)))}
 }
-
-// Late says that this member has too little of a processor to be on time.
-func (h *Haste) Late() bool { return h.late }
 
 // First puts a member at the front of the next bulletin's receivers.
 func (h *Haste) First(id core.NodeID) {
@@ -78,10 +79,14 @@ func (h *Haste) Next(q *Queue, t *member.Table) core.Instant {
 	if q.Empty() || t.Living() <= 1 && len(h.first) == 0 {
 		return core.Never
 	}
+	next := h.next
 	if h.hurries(q) {
-		return 0
+		next = 0
 	}
-	return h.next
+	if h.rations(q) {
+		return max(next, h.rationed)
+	}
+	return next
 }
 
 // pause is the time until the next bulletin.
@@ -92,8 +97,16 @@ func (h *Haste) pause(now core.Instant) time.Duration {
 	return Calmer * h.gap
 }
 
+// SetLogged says whether there is a leader, which puts arrivals in the log.
+func (h *Haste) SetLogged(logged bool) { h.logged = logged }
+
+// rations reports whether the next bulletin is rationed.
+func (h *Haste) rations(q *Queue) bool { return q.OnlyArrivals() && (h.logged || h.load.Slack() > 0) }
+
 // hurries says that there is news which does not wait for its time.
-func (h *Haste) hurries(q *Queue) bool { return !h.ticking && !h.late && h.ahead < Ahead && q.Fresh() }
+func (h *Haste) hurries(q *Queue) bool {
+	return !h.ticking && h.load.Slack() == 0 && h.ahead < Ahead && q.Fresh()
+}
 
 // Due gives the members to send a bulletin to now: none before its time or
 // without news. They are valid until the next call.
@@ -101,7 +114,6 @@ func (h *Haste) Due(now core.Instant, q *Queue, t *member.Table) []member.Row {
 	if h.ticking && h.idle && now > h.next { // the ticks since then found nothing to send
 		h.next = h.next.Add((now.Sub(h.next)/h.gap + 1) * h.gap)
 	}
-	waited := !h.idle && now > h.next // there was news all the time
 	if h.idle {
 		h.busy = now
 	}
@@ -109,19 +121,15 @@ func (h *Haste) Due(now core.Instant, q *Queue, t *member.Table) []member.Row {
 	if now < h.Next(q, t) {
 		return nil
 	}
+	if h.rations(q) {
+		h.rationed = max(h.rationed, now.Add(-(ArrivalBurst-1)*ArrivalGap)).Add(ArrivalGap + h.load.Slack())
+	}
 	if now < h.next {
 		h.ahead++
 	} else {
 		late := now.Sub(h.next)
 		h.ahead = int(max(0, int64(h.ahead)-1-int64(late/h.gap)))
-		if !waited || h.ticking {
-			late = 0
-		}
-		if late < onTime {
-			h.backoff /= 2
-		}
-		h.backoff = min(h.backoff+Yield*late, MostGap)
-		h.next, h.late = now.Add(h.pause(now)+h.backoff), late > Ahead*h.gap
+		h.next = now.Add(h.pause(now) + min(h.load.Slack(), MostGap))
 	}
 	to := h.to[:0]
 	for _, id := range h.first {

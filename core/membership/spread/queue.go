@@ -41,8 +41,9 @@ type Queue struct {
 	// first; items that are gone linger until they are met.
 	levels [classes][][]*item
 	// about finds the items that are not gone.
-	about map[core.NodeID][]*item
-	taken []*item // by Fill, to be used again
+	about  map[core.NodeID][]*item
+	urgent int     // items that are not gone, and no arrivals
+	taken  []*item // by Fill, to be used again
 }
 
 // NewQueue makes the empty queue of a node.
@@ -52,6 +53,22 @@ func NewQueue(self core.NodeID) *Queue {
 
 // Empty says that there is nothing to pass on.
 func (q *Queue) Empty() bool { return len(q.about) == 0 }
+
+// Has reports whether there is news of a member.
+func (q *Queue) Has(id core.NodeID) bool { return len(q.about[id]) > 0 }
+
+// OnlyArrivals reports whether all news is of members that have joined or restarted.
+func (q *Queue) OnlyArrivals() bool { return q.urgent == 0 }
+
+// arrival reports whether a row says only that a member has joined or restarted.
+func arrival(row member.Row) bool { return row.Status == core.Alive && row.Incarnation == 0 }
+
+// count adds to the number of urgent items, if it is one.
+func (q *Queue) count(it *item, n int) {
+	if !arrival(it.row) {
+		q.urgent += n
+	}
+}
 
 // Fresh says that there is news which has never been sent.
 func (q *Queue) Fresh() bool {
@@ -77,11 +94,15 @@ func (q *Queue) Push(row member.Row) {
 	}
 	same := slices.DeleteFunc(q.about[row.ID], func(it *item) bool {
 		it.gone = row.Outranks(it.row) || it.row.Accuser == row.Accuser
+		if it.gone {
+			q.count(it, -1)
+		}
 		return it.gone
 	})
 	if len(same) < maxAccusers {
 		it := &item{row: row, news: member.ToNews(row)}
 		same = append(same, it)
+		q.count(it, 1)
 		q.place(it)
 	}
 	q.about[row.ID] = same
@@ -92,7 +113,7 @@ func (q *Queue) Push(row member.Row) {
 func (q *Queue) Settle() {
 	for id, items := range q.about { // each by itself: the order does not matter
 		left := slices.DeleteFunc(items, func(it *item) bool {
-			it.gone = it.gone || it.row.Incarnation == 0 && q.class(it.row) == life
+			it.gone = it.gone || arrival(it.row) && id != q.self
 			return it.gone
 		})
 		if q.about[id] = left; len(left) == 0 {
@@ -195,6 +216,7 @@ func (q *Queue) sentOnce(it *item, limit int) {
 		return
 	}
 	it.gone = true
+	q.count(it, -1)
 	left := slices.DeleteFunc(q.about[it.row.ID], func(o *item) bool { return o == it })
 	if q.about[it.row.ID] = left; len(left) == 0 {
 		delete(q.about, it.row.ID)

@@ -14,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/membership/member"
 	"hb/core/membership/spread"
+	"hb/core/overload"
 	"hb/core/wire"
 )
 
@@ -178,7 +179,7 @@ func TestEverythingIsSentInTheEnd(t *testing.T) {
 
 func TestABulletinGoesToTheAccusedAndThreeOthersEveryFiftyMilliseconds(t *testing.T) {
 	q, members := spread.NewQueue(1), table(20)
-	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap)
+	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap, nil)
 	now := core.Instant(time.Hour)
 	if to := h.Due(now, q, members); len(to) != 0 || h.Next(q, members) != core.Never {
 		t.Errorf("without news: %v", to)
@@ -205,7 +206,7 @@ func TestABulletinGoesToTheAccusedAndThreeOthersEveryFiftyMilliseconds(t *testin
 
 func TestWhatIsNewDoesNotWaitButForAFewTimes(t *testing.T) {
 	q, members := spread.NewQueue(1), table(20)
-	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap)
+	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap, nil)
 	now := core.Instant(time.Hour)
 	sends := func() (n int) {
 		for ; len(h.Due(now, q, members)) > 0; n++ {
@@ -223,51 +224,59 @@ func TestWhatIsNewDoesNotWaitButForAFewTimes(t *testing.T) {
 		t.Errorf("after a gap %d", n)
 	}
 	now = now.Add(3 * spread.Gap)
-	// Whoever comes late gives way to others.
-	if n := sends(); n != 1+3 || h.Next(q, members) != now.Add(spread.Gap+spread.Yield*2*spread.Gap) || h.Late() {
+	if n := sends(); n != 1+3 || h.Next(q, members) != now.Add(spread.Gap) {
 		t.Errorf("two gaps late %d, the next after %s", n, h.Next(q, members).Sub(now))
-	}
-	now = h.Next(q, members).Add(9 * spread.Gap / 2)
-	if n := sends(); n != 1 || h.Next(q, members) != now.Add(spread.Gap+spread.MostGap) || !h.Late() {
-		t.Errorf("four gaps late %d, the next after %s", n, h.Next(q, members).Sub(now))
 	}
 	// Where there has long been news all the time, bulletins leave more seldom.
 	now = now.Add(time.Hour)
-	if n := sends(); n != 1 || h.Next(q, members) != now.Add(spread.Calmer*spread.Gap+spread.MostGap) {
-		t.Errorf("an hour late %d, the next after %s", n, h.Next(q, members).Sub(now))
-	}
-	now = h.Next(q, members)
-	if n := sends(); n != 1+spread.Ahead || h.Late() {
-		t.Errorf("on time again %d", n)
+	if n := sends(); n != 1+spread.Ahead || h.Next(q, members) != now.Add(spread.Calmer*spread.Gap) {
+		t.Errorf("an hour later %d, the next after %s", n, h.Next(q, members).Sub(now))
 	}
 }
 
-func TestBackoffGrowsWhileBulletinsAreLate(t *testing.T) {
-	const late = 10 * time.Millisecond
-	q, members := spread.NewQueue(1), table(20)
-	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap)
-	now := core.Instant(time.Hour)
-	q.Push(accusation(5, 1))
-	pauseAfter := func(bulletins int, late time.Duration) time.Duration {
-		for range bulletins {
-			now = max(now, h.Next(q, members)).Add(late)
-			for len(h.Due(now, q, members)) > 0 { // the news stays, since none is sent
+func TestOverloadLengthensThePauseBetweenBulletins(t *testing.T) {
+	for waiting, want := range map[int]time.Duration{0: 0, 10: 500 * time.Millisecond, 100: spread.MostGap} {
+		var load overload.Gauge
+		q, members, now := spread.NewQueue(1), table(20), core.Instant(time.Hour)
+		h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap, &load)
+		load.ObserveQueue(now, waiting)
+		q.Push(accusation(5, 1))
+		sent := 0
+		for len(h.Due(now, q, members)) > 0 { // the news stays, since none is sent
+			sent++
+		}
+		if got := h.Next(q, members).Sub(now); got != spread.Gap+want || (sent == 1) != (waiting > 0) {
+			t.Errorf("%d waiting: %d bulletins at once and a pause of %v, want %v", waiting, sent, got, spread.Gap+want)
+		}
+	}
+}
+
+func TestBulletinsOfArrivalsAreRationedAndAccusationsAreNot(t *testing.T) {
+	q, members, now := spread.NewQueue(1), table(20), core.Instant(time.Hour)
+	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap, nil)
+	within := func(d time.Duration) (sent int) {
+		for end := now.Add(d); now < end; now = now.Add(time.Millisecond) {
+			if len(h.Due(now, q, members)) > 0 {
+				sent++
 			}
 		}
-		return h.Next(q, members).Sub(now)
+		return sent
 	}
-	const calm = spread.Calmer * spread.Gap
-	if got := pauseAfter(50, late); got != calm+spread.MostGap {
-		t.Errorf("the pause after 50 late bulletins is %v, want %v", got, calm+spread.MostGap)
+	h.SetLogged(true)
+	row, _ := members.Get(7)
+	q.Push(row)
+	if burst, later := within(time.Second), within(10*spread.ArrivalGap); burst != spread.ArrivalBurst || later != 10 {
+		t.Errorf("%d bulletins at first and %d later, want %d and 10", burst, later, spread.ArrivalBurst)
 	}
-	if got := pauseAfter(10, 0); got > calm+time.Millisecond {
-		t.Errorf("the pause after 10 bulletins on time is %v, want %v", got, calm)
+	q.Push(accusation(5, 1))
+	if sent := within(time.Millisecond); sent != 1 {
+		t.Errorf("an accusation waits")
 	}
 }
 
 func TestOneThatIsAloneSendsNoBulletins(t *testing.T) {
 	q, members := spread.NewQueue(1), table(1)
-	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap)
+	h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap, nil)
 	q.Push(row(1, core.Alive))
 	if next := h.Next(q, members); next != core.Never {
 		t.Errorf("next at %d", next)

@@ -9,6 +9,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/links/clocks"
 	"hb/core/membership/member"
+	"hb/core/overload"
 )
 
 // TimeoutTrips is by how many round trips a timeout grows: those of a question, and
@@ -16,7 +17,11 @@ import (
 const TimeoutTrips = 8
 
 // A View answers questions about the cluster, as far as this node knows it.
-type View struct{ State }
+type View struct {
+	State
+	// Overload has the slack by which timeouts and optional work are delayed.
+	Overload *overload.Gauge
+}
 
 // ID returns this node's ID.
 func (v View) ID() core.NodeID { return v.Self().ID }

@@ -195,10 +195,10 @@ func (p *Pipeline) advanceProposals() {
 	}
 	all.order, all.due = open, core.Never
 	if len(open) > 0 {
-		all.due = now.Add(proposeTick)
+		all.due = now.Add(proposeTick + min(p.view.Overload.Slack(), proposeRetry)/2)
 	}
 	for _, pr := range open {
-		if pr.sent == 0 || pr.repeatable && now >= pr.sent.Add(proposeRetry+2*p.view.RoundTrip()) {
+		if pr.sent == 0 || pr.repeatable && now >= pr.sent.Add(proposeRetry+2*p.view.RoundTrip()+p.view.Overload.Slack()) {
 			p.send(pr)
 		}
 	}

@@ -17,14 +17,12 @@ const (
 	maxSettlePeriods = 5
 )
 
-// In a cluster of more than manyMembers, a node that is more than overloadedAfter late for
-// an update of its watch streams defers it, for at most maxDeferral. The streams only speed
-// up detection, and their handshakes would take the processor from members that are still
-// joining.
+// An overloaded node defers an update of its watch streams by deferSlacks times its slack,
+// and by at most maxDeferral. The streams only speed up detection, and their handshakes
+// would take the processor from members that are still joining.
 const (
-	manyMembers     = 32
-	overloadedAfter = 20 * time.Millisecond
-	maxDeferral     = time.Minute
+	deferSlacks = 10
+	maxDeferral = time.Minute
 )
 
 // watches holds the idle streams to the three members that precede this node on the ring
@@ -39,7 +37,7 @@ type watches struct {
 	peers         map[core.NodeID]*watchedPeer
 	due           core.Instant // when to choose the peers again and send keep-alives
 	deadline      core.Instant // the latest time to which table changes may move due, or 0
-	deferredUntil core.Instant // the end of the current deferral for overload, or 0
+	deferredSince core.Instant // the start of the current deferral for overload, or 0
 }
 
 // A watchedPeer is the state of one watch stream.
@@ -49,14 +47,14 @@ type watchedPeer struct {
 }
 
 // deferred reports whether an update that is due must wait because of overload.
-func (w *watches) deferred(now core.Instant, members int) bool {
-	if w.deferredUntil == 0 {
-		w.deferredUntil = now.Add(maxDeferral)
+func (w *watches) deferred(now core.Instant, slack time.Duration) bool {
+	if w.deferredSince == 0 {
+		w.deferredSince = now
 	}
-	if members > manyMembers && now.Sub(w.due) > overloadedAfter && now < w.deferredUntil {
+	if now.Sub(w.deferredSince) < min(deferSlacks*slack, maxDeferral) {
 		return true
 	}
-	w.deferredUntil = 0
+	w.deferredSince = 0
 	return false
 }
 
@@ -66,7 +64,7 @@ func (p *Part) AdvanceWatches() {
 	if now < p.nextWatches() {
 		return
 	}
-	if w.deferred(now, p.view.Table().Living()) {
+	if w.deferred(now, p.view.Overload.Slack()) {
 		w.due = now.Add(p.view.Self().Period)
 		return
 	}

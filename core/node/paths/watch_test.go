@@ -67,24 +67,16 @@ func TestAWatchStreamIsReopenedOnceAPeriod(t *testing.T) {
 }
 
 func TestOverloadDefersWatchStreamsForAtMostAMinute(t *testing.T) {
-	for _, c := range []struct {
-		members    int
-		late, want time.Duration
-	}{
-		{32, time.Second, 0},
-		{33, 20 * time.Millisecond, 0},
-		{33, 21 * time.Millisecond, time.Minute},
-	} {
+	for slack, want := range map[time.Duration]time.Duration{0: 0, 300 * time.Millisecond: 3 * time.Second, 10 * time.Second: time.Minute} {
 		var w watches
 		now := core.Instant(time.Hour)
 		for round := range 2 {
 			began := now
-			for w.due = now.Add(-c.late); w.deferred(now, c.members) && now.Sub(began) < time.Hour; {
+			for w.deferred(now, slack) && now.Sub(began) < time.Hour {
 				now = now.Add(time.Second)
-				w.due = now.Add(-c.late)
 			}
-			if got := now.Sub(began); got != c.want {
-				t.Errorf("%d members, %v late, round %d: deferred for %v, want %v", c.members, c.late, round, got, c.want)
+			if got := now.Sub(began); got != want {
+				t.Errorf("slack %v, round %d: deferred for %v, want %v", slack, round, got, want)
 			}
 		}
 	}

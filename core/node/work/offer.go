@@ -36,7 +36,7 @@ func (p *Part) AdvanceOffer() {
 	if now < p.offer.retry || !p.offerDue() {
 		return
 	}
-	p.offer.inFlight, p.offer.retry = true, now.Add(offerRetry)
+	p.offer.inFlight, p.offer.retry = true, now.Add(offerRetry+p.view.Overload.Slack())
 	offer := p.ownOffer()
 	offer.Node = uint64(p.view.ID())
 	p.commit.Propose(&wire.Command{Body: &wire.Command_Offer{Offer: offer}}, func(r commit.Result) {

@@ -59,7 +59,7 @@ func (s *swim) watchIsolation(now core.Instant) {
 		s.thaw(now)
 		return
 	}
-	limit := s.gates.heard.Add(2 * s.period)
+	limit := s.gates.heard.Add(s.periods(2))
 	if !s.gates.frozen() && now >= limit {
 		s.gates.since = limit
 	}

@@ -40,8 +40,8 @@ type probe struct {
 
 // probe begins to probe a member.
 func (s *swim) probe(now core.Instant, row member.Row) *probe {
-	length := s.health.scale(s.period)
-	direct := s.health.scale(s.directTimeout(row.ID))
+	length := s.probeLength()
+	direct := max(s.health.scale(s.directTimeout(row.ID)), time.Duration(s.tuning.Direct*float64(s.load.Slack())))
 	p := &probe{
 		target: row, nonce: relay.Nonce(s.rand), sent: now,
 		ask: now.Add(direct), end: now.Add(length),

@@ -128,7 +128,7 @@ func (s *swim) verdict(c *suspicion) core.Instant {
 	}
 	ends := max(c.ends(), c.again)
 	if p := s.peers[c.row.ID]; p != nil && p.heard != 0 && !s.without.Has(detect.SilenceGate) {
-		ends = max(ends, p.heard.Add(time.Duration(silence*float64(s.period))))
+		ends = max(ends, p.heard.Add(s.periods(silence)))
 	}
 	return ends
 }

@@ -9,13 +9,15 @@ import (
 	"hb/core/membership/detect"
 	"hb/core/membership/detect/relay"
 	"hb/core/membership/member"
+	"hb/core/overload"
 	"hb/core/wire"
 )
 
 // swim is one member's detector.
 type swim struct {
 	table  *member.Table
-	period time.Duration
+	period time.Duration // as configured; see periods
+	load   *overload.Gauge
 	rand   *rand.Rand
 	self   core.NodeID
 
@@ -48,7 +50,7 @@ func New(o detect.Options) detect.Detector { return Standard().New(o) }
 // New makes a SWIM detector tuned so; it is a detect.Factory.
 func (t Tuning) New(o detect.Options) detect.Detector {
 	s := &swim{
-		table: o.Table, period: o.Period, rand: o.Rand, self: o.Table.Self().ID,
+		table: o.Table, period: o.Period, load: o.Overload, rand: o.Rand, self: o.Table.Self().ID,
 		tuning: t, without: o.Without, relay: relay.New(o.Table, o.Rand, o.Without),
 		peers: map[core.NodeID]*peer{}, next: core.Never,
 		gates: gates{heard: o.Now, due: core.Never},
@@ -124,7 +126,7 @@ func (s *swim) tick(now core.Instant) {
 
 // beginPeriod probes the next member in the round.
 func (s *swim) beginPeriod(now core.Instant) {
-	length := s.health.scale(s.period)
+	length := s.probeLength()
 	if s.tuning.Memoryless {
 		length = time.Duration(s.rand.ExpFloat64() * float64(length))
 	}
@@ -243,8 +245,14 @@ func (s *swim) send(to core.NodeID, addr netip.AddrPort, p wire.Packet) {
 	s.out = append(s.out, detect.Send{To: to, Addr: addr, Packet: p})
 }
 
-// periods is so many periods.
-func (s *swim) periods(n float64) time.Duration { return time.Duration(n * float64(s.period)) }
+// periods returns the length of n periods, each longer by the slack for overload.
+func (s *swim) periods(n float64) time.Duration {
+	return time.Duration(n * float64(s.period+s.load.Slack()))
+}
+
+// probeLength returns the time from one probe to the next. Overload also lowers local
+// health, so only the greater of the two counts.
+func (s *swim) probeLength() time.Duration { return max(s.health.scale(s.period), s.periods(1)) }
 
 // peer finds or makes what is known of a member.
 func (s *swim) peer(id core.NodeID) *peer {

@@ -3,7 +3,6 @@ package swim
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"hb/core"
 	"hb/core/membership/detect"
@@ -77,7 +76,7 @@ func (s *swim) turn(now core.Instant, subject member.Row) core.Instant {
 	if between >= waves*observers {
 		return core.Never
 	}
-	return now.Add(time.Duration(float64(between/observers) * waveAfter * float64(s.period)))
+	return now.Add(s.periods(float64(between/observers) * waveAfter))
 }
 
 // refused takes a refusal by a living member's host. The first in a probe may
@@ -122,7 +121,7 @@ func (s *swim) weighRefusals(now core.Instant, c *suspicion) {
 // could have found out the same.
 func (s *swim) hearsOther(now core.Instant, suspect core.NodeID) bool {
 	for id, p := range s.peers { // any will do: the order does not matter
-		if id != suspect && p.heard != 0 && now.Sub(p.heard) <= 3*s.period {
+		if id != suspect && p.heard != 0 && now.Sub(p.heard) <= s.periods(3) {
 			return true
 		}
 	}
@@ -139,7 +138,7 @@ func (s *swim) corroborated(now core.Instant, c *suspicion) bool {
 // seekCorroboration leaves the suspect what it is, unreachable by those who say
 // so, and looks for itself if it has not.
 func (s *swim) seekCorroboration(now core.Instant, c *suspicion) {
-	c.again = now.Add(seekPeriods * s.period)
+	c.again = now.Add(s.periods(seekPeriods))
 	if !c.unreachable {
 		c.unreachable = true
 		s.out = append(s.out, detect.Unreachable{ID: c.row.ID})
@@ -155,6 +154,6 @@ func (s *swim) seekCorroboration(now core.Instant, c *suspicion) {
 func (s *swim) doubted(now core.Instant, id core.NodeID) {
 	if row, known := s.table.Get(id); known && row.Living() && id != s.self && s.probeOf(id) == nil {
 		p := s.probe(now, row)
-		p.prompted, p.ask, p.end = true, now.Add(s.directTimeout(id)), now.Add(s.period)
+		p.prompted, p.ask, p.end = true, now.Add(s.directTimeout(id)), now.Add(s.periods(1))
 	}
 }

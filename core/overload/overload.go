@@ -1,0 +1,69 @@
+// Package overload measures how short of processor time a node is.
+//
+// A process that waits for a processor is late for its timers. If it kept its pace, it
+// would take slow peers for dead, retry what is merely queued, and so add to the load. With
+// hundreds of nodes on a few cores, that feedback never ends. So a node has one [Gauge],
+// and all protocols follow one rule: each timeout, and each pause between two pieces of
+// optional work, is longer by the gauge's slack. Commits and answers never wait for it.
+//
+// The slack is ten times the recent delay, for which there are two kinds of evidence. Late
+// timers show a CPU quota or a crowded hypervisor. A long run queue shows a crowded kernel,
+// which wakes idle processes on time while busy ones, such as a leader, starve. There is no
+// slack on a machine that is merely busy, nor after a single pause, however long: the
+// estimate can only double with each late timer.
+package overload
+
+import (
+	"time"
+
+	"hb/core"
+)
+
+const (
+	// onTime is the lateness that counts as none.
+	onTime = 15 * time.Millisecond
+	// perWaiting is the delay that each thread causes that waits for the same core.
+	perWaiting = 5 * time.Millisecond
+	// factor is the ratio of slack to delay.
+	factor = 10
+	// MaxSlack is the greatest slack.
+	MaxSlack = 10 * time.Second
+	// halfLife is how fast the estimate falls once timers are on time.
+	halfLife = 2 * time.Second
+)
+
+// A Gauge estimates how long a node waits for a processor. The zero Gauge is ready for use, and a
+// nil Gauge never has slack.
+type Gauge struct {
+	late time.Duration
+	at   core.Instant // of the last observation
+}
+
+// Observe records that a timer that was due at one time has fired at another. Only the
+// first observation of an instant counts.
+func (g *Gauge) Observe(now, due core.Instant) {
+	if now > g.at {
+		g.raise(now, min(now.Sub(due), max(2*g.late, onTime)))
+	}
+}
+
+// ObserveQueue records how many threads wait for each core of the machine.
+func (g *Gauge) ObserveQueue(now core.Instant, waiting int) {
+	g.raise(now, time.Duration(waiting)*perWaiting)
+}
+
+// raise lets the estimate decay until now, and makes it at least delay.
+func (g *Gauge) raise(now core.Instant, delay time.Duration) {
+	elapsed := now.Sub(g.at)
+	decayed := g.late >> (elapsed / halfLife)
+	decayed -= decayed * (elapsed % halfLife) / (2 * halfLife)
+	g.late, g.at = max(decayed, min(delay, MaxSlack/factor)), now
+}
+
+// Slack returns how much longer timeouts and pauses must be now.
+func (g *Gauge) Slack() time.Duration {
+	if g == nil || g.late <= onTime {
+		return 0
+	}
+	return factor * g.late
+}

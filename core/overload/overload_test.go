@@ -1,0 +1,50 @@
+package overload
+
+import (
+	"testing"
+	"time"
+
+	"hb/core"
+)
+
+// fire lets n timers fire late, a second apart, and returns the slack.
+func fire(g *Gauge, now *core.Instant, n int, late time.Duration) time.Duration {
+	for range n {
+		*now = now.Add(time.Second + late)
+		g.Observe(*now, now.Add(-late))
+	}
+	return g.Slack()
+}
+
+func TestSlackFollowsLastingDelayOnly(t *testing.T) {
+	var g Gauge
+	now := core.Instant(time.Hour)
+	for _, step := range []struct {
+		name       string
+		n          int
+		late, want time.Duration
+	}{
+		{"a busy machine", 20, 10 * time.Millisecond, 0},
+		{"idle again", 5, 0, 0},
+		{"one long pause", 1, time.Hour, 0},
+		{"lasting delay", 5, 100 * time.Millisecond, time.Second},
+		{"very long delay", 10, time.Minute, MaxSlack},
+		{"recovery", 15, 0, 0},
+	} {
+		if got := fire(&g, &now, step.n, step.late); got != step.want {
+			t.Errorf("%s: slack %v, want %v", step.name, got, step.want)
+		}
+	}
+}
+
+func TestALongRunQueueCountsAtOnce(t *testing.T) {
+	for waiting, want := range map[int]time.Duration{0: 0, 3: 0, 20: time.Second, 1 << 20: MaxSlack} {
+		var g Gauge
+		if g.ObserveQueue(core.Instant(time.Hour), waiting); g.Slack() != want {
+			t.Errorf("%d waiting: slack %v, want %v", waiting, g.Slack(), want)
+		}
+	}
+	if slack := (*Gauge)(nil).Slack(); slack != 0 {
+		t.Errorf("a nil gauge has slack %v", slack)
+	}
+}
