@@ -4171,6 +4171,7 @@ type Enrolled struct {
 	WallNanos        int64                  `protobuf:"varint,8,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"`                          // Unix time, as the answering member's clock goes
 	Program          string                 `protobuf:"bytes,330,opt,name=program,proto3" json:"program,omitempty"`                                              // version of the member's program, to a trial
 	ForgetAfterNanos int64                  `protobuf:"varint,331,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"` // as in CreateToken, of the token by which it came
+	Epoch            uint64                 `protobuf:"fixed64,350,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                // of the answering member's log; an older hb sends none
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4271,6 +4272,13 @@ func (x *Enrolled) GetProgram() string {
 func (x *Enrolled) GetForgetAfterNanos() int64 {
 	if x != nil {
 		return x.ForgetAfterNanos
+	}
+	return 0
+}
+
+func (x *Enrolled) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
 	}
 	return 0
 }
@@ -12652,7 +12660,7 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"wall_nanos\x18\v \x01(\x03R\twallNanos\x12\x1a\n" +
 	"\bfeatures\x18\f \x01(\rR\bfeatures\x12\x15\n" +
-	"\x05trial\x18\xca\x02 \x01(\bR\x05trial\"\xd4\x02\n" +
+	"\x05trial\x18\xca\x02 \x01(\bR\x05trial\"\xeb\x02\n" +
 	"\bEnrolled\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12%\n" +
 	"\arefused\x18\x02 \x01(\v2\v.hb.VerdictR\arefused\x12 \n" +
@@ -12664,7 +12672,8 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"wall_nanos\x18\b \x01(\x03R\twallNanos\x12\x19\n" +
 	"\aprogram\x18\xca\x02 \x01(\tR\aprogram\x12-\n" +
-	"\x12forget_after_nanos\x18\xcb\x02 \x01(\x03R\x10forgetAfterNanos\"O\n" +
+	"\x12forget_after_nanos\x18\xcb\x02 \x01(\x03R\x10forgetAfterNanos\x12\x15\n" +
+	"\x05epoch\x18\xde\x02 \x01(\x06R\x05epoch\"O\n" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
