@@ -10,7 +10,7 @@ func floors() [][]string {
 		2: {"node"},
 		3: {
 			"api", "client", "control", "config", "enroll", "proc", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
-			"consensus/store", "consensus/history", "consensus/recovery",
+			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine",
 		},
 		4: {"daemon", "sim"},
 	}
@@ -54,6 +54,7 @@ func allowedSideways() []sideways {
 		{"tasks/runnerd", "proc", "it ends what tasks have started"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},
 		{"enroll", "trust/pki consensus/store config", "it stores credentials, under a name that hb.toml would take"},
+		{"trust/machine", "trust/pki", "its record lies beside the keys"},
 		{"locks/lease", "api", "it sends and receives those types"},
 		{"client", "api locks/lease config/paths", "it uses those types, holds locks and finds the socket"},
 		{"client/clienttest", "client", "it returns one for each node"},

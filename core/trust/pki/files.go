@@ -24,6 +24,7 @@ const (
 	certName = "node.crt" // the node's certificate, then the CA's
 	markName = "founded"  // empty: that the cluster was founded here
 	joinName = "token"    // by which the node joined, if it is for machines that come and go
+	hostName = "machine"  // the record of core/trust/machine
 	pemKey   = "PRIVATE KEY"
 	pemCert  = "CERTIFICATE"
 )
@@ -131,6 +132,21 @@ func DropToken(data string) error {
 		return core.Faultf(core.CodeIO, "%v", err)
 	}
 	return nil
+}
+
+// KeepMachine durably stores the record of the machine that owns the keys. It lies beside them,
+// so that every version of hb removes it or sets it aside with them.
+func KeepMachine(data string, record []byte) error {
+	dir := filepath.Join(data, dirName)
+	if err := replace(dir, hostName, record); err != nil {
+		return core.Faultf(core.CodeIO, "cannot record this machine in %s: %v", dir, err)
+	}
+	return nil
+}
+
+// KeptMachine returns what KeepMachine has stored.
+func KeptMachine(data string) ([]byte, error) {
+	return os.ReadFile(filepath.Join(data, dirName, hostName))
 }
 
 // FoundedHere says whether it was.
