@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"sync"
@@ -29,6 +31,41 @@ func (d *daemon) untilPossible(ctx context.Context, try func() *core.Fault) (fau
 		fault.Code = core.CodeConfig
 		return fault, true
 	}
+	return d.wait(ctx, "the node cannot start yet, and keeps trying: ", fault, try)
+}
+
+// ErrPause, as the cause of the end of Run's context, says that this process will run the node
+// again. Its tasks go on, and the service manager is not told that it stops.
+var ErrPause = fmt.Errorf("%w by this process", ErrRestart)
+
+// Hold waits until why returns nil or ctx ends, and reports whether it had to wait. Meanwhile it
+// gives the reason to the log, the service manager and every client of the local socket. It opens
+// neither the data directory nor the network.
+func Hold(ctx context.Context, o Options, why func() *core.Fault) (waited bool, err error) {
+	try := func() *core.Fault {
+		if f := why(); f != nil {
+			return &core.Fault{Code: core.CodeBusy, Message: f.Message, Hint: f.Hint}
+		}
+		return nil
+	}
+	fault := try()
+	if fault == nil {
+		return false, nil
+	}
+	if o.Log == nil {
+		o.Log = io.Discard
+	}
+	d := &daemon{options: o, logger: newLogger(), herald: newHerald(o.Notify)}
+	if fault, _ := d.wait(ctx, "", fault, try); fault != nil {
+		return false, fault
+	}
+	d.socket.Close()
+	return true, nil
+}
+
+// wait answers in the lobby while try returns faults of CodeBusy, of which fault is the first.
+// Its results are those of untilPossible.
+func (d *daemon) wait(ctx context.Context, prefix string, fault *core.Fault, try func() *core.Fault) (_ *core.Fault, ok bool) {
 	l, closed := d.openLobby()
 	if closed != nil {
 		return closed, true
@@ -37,7 +74,7 @@ func (d *daemon) untilPossible(ctx context.Context, try func() *core.Fault) (fau
 	again := time.NewTicker(hinderedEvery)
 	defer again.Stop()
 	for {
-		l.tell(fault)
+		l.tell(prefix, fault)
 		select {
 		case <-again.C:
 		case <-ctx.Done():
@@ -71,11 +108,11 @@ func (d *daemon) openLobby() (*lobby, *core.Fault) {
 }
 
 // tell says what the node waits for, once.
-func (l *lobby) tell(fault *core.Fault) {
+func (l *lobby) tell(prefix string, fault *core.Fault) {
 	if l.herald.every > 0 {
 		_ = l.herald.to.Offer("WATCHDOG=1")
 	}
-	text := "the node cannot start yet, and keeps trying: " + fault.Message
+	text := prefix + fault.Message
 	if l.why.Load().Message == text {
 		return
 	}

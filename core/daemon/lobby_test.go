@@ -111,3 +111,17 @@ func TestANodeWaitsForItsAddressUntilItIsStopped(t *testing.T) {
 		launch(t, o).end()
 	}
 }
+
+// A service manager that heard STOPPING=1 would kill the node that goes on after the pause.
+func TestAPauseIsNoStopToTheServiceManager(t *testing.T) {
+	to, told := manager(t, "400000")
+	h := newHerald(to)
+	ctx, end := context.WithCancelCause(t.Context())
+	h.follow(ctx)
+	end(ErrPause)
+	h.stopping()
+	h.ready("back")
+	if message := await(t, told, "a message"); !strings.Contains(message, "READY=1") {
+		t.Errorf("the manager is told %q", message)
+	}
+}

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -44,12 +45,13 @@ type herald struct {
 	beaten core.Instant
 	looked core.Instant
 
-	due  chan struct{} // the status may be another
-	last *sync.Once    // before STOPPING=1
+	due  chan struct{}   // the status may be another
+	last *sync.Once      // before STOPPING=1
+	run  context.Context // of Run
 }
 
 func newHerald(to *netutil.Notifier) herald {
-	h := herald{to: to, due: make(chan struct{}, 1), last: &sync.Once{}}
+	h := herald{to: to, due: make(chan struct{}, 1), last: &sync.Once{}, run: context.Background()}
 	if to != nil {
 		h.every = to.Watchdog / 4
 	}
@@ -94,13 +96,18 @@ func (h *herald) reloaded() { h.tell("READY=1") }
 
 // follow says that the node stops as soon as ctx ends.
 func (h *herald) follow(ctx context.Context) {
+	h.run = ctx
 	if h.to != nil {
 		context.AfterFunc(ctx, h.stopping)
 	}
 }
 
 // stopping says, once, that the node ends.
-func (h *herald) stopping() { h.last.Do(func() { h.tell("STOPPING=1\nSTATUS=stopping") }) }
+func (h *herald) stopping() {
+	if !errors.Is(context.Cause(h.run), ErrPause) {
+		h.last.Do(func() { h.tell("STOPPING=1\nSTATUS=stopping") })
+	}
+}
 
 // tell waits for a manager that does not read, within reason; the loop must not
 // call it while it runs.
