@@ -24,6 +24,9 @@ Run hb init on one machine only; all others join. If you run it again on the
 same machine, it prints the same token and exits 0. It refuses a data directory
 that belongs to another cluster (exit code 65).
 
+On a copy of another machine (see hb help node) hb init exits 65, too. With
+--new-machine it sets the other's keys and data aside and creates a new cluster.
+
 ` + setupWords + `
 
 Examples:
@@ -42,12 +45,17 @@ func runInit(c *call) error {
 	if err != nil {
 		return err
 	}
+	defer s.local.resume()
+	if err := s.giveUpCopy(); err != nil {
+		return err
+	}
 	founded, err := enroll.Found(enroll.Founding{
 		Data: s.data, Name: s.name, Cluster: s.conf.Cluster.Name, Voters: s.conf.Log.Voters, Random: rand.Reader, Now: time.Now(),
 	})
 	if err != nil {
 		return err
 	}
+	_ = checkMachine(s.call, s.data) // records it
 	if err := s.writeConfig(); err != nil {
 		return err
 	}
@@ -64,7 +72,22 @@ func runInit(c *call) error {
 	if err := c.printFirst(founded); err != nil {
 		return err
 	}
-	return s.start()
+	return s.start(true)
+}
+
+// giveUpCopy sets aside what a new machine has of the one that it was copied from.
+func (s *setup) giveUpCopy() error {
+	if isNew, err := s.isNewMachine(); err != nil || !isNew {
+		return err
+	}
+	if err := s.local.Pause(s.Context.Context); err != nil {
+		return err
+	}
+	aside, err := enroll.SetAside(s.data, true)
+	if err == nil {
+		s.tellCopyAside(aside)
+	}
+	return err
 }
 
 // printFirst prints the first token.

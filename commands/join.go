@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -44,9 +45,21 @@ be set up at the same time.
 
 hb join shows the token only to a member that proves that it belongs to the
 token's cluster. If you repeat hb join on a machine, this counts as one use of
-the token. On a machine that is a member already it changes nothing and exits 0.
-A member whose certificate expired while it was off needs no token: its node
-renews the certificate when it starts.
+the token. A member whose certificate expired while it was off needs no token:
+its node renews the certificate when it starts.
+
+On a machine that has credentials, hb join asks the cluster whether it is a
+member. If so, it changes nothing and exits 0. If no member can be asked, it
+says so and exits 0. If the cluster was restored from a backup, or all members
+that this machine knew have been replaced, it joins again under its old ID and
+sets its log aside. A running node pauses for that, and goes on by itself.
+
+On a copy of another machine (see hb help node) hb join exits 65. With
+--new-machine it joins as a new member with new keys, and sets the original's
+keys and data aside. Unless hb.toml was edited, the original's name and
+advertised address are removed from it. The flag also works on a copy that hb
+has not noticed, if it has another name than the original; under the same name
+it does nothing.
 
 A machine that hb forget removed joins as a new member. So does a machine on
 which you ran hb init by mistake, if you stop its node first and its cluster has
@@ -82,6 +95,11 @@ func runJoin(c *call) error {
 	if err != nil {
 		return err
 	}
+	defer s.local.resume()
+	isNew, err := s.isNewMachine()
+	if err != nil {
+		return err
+	}
 	host, err := s.hosts()
 	if err != nil {
 		return err
@@ -89,14 +107,16 @@ func runJoin(c *call) error {
 	ctx, cancel := c.limited(joinLimit)
 	defer cancel()
 	j := s.joining(host)
-	j.Token, j.Replace = token, c.Bool("replace")
+	j.Token, j.Replace, j.NewMachine = token, c.Bool("replace"), isNew
 	if c.IsSet("timeout") {
 		j.Waiting = s.tellWaiting()
 	}
 	got, err := enroll.Join(ctx, j)
+	_ = checkMachine(s.call, s.data) // records it, also for the keys of a join that has failed
 	if err != nil {
 		return err
 	}
+	seeds := len(s.conf.Cluster.Seeds)
 	if got.By != "" {
 		if err := s.takeOver(got); err != nil {
 			return err
@@ -106,14 +126,17 @@ func runJoin(c *call) error {
 	if err := s.writeConfig(); err != nil {
 		return err
 	}
-	s.tellJoined(got)
-	s.tellSeeds(got.By)
+	if got.Before && len(s.conf.Cluster.Seeds) > seeds {
+		s.local.reload(ctx) // if it runs, it may know no other way to its cluster
+	}
+	s.tellJoined(got, isNew)
+	s.tellSeeds(got)
 	if id := got.Credentials.Identity; c.isJSON() {
 		if err := render.JSON(c.stdout, joined{"hb.joined/1", id.Name, id.Node.String(), id.Cluster.String(), !got.Before}); err != nil {
 			return err
 		}
 	}
-	if err := s.start(); err != nil {
+	if err := s.start(got.Doubt == nil); err != nil {
 		return err
 	}
 	s.tellVoters()
@@ -144,7 +167,7 @@ func (s *setup) tellWaiting() func(*core.Fault) {
 func (s *setup) joining(host []string) enroll.Joining {
 	return enroll.Joining{
 		Data: s.data, Name: s.name, Program: s.App.Version, Random: rand.Reader, Now: time.Now,
-		Rejoin: rejoin,
+		Rejoin: rejoin, Local: s.local,
 		Look: func(data string) (*ledger.State, error) {
 			all, err := lookAll([]string{data})
 			if err != nil {
@@ -174,13 +197,9 @@ func (s *setup) tellVoters() {
 	if s.Bool("no-start") || !hasUnit() {
 		return
 	}
-	socket := s.conf.Node.Socket
-	if socket == "" {
-		socket = config.DefaultSocket(os.Getuid(), os.Getenv)
-	}
 	ctx, cancel := s.limited(answerTime)
 	defer cancel()
-	if v, err := client.New(socket).Voters(ctx); err == nil {
+	if v, err := client.New(s.local.socket).Voters(ctx); err == nil {
 		if hint := moreVoters(v); hint != "" {
 			s.tell("%s", hint)
 		}
@@ -188,10 +207,15 @@ func (s *setup) tellVoters() {
 }
 
 // tellJoined says what came of joining.
-func (s *setup) tellJoined(got *enroll.Admitted) {
+func (s *setup) tellJoined(got *enroll.Admitted, isNew bool) {
 	id := got.Credentials.Identity
-	if got.Aside != "" {
+	switch {
+	case isNew:
+		s.tellCopyAside(got.Aside)
+	case got.Aside != "":
 		s.tell("joined as a new member; the old files of this machine are set aside in %s", s.data)
+	case got.LogAside:
+		s.tell("this machine's log was too old for the cluster, and is set aside in %s", s.data)
 	}
 	if got.Before {
 		s.tell("%s (%v) is already a member of the cluster %v", id.Name, id.Node, id.Cluster)
@@ -199,14 +223,15 @@ func (s *setup) tellJoined(got *enroll.Admitted) {
 		s.tell("%s (%v) joined the cluster %v; its certificate renews itself", id.Name, id.Node, id.Cluster)
 	}
 	if got.Doubt != nil {
-		s.tell("this is what the files here say; the cluster did not confirm it: %s", got.Doubt.Message)
+		fmt.Fprintf(s.stderr, "this is what the files here say; the cluster did not confirm it: %s\n", render.Safe(got.Doubt.Message)) // also with --quiet
 	}
 }
 
 // tellSeeds says what to add to an hb.toml that is the user's, and so stays as it is: the
 // member that the call names is known to the node only from there.
-func (s *setup) tellSeeds(asked string) {
-	if !s.there || len(s.words) == 0 || asked == "" || len(s.conf.Cluster.Seeds) > 0 {
+func (s *setup) tellSeeds(got *enroll.Admitted) {
+	asked, seeds := got.By, s.conf.Cluster.Seeds
+	if !s.there || len(s.words) == 0 || asked == "" || len(seeds) > 0 && !got.LogAside || slices.Contains(seeds, asked) {
 		return
 	}
 	how := "if the node does not find the cluster by broadcast"
@@ -380,13 +405,17 @@ func (s *setup) findMembers(ctx context.Context) ([]string, error) {
 			}
 			return nil, err
 		}
-		var found []string
+		var found, last []string
 		for _, n := range nodes {
-			if n.Cluster != nil {
+			switch {
+			case n.Cluster == nil:
+			case n.Name == s.name: // probably this machine's own node, which has no quorum
+				last = append(last, n.Address)
+			default:
 				found = append(found, n.Address)
 			}
 		}
-		if len(found) > 0 || ctx.Err() != nil {
+		if found = append(found, last...); len(found) > 0 || ctx.Err() != nil {
 			return found, nil
 		}
 	}

@@ -59,6 +59,17 @@ has no address yet or a clock that is years behind. It waits, and says what for
 in its log, in systemctl status and in hb status. When the machine's address
 changes, it tells the other members.
 
+Copies: the data directory records the machine ID, the hardware UUID and the
+host name. If one has changed, the node records the new value. If two have, the
+machine may be a clone with the keys of a member: the node starts, but contacts
+nobody and runs nothing, and hb status, hb check and hb doctor say so. On a new
+machine, run hb join --new-machine TOKEN; on the old one with new hardware, run
+hb recover --same-machine. The node then goes on by itself.
+
+Values that are missing or unreadable count as unchanged. So does the UUID in
+any container, and the machine ID in one of Docker, Podman or Kubernetes. A
+--dev node checks nothing.
+
 SIGHUP makes the node read hb.toml again (hb.toml(5) says which keys change); a
 --dev node without an hb.toml exits. Under systemd the node reports its
 readiness and status and answers the watchdog. Tasks continue across systemctl
@@ -133,15 +144,67 @@ func runNode(c *call) error {
 // its token allows (hb token create --forget-after), it joins again by that, as a new member,
 // and goes on.
 func (c *call) runMember(ctx context.Context, o *daemon.Options) error {
-	for {
-		ended := daemon.Run(ctx, *o)
-		if ended == nil || ctx.Err() != nil {
-			return ended
+	if o.Dev {
+		return daemon.Run(ctx, *o)
+	}
+	for paused := false; ; {
+		held, err := daemon.Hold(ctx, *o, func() *core.Fault { return whyHold(c, o.Config.Node.Data) })
+		if err != nil || ctx.Err() != nil {
+			return err
 		}
-		if again, err := c.joinAgain(ctx, &o.Config, ended); err != nil || !again {
+		if held || paused { // hb join may have written hb.toml
+			if err := reconfigure(c, o); err != nil {
+				return err
+			}
+			paused = false
+			continue
+		}
+		paused, err = runUntilPaused(ctx, *o)
+		_ = checkMachine(c, o.Config.Node.Data) // a rename while it ran must not add to a later change
+		switch {
+		case ctx.Err() != nil, err == nil && !paused:
+			return err
+		case paused:
+			continue
+		}
+		if again, err := c.joinAgain(ctx, &o.Config, err); err != nil || !again {
 			return err
 		}
 	}
+}
+
+// whyHold returns the reason why the node of a data directory must not act as a member, or nil.
+func whyHold(c *call, data string) *core.Fault {
+	if isPaused(data) {
+		return core.Faultf(core.CodeBusy, "the node waits for hb join or hb init, which is changing %s", data)
+	}
+	return checkMachine(c, data)
+}
+
+// runUntilPaused runs a node, and reports whether it has ended to leave its data directory to
+// hb join or hb init.
+func runUntilPaused(ctx context.Context, o daemon.Options) (paused bool, err error) {
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	read := o.Reload.Read
+	o.Reload = &daemon.Reload{Wishes: o.Reload.Wishes, Read: func() (*config.Config, []string, error) {
+		if isPaused(o.Config.Node.Data) {
+			end(daemon.ErrPause)
+		}
+		return read()
+	}}
+	err = daemon.Run(ctx, o)
+	return errors.Is(context.Cause(ctx), daemon.ErrPause), err
+}
+
+// reconfigure reads the whole configuration again, for a node that does not run.
+func reconfigure(c *call, o *daemon.Options) error {
+	conf, err := nodeConfig(c)
+	if err != nil {
+		return err
+	}
+	o.Config, o.Reload = nodeOptions(c, conf).Config, c.reloading(conf)
+	return usualPaths(&o.Config.Node)
 }
 
 // lastWord is why a node ended, and what to do, in one line.

@@ -71,11 +71,17 @@ IDs, tasks and tags.
 
 --new-authority replaces the authority on purpose: use it if no member holds the
 key any more (hb check reports this) or if someone may have read a voter's disk.
-Stop all other members first. Forgotten members stay out.`,
+Stop all other members first. Forgotten members stay out.
+
+--same-machine is for a node that takes its machine for a copy (see hb help
+node). It records that this machine is the old one, changes no log and asks no
+question; a node that waits goes on by itself. The old machine must never run hb
+again. A recovery, or hb snapshot restore, records the same.`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "data", Usage: "use the data directory `DIR` of the node that is to lead (default: the one in hb.toml)"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print what would be done, and change nothing"},
 			&cli.BoolFlag{Name: "rejoin", Usage: "move the old log aside, so that this node can join the recovered cluster"},
+			&cli.BoolFlag{Name: "same-machine", Usage: "only confirm that this is the old machine on new hardware, not a copy"},
 			&cli.BoolFlag{Name: "new-authority", Usage: "create a new certificate authority: every other machine joins again with a token"},
 			pausedFlag(),
 			&cli.BoolFlag{Name: "force", Usage: "recover even an only voter, or if the directories of a majority of the voters are given"},
@@ -90,7 +96,11 @@ func runRecover(c *call) error {
 	if err != nil {
 		return err
 	}
+	if c.Bool("same-machine") {
+		return runSameMachine(c, dir)
+	}
 	if c.Bool("rejoin") {
+		warnOfCopy(c, dir)
 		return runRejoin(c, dir)
 	}
 	all, err := lookAll(append([]string{dir}, c.words...))
@@ -113,7 +123,12 @@ func runRecover(c *call) error {
 	if err := printPlan(c, plan, all); err != nil {
 		return err
 	}
-	if plan.Needless != "" || c.Bool("dry-run") {
+	if plan.Needless != "" {
+		warnOfCopy(c, dir)
+		return nil
+	}
+	warnOfTakeover(c, dir)
+	if c.Bool("dry-run") {
 		return nil
 	}
 	if err := c.confirm(fmt.Sprintf("%s becomes the only voter.", plan.Own.Name)); err != nil {

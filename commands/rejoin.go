@@ -13,7 +13,8 @@ import (
 // joinAgain has a machine join whose node has ended because it was forgotten. If it cannot,
 // the error says why the node has ended.
 func (c *call) joinAgain(ctx context.Context, conf *config.Config, ended error) (bool, error) {
-	s := &setup{call: c, conf: conf, data: conf.Node.Data}
+	s := &setup{call: c, conf: conf, data: conf.Node.Data, local: newLocalNode(conf.Node.Data, conf)}
+	defer s.local.resume()
 	own, err := pki.Load(s.data)
 	if err != nil {
 		return false, ended

@@ -31,12 +31,14 @@ type setup struct {
 	there bool
 	// name and data are the node's, with their defaults.
 	name, data string
+	local      *localNode
 }
 
 // setupFlags are the flags of hb node that go into hb.toml.
 func setupFlags(more ...cli.Flag) []cli.Flag {
 	flags := slices.Concat(more, addressFlags(), []cli.Flag{
 		&cli.BoolFlag{Name: "allow-exec", Usage: "run any command that is submitted, not only the tasks that hb.toml defines"},
+		newMachineFlag(),
 		&cli.BoolFlag{Name: "no-start", Usage: "do not start the node"},
 		&cli.StringFlag{Name: "name", Usage: "the node's `NAME` (default: the host's name)"},
 		&cli.StringFlag{Name: "data", Usage: "keep credentials, log and output of tasks in `DIR` (default: /var/lib/hb for root)"},
@@ -47,7 +49,7 @@ func setupFlags(more ...cli.Flag) []cli.Flag {
 // nodeFlagGroups is how the help of commands that make or run a node lists their flags.
 func nodeFlagGroups() [][2]string {
 	return [][2]string{
-		{"The cluster", "dev cluster seed replace"},
+		{"The cluster", "dev cluster seed replace new-machine"},
 		{"This node", "name tag slots allow-exec"},
 		{"Network", "bind advertise interface"},
 		{"Seldom needed", "data join no-start"},
@@ -106,6 +108,7 @@ func (c *call) setup() (*setup, error) {
 			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors")
 		}
 	}
+	s.dropCopiedSettings()
 	if err := c.setFlags(s.conf); err != nil {
 		return nil, err
 	}
@@ -143,6 +146,7 @@ func (c *call) setup() (*setup, error) {
 	if s.data == "" {
 		return nil, core.Faultf(core.CodeConfig, "HOME is not set, so that there is no place for data").WithHint("name one with --data")
 	}
+	s.local = newLocalNode(s.data, s.conf)
 	return s, s.hearIPv6()
 }
 
@@ -206,8 +210,11 @@ func (s *setup) tellUser() {
 	}
 }
 
-// start starts the node where systemd does that, and else says how.
-func (s *setup) start() error {
+// start starts the node where systemd does that, and else says how. If wait is set, it waits
+// until that node is a member.
+func (s *setup) start(wait bool) error {
+	paused := s.local.lock != nil && doctor.ProcessAt([]string{s.local.socket}) > 0
+	s.local.resume()
 	s.tellUser()
 	path := s.path
 	if path == config.DefaultPath(os.Getuid(), os.Getenv) {
@@ -215,6 +222,10 @@ func (s *setup) start() error {
 	}
 	command := startWords(path)
 	if s.Bool("no-start") || !hasUnit() {
+		if paused {
+			s.tell("the node runs, and goes on by itself")
+			return nil
+		}
 		s.tell("start the node: %s", render.CommandLine(command))
 		return nil
 	}
@@ -229,11 +240,10 @@ func (s *setup) start() error {
 		return core.Faultf(core.CodeIO, "systemctl enable --now %s: %v: %s", unit, err, strings.Join(strings.Fields(string(out)), " ")).
 			WithHint("the machine has its credentials; start the node by hand: %s", render.CommandLine(command))
 	}
-	socket := s.conf.Node.Socket
-	if socket == "" {
-		socket = config.DefaultSocket(os.Getuid(), os.Getenv)
+	if !wait {
+		return nil
 	}
-	return s.untilMember(client.New(socket))
+	return s.untilMember(client.New(s.local.socket))
 }
 
 // untilMember waits until the node that was started is a member.

@@ -353,6 +353,7 @@ func runSnapshotRestore(c *call) error {
 	if err := printParagraphs(c.stderr, append(s.Words(now), c.pausedParagraph()...)); err != nil {
 		return err
 	}
+	warnOfTakeover(c, dir)
 	what := fmt.Sprintf("%s becomes the only voter's directory of cluster %s, as of entry %d: everything after it is gone.", dir, s.Ledger.Name(), s.Index)
 	if err := c.confirm(what); err != nil {
 		return err
@@ -373,8 +374,9 @@ func runSnapshotRestore(c *call) error {
 	return c.recovered(dir, done.Kept, done.Epoch, done.Index, began, review)
 }
 
-// recovered tells what became of a data directory.
+// recovered makes a recovered data directory this machine's, and tells what became of it.
 func (c *call) recovered(dir, kept string, epoch core.Epoch, index uint64, began bool, review recovery.Review) error {
+	takeOverKeys(c, dir)
 	if c.isJSON() {
 		return render.JSON(c.stdout, struct {
 			Schema       string  `json:"schema"`

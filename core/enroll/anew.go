@@ -3,8 +3,10 @@ package enroll
 import (
 	"context"
 	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
-	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -12,46 +14,13 @@ import (
 	"hb/core/trust/pki"
 )
 
-// This file is how a machine joins that has credentials already: those of the
-// cluster that it wants to join, or of another.
-
-// confirmLimit is how long a cluster is asked whether a machine is its member still.
-const confirmLimit = 5 * time.Second
-
-// confirm lets a machine that has valid credentials of the token's cluster be let in
-// again, which changes nothing for a member. Its files alone do not show that it is
-// one: it may have been forgotten, or the cluster may have been restored as it was
-// before. Where its node runs, or nobody can be asked, its files are believed.
-func (j Joining) confirm(ctx context.Context, own *pki.Credentials) (*Admitted, error) {
-	member := &Admitted{Credentials: own, Before: true}
-	if _, err := identityIn(j.Data); isBusy(err) {
-		return member, nil
-	} else if err != nil {
-		return nil, err
-	}
-	short, cancel := context.WithTimeout(ctx, confirmLimit)
-	defer cancel()
-	got, err := askAll(short, j, j.again(own))
-	switch {
-	case isForgotten(err):
-		return j.anew(ctx)
-	case err != nil:
-		member.Doubt = asFault(err)
-		return member, nil
-	}
-	got.Before = true
-	return got, got.Credentials.Save(j.Data)
-}
-
 // succeed has a machine join whose credentials are of another authority than the token.
 // If that is of the same cluster, which began it with a new epoch, its node stays who it
 // is, and the log of the old epoch is put aside.
 func (j Joining) succeed(ctx context.Context, own *pki.Credentials) (*Admitted, error) {
 	other := core.Faultf(core.CodeBadInput, "%s belongs to the cluster %v, but the token is for another", j.Data, own.Identity.Cluster)
-	id, err := identityIn(j.Data)
-	if isBusy(err) {
-		return nil, other.WithHint("if that cluster still exists, leave it first (hb leave); if it is gone, was created here by mistake, or has a new certificate authority, stop the node (systemctl stop hb) and join again")
-	} else if err != nil {
+	running, err := j.running()
+	if err != nil {
 		return nil, err
 	}
 	a := j.again(own)
@@ -59,6 +28,8 @@ func (j Joining) succeed(ctx context.Context, own *pki.Credentials) (*Admitted, 
 	got, err := askAll(ctx, j, a)
 	var f *core.Fault
 	switch {
+	case errors.Is(err, errForeign) && running:
+		return nil, other.WithHint("if that cluster still exists, leave it first (hb leave); if it is gone, or was created here by mistake, stop the node (systemctl stop hb) and join again")
 	case errors.Is(err, errForeign):
 		return j.change(ctx, own, other)
 	case isForgotten(err):
@@ -69,12 +40,7 @@ func (j Joining) succeed(ctx context.Context, own *pki.Credentials) (*Admitted, 
 	case err != nil:
 		return nil, err
 	}
-	if id != nil {
-		if err := j.Rejoin(j.Data); err != nil {
-			return nil, err
-		}
-	}
-	return got, got.Credentials.Save(j.Data)
+	return got, j.restart(ctx, got)
 }
 
 // change has a machine join another cluster than its own, if that one is nobody's loss:
@@ -109,6 +75,9 @@ func worth(s *ledger.State) string {
 // anew has a machine join as a new node, and puts aside what it was before, once it
 // is let in.
 func (j Joining) anew(ctx context.Context) (*Admitted, error) {
+	if err := j.Local.Pause(ctx); err != nil {
+		return nil, err
+	}
 	keys, err := pki.NewKeys(j.Random)
 	if err != nil {
 		return nil, err
@@ -117,20 +86,42 @@ func (j Joining) anew(ctx context.Context) (*Admitted, error) {
 	if err != nil {
 		return nil, err
 	}
-	st, _, err := store.OpenDir(j.Data)
-	if err != nil {
-		return nil, err
-	}
-	if err := st.SetAside(); err != nil {
-		return nil, err
-	}
-	if got.Aside, err = pki.SetAside(j.Data); err != nil {
+	if got.Aside, err = SetAside(j.Data, j.NewMachine); err != nil {
 		return nil, err
 	}
 	if err := pki.SaveKeys(j.Data, keys); err != nil {
 		return nil, err
 	}
 	return got, got.Credentials.Save(j.Data)
+}
+
+// SetAside moves the log and the credentials of a data directory to new directories in it, and
+// returns that of the credentials. If copied is set, the history and the files of tasks are
+// another machine's, and go with the credentials.
+func SetAside(data string, copied bool) (string, error) {
+	st, _, err := store.OpenDir(data)
+	if err != nil {
+		return "", err
+	}
+	if err := st.SetAside(); err != nil {
+		return "", err
+	}
+	aside, err := pki.SetAside(data)
+	if err != nil || !copied {
+		return aside, err
+	}
+	for _, name := range []string{"history.db", "history.mark", "spool", "blobs", "work", "strength"} {
+		from := filepath.Join(data, name)
+		info, err := os.Lstat(from)
+		if err != nil {
+			continue
+		}
+		// What cannot be moved, like a mount point, does no harm: the node sweeps it in time.
+		if info.Mode()&fs.ModeSymlink == 0 && os.Rename(from, filepath.Join(aside, name)) == nil && info.IsDir() {
+			_ = os.Mkdir(from, info.Mode().Perm()) // for a runner process that is still there
+		}
+	}
+	return aside, nil
 }
 
 func isBusy(err error) bool {

@@ -55,12 +55,18 @@ type Admitted struct {
 	// By is the address of the member that was asked; empty: none was.
 	By string
 	// Before says that the machine was a member already, and Doubt why the cluster did
-	// not confirm that; nil: it did, or the machine's node runs.
+	// not confirm that; nil: it did.
 	Before bool
 	Doubt  *core.Fault
 	// Aside is where the credentials are of what the machine was before, if it joined
 	// as a new node; what else that had is beside them. Empty: it was nothing.
 	Aside string
+	// LogAside reports that the machine keeps its ID, but its log was set aside.
+	LogAside bool
+
+	server  core.NodeID // the member that answered
+	epoch   core.Epoch  // of that member's log; 0 from an older hb
+	byToken bool        // the member was shown the token
 }
 
 // Ask asks the member at HOST:PORT. The error is a *core.Fault; final says that
@@ -69,6 +75,7 @@ func Ask(ctx context.Context, addr string, a Application) (got *Admitted, final 
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	var ca []byte
+	var server pki.Identity
 	var mistrust error
 	raw, err := netutil.DialTCP(ctx, addr)
 	if err != nil {
@@ -82,7 +89,6 @@ func Ask(ctx context.Context, addr string, a Application) (got *Admitted, final 
 		// would verify is verified below, against that.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
-			var server pki.Identity
 			ca, server, mistrust = pki.VerifyInvitation(a.Token, s.PeerCertificates, a.Now())
 			if mistrust == nil && a.Cluster != (core.ClusterID{}) && server.Cluster != a.Cluster {
 				mistrust = errForeign
@@ -101,7 +107,10 @@ func Ask(ctx context.Context, addr string, a Application) (got *Admitted, final 
 	if err != nil {
 		return nil, false, noAnswer(err)
 	}
-	return a.judge(answer, ca)
+	if got, final, err = a.judge(answer, ca); err == nil {
+		got.server, got.epoch, got.byToken = server.Node, core.Epoch(answer.Epoch), len(a.Token.Secret.Reveal()) > 0
+	}
+	return got, final, err
 }
 
 // errForeign is of a member of another cluster than Application.Cluster.

@@ -25,10 +25,12 @@
 //
 // # Joining again
 //
-// A machine that has credentials asks all the same, unless its node runs: only the
-// cluster knows whether it is a member still. Who is stays what it was. Who was
-// forgotten, or belongs to a cluster that it founded itself and never used, joins as a
-// new node; what it was is put aside, once it is let in (anew.go).
+// Only the cluster knows whether a machine with credentials is still a member, so Join asks
+// it: through the machine's own node if that has a quorum, or else directly (confirm.go). A
+// member stays what it is. A machine that a restored cluster does not know, or whose log is
+// too old to catch up from, keeps its ID and starts with an empty log. A machine that was
+// forgotten, is a copy of another, or belongs to a cluster that it founded and never used,
+// joins as a new node (anew.go). Old data is set aside, and only once the machine is let in.
 //
 // # Coming back
 //

@@ -28,6 +28,9 @@ type door struct {
 	addr    string
 	asked   int
 	lose    int // so many answers are lost
+	epoch   core.Epoch
+	learner bool // it cannot answer without a token
+	oldest  bool // it knows no requests without a token
 }
 
 func newDoor(t *testing.T) *door {
@@ -68,7 +71,7 @@ func (d *door) listen() {
 				return
 			}
 			if conn.(*tls.Conn).HandshakeContext(context.Background()) == nil {
-				Desk{Program: "test", Admit: d.admit, Try: d.try}.Serve(context.Background(), conn.(*tls.Conn), time.Now())
+				Desk{Program: "test", Admit: d.admit, Try: d.try, Readmit: d.readmit}.Serve(context.Background(), conn.(*tls.Conn), time.Now())
 			}
 			conn.Close()
 		}
@@ -87,6 +90,31 @@ func (d *door) admit(_ context.Context, a *wire.Admit) (*wire.Enrolled, error) {
 	if d.asked <= d.lose {
 		return nil, core.Faultf(core.CodeTimeout, "nobody knows")
 	}
+	return d.certify(a)
+}
+
+// readmit answers a machine that shows no token.
+func (d *door) readmit(_ context.Context, a *wire.Admit) (*wire.Enrolled, error) {
+	if d.oldest {
+		return nil, d.try(context.Background(), a)
+	}
+	if d.learner {
+		return nil, core.Faultf(core.CodeBusy, "it does not hold the key")
+	}
+	if _, gone := d.state.Forgotten(core.NodeID(a.Node)); gone {
+		return nil, core.Faultf(core.CodeBadInput, "%s was forgotten by its cluster", a.Name)
+	}
+	if _, known := d.state.Credential(core.NodeID(a.Node)); !known {
+		return nil, core.Faultf(core.CodeDenied, "the cluster knows no such member")
+	}
+	e, err := d.certify(a)
+	if err == nil {
+		e.ForgetAfterNanos = 0
+	}
+	return e, err
+}
+
+func (d *door) certify(a *wire.Admit) (*wire.Enrolled, error) {
 	own, _ := d.state.Credential(d.founded.Credentials.Identity.Node)
 	authority, err := pki.OpenAuthority(d.state.Authority(), own.Authority, d.founded.Credentials.Keys)
 	if err != nil {
@@ -96,7 +124,7 @@ func (d *door) admit(_ context.Context, a *wire.Admit) (*wire.Enrolled, error) {
 	joined, _ := d.state.Credential(core.NodeID(a.Node))
 	cert, err := authority.Sign(pki.Identity{Cluster: cluster, Node: core.NodeID(a.Node), Role: pki.RoleMember, Name: a.Name},
 		pki.PublicKeys{Sign: a.SignKey, Wrap: a.WrapKey}, time.Now())
-	return &wire.Enrolled{Certificate: cert, Cluster: cluster[:], ClusterName: "lab", Detector: "swim", ForgetAfterNanos: joined.ForgetAfterNanos}, err
+	return &wire.Enrolled{Certificate: cert, Cluster: cluster[:], ClusterName: "lab", Detector: "swim", Epoch: uint64(d.epoch), ForgetAfterNanos: joined.ForgetAfterNanos}, err
 }
 
 // try is what the same cluster says to who only asks.
@@ -111,14 +139,15 @@ func (d *door) try(_ context.Context, a *wire.Admit) error {
 func (d *door) joining(name string) Joining {
 	return Joining{
 		Data: filepath.Join(d.TempDir(), name), Name: name, Token: d.founded.Token, Program: "test", Random: crand.Reader, Now: time.Now,
-		Find: func(context.Context) ([]string, error) { return []string{d.addr}, nil },
+		Local: &fakeNode{},
+		Find:  func(context.Context) ([]string, error) { return []string{d.addr}, nil },
 		Look: func(data string) (*ledger.State, error) {
 			st, found, err := store.OpenDir(data)
 			if err != nil {
 				return nil, err
 			}
 			defer st.Close()
-			return ledger.Decode(found.Snapshot.Data)
+			return ledger.Decode(found.Snapshot.GetData())
 		},
 	}
 }

@@ -25,6 +25,10 @@ type Joining struct {
 	Program string
 	Random  io.Reader
 	Now     func() time.Time
+	// NewMachine says that the data directory is a copy of another machine's. The machine joins
+	// as a new node, and never uses the credentials that are there.
+	NewMachine bool
+	Local      LocalNode
 	// Look reads what the log in a data directory means whose node does not run.
 	Look func(data string) (*ledger.State, error)
 	// Rejoin puts the log of an older epoch in a data directory aside.
@@ -42,7 +46,7 @@ type Joining struct {
 // error is a *core.Fault; then nothing has changed but that keys may have been made.
 func Join(ctx context.Context, j Joining) (*Admitted, error) {
 	got, err := j.join(ctx)
-	if err != nil || got.By == "" { // the cluster was not asked
+	if err != nil || !got.byToken {
 		return got, err
 	}
 	if got.ForgetAfter == 0 {
@@ -54,22 +58,20 @@ func Join(ctx context.Context, j Joining) (*Admitted, error) {
 func (j Joining) join(ctx context.Context) (*Admitted, error) {
 	own, err := pki.Load(j.Data)
 	switch {
+	case j.NewMachine:
+		return j.anew(ctx)
 	case err == nil && pki.FingerprintOf(own.CA) != j.Token.CA:
 		return j.succeed(ctx, own)
-	case err == nil && own.Valid(j.Now()) == nil:
+	case err == nil:
 		return j.confirm(ctx, own)
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	case !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
-	keys, id, err := prepare(j.Data, j.Random, own != nil)
+	keys, id, err := prepare(j.Data, j.Random)
 	if err != nil {
 		return nil, err
 	}
-	a := j.application(keys, id)
-	if own != nil {
-		a = j.again(own)
-	}
-	got, err := askAll(ctx, j, a)
+	got, err := askAll(ctx, j, j.application(keys, id))
 	switch {
 	case isForgotten(err):
 		return j.anew(ctx)
@@ -84,8 +86,7 @@ func (j Joining) application(keys *pki.Keys, id core.NodeID) Application {
 	return Application{Token: j.Token, Keys: keys, Node: id, Name: j.Name, Replace: j.Replace, Program: j.Program, Now: j.Now}
 }
 
-// again is what a member says: it keeps its name, whatever its host is called. On a copy
-// of another machine that is the other's, which must not be renamed.
+// again is what a member says: it keeps its name, whatever its host is called.
 func (j Joining) again(own *pki.Credentials) Application {
 	j.Name = own.Identity.Name
 	return j.application(own.Keys, own.Identity.Node)
@@ -93,12 +94,12 @@ func (j Joining) again(own *pki.Credentials) Application {
 
 // prepare gives the keys and the ID under which a machine asks; they are on disk
 // before it does.
-func prepare(data string, random io.Reader, was bool) (*pki.Keys, core.NodeID, error) {
+func prepare(data string, random io.Reader) (*pki.Keys, core.NodeID, error) {
 	id, err := identityIn(data)
 	if err != nil {
 		return nil, 0, err
 	}
-	if id != nil && !was {
+	if id != nil {
 		return nil, 0, core.Faultf(core.CodeBadInput, "%s belongs to the cluster %q, but contains no credentials", data, id.ClusterName).
 			WithHint("choose another directory with --data, or move this one away")
 	}
@@ -110,9 +111,6 @@ func prepare(data string, random io.Reader, was bool) (*pki.Keys, core.NodeID, e
 	}
 	if err != nil {
 		return nil, 0, err
-	}
-	if id != nil {
-		return keys, core.NodeID(id.Node), nil
 	}
 	return keys, keys.Public().NodeID(), nil
 }
