@@ -43,6 +43,7 @@ func isPaused(data string) bool {
 type localNode struct {
 	data, socket string
 	lock         *os.File // the pauseFile, from Pause until resume
+	signalled    bool     // Pause has asked a running node to stop
 }
 
 func newLocalNode(data string, conf *config.Config) *localNode {
@@ -104,17 +105,17 @@ func (n *localNode) Pause(ctx context.Context) (err error) {
 	// The cluster may have let the machine in by now, so this goes on when the caller's time is up.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pauseLimit)
 	defer cancel()
-	for signalled := false; ctx.Err() == nil; <-time.After(50 * time.Millisecond) {
+	for ; ctx.Err() == nil; <-time.After(50 * time.Millisecond) {
 		if errors.Is(unix.Flock(int(n.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK) {
 			continue
 		}
 		if _, err := store.ReadOnly(n.data); !errors.Is(err, core.CodeError(core.CodeBusy)) {
 			return err
 		}
-		if !signalled && !n.reload(ctx) {
+		if !n.signalled && !n.reload(ctx) {
 			break
 		}
-		signalled = true
+		n.signalled = true
 	}
 	return core.Faultf(core.CodeBusy, "this command must change %s, but another process uses it", n.data).
 		WithHint("stop the node (systemctl stop hb), and run this command again")

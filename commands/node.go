@@ -186,13 +186,22 @@ func whyHold(c *call, data string) *core.Fault {
 func runUntilPaused(ctx context.Context, o daemon.Options) (paused bool, err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	read := o.Reload.Read
-	o.Reload = &daemon.Reload{Wishes: o.Reload.Wishes, Read: func() (*config.Config, []string, error) {
-		if isPaused(o.Config.Node.Data) {
-			end(daemon.ErrPause)
+	hangups, reloads := o.Reload.Wishes, make(chan os.Signal, 1)
+	o.Reload = &daemon.Reload{Wishes: reloads, Read: o.Reload.Read}
+	go func() {
+		for {
+			select {
+			case s := <-hangups:
+				if isPaused(o.Config.Node.Data) {
+					end(daemon.ErrPause)
+				} else if len(reloads) == 0 {
+					reloads <- s
+				}
+			case <-ctx.Done():
+				return
+			}
 		}
-		return read()
-	}}
+	}()
 	err = daemon.Run(ctx, o)
 	return errors.Is(context.Cause(ctx), daemon.ErrPause), err
 }

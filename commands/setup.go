@@ -213,7 +213,7 @@ func (s *setup) tellUser() {
 // start starts the node where systemd does that, and else says how. If wait is set, it waits
 // until that node is a member.
 func (s *setup) start(wait bool) error {
-	paused := s.local.lock != nil && doctor.ProcessAt([]string{s.local.socket}) > 0
+	paused := s.local.signalled || s.local.lock != nil && doctor.ProcessAt([]string{s.local.socket}) > 0
 	s.local.resume()
 	s.tellUser()
 	path := s.path

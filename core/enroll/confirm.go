@@ -131,8 +131,7 @@ func (j Joining) ready(ctx context.Context) bool {
 // answer: the log is of an older epoch, or none of the members in it is there any more. A node
 // believes only members that its log has.
 func (j Joining) outdated(ctx context.Context, got *Admitted, running bool) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reachLimit)
-	defer cancel()
+	ctx = context.WithoutCancel(ctx) // members that had no time to answer are not gone
 	log := j.log(ctx, running)
 	if log == nil {
 		return false
@@ -144,6 +143,8 @@ func (j Joining) outdated(ctx context.Context, got *Admitted, running bool) bool
 		return false
 	}
 	delete(log.Members, got.Credentials.Identity.Node)
+	ctx, cancel := context.WithTimeout(ctx, reachLimit)
+	defer cancel()
 	answers := make(chan bool, len(log.Members))
 	for _, addr := range log.Members {
 		go func() {
@@ -162,6 +163,8 @@ func (j Joining) outdated(ctx context.Context, got *Admitted, running bool) bool
 // log describes the node's log; it returns nil if there is none that can be read.
 func (j Joining) log(ctx context.Context, running bool) *LogSummary {
 	if running {
+		ctx, cancel := context.WithTimeout(ctx, reachLimit)
+		defer cancel()
 		return j.Local.Log(ctx)
 	}
 	state, err := j.Look(j.Data)
