@@ -66,16 +66,17 @@ func (j Joining) confirm(ctx context.Context, own *pki.Credentials) (*Admitted, 
 		return nil, core.Faultf(core.CodeBadInput, "%s (%v) runs at %s: this machine is a copy of it", own.Identity.Name, got.server, got.By).
 			WithHint("hb join --new-machine TOKEN makes it a member of its own, if it has another host name or --name")
 	}
-	if !unknown && !j.outdated(ctx, got, running) {
-		got.Before = valid
-		return got, got.Credentials.Save(j.Data)
-	}
-	if !got.byToken {
+	restart := unknown || j.outdated(ctx, got, running)
+	got.Before = valid && !restart
+	if !got.Before && !got.byToken { // only the token gets a machine back in
 		if got, err = askAll(ctx, j.only(got.By), j.again(own)); err != nil {
 			return nil, err
 		}
 	}
-	return got, j.restart(ctx, got)
+	if restart {
+		return got, j.restart(ctx, got)
+	}
+	return got, got.Credentials.Save(j.Data)
 }
 
 // identify asks the cluster for a certificate under the machine's present ID. It first asks
