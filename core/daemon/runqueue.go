@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"runtime"
 	"strings"
@@ -11,6 +12,7 @@ import (
 // whole machine, so they are divided by all its cores, also in a container that may use few.
 type runQueue struct {
 	loadavg procFile
+	last    int // the previous sample
 	cores   int // 0 if /proc/loadavg cannot be read
 }
 
@@ -20,16 +22,19 @@ func openRunQueue() runQueue {
 		return runQueue{}
 	}
 	stat, _ := os.ReadFile("/proc/stat") // without it, the cores of this process count
-	return runQueue{f, max(strings.Count(string(stat), "\ncpu"), runtime.NumCPU())}
+	return runQueue{loadavg: f, last: math.MaxInt, cores: max(strings.Count(string(stat), "\ncpu"), runtime.NumCPU())}
 }
 
-// waiting returns the number of threads that wait for each core, or 0 if it is unknown.
-func (q runQueue) waiting() int {
+// waiting returns the number of threads that wait for each core, or 0 if it is unknown. It is
+// the lesser of two samples in a row, because one may fall into a burst that woke this node.
+func (q *runQueue) waiting() int {
 	if q.cores == 0 {
 		return 0
 	}
 	text, _ := q.loadavg.head() // empty on error
-	return waitingPerCore(text, q.cores)
+	before := q.last
+	q.last = waitingPerCore(text, q.cores)
+	return min(before, q.last)
 }
 
 // waitingPerCore parses a line such as "0.20 0.18 0.12 3/80 11206", in which 3 threads run
@@ -43,7 +48,7 @@ func waitingPerCore(loadavg string, cores int) int {
 	return max(runnable/cores-1, 0)
 }
 
-func (q runQueue) close() {
+func (q *runQueue) close() {
 	if q.cores != 0 {
 		q.loadavg.close()
 	}

@@ -17,6 +17,7 @@ type lateness struct {
 	recent  [8]time.Duration
 	count   int
 	mean    time.Duration // of all of them but the greatest
+	queued  time.Duration // how long a busy process waits for a processor here (core/overload)
 	stretch time.Duration // what long links add to each tick (distance.go)
 	owed    time.Duration // time that has passed and was not given to the engine yet
 }
@@ -40,9 +41,14 @@ func (s *lateness) note(now, due core.Instant, tick time.Duration) {
 	s.mean = sum / time.Duration(len(s.recent)-1)
 }
 
+// extra returns how much longer than a tick the engine's clock takes to move.
+func (s *lateness) extra(tick time.Duration) time.Duration {
+	return max(s.mean, min(s.queued, mostLate*tick)) + s.stretch
+}
+
 // ticks says whether the engine's clock moves with this tick.
 func (s *lateness) ticks(tick time.Duration) bool {
-	slow := s.mean + s.stretch
+	slow := s.extra(tick)
 	if s.owed += tick; s.owed < tick+slow {
 		return false
 	}

@@ -102,6 +102,7 @@ func (l *Log) Step(now core.Instant, ev Event) []Effect {
 // along, the one after it is due as well.
 func (l *Log) takeInTime(ev Event) {
 	spare := l.patient()
+	l.late.queued = l.opt.Overload.Slack() / electionTicks
 	if l.now >= l.due {
 		l.late.note(l.now, l.due, l.opt.Tick)
 	}

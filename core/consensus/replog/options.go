@@ -33,7 +33,7 @@ type Options struct {
 	// up, before it is replaced. 10 s: longer than a restart.
 	ReplaceAfter time.Duration
 
-	// Overload slows the pulls of a member that does not vote; nil if there is no gauge.
+	// Overload lengthens the timeouts of elections and pulls; nil if there is no gauge.
 	Overload *overload.Gauge
 
 	Limits Limits

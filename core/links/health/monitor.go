@@ -76,6 +76,8 @@ type (
 		// Period is the failure detector's. A member is not put down for want of a path
 		// before the detector could have found it dead.
 		Period time.Duration
+		// Slack lengthens all limits while the leader is overloaded.
+		Slack time.Duration
 	}
 
 	// Links brings all broken links of one member, as it sees them.
@@ -197,7 +199,7 @@ func (m *Monitor) look(now core.Instant, ev Look) {
 		if s.verdict == Behind || s.verdict == NotStarting {
 			impaired = append(impaired, &wire.Impaired{Node: uint64(o.Node), Reason: s.verdict.String(), Votes: s.verdict.Votes()})
 		}
-		if o.NoPath >= max(downAfter, downPeriods*ev.Period) {
+		if o.NoPath >= max(downAfter, downPeriods*ev.Period)+downPeriods*ev.Slack {
 			down = append(down, o)
 		}
 	}

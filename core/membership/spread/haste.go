@@ -21,15 +21,13 @@ import (
 // ArrivalBurst in a row, which is enough for one arrival, and then one every ArrivalGap. Each
 // of N members would otherwise pass on each of N arrivals, which the log brings to all anyway.
 //
-// On an overloaded node the pause grows by the slack, up to MostGap, and no bulletin
-// leaves early.
+// On an overloaded node the pause grows by the slack, and no bulletin leaves early.
 const (
-	Fanout  = 3
-	Gap     = 50 * time.Millisecond
-	Ahead   = 4
-	Storm   = time.Second
-	Calmer  = 4
-	MostGap = time.Second
+	Fanout = 3
+	Gap    = 50 * time.Millisecond
+	Ahead  = 4
+	Storm  = time.Second
+	Calmer = 4
 
 	ArrivalBurst = 6
 	ArrivalGap   = 2 * time.Second
@@ -129,7 +127,7 @@ func (h *Haste) Due(now core.Instant, q *Queue, t *member.Table) []member.Row {
 	} else {
 		late := now.Sub(h.next)
 		h.ahead = int(max(0, int64(h.ahead)-1-int64(late/h.gap)))
-		h.next = now.Add(h.pause(now) + min(h.load.Slack(), MostGap))
+		h.next = now.Add(h.pause(now) + h.load.Slack())
 	}
 	to := h.to[:0]
 	for _, id := range h.first {

@@ -235,7 +235,7 @@ func TestWhatIsNewDoesNotWaitButForAFewTimes(t *testing.T) {
 }
 
 func TestOverloadLengthensThePauseBetweenBulletins(t *testing.T) {
-	for waiting, want := range map[int]time.Duration{0: 0, 10: 500 * time.Millisecond, 100: spread.MostGap} {
+	for waiting, want := range map[int]time.Duration{0: 0, 10: 500 * time.Millisecond, 100: 5 * time.Second} {
 		var load overload.Gauge
 		q, members, now := spread.NewQueue(1), table(20), core.Instant(time.Hour)
 		h := spread.NewHaste(rand.New(rand.NewPCG(1, 1)), spread.Gap, &load)

@@ -38,7 +38,7 @@ func (p *Part) observe() {
 	p.host.MeasureRoundTrip()
 	if p.view.Leading() {
 		p.ReportLinks(p.view.ID(), p.host.BrokenLinks())
-		p.step(health.Look{Members: p.observations(), Commit: p.view.Log().Commit(), Period: p.view.Self().Period})
+		p.step(health.Look{Members: p.observations(), Commit: p.view.Log().Commit(), Period: p.view.Self().Period, Slack: p.view.Overload.Slack()})
 		p.proposeReport()
 	}
 	p.host.WatchLinks()
@@ -46,7 +46,8 @@ func (p *Part) observe() {
 }
 
 // observations returns what this leader knows of each member that is up. It also expects a
-// datagram from each non-voter whose load reports are overdue.
+// datagram from each non-voter whose load reports are overdue, unless this node is overloaded
+// and may have dropped them.
 func (p *Part) observations() (all []health.Observation) {
 	match := p.host.Matches()
 	for _, m := range p.view.Ledger().Members() {
@@ -63,7 +64,7 @@ func (p *Part) observations() (all []health.Observation) {
 		}
 		if index, votes := match[core.RaftID(m.Row.Raft)]; votes {
 			o.Index, o.At = index, p.view.Now()
-		} else if id != p.view.ID() && p.view.Now().Sub(max(peer.Datagram, p.host.LeadingSince())) >= reportOverdue && p.view.Wall()-m.SinceNanos >= int64(reportOverdue) {
+		} else if id != p.view.ID() && p.view.Now().Sub(max(peer.Datagram, p.host.LeadingSince())) >= reportOverdue && p.view.Wall()-m.SinceNanos >= int64(reportOverdue) && p.view.Overload.Slack() == 0 {
 			p.host.ExpectDatagram(id)
 		}
 		all = append(all, o)

@@ -78,7 +78,7 @@ func New(env part.Env, host Host, o Options) *Part {
 		history:   loadHistory{peak: map[core.NodeID]uint16{}},
 	}
 	p.dispatcher = dispatch.New(dispatch.Options{
-		Self: self.ID, Ledger: env.View.Ledger, Rand: o.Rand, Wall: env.View.ClusterWall,
+		Self: self.ID, Ledger: env.View.Ledger, Rand: o.Rand, Wall: env.View.ClusterWall, Overload: env.View.Overload,
 		Finishing: func(f core.Fence) bool { return p.finishing[f] },
 	})
 	p.runner = runner.New(runner.Options{

@@ -182,7 +182,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		return
 	}
 	g.sent = now
-	m.wakeAt(g, now.Add(Resend))
+	m.wakeAt(g, now.Add(Resend+m.opt.Overload.Slack()))
 	if kill {
 		why := "cancelled"
 		if !g.cancelled {

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/overload"
 	"hb/core/wire"
 )
 
@@ -43,6 +44,8 @@ type Options struct {
 	Finishing func(core.Fence) bool
 	// Wall returns the cluster's Unix time in nanoseconds; default: that of the last entry.
 	Wall func() int64
+	// Overload lengthens the time that members have to answer; nil if there is no gauge.
+	Overload *overload.Gauge
 }
 
 // Event is what the node tells the machine.

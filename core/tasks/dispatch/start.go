@@ -19,6 +19,8 @@ const (
 	// member gets abandonOnceAfter.
 	abandonAfter     = 10 * time.Second
 	abandonOnceAfter = 30 * time.Second
+	// startSlacks is how often the slack for overload is added to these three limits.
+	startSlacks = 5
 	// refusalsMost is how many attempts in a row a member may refuse unasked
 	// before it counts as not starting its tasks.
 	refusalsMost = 3
@@ -58,7 +60,7 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 		return
 	}
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
-	waited := now.Sub(max(g.excused, g.since, h.arrived))
+	waited := now.Sub(max(g.excused, g.since, h.arrived)) - startSlacks*m.opt.Overload.Slack()
 	if !open || waited < startLimit {
 		return
 	}
