@@ -24,7 +24,8 @@ func forgetCommand() *cli.Command {
 		Description: `Removes a member (a name or an ID) that will never come back. It loses its vote,
 its name is free for another machine, and its ID and certificate are no longer
 valid. If it does come back, its node is told so and stops; it can join again as
-a new member.
+a new member. hb forget also removes a machine that hb join has let in, but whose
+node has not started (hb members --status pending).
 
 hb revokes the join token that the member used, because it may still be on its
 disk. Machines that have yet to join need another token (hb token create).
@@ -67,17 +68,21 @@ func runForget(c *call) error {
 		return err
 	}
 	defer cancel()
-	hint, good := keyHint(ctx, cl, c.words[0]), goodTokens(ctx, cl)
+	hint, before := keyHint(ctx, cl, c.words[0]), tokensOf(ctx, cl)
 	err = cl.Forget(ctx, c.words[0], c.Bool("force"))
 	if err == nil && !c.quiet {
 		if hint != "" {
 			fmt.Fprintln(c.stderr, hint)
 		}
-		still := goodTokens(ctx, cl)
-		for _, id := range good {
-			if still != nil && !slices.Contains(still, id) {
-				fmt.Fprintf(c.stderr, "the join token %s, with which it had joined, is revoked; other machines that are to join need a new one (hb token create)\n", id)
+		for _, t := range tokensOf(ctx, cl) {
+			i := slices.IndexFunc(before, func(b api.Token) bool { return b.ID == t.ID })
+			if i < 0 || before[i].State == "revoked" || t.State != "revoked" {
+				continue
 			}
+			if before[i].State == "good" {
+				fmt.Fprintf(c.stderr, "the join token %s, with which it had joined, is revoked; other machines that are to join need a new one (hb token create)\n", t.ID)
+			}
+			warnPending(c, t)
 		}
 	}
 	var fault *core.Fault
@@ -94,20 +99,13 @@ func runForget(c *call) error {
 	return nil
 }
 
-// goodTokens are the IDs of the tokens by which machines may join; nil where that cannot be
-// found out.
-func goodTokens(ctx context.Context, cl *client.Client) []string {
+// tokensOf returns the cluster's join tokens, or nil if they cannot be read.
+func tokensOf(ctx context.Context, cl *client.Client) []api.Token {
 	all, err := cl.Tokens(ctx)
 	if err != nil {
 		return nil
 	}
-	good := []string{}
-	for _, t := range all.Tokens {
-		if t.State == "good" {
-			good = append(good, t.ID)
-		}
-	}
-	return good
+	return all.Tokens
 }
 
 // keyHint says what may be on the disk of a member that is taken out; empty where

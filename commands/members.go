@@ -48,6 +48,11 @@ name. Below the table, on stderr, hb explains why a member is suspect or dead:
 which member noticed it, when and how. It also says if this node hears no other
 member. In JSON this is "blame" and "isolated".
 
+A machine that hb join has let in, but whose node has never reached the cluster,
+is pending. It is no member yet, but holds its name and can become one at any
+time, until hb forget removes it. hb names pending machines below the table, and
+lists them with --status pending. In JSON they are in "pending".
+
 --agreed shows what the majority agrees on: up, down or left. A quorum confirms
 that the list is current; without one the exit code is 106. With --stale hb asks
 no quorum: the list is what this node knows, and stderr says how old that may
@@ -76,13 +81,13 @@ Examples:
 }
 
 func memberStatuses() []string {
-	return []string{"alive", "suspect", "dead", "left", "unreachable"}
+	return []string{"alive", "suspect", "dead", "left", "unreachable", "pending"}
 }
 
 func runMembers(c *call) error {
 	statuses := memberStatuses()
 	if c.Bool("agreed") {
-		statuses = []string{"up", "down", "left"}
+		statuses = []string{"up", "down", "left", "pending"}
 	}
 	if c.Bool("stale") && !c.Bool("agreed") {
 		return usage("--stale is for --agreed: the list is this node's own belief")
@@ -117,7 +122,12 @@ func runMembers(c *call) error {
 		return err
 	}
 	for _, word := range c.words {
-		if !slices.ContainsFunc(list.Members, func(m api.Member) bool { return matches(word, &m) }) {
+		named := func(m api.Member) bool { return matches(word, &m) }
+		switch pending := slices.ContainsFunc(list.Pending, named); {
+		case slices.ContainsFunc(list.Members, named), pending && wantsPending(c):
+		case pending:
+			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("it was let in, but has not started: hb members --status pending")
+		default:
 			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("hb members lists them")
 		}
 	}
@@ -151,15 +161,28 @@ func readMembers(ctx context.Context, c *call, cl *client.Client) (*api.Members,
 	return cl.Members(ctx)
 }
 
+// wantsPending reports whether the user has asked for the pending machines as rows.
+func wantsPending(c *call) bool { return slices.Contains(c.listed("status"), "pending") }
+
+// shownStatus returns the STATUS of a member. With --agreed it is empty if the log lacks the member.
+func shownStatus(c *call, m api.Member) string {
+	if c.Bool("agreed") && m.Status != "pending" {
+		return orEmpty(m.Agreed)
+	}
+	return m.Status
+}
+
 // pickMembers leaves in the list who is asked for.
 func pickMembers(c *call, list *api.Members) {
-	agreed := c.Bool("agreed")
+	if wantsPending(c) {
+		list.Members = append(list.Members, list.Pending...)
+	}
+	if c.IsSet("status") || c.IsSet("tag") || len(c.words) > 0 {
+		list.Pending = nil
+	}
 	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
-		status := m.Status
-		if agreed {
-			status = orEmpty(m.Agreed)
-		}
-		return agreed && m.Agreed == nil ||
+		status := shownStatus(c, m)
+		return status == "" ||
 			len(c.words) > 0 && !slices.ContainsFunc(c.words, func(word string) bool { return matches(word, &m) }) ||
 			c.IsSet("status") && !slices.Contains(c.listed("status"), status) ||
 			!hasTags(m.Tags, c.StringSlice("tag"))
@@ -237,12 +260,8 @@ func membersTable(c *call, list *api.Members) *render.Table {
 		t.Header, t.Shrink, t.Drop = append(t.Header, "HAS"), append(t.Shrink, 11), append(t.Drop, 11)
 	}
 	for _, m := range list.Members {
-		status := m.Status
-		if c.Bool("agreed") {
-			status = orEmpty(m.Agreed)
-		}
 		row := []string{
-			m.Name, m.ID, orEmpty(m.Address), status, m.Role, number(m.Stress), render.RTT(m.RTT),
+			m.Name, m.ID, orEmpty(m.Address), shownStatus(c, m), m.Role, number(m.Stress), render.RTT(m.RTT),
 			workText(c, m), orEmpty(m.Applied), orEmpty(m.Version), render.Tags(m.Tags),
 		}
 		if equipped {
@@ -297,6 +316,13 @@ func printMembers(c *call, list *api.Members) error {
 	}
 	for _, line := range c.doubts(list) {
 		fmt.Fprintln(c.stderr, "hb: "+line)
+	}
+	if len(list.Pending) > 0 {
+		var names []string
+		for _, m := range list.Pending {
+			names = append(names, m.Name)
+		}
+		fmt.Fprintf(c.stderr, "hb: let in, but not started: %s (hb members --status pending)\n", render.Safe(hostlist.Some(names)))
 	}
 	if unclear(list) {
 		c.console().Tipf("hint: hb probe --mesh shows which members reach each other")

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -18,6 +19,7 @@ import (
 	"hb/core/client"
 	"hb/core/consensus/ledger"
 	"hb/core/enroll"
+	"hb/core/text/hostlist"
 	"hb/core/trust/pki"
 )
 
@@ -67,6 +69,9 @@ Examples:
 			{Name: "revoke", Usage: "revoke a join token before it expires", ArgsUsage: "ID|TOKEN", Action: plainWords(1, runTokenRevoke),
 				Description: `Revokes a token, named by its ID or by the token itself: no more machines can
 join with it. Those that have joined stay members; hb forget removes a member.
+
+A machine that has joined with it, but has not started its node, can also still
+become a member. hb names such machines on stderr; hb forget keeps them out.
 
 Examples:
 
@@ -193,7 +198,28 @@ func runTokenRevoke(c *call) error {
 		return usage("%.20q is neither a token nor the ID of one", id).WithHint("hb token list shows the tokens")
 	}
 	return c.withNode(func(ctx context.Context, cl *client.Client) error {
-		_, err := cl.RevokeToken(ctx, id)
-		return err
+		all, err := cl.RevokeToken(ctx, id)
+		if err != nil {
+			return err
+		}
+		for _, t := range all.Tokens {
+			if strings.EqualFold(t.ID, id) {
+				warnPending(c, t)
+			}
+		}
+		return nil
 	})
+}
+
+// warnPending names the machines that can become members although their token is revoked.
+func warnPending(c *call, t api.Token) {
+	if len(t.Pending) == 0 || c.quiet {
+		return
+	}
+	var names []string
+	for _, m := range t.Pending {
+		names = append(names, orEmpty(m.Name))
+	}
+	fmt.Fprintf(c.stderr, "hb: let in by token %s, but not started: %s\n", t.ID, render.Safe(hostlist.Some(names)))
+	fmt.Fprintln(c.stderr, "hint: such a machine can still become a member; hb forget NODE keeps it out, and hb members --status pending lists all")
 }

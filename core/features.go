@@ -28,7 +28,8 @@ type Features uint16
 //		commands say who asked for them; who joined by a token may be forgotten by itself;
 //		values are shared, and secrets; a command that comes twice is carried out once
 //	6	hb 0.3: the constants of that level below
-const FeaturesNow Features = 6
+//	7	hb 0.4: likewise
+const FeaturesNow Features = 7
 
 // What came with which level: what is of a higher one than the cluster's is neither
 // proposed nor applied otherwise than before.
@@ -77,4 +78,5 @@ const (
 	FeaturesHistory     Features = 6 // ended tasks have an expiry, and move from the ledger to the members' histories
 	FeaturesFetchPlan   Features = 6 // a task says where its results go
 	FeaturesLinkProbes  Features = 6 // members answer datagrams that measure links
+	FeaturesPending     Features = 7 // a machine that was let in but has not started can be forgotten
 )

@@ -16,6 +16,9 @@ type Token struct {
 	// ForgetAfter is after how many seconds of being down a member that joined with it is
 	// forgotten; null: never automatically.
 	ForgetAfter *float64 `json:"forget_after_seconds"`
+	// Pending are the machines that it let in but whose node has not started; absent if there
+	// are none. They can still become members after it has expired or was revoked.
+	Pending []Named `json:"pending,omitempty"`
 }
 
 // Tokens is the answer to requests about join tokens.

@@ -11,6 +11,9 @@ type Members struct {
 	Schema  string   `json:"schema"`
 	Cluster Cluster  `json:"cluster"`
 	Members []Member `json:"members"`
+	// Pending are the machines that were let in but whose node has not started; absent if
+	// there are none. Their status is pending.
+	Pending []Member `json:"pending,omitempty"`
 	// Isolated says that the node hears no other member, and so suspects none.
 	Isolated bool `json:"isolated"`
 }
@@ -27,7 +30,7 @@ type Member struct {
 	ID      string  `json:"id"`
 	Name    string  `json:"name"`
 	Address *string `json:"address"`
-	Status  string  `json:"status"` // alive, suspect, dead, left, unreachable
+	Status  string  `json:"status"` // alive, suspect, dead, left, unreachable, pending
 	Agreed  *string `json:"agreed"` // up, down, left
 	Role    string  `json:"role"`   // leader, voter, learner, member
 	Self    bool    `json:"self"`

@@ -59,9 +59,16 @@ func (s server) forget(r *http.Request) (any, error) {
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
-	id, err := s.resolve(r.Context(), want.Node)
+	view, err := one[status.MembersView](r.Context(), s, status.GetMembers{Called: want.Node})
 	if err != nil {
 		return nil, err
+	}
+	id, fault := view.Find(want.Node)
+	if fault != nil && fault.Code == core.CodeUnheard {
+		id, fault = (&status.MembersView{Members: view.Pending}).Find(want.Node)
+	}
+	if fault != nil {
+		return nil, fault
 	}
 	return one[api.Empty](r.Context(), s, node.Forget{Node: id, Force: want.Force})
 }

@@ -74,6 +74,11 @@ func membersOf(v status.MembersView) Members {
 	for i := range v.Members {
 		out.Members = append(out.Members, memberOf(&v.Members[i]))
 	}
+	for i := range v.Pending {
+		m := memberOf(&v.Pending[i])
+		m.Status = "pending"
+		out.Pending = append(out.Pending, m)
+	}
 	return out
 }
 

@@ -59,10 +59,15 @@ func (s server) revokeToken(r *http.Request) (any, error) {
 
 func shownTokens(v admission.TokensView) Tokens {
 	out := Tokens{Schema: "hb.tokens/1", Authority: v.Authority, Tokens: []Token{}}
+	pending := map[string][]Named{} // by token
+	for _, c := range v.Pending {
+		pending[string(c.Token)] = append(pending[string(c.Token)], Named{ID: text(core.NodeID(c.Node).String()), Name: text(c.Name)})
+	}
 	for _, t := range v.Tokens {
 		shown := Token{
 			ID: hex.EncodeToString(t.Id), Created: time.Unix(0, t.CreatedNanos).UTC(), Expires: time.Unix(0, t.ExpiresNanos).UTC(),
 			Used: t.Used, State: "good", ForgetAfter: known(time.Duration(t.ForgetAfterNanos).Seconds(), t.ForgetAfterNanos != 0),
+			Pending: pending[string(t.Id)],
 		}
 		if t.Uses > 0 {
 			shown.Uses = &t.Uses

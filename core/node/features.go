@@ -33,6 +33,8 @@ func (n *Node) dependsOnLevel(q Request) bool {
 	switch q := q.(type) {
 	case tasks.Submit, tasks.Explain, tasks.ChangeSchedule, values.Set, admission.ChangeToken:
 		return true
+	case Forget:
+		return n.view.IsPending(q.Node)
 	case locks.Hold:
 		return n.self.Joined && (q.Service != nil || q.Lease != 0)
 	}

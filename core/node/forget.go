@@ -26,7 +26,7 @@ func (n *Node) forget(id uint64, q Forget) {
 		return
 	}
 	m, _ := n.ledger.Member(q.Node)
-	c := &wire.Forget{Node: uint64(q.Node), Instance: m.Row.Instance, Force: q.Force}
+	c := &wire.Forget{Node: uint64(q.Node), Instance: m.GetRow().GetInstance(), Force: q.Force}
 	n.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Forget{Forget: c}}, func(commit.Result) { n.clients.Reply(id, nil) })
 }
 
@@ -37,14 +37,20 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 	}
 	m, known := n.ledger.Member(q.Node)
 	row, seen := n.membership.Table().Get(q.Node)
+	pending := n.view.IsPending(q.Node)
 	switch {
-	case !known:
+	case !known && !pending:
 		return core.Faultf(core.CodeUnheard, "the replicated log has no member %s", n.view.Name(q.Node))
 	case q.Node == n.self.ID:
-		return core.Faultf(core.CodeUsage, "%s is this node itself", m.Row.Name).WithHint("hb leave removes it from its cluster")
-	case !q.Force && seen && row.Living() && m.State == ledger.Up:
-		return core.Faultf(core.CodeNo, "%s is %s", m.Row.Name, row.Status).
+		return core.Faultf(core.CodeUsage, "%s is this node itself", n.self.Name).WithHint("hb leave removes it from its cluster")
+	case !q.Force && seen && row.Living() && (pending || m.State == ledger.Up):
+		return core.Faultf(core.CodeNo, "%s is %s", row.Name, row.Status).
 			WithHint("to remove a member that runs, type hb leave on its machine; --force forgets it at once, and its node stops")
+	case !known && n.ledger.Features() < core.FeaturesPending:
+		return cluster.Unsupported("forgetting a machine that has not started").
+			WithHint("upgrade the members that hb status names; or start its node, and run hb forget --force")
+	case !known:
+		return nil
 	case !q.Force && m.State == ledger.Up && n.leader().ID == 0:
 		return n.status.NoQuorum() // nothing can be agreed
 	case !q.Force && m.State == ledger.Up:
@@ -105,6 +111,13 @@ func (n *Node) buried(m *wire.Agreed, t *wire.Tombstone) {
 	n.put(Bar{Node: core.NodeID(t.Node)})
 	row := wire.Row{}
 	copyRow(&row, m.Row)
+	if row.Addr == "" { // the log has seen no start of it, but gossip may have
+		seen, ok := n.membership.Table().Get(core.NodeID(t.Node))
+		if !ok {
+			return
+		}
+		copyRow(&row, member.ToWire(n.now, seen))
+	}
 	member.MarkForgotten(&row)
 	n.memberships.Do(n.now, membership.Rows{Rows: []*wire.Row{&row}})
 }

@@ -318,3 +318,26 @@ func TestAnotherAuthorityVoidsAllThatTheLastOneMade(t *testing.T) {
 		t.Errorf("%v, %v", again, err)
 	}
 }
+
+func TestAMachineThatHasNotStartedCanBeForgottenFromLevel7(t *testing.T) {
+	b := trusted(t)
+	b.features = core.FeaturesPending - 1
+	b.yes(makeToken(7, time.Hour, 0))
+	b.yes(admitting(7, 2, "b"))
+	b.yes(admitting(7, 3, "c"))
+	b.no(core.CodeUnheard, forget(2, 0, false))
+
+	b.features = core.FeaturesPending
+	b.no(core.CodeUnheard, forget(4, 0, false))
+	b.yes(forget(2, 0, false))
+	if _, kept := b.Credential(2); kept || !b.token(tokenID(7)).Revoked {
+		t.Errorf("credential kept: %v, token: %v", kept, b.token(tokenID(7)))
+	}
+	b.no(core.CodeBadInput, coming(2, "b"))
+	b.yes(makeToken(8, time.Hour, 0))
+	b.no(core.CodeBadInput, admitting(8, 2, "b"))
+	b.yes(admitting(8, 5, "b"))
+
+	b.yes(coming(3, "c")) // it starts while the request is on its way
+	b.no(core.CodeBusy, forget(3, 0, true))
+}

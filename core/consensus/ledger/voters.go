@@ -134,10 +134,13 @@ func (s *State) forgetWithToken(o *Outcome, c *wire.Forget) {
 }
 
 // forgetMember makes a member one that has left and can never come back. What is up
-// is not forgotten by mistake.
+// is not forgotten by mistake. A machine that was let in but has not started has instance 0.
 func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 	id := core.NodeID(c.GetNode())
 	old, known := s.members[id]
+	if admitted, ok := s.admission.credentials[id]; ok && !known && s.features >= core.FeaturesPending {
+		old, known = &wire.Agreed{Row: &wire.Row{Id: c.Node, Name: admitted.Name}}, true
+	}
 	switch _, buried := s.graves[id]; {
 	case buried:
 		return

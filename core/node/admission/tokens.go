@@ -14,6 +14,8 @@ type TokensView struct {
 	// Authority is the certificate of the cluster's CA (DER), or empty if there is none.
 	Authority []byte
 	Tokens    []*wire.JoinToken // read only
+	// Pending are the machines that were let in but have not started; read only.
+	Pending []*wire.Credential
 	// Wall is this node's Unix time in nanoseconds.
 	Wall int64
 }
@@ -21,7 +23,7 @@ type TokensView struct {
 func (p *Part) handleGetTokens(id uint64) {
 	p.commit.ReadFor(id, func() {
 		state := p.view.Ledger()
-		p.clients.Reply(id, TokensView{Authority: state.Authority(), Tokens: state.Tokens(), Wall: p.view.Wall()})
+		p.clients.Reply(id, TokensView{Authority: state.Authority(), Tokens: state.Tokens(), Pending: p.view.Pending(), Wall: p.view.Wall()})
 	})
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -10,6 +11,7 @@ import (
 	"hb/core/links/clocks"
 	"hb/core/membership/member"
 	"hb/core/overload"
+	"hb/core/wire"
 )
 
 // TimeoutTrips is by how many round trips a timeout grows: those of a question, and
@@ -66,6 +68,9 @@ func (v View) Name(id core.NodeID) string {
 	if m, ok := v.Ledger().Member(id); ok {
 		return m.Row.Name
 	}
+	if c, ok := v.Ledger().Credential(id); ok {
+		return c.Name
+	}
 	return id.String()
 }
 
@@ -108,6 +113,20 @@ func (v View) Lookup(word string) []core.NodeID {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
+}
+
+// IsPending reports whether a machine was let in, but the log has seen no start of its node since.
+func (v View) IsPending(id core.NodeID) bool {
+	_, admitted := v.Ledger().Credential(id)
+	m, known := v.Ledger().Member(id)
+	return admitted && (!known || m.State == ledger.Left)
+}
+
+// Pending returns the credentials of the pending machines, sorted by name.
+func (v View) Pending() []*wire.Credential {
+	list := slices.DeleteFunc(v.Ledger().Credentials(), func(c *wire.Credential) bool { return !v.IsPending(core.NodeID(c.Node)) })
+	slices.SortStableFunc(list, func(a, b *wire.Credential) int { return strings.Compare(a.Name, b.Name) })
+	return list
 }
 
 // IsUp reports whether the ledger lists this start of this node as up.

@@ -30,6 +30,8 @@ type GetMembers struct {
 type MembersView struct {
 	Cluster cluster.Info
 	Members []MemberView
+	// Pending are the machines that were let in but have not started. Only their IDs and names are known.
+	Pending []MemberView
 	// Gone holds the names of forgotten members, to which old tasks may still refer.
 	Gone map[core.NodeID]string
 	// Isolated reports that this node hears no member, and therefore suspects none.
@@ -91,10 +93,13 @@ func (v *MembersView) Find(word string) (core.NodeID, *core.Fault) {
 
 func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 	answer := func() {
-		if len(q.Of) == 0 {
-			q.Of = p.view.Lookup(q.Called)
+		if len(q.Of) > 0 {
+			p.clients.Reply(id, p.Members(q.Of))
+			return
 		}
-		p.clients.Reply(id, p.Members(q.Of))
+		v := p.Members(p.view.Lookup(q.Called))
+		v.Pending = p.pending()
+		p.clients.Reply(id, v)
 	}
 	if !q.Agreed {
 		answer()
@@ -107,6 +112,17 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 		}
 		answer()
 	})
+}
+
+// pending describes the pending machines, except those that gossip already lists as members.
+func (p *Part) pending() (list []MemberView) {
+	for _, c := range p.view.Pending() {
+		id := core.NodeID(c.Node)
+		if row, seen := p.view.Table().Get(id); !seen || row.Status == core.Left {
+			list = append(list, MemberView{ID: id, Name: c.Name, Role: "member", RTT: -1})
+		}
+	}
+	return list
 }
 
 // Members describes the members with these IDs. It omits unknown ones.
