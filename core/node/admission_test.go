@@ -54,6 +54,12 @@ func bytesOf(n byte) []byte { return bytes.Repeat([]byte{n}, 32) }
 // certificate ends after that time.
 func chartered(t *testing.T, until time.Duration) (*solo, *clerk) {
 	t.Helper()
+	return charteredAt(t, until, core.FeaturesNow)
+}
+
+// charteredAt is like chartered, for a program of a feature level.
+func charteredAt(t *testing.T, until time.Duration, level core.Features) (*solo, *clerk) {
+	t.Helper()
 	r := rand.New(rand.NewPCG(1, 2))
 	wall := int64(1_000_001 * time.Hour)
 	id, snap := FoundBy(Mint(7, r), "test", 0, r, func(s *ledger.State) {
@@ -64,7 +70,7 @@ func chartered(t *testing.T, until time.Duration) (*solo, *clerk) {
 	c := &clerk{}
 	s := &solo{t: t, now: core.Instant(time.Hour), replies: map[uint64][]Reply{}}
 	s.n = New(Options{
-		Name: "n1", Version: "v", Addr: netip.MustParseAddrPort("10.0.0.1:7117"), Slots: 2, Rand: r,
+		Name: "n1", Version: "v", Addr: netip.MustParseAddrPort("10.0.0.1:7117"), Slots: 2, Rand: r, Features: level,
 		Notary: c, CertifiedUntil: wall + int64(until), RenewBefore: 30 * 24 * time.Hour,
 	}, Restored{Identity: id, Snapshot: snap, Instance: 1})
 	s.tell(Clock{Offset: 1_000_000 * time.Hour})
