@@ -122,7 +122,7 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		}
 		n.work.Applied(o)
 		n.admission.Applied(o)
-		if o.Command.GetSetVoters() != nil {
+		if o.Command.GetSetVoters() != nil || o.Command.GetSetHealth() != nil {
 			n.reviewVoters()
 		}
 		n.fitness.Applied(o)
