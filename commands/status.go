@@ -26,7 +26,8 @@ the replicated log it has applied, and how many voters the cluster can still
 lose. HEALTH is healthy, degraded (a member is missing, suspect, unfit or impaired, a
 link is broken, or the queue is full), isolated (this node hears no other
 member) or no-quorum. Broken links and impaired members are named;
-hb-guarantees(7) says what still works with them.
+hb-guarantees(7) says what still works with them. If one zone holds a majority
+of the votes although members in other zones could vote, hb status says so.
 
 Examples:
 
@@ -99,6 +100,9 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 	}
 	for _, m := range s.Impaired {
 		page = append(page, [2]string{"impaired", m.Name + " " + m.Reason})
+	}
+	if z := s.ZoneMajority; z != nil {
+		page = append(page, [2]string{"zone", fmt.Sprintf("%d of %d voters are in zone %s, so the cluster stops if that zone fails; members in other zones could vote (hb help voters)", z.Votes, len(s.Voters), z.Zone)})
 	}
 	if s.RoundTrip*1000 > check.RoundTripWarn {
 		page = append(page, [2]string{"round trip", check.RoundTripText(s)})

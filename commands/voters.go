@@ -25,9 +25,25 @@ An entry of the replicated log is committed once a majority of the voters has it
 on disk; the other members only copy the log. The leader keeps as many voters as
 hb voters set says, if there are enough members: 3 voters survive the loss of
 one, 5 the loss of two. A voter that has been down for ten seconds is replaced
-by a member that has been up for at least as long, in one step. The leader
-prefers members whose zone tag no voter has, and never goes below the set number
-on its own.
+by a member that has been up for at least as long, in one step. The leader never
+goes below the set number on its own.
+
+The leader also moves votes to safer members:
+
+    - Away from members that come and go: those that joined with a token that has
+      --forget-after, and those that were down or restarted three times without
+      an hour of uptime in between, until they have been up for an hour. Such a
+      member keeps its vote if the move would give one zone a majority, unless
+      such members have a majority themselves.
+    - From a zone with more voters to one with fewer, between members that have
+      the tag zone, but not from a member that stays to one that comes and goes.
+
+It moves one vote at a time, at most every ten seconds, and only while the new
+voter and all that stay have been up for ten seconds and are not impaired. A
+promoted member keeps its vote, a demoted one gets none, and a single voter
+stays. If the leader's own vote moves, another voter becomes leader first.
+hb status says if one zone holds a majority although it need not; hb voters
+promote then overrules the leader.
 
 hb voters is the same as hb voters list.
 

@@ -133,8 +133,17 @@ type Status struct {
 	QueueFull string `json:"queue_full,omitempty"`
 	// Unfit says why this node cannot start tasks; absent while it can.
 	Unfit string `json:"unfit,omitempty"`
+	// ZoneMajority is the zone that holds a majority of the votes although members in other
+	// zones could vote; absent if there is none.
+	ZoneMajority *ZoneVotes `json:"zone_majority,omitempty"`
 	// RoundTrip is that to the leader or to a majority of the voters, whichever is longer.
 	RoundTrip float64 `json:"round_trip_seconds"`
+}
+
+// ZoneVotes is how many voters have a value of the tag zone.
+type ZoneVotes struct {
+	Zone  string `json:"zone"`
+	Votes int    `json:"votes"`
 }
 
 // Stored is how many bytes of tasks' files a node stores, and how many files are arriving.

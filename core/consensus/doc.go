@@ -1,9 +1,10 @@
 // Package consensus has no code. The packages below it elect a leader, and keep what the members have agreed.
 //
-//	replog    election and log: the Raft engine as one machine; voters; catching up
-//	ledger    what the log means: members, tasks, schedules, locks, values
-//	store     the write-ahead log and snapshots on disk
-//	history   the records of ended tasks, and events, on disk
-//	events    what a node has seen happen, and where it has gaps
-//	recovery  backups, and what is left of a log whose majority is gone
+//	replog     election and log: the Raft engine as one machine; voters; catching up
+//	placement  which members are the safest voters
+//	ledger     what the log means: members, tasks, schedules, locks, values
+//	store      the write-ahead log and snapshots on disk
+//	history    the records of ended tasks, and events, on disk
+//	events     what a node has seen happen, and where it has gaps
+//	recovery   backups, and what is left of a log whose majority is gone
 package consensus

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/cluster"
@@ -167,6 +168,7 @@ func statusOf(v status.View, members status.MembersView) Status {
 	for _, id := range v.Voters {
 		out.Voters = append(out.Voters, Named{ID: known(id.String(), true), Name: text(who[id])})
 	}
+	out.ZoneMajority = known(api.ZoneVotes{Zone: v.MajorityZone, Votes: v.MajorityVotes}, v.MajorityZone != "")
 	out.RoundTrip = v.RoundTrip.Seconds()
 	setFaults(&out, v.Faults, members)
 	return out

@@ -50,16 +50,25 @@ func (n *Node) tellPeers() {
 	n.voters.review = core.Never
 	var list []replog.Peer
 	var void []core.RaftID
+	cutOff := map[uint64]bool{} // members that have a broken link to a voter
+	for _, l := range n.ledger.Health().GetLinks() {
+		cutOff[l.A] = cutOff[l.A] || cluster.IsVoter(n.view.Role(core.NodeID(l.B)))
+		cutOff[l.B] = cutOff[l.B] || cluster.IsVoter(n.view.Role(core.NodeID(l.A)))
+	}
 	for _, m := range n.ledger.Members() {
 		id := core.NodeID(m.Row.Id)
 		row, ok := n.membership.Table().Get(id)
 		verdict := n.fitness.Verdict(id)
+		inTurn := m.Drained && len(m.Turn) > 0 // a rolling run may reboot it
 		list = append(list, replog.Peer{
 			Raft: core.RaftID(m.Row.Raft), Node: id,
 			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,
-			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0,
-			Zone: m.Row.Tags["zone"], Wish: replog.Wish(m.Vote),
+			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0 || cutOff[m.Row.Id] || inTurn,
+			Zone: m.Row.Tags["zone"], Wish: replog.Wish(m.Vote), Transient: n.view.Transient(m) != "",
 		})
+		if until, wall := ledger.FlapsUntil(m), n.view.ClusterWall(); until > wall {
+			n.voters.review = core.Earlier(n.voters.review, n.now.Add(min(time.Duration(until-wall), time.Minute))) // the clock may be set
+		}
 		if ok && row.Status == core.Alive && row.Instance > core.Instance(m.Row.Instance) && uint64(row.Raft) != m.Row.Raft {
 			void = append(void, core.RaftID(m.Row.Raft)) // it takes another raft ID only when it has lost its log
 		}
@@ -71,6 +80,9 @@ func (n *Node) tellPeers() {
 func (n *Node) confChanged() {
 	n.admission.VotersChanged()
 	n.voters.moved = true
+	if len(n.ledger.Health().GetLinks()) > 0 {
+		n.reviewVoters() // other members may be cut off from a voter now
+	}
 	n.clocks.Recheck(n.now)
 }
 

@@ -10575,6 +10575,7 @@ type Agreed struct {
 	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"`                          // what it runs; its node is not repeated here
 	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`                             // the task for which it is drained; empty: somebody has asked for that
 	TurnState     *TurnState             `protobuf:"bytes,320,opt,name=turn_state,json=turnState,proto3" json:"turn_state,omitempty"` // since feature level 6
+	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                      // recent ones, see core/consensus/ledger/transient.go; since feature level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10684,6 +10685,13 @@ func (x *Agreed) GetTurnState() *TurnState {
 		return x.TurnState
 	}
 	return nil
+}
+
+func (x *Agreed) GetOutages() uint32 {
+	if x != nil {
+		return x.Outages
+	}
+	return 0
 }
 
 // TurnState is how far a drained member is with its turn at a rolling run.
@@ -13241,7 +13249,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04raft\x18\x02 \x01(\x06R\x04raft\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
-	"\x05index\x18\x04 \x01(\x04R\x05index\"\xb1\x02\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\"\xcb\x02\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -13255,7 +13263,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x05offer\x18\x84\x02 \x01(\v2\t.hb.OfferR\x05offer\x12\x12\n" +
 	"\x04turn\x18* \x01(\fR\x04turn\x12-\n" +
 	"\n" +
-	"turn_state\x18\xc0\x02 \x01(\v2\r.hb.TurnStateR\tturnState\"\x9b\x01\n" +
+	"turn_state\x18\xc0\x02 \x01(\v2\r.hb.TurnStateR\tturnState\x12\x18\n" +
+	"\aoutages\x18G \x01(\rR\aoutages\"\x9b\x01\n" +
 	"\tTurnState\x12!\n" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +

@@ -43,6 +43,7 @@ func allowedSideways() []sideways {
 		{detectors, detect + " " + detect + "/heartbeat", "they are schemes for the heartbeat machine"},
 		{detect + "/kinds", detect + " " + detect + "/swim " + detectors, "it lists them"},
 		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
+		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
 		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger", "they read the ledger"},
 
 		{"node/requests", "node/cluster", "a question goes to the leader"},

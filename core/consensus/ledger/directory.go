@@ -61,12 +61,13 @@ func (s *State) rowUp(o *Outcome, row *wire.Row) {
 	m := &wire.Agreed{Row: lasting, State: Up, SinceNanos: s.wall, Index: s.applied}
 	if known && old.State != Left {
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
+		m.Outages = outagesAfter(old, s.wall, s.features)
 		if m.TurnState = proto.CloneOf(old.TurnState); m.TurnState != nil && row.Instance > old.Row.Instance {
 			m.TurnState.Rebooting = false
 		}
 	}
 	if known && old.State == Up && old.Row.Instance == row.Instance {
-		m.SinceNanos = old.SinceNanos // a new address or tag: it was up all the time
+		m.SinceNanos, m.Outages = old.SinceNanos, old.Outages // a new address or tag: it was up all the time
 		s.setMember(m)
 		o.Members = append(o.Members, m)
 		return
@@ -108,7 +109,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		}
 		if state != Left {
 			m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
-			m.TurnState = old.TurnState
+			m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
 		}
 		s.setMember(m)
 		o.Members = append(o.Members, m)
@@ -148,7 +149,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 		}
 	}
 	m := &wire.Agreed{
-		Row: old.Row, State: old.State, Reason: old.Reason, SinceNanos: old.SinceNanos, Index: s.applied,
+		Row: old.Row, State: old.State, Reason: old.Reason, SinceNanos: old.SinceNanos, Index: s.applied, Outages: old.Outages,
 		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn, TurnState: s.turnStateAfter(old, c),
 	}
 	s.expectBack(o, c)

@@ -57,6 +57,9 @@
 // the next candidate, but keeps it while there is none, unless that was asked
 // for, too. Standings says of each what is about to happen, and why.
 //
+// When none of this calls for a change, and ten seconds have passed since the last, the
+// leader moves one vote to a safer member, as package placement proposes (move.go).
+//
 // # Time
 //
 // Everything counts ticks of 130 ms, at a random phase, and sleeps through a

@@ -210,7 +210,7 @@ func (l *Log) noteLeader(id core.RaftID) {
 	}
 	if term, ok := l.tail.term(l.state.applied); ok && term == now.Term {
 		l.lead.ready = now.Term
-		l.voters.begin(l.tail.last())
+		l.voters.begin(l.tail.last(), l.now)
 		l.emit(Led{Term: now.Term})
 	}
 }

@@ -131,6 +131,8 @@ type Peer struct {
 	// Impaired says that it is up, but relayed or not fully working: others are
 	// preferred as new voters.
 	Impaired bool
+	// Transient says that it comes and goes: votes move away from it.
+	Transient bool
 }
 
 // Wish is what people want of a member's vote.

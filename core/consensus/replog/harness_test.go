@@ -63,6 +63,7 @@ type site struct {
 	seen  bool // the directory knows it
 	wish  Wish
 	zone  string
+	flaps bool
 	data  []string
 	at    uint64 // applied
 	conf  Conf
@@ -188,7 +189,7 @@ func (w *world) tellPeers(d time.Duration) {
 			var list []Peer
 			for _, o := range w.sites {
 				if o.seen {
-					list = append(list, Peer{Raft: o.raft, Node: o.node, Up: o.log != nil && !o.left, Left: o.left, Wish: o.wish, Zone: o.zone})
+					list = append(list, Peer{Raft: o.raft, Node: o.node, Up: o.log != nil && !o.left, Left: o.left, Wish: o.wish, Zone: o.zone, Transient: o.flaps})
 				}
 			}
 			w.step(s, Peers{List: list, Voters: w.target})

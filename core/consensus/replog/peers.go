@@ -13,7 +13,8 @@ type peers struct {
 	list   []Peer // by raft ID, then node ID
 	since  map[core.RaftID]since
 	blamed map[string]bool
-	voters int // how many shall vote; 0: as the options say
+	voters int  // how many shall vote; 0: as the options say
+	varied bool // some member has a zone or is transient, so that some voters may be safer than others
 }
 
 // since is from when on a raft ID has been up, or down.
@@ -29,6 +30,7 @@ func (l *Log) setPeers(list []Peer, voters int) {
 	})
 	gone := l.peers.list
 	l.peers.list = list
+	l.peers.varied = slices.ContainsFunc(list, func(p Peer) bool { return p.Zone != "" || p.Transient })
 	for _, p := range gone {
 		if _, still := l.peers.find(p.Raft); !still {
 			l.peers.mark(p.Raft, false, l.now)
@@ -85,6 +87,11 @@ func (p *peers) left(id core.RaftID) bool {
 func (p *peers) wish(id core.RaftID) Wish {
 	peer, _ := p.find(id)
 	return peer.Wish
+}
+
+func (p *peers) transient(id core.RaftID) bool {
+	peer, _ := p.find(id)
+	return peer.Transient
 }
 
 // goes says that an ID is to vote no longer, whoever takes its place.

@@ -53,11 +53,11 @@ func (l *Log) Standings() []Standing {
 // Settled says that this node leads and means to change nothing about the
 // voters as things are.
 func (l *Log) Settled() bool {
-	if !l.Leading() || l.lead.ready == 0 || joint(l.state.conf) || l.successor() != 0 || len(learnersOf(l.state.conf)) > 0 {
+	if !l.Leading() || l.lead.ready == 0 || joint(l.state.conf) || len(learnersOf(l.state.conf)) > 0 {
 		return false
 	}
-	recruits, drop := l.wanted()
-	return len(recruits) == 0 && len(drop) == 0
+	recruits, drop, move := l.wanted()
+	return len(recruits) == 0 && len(drop) == 0 && l.successor(move) == 0
 }
 
 // whyVoter says what is to become of a voter.

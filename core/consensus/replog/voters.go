@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/consensus/placement"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
@@ -24,12 +25,15 @@ const (
 type voters struct {
 	due     bool                         // something has changed since the last look
 	barrier uint64                       // no change before this index is applied
+	changed core.Instant                 // when this leader began, last changed the voters or tried to hand over
 	joint   int                          // looks taken while a joint change was under way
 	learns  map[core.RaftID]core.Instant // when a learner was first seen
 	slow    map[core.RaftID]core.Instant // until when a candidate is passed over
 }
 
-func (v *voters) begin(last uint64) { *v = voters{due: true, barrier: last} }
+func (v *voters) begin(last uint64, now core.Instant) {
+	*v = voters{due: true, barrier: last, changed: now}
+}
 
 // manageVoters proposes the next change, if one is called for. It says whether
 // the engine has something to do.
@@ -49,11 +53,13 @@ func (l *Log) manageVoters() bool {
 		return false
 	}
 	v.joint = 0
-	if heir := l.successor(); heir != 0 {
+	recruits, drop, move := l.wanted()
+	if heir := l.successor(move); heir != 0 {
+		v.changed = l.now
 		l.transfer(heir)
 		return l.engine.HasReady()
 	}
-	if changes := l.plan(); len(changes) > 0 {
+	if changes := l.plan(recruits, drop, move); len(changes) > 0 {
 		return l.change(changes)
 	}
 	return false
@@ -77,13 +83,16 @@ func (l *Log) change(changes []*raftpb.ConfChangeSingle) bool {
 // needs the majority of both sides, so the remaining voter holds everything.
 // Dead voters count as members: without a successor they stay, because removing
 // them would lower what a majority means while they may only be cut off.
-func (l *Log) plan() []*raftpb.ConfChangeSingle {
-	recruits, drop := l.wanted()
+func (l *Log) plan(recruits, drop []core.RaftID, move placement.Move) []*raftpb.ConfChangeSingle {
 	if changes := l.learn(recruits); len(changes) > 0 {
 		return changes
 	}
-	if !l.caughtUp(recruits) {
+	if len(recruits)+len(drop) == 0 || !l.caughtUp(recruits) {
 		return nil
+	}
+	l.voters.changed = l.now
+	if move.To.ID != 0 {
+		l.notef("member %v gives its vote to member %v, because %s", l.peers.node(move.From.ID), l.peers.node(move.To.ID), moveReason(move))
 	}
 	var changes []*raftpb.ConfChangeSingle
 	for _, id := range recruits {
@@ -96,8 +105,9 @@ func (l *Log) plan() []*raftpb.ConfChangeSingle {
 }
 
 // wanted says who should become a voter, and which voters should not be one any
-// longer.
-func (l *Log) wanted() (recruits, drop []core.RaftID) {
+// longer. If no change is needed, a vote may move to a safer member. A move of this
+// leader's own vote is not in recruits and drop: the leader hands over instead.
+func (l *Log) wanted() (recruits, drop []core.RaftID, move placement.Move) {
 	var stay []core.RaftID
 	for _, id := range votersOf(l.state.conf) {
 		if id != l.opt.Self && l.peers.goes(id) {
@@ -109,11 +119,18 @@ func (l *Log) wanted() (recruits, drop []core.RaftID) {
 	need, recruits := l.recruits(stay)
 	switch {
 	case need == 0:
-		return l.successors(stay, recruits, drop)
+		recruits, drop = l.successors(stay, recruits, drop)
 	case need < 0:
-		return nil, append(drop, l.surplus(stay, -need)...)
+		recruits, drop = nil, append(drop, l.surplus(stay, -need)...)
 	}
-	return recruits, drop
+	if len(recruits)+len(drop) > 0 {
+		return recruits, drop, move
+	}
+	move = l.voters.saferMove(&l.peers, l.state.conf, l.opt.Self, l.now, l.opt.ReplaceAfter)
+	if move.To.ID == 0 || move.From.Leader {
+		return nil, nil, move
+	}
+	return []core.RaftID{move.To.ID}, []core.RaftID{move.From.ID}, move
 }
 
 // recruits gives by how much the number of voters is off, and the best
@@ -164,8 +181,8 @@ func (l *Log) successors(stay, candidates, drop []core.RaftID) (recruits, droppe
 }
 
 // surplus picks voters to give up: those that people want to yield, then those
-// that nobody wished for; of these the ones that are down, then those behind.
-// This leader never.
+// that nobody wished for; of these the ones that are down, then those that come
+// and go, then those behind. This leader never.
 func (l *Log) surplus(stay []core.RaftID, n int) []core.RaftID {
 	progress := l.progress()
 	rest := slices.DeleteFunc(slices.Clone(stay), func(id core.RaftID) bool { return id == l.opt.Self })
@@ -173,6 +190,7 @@ func (l *Log) surplus(stay []core.RaftID, n int) []core.RaftID {
 		return cmp.Or(
 			cmp.Compare(fondness(l.peers.wish(a)), fondness(l.peers.wish(b))),
 			cmp.Compare(btoi(l.peers.up(a)), btoi(l.peers.up(b))),
+			cmp.Compare(btoi(l.peers.transient(b)), btoi(l.peers.transient(a))),
 			cmp.Compare(progress[a].Match, progress[b].Match),
 			-cmp.Compare(a, b))
 	})
@@ -180,15 +198,16 @@ func (l *Log) surplus(stay []core.RaftID, n int) []core.RaftID {
 }
 
 // candidates lists the members that could vote, best first: those that people
-// want to, zones with fewer voters, then those who learn already, then by ID.
+// want to, those that do not come and go, zones with fewer voters that are up and
+// stay, then those who learn already, then by ID.
 func (l *Log) candidates(stay []core.RaftID) []core.RaftID {
 	crowd := map[string]int{}
 	for _, id := range stay {
-		if p, ok := l.peers.find(id); ok && p.Zone != "" {
+		if p, ok := l.peers.find(id); ok && p.Zone != "" && l.eligible(p) {
 			crowd[p.Zone]++
 		}
 	}
-	var pool []Peer
+	pool := make([]Peer, 0, len(l.peers.list))
 	for _, p := range l.peers.list {
 		if l.eligible(p) && !isVoter(l.state.conf, p.Raft) && l.now >= l.voters.slow[p.Raft] {
 			pool = append(pool, p)
@@ -215,11 +234,11 @@ func (l *Log) candidates(stay []core.RaftID) []core.RaftID {
 }
 
 func (l *Log) rank(p Peer, crowd map[string]int) int {
-	return impairment*btoi(p.Impaired) + 2*crowd[p.Zone] + btoi(!runsEngine(l.state.conf, p.Raft)) - promotion*btoi(p.Wish == WishVote)
+	return impairment*btoi(p.Impaired) + transience*btoi(p.Transient) + 2*crowd[p.Zone] + btoi(!runsEngine(l.state.conf, p.Raft)) - promotion*btoi(p.Wish == WishVote)
 }
 
-// promotion and impairment are more than any number of voters in one zone.
-const promotion, impairment = 1000, 100
+// Each of these weighs more than the next, and than any number of voters in one zone.
+const promotion, impairment, transience = 1000, 100, 50
 
 // eligible says whether a member may be given a vote.
 func (l *Log) eligible(p Peer) bool { return p.Raft != 0 && p.Up && !p.Left && p.Wish < WishYield }
@@ -230,6 +249,7 @@ func (l *Log) learn(recruits []core.RaftID) []*raftpb.ConfChangeSingle {
 	learners := learnersOf(l.state.conf)
 	for _, id := range recruits {
 		if !slices.Contains(learners, id) {
+			delete(l.voters.learns, id) // from an attempt that was given up
 			changes = append(changes, single(raftpb.ConfChangeAddLearnerNode, id))
 		}
 	}

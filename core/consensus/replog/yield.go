@@ -1,7 +1,10 @@
 package replog
 
 import (
+	"cmp"
+
 	"hb/core"
+	"hb/core/consensus/placement"
 )
 
 // This file is how a leader gives up its own vote: it never removes itself, but
@@ -20,7 +23,7 @@ func fondness(w Wish) int {
 
 // successor is the voter to hand over to, because this leader is not to vote
 // any longer; 0: it stays, or nobody could take over yet.
-func (l *Log) successor() core.RaftID {
+func (l *Log) successor(move placement.Move) core.RaftID {
 	self := l.opt.Self
 	switch {
 	case l.peers.goes(self):
@@ -34,6 +37,8 @@ func (l *Log) successor() core.RaftID {
 		return l.heirWhere(func(id core.RaftID) bool { return l.peers.wish(id) < WishYield })
 	case l.displaced():
 		return l.heirWhere(func(id core.RaftID) bool { return l.peers.wish(id) == WishVote })
+	case move.From.Leader:
+		return cmp.Or(l.heirWhere(func(id core.RaftID) bool { return !l.peers.transient(id) }), l.heir())
 	}
 	return 0
 }

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/wire"
 )
 
 // RaftOf returns a member's current Raft ID.
@@ -71,6 +72,17 @@ func (v View) EligibleVoters(except core.NodeID) int {
 		}
 	}
 	return count
+}
+
+// Transient returns why a member is expected to come and go, or "".
+func (v View) Transient(m *wire.Agreed) string {
+	if c, _ := v.Ledger().Credential(core.NodeID(m.Row.Id)); c.GetForgetAfterNanos() != 0 {
+		return "its join token has --forget-after"
+	}
+	if until := ledger.FlapsUntil(m); until != 0 && (m.State != ledger.Up || v.ClusterWall() < until) {
+		return "it was down or restarted several times lately"
+	}
+	return ""
 }
 
 // Leaderless returns for how long this node has known no leader.

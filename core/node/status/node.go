@@ -26,6 +26,8 @@ type View struct {
 	Term                         uint64
 	Commit, Applied              uint64
 	Voters                       []core.NodeID
+	MajorityZone                 string // holds a majority of the votes although it need not; may be empty
+	MajorityVotes                int    // how many votes it holds
 	Role                         string
 	Health                       string // healthy, degraded, isolated, no-quorum
 	NoLeaderReason, NoLeaderHint string // why there is no leader, if that is known, and the remedy
@@ -96,6 +98,7 @@ func (p *Part) statusView() View {
 	v.NoLeaderReason, v.NoLeaderHint = p.noLeaderReason()
 	v.OnceBy, v.Paused = p.view.Ledger().OnceBy(nil), p.view.Ledger().Paused()
 	v.CertifiedUntil, _, _ = p.host.Certificate()
+	v.MajorityZone, v.MajorityVotes = p.zoneMajority()
 	v.Members, v.MembersAlive = p.counts()
 	return v
 }

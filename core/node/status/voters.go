@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/placement"
 	"hb/core/node/cluster"
 	"hb/core/wire"
 )
@@ -105,8 +106,12 @@ func (p *Part) voterView(m *wire.Agreed, s *wire.Standing, pos *wire.Position) V
 		v.Status = row.Status
 	}
 	v.Applied = max(v.Applied, pos.GetApplied())
-	switch {
+	switch transient := p.view.Transient(m); {
 	case v.Why != "":
+	case transient != "" && cluster.IsVoter(v.Role):
+		v.Why = "votes, although " + transient
+	case transient != "" && v.Role == "member":
+		v.Why = "chosen last: " + transient
 	case cluster.IsVoter(v.Role):
 		v.Why = "votes"
 	case v.Role == "member" && len(p.view.Log().Voters()) >= p.view.Ledger().Voters():
@@ -115,6 +120,24 @@ func (p *Part) voterView(m *wire.Agreed, s *wire.Standing, pos *wire.Position) V
 		v.Why = "stands by: an even number would survive no more"
 	}
 	return v
+}
+
+// zoneMajority returns the zone that holds a majority of the votes although members in other
+// zones could vote, and its number of voters. The zone is empty if there is none.
+func (p *Part) zoneMajority() (zone string, votes int) {
+	var members []placement.Member
+	voters, known := p.view.Log().Voters(), 0
+	for _, m := range p.view.Ledger().Members() {
+		member := placement.Member{Zone: m.Row.Tags["zone"], Healthy: m.State == ledger.Up}
+		if member.Voter = slices.Contains(voters, core.RaftID(m.Row.Raft)); member.Voter {
+			known++
+		}
+		members = append(members, member)
+	}
+	if known != len(voters) || p.view.Log().Joint() {
+		return "", 0
+	}
+	return placement.Majority(members)
 }
 
 // appliedBy returns the last index that a member is known to have applied.

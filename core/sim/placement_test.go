@@ -1,0 +1,136 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node"
+	"hb/core/node/status"
+	"hb/core/wire"
+)
+
+// byRole returns the hosts that vote, and the others.
+func byRole(w *World) (voters, members []int) {
+	for i := range w.hosts {
+		if w.votes(i) {
+			voters = append(voters, i)
+		} else {
+			members = append(members, i)
+		}
+	}
+	return voters, members
+}
+
+func setZone(t *testing.T, w *World, zone string, hosts ...int) {
+	t.Helper()
+	for _, i := range hosts {
+		answer[node.TagsView](t, w, w.Ask(i, node.SetTags{Set: map[string]string{"zone": zone}}))
+	}
+}
+
+func wish(t *testing.T, w *World, host int, vote ledger.Vote) {
+	t.Helper()
+	answer[status.VotersView](t, w, w.Ask(0, node.SetVote{Node: w.Node(host).ID(), Vote: vote}))
+}
+
+func TestStatusNamesAZoneWithAMajorityUntilTheVotesMayMove(t *testing.T) {
+	w := startCluster(t, 61, 5)
+	voters, members := byRole(w)
+	wish(t, w, members[1], ledger.VoteUnwanted)
+	setZone(t, w, "x", voters...)
+	setZone(t, w, "y", members[0])
+	setZone(t, w, "z", members[1])
+	pass(t, w, time.Minute)
+	if v := answer[status.View](t, w, w.Ask(members[1], status.Get{})); v.MajorityZone != "x" || v.MajorityVotes != 2 || w.votes(members[1]) {
+		t.Fatalf("zone %q has %d votes", v.MajorityZone, v.MajorityVotes)
+	}
+	wish(t, w, members[1], ledger.VoteAuto)
+	settle(t, w, 0, func(v status.VotersView) bool { return voting(v, w.Node(members[1]).ID()) })
+	if v := answer[status.View](t, w, w.Ask(0, status.Get{})); v.MajorityZone != "" {
+		t.Errorf("zone %q has %d votes", v.MajorityZone, v.MajorityVotes)
+	}
+	w.PowerCut(voters...)
+	pass(t, w, 5*time.Second)
+	if !slices.Contains(members, w.Leader()) {
+		t.Error("the cluster does not survive the loss of zone x")
+	}
+}
+
+func TestNoVoteMovesWhileALinkBetweenVotersIsBroken(t *testing.T) {
+	w := startCluster(t, 62, 4)
+	voters, members := byRole(w)
+	followers := slices.DeleteFunc(slices.Clone(voters), func(i int) bool { return i == w.Leader() })
+	w.Partition(followers[:1], followers[1:])
+	until(t, w, time.Minute, func() bool { return len(w.referee.ledger.Health().GetLinks()) > 0 })
+	setZone(t, w, "x", voters...)
+	setZone(t, w, "y", members...)
+	if pass(t, w, time.Minute); w.votes(members[0]) {
+		t.Fatal("a vote has moved")
+	}
+	w.Heal()
+	until(t, w, 2*time.Minute, func() bool { return w.votes(members[0]) })
+}
+
+func TestAVoterThatRestartsAgainAndAgainLosesItsVoteForAnHour(t *testing.T) {
+	w := startCluster(t, 63, 4)
+	voters, members := byRole(w)
+	flapper, spare := voters[2], members[0]
+	setZone(t, w, "x", voters[0], voters[1])
+	setZone(t, w, "y", flapper)
+	setZone(t, w, "x", spare)
+	for range 3 {
+		if pass(t, w, 30*time.Second); !w.votes(flapper) {
+			t.Fatal("it has lost its vote too soon")
+		}
+		w.Kill(flapper)
+		w.Restart(flapper)
+	}
+	v := settle(t, w, spare, func(v status.VotersView) bool { return voting(v, w.Node(spare).ID()) })
+	if last := v.Members[3]; last.ID != w.Node(flapper).ID() || !strings.Contains(last.Why, "restarted several times") {
+		t.Errorf("the member without a vote is %+v", last)
+	}
+	if testing.Short() {
+		return
+	}
+	if pass(t, w, 58*time.Minute); w.votes(flapper) {
+		t.Fatal("it has its vote back too soon")
+	}
+	until(t, w, 3*time.Minute, func() bool { return w.votes(flapper) })
+}
+
+// joinable returns a cluster of one, whose other hosts need a token.
+func joinable(t *testing.T, hosts int) (*World, *crush) {
+	w := New(Options{Seed: 64, Nodes: hosts, Sealed: true, Tokens: true})
+	t.Cleanup(w.Close)
+	c := &crush{t: t, w: w, luck: w.chance("crush"), asks: map[int]*Call{}, blank: map[int]bool{}, ended: map[string]int{}}
+	for i := 1; i < hosts; i++ {
+		c.blank[i] = true
+	}
+	w.Start(1)
+	reach(t, w, 20*time.Second, node.Condition{Kind: "leader"})
+	until(t, w, 20*time.Second, func() bool { return level(t, w, 0).Cluster == core.FeaturesNow })
+	return w, c
+}
+
+func TestVotesLeaveMembersThatJoinedToBeForgotten(t *testing.T) {
+	w, c := joinable(t, 5)
+	join := func(forgetAfter time.Duration, hosts ...int) {
+		c.createFor(0, time.Hour, forgetAfter)
+		pass(t, w, time.Second)
+		for _, i := range hosts {
+			until(t, w, time.Minute, func() bool { c.knock(i); return !c.blank[i] })
+		}
+	}
+	join(time.Hour, 1, 2)
+	reach(t, w, time.Minute, node.Condition{Kind: "voters", N: 3})
+	c.change(&wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: c.tokens[0]}}})
+	join(0, 3, 4)
+	until(t, w, time.Minute, func() bool { voters, _ := byRole(w); return slices.Equal(voters, []int{0, 3, 4}) })
+	for _, i := range []int{3, 4} { // the new voters can let machines in
+		until(t, w, time.Minute, func() bool { c, _ := w.referee.ledger.Credential(w.Node(i).ID()); return len(c.Authority) > 0 })
+	}
+}
