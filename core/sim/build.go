@@ -40,10 +40,13 @@ func buildNode(h *host) (machine, error) {
 		restored.Identity = h.w.identityOf(h.i, h.minted)
 		h.minted++
 	}
+	tags := map[string]string{"rack": string('a' + rune(h.i%2)), "kind": "simulated"}
+	if o := h.w.options; !o.Faults.none() && o.Seed%4 == 3 { // votes move back after each fault
+		tags["zone"] = string("xxxyz"[h.i%5])
+	}
 	return node.New(node.Options{
 		Name: h.name, Version: "sim", Features: h.features, Offer: h.offer, Addr: h.addr, Slots: h.w.options.Slots, Boot: h.children.boot(),
-		Tags:  map[string]string{"rack": string('a' + rune(h.i%2)), "kind": "simulated"},
-		Seeds: true, Beacons: true, Rand: luck, History: h.records,
+		Tags: tags, Seeds: true, Beacons: true, Rand: luck, History: h.records,
 		Vault:  h.vaultOf(),
 		Notary: h.notaryOf(), CertifiedUntil: h.until, RenewBefore: renewBefore,
 		Detector: h.w.options.Detector, Spread: h.w.options.Spread, Log: h.w.options.Log,
