@@ -34,7 +34,9 @@ func TestAMachineThatOnlyGossipHasSeenIsForgottenOnlyByForce(t *testing.T) {
 	if v := s.one(status.GetMembers{}).(status.MembersView); len(v.Members) != 2 || len(v.Pending) != 0 {
 		t.Errorf("got %+v", v)
 	}
-	s.fault(Forget{Node: 42}, core.CodeNo)
+	if f := s.fault(Forget{Node: 42}, core.CodeNo); f.Message != "n2 is alive" {
+		t.Errorf("got %v", f)
+	}
 	if v := s.one(Forget{Node: 42, Force: true}); v != nil {
 		t.Fatalf("got %v", v)
 	}
