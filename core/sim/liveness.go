@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -214,7 +215,7 @@ func (l *lasting) hubNeeded() bool {
 // CheckLiveness checks a cluster whose only faults are those of its links and runners, and in
 // which some member reaches a majority of the voters:
 //
-//   - there is one leader, and it stays;
+//   - there is one leader, and it stays unless it hands over so that its vote can move;
 //   - hb run succeeds in time on every member at most one relay from the leader;
 //   - every other member tells its client why not;
 //   - no member that works calls itself healthy while a link between voters is broken.
@@ -233,6 +234,9 @@ func (w *World) CheckLiveness() {
 		return !slices.ContainsFunc(runs, func(r *runCall) bool { return r.task == nil && (r.told == nil || w.near(r.host)) })
 	}, limit)
 	leader := w.Leader()
+	for term < w.referee.leaders.latest && w.handedOver(term) {
+		term++
+	}
 	if leader < 0 || w.referee.leaders.latest != term && !n.lossy() {
 		w.fail("one leader stays while faults last", "term %d has followed %d; host %d leads", w.referee.leaders.latest, term, leader)
 		return
@@ -242,6 +246,14 @@ func (w *World) CheckLiveness() {
 		r.judge(limit)
 	}
 	w.checkHealthTold()
+}
+
+// handedOver reports whether the leader of a term has said that it hands over for its vote to move.
+func (w *World) handedOver(term uint64) bool {
+	said := func(line string) bool {
+		return strings.HasPrefix(line, fmt.Sprintf("the leader of term %d hands over", term))
+	}
+	return slices.ContainsFunc(w.hosts, func(h *host) bool { return slices.ContainsFunc(h.lines, said) })
 }
 
 // near reports whether a host is at most one relay from the leader, and takes part in gossip.

@@ -55,7 +55,9 @@ func (l *Log) manageVoters() bool {
 	v.joint = 0
 	recruits, drop, move := l.wanted()
 	if heir := l.successor(move); heir != 0 {
-		v.changed = l.now
+		if v.changed = l.now; move.From.Leader {
+			l.notef("the leader of term %d hands over so that its vote can move, because %s", l.Term(), moveReason(move))
+		}
 		l.transfer(heir)
 		return l.engine.HasReady()
 	}
