@@ -208,11 +208,11 @@ func (m *Machine) heard(now core.Instant, e Heard) {
 			m.answer(e)
 		}
 	case m.cluster.IsZero():
-		m.invited(now, p)
+		m.invited(now, e)
 	case p.Cluster != m.cluster:
 		m.once("cluster at "+from.Addr().String(), "another cluster, %s, calls from %s; this one is %s", p.Cluster, from, m.cluster)
 	case m.seeking():
-		m.candidate(now, p.Addr, maxCandidates)
+		m.sender(now, e)
 	case p.Kind == wire.KindBeacon && p.Log.Leader != p.From:
 		m.answer(e) // of a member that hears nobody
 	}
@@ -220,7 +220,8 @@ func (m *Machine) heard(now core.Instant, e Heard) {
 
 // invited takes the first cluster it hears of. Which of several is meant,
 // nobody here can know.
-func (m *Machine) invited(now core.Instant, p *wire.Packet) {
+func (m *Machine) invited(now core.Instant, e Heard) {
+	p := e.P
 	if p.Kind == wire.KindBeacon && p.Log.Leader != p.From {
 		return // a member that hears nobody itself
 	}
@@ -232,7 +233,16 @@ func (m *Machine) invited(now core.Instant, p *wire.Packet) {
 			m.found, p.Cluster, p.Addr)
 		return
 	}
-	m.candidate(now, p.Addr, maxCandidates)
+	m.sender(now, e)
+}
+
+// sender makes candidates of the address that a beacon names and of the one that it came
+// from, because its sender may advertise an address that nobody reaches.
+func (m *Machine) sender(now core.Instant, e Heard) {
+	m.candidate(now, e.P.Addr, maxCandidates)
+	if from := e.From.Addr(); from.IsGlobalUnicast() {
+		m.candidate(now, netip.AddrPortFrom(from, e.P.Addr.Port()), maxCandidates)
+	}
 }
 
 // speaks has one of so many members do what a few are enough for.

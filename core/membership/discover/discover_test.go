@@ -279,6 +279,16 @@ func TestAMemberThatHearsNobodyCallsItsOwn(t *testing.T) {
 	}
 }
 
+func TestAMemberThatAdvertisesAWrongAddressIsAskedWhereItCallsFrom(t *testing.T) {
+	lost := machine(1, ours, false, true)
+	lost.Step(start, discover.Alone{Yes: true})
+	call := &wire.Packet{Kind: wire.KindBeacon, Cluster: ours, From: 2, Addr: addr(1)} // both have that address
+	asks := of[discover.AskJoin](lost.Step(start, discover.Heard{From: netip.AddrPortFrom(addr(2).Addr(), 7118), P: call}))
+	if len(asks) != 1 || asks[0].To != addr(2) {
+		t.Errorf("it asks %v", asks)
+	}
+}
+
 func TestAMemberIsNotConcernedByBrokenStreams(t *testing.T) {
 	m := machine(1, ours, true, true)
 	if effects := m.Step(start, discover.Refused{Addr: addr(2), Reason: "no answer from there"}); len(effects) != 0 {
