@@ -44,7 +44,7 @@ func (n *Node) datagram(ev Datagram) {
 		if n.self.Joined && p.Cluster == n.self.Tag() && n.fromEarlierStart(p.From, p.Instance, ev.From) {
 			return
 		}
-		if n.probe.HandlePacket(p) {
+		if !ev.Beacon && n.probe.HandlePacket(p) { // a multicast does not show that its sender reaches this node
 			return
 		}
 		if p.Kind == wire.KindEngineBeat || p.Kind == wire.KindEngineAnswer {
