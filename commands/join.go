@@ -397,7 +397,7 @@ func hostPort(word string) (string, error) {
 // answer.
 func (s *setup) findMembers(ctx context.Context) ([]string, error) {
 	for range 5 {
-		nodes, err := probe.Census(s.conf, time.Second)
+		nodes, err := probe.Contacts(s.conf, time.Second)
 		if err != nil {
 			var f *core.Fault
 			if errors.As(err, &f) && f.Hint == "" {

@@ -41,6 +41,8 @@ type LANNode struct {
 	Cluster *string `json:"cluster"`
 	Version string  `json:"version"`
 	RTT     float64 `json:"rtt_seconds"`
+
+	source string // where its answer came from
 }
 
 // PrintLAN prints the result of a Census. It returns exit code 1 if that is empty.
@@ -92,7 +94,11 @@ func Census(conf *config.Config, wait time.Duration) ([]LANNode, error) {
 	var sent [censusCalls]time.Time
 	first := rand.Uint64()
 	call := wire.Packet{Kind: wire.KindCensus, From: core.NodeID(rand.Uint64() | 1)}
-	answers := make(chan wire.Packet)
+	type answer struct {
+		wire.Packet
+		from netip.AddrPort
+	}
+	answers := make(chan answer)
 	over := make(chan struct{})
 	go func() {
 		for {
@@ -105,7 +111,7 @@ func Census(conf *config.Config, wait time.Duration) ([]LANNode, error) {
 				return
 			}
 			select {
-			case answers <- p:
+			case answers <- answer{p, got.From}:
 			case <-over:
 				return
 			}
@@ -131,13 +137,27 @@ func Census(conf *config.Config, wait time.Duration) ([]LANNode, error) {
 		case p := <-answers:
 			if round := p.Nonce - first; p.Kind == wire.KindCensusAnswer && len(p.News) == 1 && p.News[0].Addr.IsValid() && round < uint64(calls) {
 				if _, known := nodes[p.From]; !known {
-					nodes[p.From] = nodeOf(&p, time.Since(sent[round]))
+					nodes[p.From] = nodeOf(&p.Packet, p.from, time.Since(sent[round]))
 				}
 			}
 		case <-end:
 			return sortedNodes(nodes), nil
 		}
 	}
+}
+
+// Contacts is Census for a caller that wants to connect. A node that has answered from
+// another address than it advertises is listed a second time, at the end, with that address:
+// a founder cannot know that nobody reaches its NAT card until a member has joined.
+func Contacts(conf *config.Config, wait time.Duration) ([]LANNode, error) {
+	nodes, err := Census(conf, wait)
+	for _, n := range nodes {
+		if n.source != n.Address {
+			n.Address = n.source
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes, err
 }
 
 // NameOwnCluster gives the nodes of this node's cluster the ID that hb status prints. After a
@@ -169,9 +189,9 @@ func namesOf(cluster api.Cluster) (tag, id string) {
 	return wire.TagOf(whole, core.Epoch(number<<48|random)).String(), wire.TagOf(whole, 0).String()
 }
 
-func nodeOf(p *wire.Packet, took time.Duration) LANNode {
+func nodeOf(p *wire.Packet, from netip.AddrPort, took time.Duration) LANNode {
 	row := &p.News[0]
-	n := LANNode{ID: p.From.String(), Name: string(row.Name), Address: row.Addr.String(), Version: string(row.Version), RTT: took.Seconds()}
+	n := LANNode{ID: p.From.String(), Name: string(row.Name), Address: row.Addr.String(), Version: string(row.Version), RTT: took.Seconds(), source: from.String()}
 	if !p.Cluster.IsZero() {
 		tag := p.Cluster.String()
 		n.Cluster = &tag
