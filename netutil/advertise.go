@@ -1,10 +1,12 @@
 package netutil
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -29,6 +31,9 @@ type Wanted struct {
 	// Toward are machines that others are known to be at: the address by which this
 	// one gets there is the best of all.
 	Toward []netip.Addr
+	// Proven is an address at which others have reached this machine before. It comes
+	// before all others if the machine still has it, and it is not a floating one.
+	Proven netip.Addr
 }
 
 // Advertise chooses the address: private IPv4, then public, then any other but
@@ -45,12 +50,14 @@ func Advertise(w Wanted) (netip.Addr, error) {
 	if err != nil {
 		return netip.Addr{}, err
 	}
-	for _, to := range w.Toward {
-		if from := sourceTo(to); from.IsValid() && !(w.IPv4 && from.Is6()) && !from.IsLoopback() && has(outer, from) {
-			return from, nil
-		}
+	local, err := listLocal(outer, inner, w.IPv4)
+	if err != nil {
+		return netip.Addr{}, err
 	}
-	outward := sourceTo(netip.AddrFrom4([4]byte{203, 0, 113, 1})) // documentation's own (RFC 5737)
+	if a := w.known(local); a.IsValid() {
+		return a, nil
+	}
+	outward := SourceTo(netip.AddrFrom4([4]byte{203, 0, 113, 1})) // documentation's own (RFC 5737)
 	for _, among := range [][]Interface{outer, inner} {
 		for _, text := range []string{privateAddrs, publicAddrs, otherAddrs, public6Addrs} {
 			if w.IPv4 && text == public6Addrs {
@@ -60,7 +67,7 @@ func Advertise(w Wanted) (netip.Addr, error) {
 			if err != nil {
 				return netip.Addr{}, err
 			}
-			if best, ok := pick(lasting(strings.Fields(words)), among, outward); ok {
+			if best, ok := pick(local.lasting(strings.Fields(words)), among, outward); ok {
 				return best, nil
 			}
 		}
@@ -76,15 +83,44 @@ func Advertise(w Wanted) (netip.Addr, error) {
 	return netip.Addr{}, absent("no interface that is up has an address to give to others (up: %s)", names(chosen))
 }
 
-// LeadsOut says whether an address is on one of the interfaces (as in Interfaces), and
-// others can reach this machine there.
-func LeadsOut(a netip.Addr, only []string) bool {
-	chosen, err := Interfaces(only)
-	if err != nil {
-		return false
+// known returns the address that follows from Proven or Toward, or the zero Addr.
+func (w Wanted) known(local localAddrs) netip.Addr {
+	if w.Proven.IsValid() && local.standIn(w.Proven, rankStable) == w.Proven {
+		return w.Proven
 	}
-	outer, _, err := apart(chosen)
-	return err == nil && has(outer, a)
+	for _, to := range w.Toward {
+		from, accept := SourceTo(to), rankExtra
+		if from == to {
+			accept = rankStable // it may be a floating address that is here at the moment
+		}
+		if l, ok := local.find(local.standIn(from, accept)); ok && !l.inner && !from.IsLoopback() {
+			return l.Addr()
+		}
+	}
+	return netip.Addr{}
+}
+
+// Check reads the machine's addresses and updates Current, within the limits of w.Only and
+// w.IPv4. It returns why it has left the old address, as a relative clause, or "" if it has
+// not. Now is the time on a monotonic clock.
+func (a *Advertiser) Check(now time.Duration, w Wanted, e Evidence) (why string, err error) {
+	chosen, err := Interfaces(w.Only)
+	if err != nil {
+		return "", err
+	}
+	outer, inner, err := apart(chosen)
+	if err != nil {
+		return "", err
+	}
+	local, err := listLocal(outer, inner, w.IPv4)
+	if err != nil {
+		return "", err
+	}
+	fresh := func() netip.Addr {
+		best, _ := Advertise(w) // without one, Current stays: an interface may be gone for a moment
+		return best
+	}
+	return a.step(now, local, fresh, e), nil
 }
 
 // apart tells interfaces that lead out from those that only exist here.
@@ -98,10 +134,6 @@ func apart(chosen []Interface) (outer, inner []Interface, err error) {
 		}
 	}
 	return outer, inner, err
-}
-
-func has(on []Interface, a netip.Addr) bool {
-	return slices.ContainsFunc(on, func(i Interface) bool { return i.answersTo(a.String()) })
 }
 
 // pick takes the preferred address if it is among the words and on a chosen
@@ -123,31 +155,45 @@ func pick(words []string, chosen []Interface, preferred netip.Addr) (best netip.
 	return best, ok
 }
 
-// lasting puts addresses that may be gone tomorrow, or on another machine, behind the
-// others: IPv6 ones that change each day for privacy (RFC 8981), and those that were given to
-// an interface beside its own, as a shared one is (hb lock --address, keepalived).
-func lasting(words []string) []string {
+// listLocal returns the addresses of some interfaces, without those of IPv6 if ipv4 is set.
+func listLocal(outer, inner []Interface, ipv4 bool) (all localAddrs, err error) {
 	addrs, err := listAddresses(nil, netlink.FAMILY_ALL)
-	if err != nil {
-		return words
-	}
-	passes := map[string]int{}
 	for _, a := range addrs {
-		const passing = unix.IFA_F_SECONDARY | unix.IFA_F_TEMPORARY | unix.IFA_F_DEPRECATED | unix.IFA_F_DADFAILED
 		p, ok := prefixOf(a.IPNet)
-		if ok && (a.Flags&passing != 0 || isShared(a) || p.Addr().Is4() && p.IsSingleIP()) {
-			passes[p.Addr().String()] = 1
+		its := func(i Interface) bool { return i.Index == a.LinkIndex }
+		l := localAddr{Prefix: p, link: a.LinkIndex, inner: slices.ContainsFunc(inner, its)}
+		switch {
+		case !ok, ipv4 && p.Addr().Is6(), !l.inner && !slices.ContainsFunc(outer, its):
+			continue
+		case a.Flags&unix.IFA_F_DEPRECATED != 0:
+			l.rank = rankDeprecated
+		case isShared(a):
+			l.rank = rankShared
+		case p.Addr().Is6() && a.Flags&(unix.IFA_F_TEMPORARY|unix.IFA_F_TENTATIVE|unix.IFA_F_DADFAILED) != 0:
+			l.rank = rankTemporary
+		case p.Addr().Is4() && (a.Flags&unix.IFA_F_SECONDARY != 0 || p.IsSingleIP()):
+			l.rank = rankExtra
 		}
+		all = append(all, l)
 	}
-	words = slices.Clone(words)
-	slices.SortStableFunc(words, func(a, b string) int { return passes[a] - passes[b] })
+	return all, err
+}
+
+// lasting sorts addresses by rank, so that those which may be gone tomorrow, or on another
+// machine, come last.
+func (all localAddrs) lasting(words []string) []string {
+	ranks := map[string]rank{}
+	for _, l := range all {
+		ranks[l.Addr().String()] = l.rank
+	}
+	slices.SortStableFunc(words, func(a, b string) int { return cmp.Compare(ranks[a], ranks[b]) })
 	return words
 }
 
-// sourceTo is the address the kernel would send from to another machine; invalid
+// SourceTo is the address the kernel would send from to another machine; invalid
 // without a way there. Connecting a UDP socket sends nothing: it only looks up the
 // route.
-func sourceTo(to netip.Addr) netip.Addr {
+func SourceTo(to netip.Addr) netip.Addr {
 	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 9)))
 	if err != nil {
 		return netip.Addr{}

@@ -35,8 +35,9 @@ func TestTheBridgeOfContainersIsToldToOthersOnlyWhereThereIsNothingElse(t *testi
 	}
 	for a, leads := range map[string]bool{"172.17.0.1": false, "198.18.5.1": true, "198.18.5.2": false} {
 		me.do(func() {
-			if LeadsOut(netip.MustParseAddr(a), nil) != leads {
-				t.Errorf("%s leads out: %v", a, !leads)
+			choice := Advertiser{Current: netip.MustParseAddr(a)}
+			if why, err := choice.Check(0, Wanted{}, Evidence{}); err != nil || (why == "") != leads || choice.Current.String() != "198.18.5.1" {
+				t.Errorf("from %s to %v: %q, %v", a, choice.Current, why, err)
 			}
 		})
 	}

@@ -27,7 +27,7 @@ type Beacon struct {
 // flight is one packet of each beacon: through which interface, to whom.
 type flight struct {
 	ifindex int
-	to      unix.SockaddrInet4
+	to      netip.AddrPort
 }
 
 // ListenBeacon hears and sends on a port of the given interfaces, by broadcast
@@ -35,6 +35,25 @@ type flight struct {
 // passed over; having none left is an *Absent, and an IPv6 group another error.
 func ListenBeacon(port int, group netip.Addr, on []Interface) (*Beacon, error) {
 	return openBeacon(port, port, group, on)
+}
+
+// ListenBeacon6 is ListenBeacon for IPv6. It sends to all nodes on each link (ff02::1),
+// which works whatever prefixes they have.
+func ListenBeacon6(port int, on []Interface) (*Beacon, error) {
+	b := &Beacon{}
+	for _, i := range on {
+		if i.Multicast {
+			b.out = append(b.out, flight{i.Index, netip.AddrPortFrom(netip.IPv6LinkLocalAllNodes(), uint16(port))})
+		}
+	}
+	if len(b.out) == 0 {
+		return nil, absent("none of the interfaces (%s) can multicast", names(on))
+	}
+	share := func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) }
+	if err := b.listen("udp6", port, share); err != nil {
+		return nil, err
+	}
+	return b, nil
 }
 
 // CallBeacon sends like ListenBeacon, but from a free port: it hears the answers
@@ -52,7 +71,7 @@ func openBeacon(own, port int, group netip.Addr, on []Interface) (*Beacon, error
 	if group.IsValid() && !(group.Is4() && group.IsMulticast()) {
 		return nil, fmt.Errorf("%v is not an IPv4 multicast group, and beacons are IPv4", group)
 	}
-	b := &Beacon{group: group, in: map[int]bool{}}
+	b := &Beacon{group: group}
 	for _, i := range on {
 		b.out = append(b.out, b.flights(i, port)...)
 	}
@@ -62,22 +81,28 @@ func openBeacon(own, port int, group netip.Addr, on []Interface) (*Beacon, error
 		}
 		return nil, absent("none of the interfaces (%s) can broadcast over IPv4", names(on))
 	}
-	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return control(c, func(fd int) error { return setBeaconOptions(fd, own != 0) })
-	}}
-	pc, err := lc.ListenPacket(context.Background(), "udp4", fmt.Sprintf("0.0.0.0:%d", own))
-	if err != nil {
+	if err := b.listen("udp4", own, func(fd int) error { return setBeaconOptions(fd, own != 0) }); err != nil {
 		return nil, err
 	}
-	b.conn = pc.(*net.UDPConn)
+	return b, b.join(on)
+}
+
+// listen opens the socket on the wildcard address, for the interfaces of b.out.
+func (b *Beacon) listen(network string, port int, options func(fd int) error) error {
+	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error { return control(c, options) }}
+	pc, err := lc.ListenPacket(context.Background(), network, fmt.Sprintf(":%d", port))
+	if err != nil {
+		return err
+	}
+	b.conn, b.in = pc.(*net.UDPConn), map[int]bool{}
 	if b.raw, err = b.conn.SyscallConn(); err != nil {
 		b.conn.Close()
-		return nil, err
+		return err
 	}
 	for _, f := range b.out {
 		b.in[f.ifindex] = true
 	}
-	return b, b.join(on)
+	return nil
 }
 
 // setBeaconOptions sets what beacons need; shared is for a port that several nodes of a
@@ -135,7 +160,7 @@ func (b *Beacon) flights(i Interface, port int) []flight {
 	}
 	var out []flight
 	for _, a := range to {
-		out = append(out, flight{i.Index, unix.SockaddrInet4{Port: port, Addr: a.As4()}})
+		out = append(out, flight{i.Index, netip.AddrPortFrom(a, uint16(port))})
 	}
 	return out
 }
@@ -146,14 +171,22 @@ func (b *Beacon) Send(data []byte) error {
 	var failed error
 	err := control(b.raw, func(fd int) error {
 		for _, f := range b.out {
-			info := unix.PktInfo4(&unix.Inet4Pktinfo{Ifindex: int32(f.ifindex)})
-			if err := unix.Sendmsg(fd, data, info, &f.to, 0); err != nil {
-				failed = errors.Join(failed, fmt.Errorf("beacon to %v: %w", netip.AddrFrom4(f.to.Addr), err))
+			if err := f.send(fd, data); err != nil {
+				failed = errors.Join(failed, fmt.Errorf("beacon to %v: %w", f.to.Addr(), err))
 			}
 		}
 		return nil
 	})
 	return errors.Join(failed, err)
+}
+
+func (f flight) send(fd int, data []byte) error {
+	a, port := f.to.Addr(), int(f.to.Port())
+	if a.Is6() {
+		return unix.Sendto(fd, data, 0, &unix.SockaddrInet6{Port: port, Addr: a.As16(), ZoneId: uint32(f.ifindex)})
+	}
+	info := unix.PktInfo4(&unix.Inet4Pktinfo{Ifindex: int32(f.ifindex)})
+	return unix.Sendmsg(fd, data, info, &unix.SockaddrInet4{Port: port, Addr: a.As4()}, 0)
 }
 
 // Read waits for a packet on one of the chosen interfaces, the node's own
@@ -171,7 +204,7 @@ func (b *Beacon) Read() (Received, error) {
 			case err != nil:
 				fatal = err
 				return true
-			case b.in == nil || b.in[arrival(b.oob[:oobn])]:
+			case b.in == nil || b.in[arrival(from, b.oob[:oobn])]:
 				got = Received{From: addrPort(from), Data: append([]byte(nil), b.buf[:n]...)}
 				return true
 			}
@@ -184,7 +217,10 @@ func (b *Beacon) Read() (Received, error) {
 }
 
 // arrival is the index of the interface a packet came in on.
-func arrival(oob []byte) int {
+func arrival(from unix.Sockaddr, oob []byte) int {
+	if from, ok := from.(*unix.SockaddrInet6); ok {
+		return int(from.ZoneId) // 0 unless it is link-local, as the source of a beacon is
+	}
 	msgs, err := unix.ParseSocketControlMessage(oob)
 	if err != nil {
 		return 0

@@ -5,6 +5,7 @@
 //	beacon.go     broadcast and multicast on chosen interfaces
 //	interfaces.go which interfaces
 //	advertise.go  which of their addresses to give others; links.go those that lead out
+//	choose.go     when to give another; homeless.go the addresses that streams use
 //	names.go      users, groups and hosts, as the machine has them
 //	frame.go      frames on a byte stream
 //	pool.go       outgoing streams, one an address; answers to strangers, bounded
@@ -43,8 +44,8 @@
 // address, because some switches and firewalls pass only one of them, and to
 // the multicast group. The socket hears on the wildcard address, since one that
 // is bound to an address gets no broadcast; what came in through an interface
-// that was not chosen is dropped. Beacons are IPv4 only: an IPv6 network has no
-// broadcast, and its members are found by seeds.
+// that was not chosen is dropped. IPv6 has no broadcast; there a second socket
+// sends to all nodes on each link.
 //
 // # Streams
 //

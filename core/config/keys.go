@@ -131,7 +131,7 @@ func addressKeys() []key {
 			func(c *Config) any { return &c.Node.Bind }},
 		{"node", "advertise", list, `[]`,
 			`IP, IP:PORT or a go-sockaddr template, like "10.0.0.1" or "{{ GetPrivateIP }}"`, checkAdvertise,
-			"Address at which other members reach this node, where that differs from bind. A go-sockaddr template is evaluated at each start. If empty: the address in bind, or if that is 0.0.0.0 or [::], the machine's private address.",
+			"Address at which other members reach this node, where that differs from bind. A go-sockaddr template is evaluated at each start, and when the machine's addresses change. If empty: the address in bind, or if that is 0.0.0.0 or [::], one that the node chooses and keeps checking; see hb-operations(7).",
 			func(c *Config) any { return &c.Node.Advertise }},
 		{"node", "interface", list, `[]`,
 			`names of network interfaces or a go-sockaddr template, like "eth0"`, checkInterface,

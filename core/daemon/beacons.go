@@ -9,20 +9,30 @@ import (
 )
 
 // beacons are the socket for beacons. It is for the interfaces and addresses that the
-// machine has, and opened anew when those are others. A machine without IPv4 has none.
+// machine has, and opened anew when those are others.
 type beacons struct {
-	port  int
-	group netip.Addr
-	only  []string // interfaces; empty: all
+	listen func([]netutil.Interface) (*netutil.Beacon, error)
+	only   []string // interfaces; empty: all
 	// socket is nil while no interface can broadcast, on those that it was opened for.
 	socket atomic.Pointer[netutil.Beacon]
 	on     string
 	opened chan struct{} // by whom the reader is told of another
 }
 
+// newBeacons returns the beacons of IPv4.
 func newBeacons(o *Options) *beacons {
 	group, _ := netip.ParseAddr(o.Config.Discover.Multicast) // invalid: none
-	return &beacons{port: o.Config.Discover.Port, group: group, only: o.Config.Node.Interface, opened: make(chan struct{}, 1)}
+	port := o.Config.Discover.Port
+	listen := func(on []netutil.Interface) (*netutil.Beacon, error) { return netutil.ListenBeacon(port, group, on) }
+	return &beacons{listen: listen, only: o.Config.Node.Interface, opened: make(chan struct{}, 1)}
+}
+
+// newBeacons6 returns the beacons of IPv6, by which members find each other again after
+// their prefix has changed.
+func newBeacons6(o *Options) *beacons {
+	b, port := newBeacons(o), o.Config.Discover.Port
+	b.listen = func(on []netutil.Interface) (*netutil.Beacon, error) { return netutil.ListenBeacon6(port, on) }
+	return b
 }
 
 // look opens the socket if the interfaces are others than before. It gives an
@@ -36,7 +46,7 @@ func (b *beacons) look() error {
 	if what == b.on && b.socket.Load() != nil {
 		return nil
 	}
-	next, err := netutil.ListenBeacon(b.port, b.group, on)
+	next, err := b.listen(on)
 	if err != nil {
 		return err
 	}

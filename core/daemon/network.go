@@ -26,7 +26,7 @@ const freePortTries = 32
 type network struct {
 	udp     []*netutil.UDP
 	tcp     []net.Listener
-	beacons *beacons // nil: neither sends nor hears beacons
+	beacons []*beacons // one for each address family; none: neither sends nor hears beacons
 	pool    *netutil.Pool
 	answer  *netutil.Pool                    // to strangers
 	relayed map[netip.AddrPort]*netutil.Pool // by relay
@@ -98,8 +98,8 @@ func (n *network) serve(ctx context.Context, spawn func(func())) {
 	for _, udp := range n.udp {
 		spawn(func() { n.read(udp.Read, false) })
 	}
-	if n.beacons != nil {
-		spawn(func() { n.beacons.read(ctx.Done(), func(next func() (netutil.Received, error)) { n.read(next, true) }) })
+	for _, b := range n.beacons {
+		spawn(func() { b.read(ctx.Done(), func(next func() (netutil.Received, error)) { n.read(next, true) }) })
 	}
 	for _, tcp := range append(slices.Clone(n.tcp), n.tunnels) {
 		told := strangers{}
@@ -273,11 +273,30 @@ func (n *network) source(to netip.Addr) *netutil.UDP {
 	return best
 }
 
+// openBeacons opens the socket for beacons of IPv4, and that of IPv6 if ipv6 is set. It
+// returns an *netutil.Absent if no interface can send any yet.
+func (n *network) openBeacons(o *Options, ipv6 bool) error {
+	n.beacons = []*beacons{newBeacons(o)}
+	err := n.beacons[0].look()
+	if !ipv6 {
+		return err
+	}
+	n.beacons = append(n.beacons, newBeacons6(o))
+	var absent *netutil.Absent
+	switch err6 := n.beacons[1].look(); {
+	case err6 == nil && errors.As(err, &absent):
+		return nil
+	case err6 != nil && !errors.As(err6, &absent):
+		n.log(true, fmt.Sprintf("this node cannot send beacons by IPv6: %v", err6))
+	}
+	return err
+}
+
 // sendBeacon calls on every chosen interface.
 func (n *network) sendBeacon(data []byte) {
-	if n.beacons != nil {
+	for _, b := range n.beacons {
 		n.figures.datagramsOut.add(len(data))
-		n.beacons.send(data)
+		b.send(data)
 	}
 }
 
@@ -289,7 +308,7 @@ func (n *network) close() {
 	for _, udp := range n.udp {
 		udp.Close()
 	}
-	if n.beacons != nil {
-		n.beacons.close()
+	for _, b := range n.beacons {
+		b.close()
 	}
 }

@@ -277,7 +277,7 @@ func (d *daemon) openNetwork() (fault *core.Fault) {
 	d.network.calls = netutil.NewCalls(d.network.tcp[0].Addr())
 	bound := d.network.udp[0].Addr()
 	d.place = whereabouts{wish: conf.Node.Advertise, bound: bound, only: conf.Node.Interface}
-	if fault = d.place.first(literal(conf.Cluster.Seeds)); fault != nil {
+	if fault = d.place.first(conf); fault != nil {
 		return fault
 	}
 	if !conf.Discover.Beacons || d.credentials == nil || bound.Addr().IsLoopback() {
@@ -288,8 +288,7 @@ func (d *daemon) openNetwork() (fault *core.Fault) {
 
 // openBeacons opens the socket for beacons, or says why there are none for now.
 func (d *daemon) openBeacons() *core.Fault {
-	d.network.beacons = newBeacons(&d.options)
-	err := d.network.beacons.look()
+	err := d.network.openBeacons(&d.options, d.place.now.Addr().Is6())
 	var later *netutil.Absent
 	var errno syscall.Errno
 	switch {

@@ -1,39 +1,88 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"hb/core"
+	"hb/core/config"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/netutil"
 )
 
-// calmAfter is how long a change of the machine's addresses may take: DHCP takes the old
-// one away before it gives the new one.
-const calmAfter = time.Second
+const (
+	// calmAfter is how long a change of the machine's addresses may take: DHCP takes the old
+	// one away before it gives the new one.
+	calmAfter = time.Second
+	// checkEvery is how often the streams are examined for signs of a wrong address.
+	// Once members have dialled the address, calmCheckEvery applies.
+	checkEvery     = 2 * time.Second
+	calmCheckEvery = 10 * time.Second
+	// evidencePeriods is for how many periods of the failure detector, and at least seconds,
+	// a member's packet counts as evidence.
+	evidencePeriods = 3
+	// maxRouteLookups is how many members one check considers calling.
+	maxRouteLookups = 8
+)
 
 // whereabouts is where others reach this node: what was wished for, or what the machine's
-// addresses make of it.
+// addresses make of it. After the start, only followMachine changes it.
 type whereabouts struct {
 	wish  []string       // as hb.toml has it
 	bound netip.AddrPort // of the first socket
 	only  []string       // interfaces; empty: all
-	now   netip.AddrPort // what others were told
+	now   netip.AddrPort // what others were told at the start
+	told  netip.AddrPort // what they were told last
 	deaf  bool           // the machine has not got bound's address any more
+
+	automatic bool // the configuration names no address, so that choice decides
+	choice    netutil.Advertiser
+	memory    addressFile
+}
+
+// An addressFile keeps the address at which members have last reached this node for its
+// next start. The address holds only for the seeds with which it was stored, because new
+// seeds are a way to move a node to another network.
+type addressFile struct{ path, seeds string }
+
+func newAddressFile(conf *config.Config) addressFile {
+	return addressFile{filepath.Join(conf.Node.Data, "address"), fmt.Sprintf("seeds %q\n", conf.Cluster.Seeds)}
+}
+
+// load returns the address, or the zero Addr if the file is missing, damaged or outdated.
+func (f addressFile) load() netip.Addr {
+	text, _ := os.ReadFile(f.path)
+	first, rest, _ := strings.Cut(string(text), "\n")
+	a, err := netip.ParseAddr(first)
+	if err != nil || rest != f.seeds {
+		return netip.Addr{}
+	}
+	return a
+}
+
+func (f addressFile) save(a netip.Addr) error {
+	return os.WriteFile(f.path, []byte(a.String()+"\n"+f.seeds), 0o600)
 }
 
 // first settles it at the start. A fault of CodeBusy may pass by itself.
-func (p *whereabouts) first(toward []netip.Addr) *core.Fault {
-	at, err := p.look(toward)
+func (p *whereabouts) first(conf *config.Config) *core.Fault {
+	p.memory = newAddressFile(conf)
+	p.choice.Proven = p.memory.load()
+	at, err := p.look(literal(conf.Cluster.Seeds))
 	var later *netutil.Absent
 	switch {
 	case err == nil:
-		p.now = at
+		p.now, p.told, p.choice.Current = at, at, at.Addr()
 		return nil
 	case errors.As(err, &later) && p.bound.Addr().Is4() && p.hasIPv6():
 		return core.Faultf(core.CodeBusy, "this machine has no IPv4 address that other members could reach, and the node does not listen on IPv6").
@@ -65,7 +114,8 @@ func (p *whereabouts) look(toward []netip.Addr) (netip.AddrPort, error) {
 	case !p.bound.Addr().IsUnspecified():
 		a = p.bound.Addr()
 	default:
-		if a, err = netutil.Advertise(netutil.Wanted{Only: p.only, IPv4: p.bound.Addr().Is4(), Toward: toward}); err != nil {
+		p.automatic = !p.varies()
+		if a, err = netutil.Advertise(p.wanted(toward)); err != nil {
 			return wish, err
 		}
 	}
@@ -75,48 +125,74 @@ func (p *whereabouts) look(toward []netip.Addr) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(a, port), nil
 }
 
-// moved looks whether the machine has got another address, and takes it. What others
-// were told stands as long as they can reach this machine there, and as long as there is
-// nothing better: an interface may be gone for a moment.
-func (p *whereabouts) moved(toward []netip.Addr) bool {
-	if !p.varies() && netutil.LeadsOut(p.now.Addr(), p.only) {
-		return false
-	}
-	at, err := p.look(toward)
-	if err != nil || at == p.now || !p.varies() && !netutil.LeadsOut(at.Addr(), p.only) {
-		return false
-	}
-	p.now = at
-	return true
+func (p *whereabouts) wanted(toward []netip.Addr) netutil.Wanted {
+	return netutil.Wanted{Only: p.only, IPv4: p.bound.Addr().Is4(), Toward: toward, Proven: p.choice.Proven}
 }
 
-// followMachine follows the machine's interfaces and addresses while the node runs.
+// followMachine follows the machine's interfaces and addresses while the node runs, and
+// keeps checking an address that the node has chosen itself.
 func (d *daemon) followMachine() {
+	p, changed := &d.place, d.watchAddresses()
+	check := time.NewTimer(checkEvery)
+	defer check.Stop()
+	if !p.automatic {
+		check.Stop()
+	}
+	for {
+		select {
+		case <-changed:
+			d.lookAround()
+		case <-check.C:
+			dialled, other := d.network.guard.Uses(p.choice.Current)
+			moved := p.choice.Proven != p.choice.Current && (dialled || p.choice.Proven.IsValid())
+			if other || moved || p.choice.Earlier.IsValid() || p.choice.Doubts() {
+				d.checkAddress()
+			}
+			if dialled && !p.choice.Doubts() {
+				check.Reset(calmCheckEvery)
+			} else {
+				check.Reset(checkEvery)
+			}
+		case <-d.ctx.Done():
+			return
+		}
+	}
+}
+
+// watchAddresses returns a channel that signals each change of the machine's interfaces
+// or addresses, calmAfter later.
+func (d *daemon) watchAddresses() <-chan struct{} {
 	watch, err := netutil.WatchAddresses()
 	if err != nil {
 		d.logger.line(true, fmt.Sprintf("this node will not notice when its machine's addresses change: %v", err))
-		return
+		return nil
 	}
-	defer watch.Close()
+	changed := make(chan struct{}, 1)
 	d.group.Go(func() {
 		<-d.ctx.Done()
 		watch.Close()
 	})
-	for watch.Wait() == nil {
-		select {
-		case <-time.After(calmAfter):
-		case <-d.ctx.Done():
-			return
+	d.group.Go(func() {
+		for watch.Wait() == nil {
+			select {
+			case <-time.After(calmAfter):
+			case <-d.ctx.Done():
+				return
+			}
+			select {
+			case changed <- struct{}{}:
+			default:
+			}
 		}
-		d.lookAround()
-	}
+	})
+	return changed
 }
 
 // lookAround takes over what has changed of the machine's addresses.
 func (d *daemon) lookAround() {
 	d.network.guard.DropHomeless()
-	if d.network.beacons != nil {
-		_ = d.network.beacons.look() // while no interface can broadcast, there are none
+	for _, b := range d.network.beacons {
+		_ = b.look() // while no interface can broadcast, there are none
 	}
 	p := &d.place
 	if a := p.bound.Addr(); !a.IsUnspecified() && netutil.IsHere(a) == p.deaf {
@@ -127,19 +203,93 @@ func (d *daemon) lookAround() {
 			d.logger.line(false, fmt.Sprintf("this machine has the address %v again", a))
 		}
 	}
-	if p.moved(append(d.neighbours(), literal(*d.seeds.Load())...)) {
-		<-d.Ask(d.ctx, node.Moved{Addr: p.now})
+	switch {
+	case p.automatic:
+		d.checkAddress()
+	case p.varies():
+		if at, err := p.look(d.toward(d.otherMembers())); err == nil {
+			d.moveTo(at)
+		}
 	}
 }
 
-// neighbours are the addresses of the other living members, as far as this node knows.
-func (d *daemon) neighbours() (addrs []netip.Addr) {
+// checkAddress weighs the evidence on the advertised address, and moves the node if need be.
+func (d *daemon) checkAddress() {
+	p := &d.place
+	window := evidencePeriods * max(d.options.Config.Detector.Period, time.Second)
+	members, proven := d.otherMembers(), p.choice.Proven
+	evidence := netutil.Evidence{Window: window, Heard: heardWithin(members, window)}
+	if call := d.callUnheard(members, evidence.Heard); call != nil {
+		defer call.Close()
+	}
+	evidence.Contacts = d.network.guard.Contacts()
+	why, err := p.choice.Check(netutil.BootClock(), p.wanted(d.toward(members)), evidence)
+	if err != nil {
+		return // an interface that hb.toml names is down, and may come back
+	}
+	if p.choice.Proven != proven {
+		if err := p.memory.save(p.choice.Proven); err != nil {
+			d.logger.line(true, fmt.Sprintf("this node cannot store its address for the next start: %v", err))
+		}
+	}
+	if why != "" {
+		d.logger.line(false, fmt.Sprintf("this node gives up the address %v, %s", p.told.Addr(), why))
+		d.moveTo(netip.AddrPortFrom(p.choice.Current, p.told.Port()))
+	}
+}
+
+// moveTo has the node advertise an address.
+func (d *daemon) moveTo(at netip.AddrPort) {
+	if at != d.place.told {
+		d.place.told = at
+		<-d.Ask(d.ctx, node.Moved{Addr: at})
+	}
+}
+
+// callUnheard opens a call to a member that has not been heard, if the route to it begins at
+// an address to which this node might move. Idle streams would not show that it answers
+// there. The result is nil if there is no such member, or it does not answer.
+func (d *daemon) callUnheard(members []status.MemberView, heard map[netutil.PeerID]bool) net.Conn {
+	for _, i := range rand.Perm(len(members))[:min(len(members), maxRouteLookups)] {
+		m := &members[i]
+		if heard[netutil.PeerID(m.ID)] || !d.place.choice.Weighs(netutil.SourceTo(m.Addr.Addr()), len(heard) > 0) || netutil.IsHere(m.Addr.Addr()) {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(d.ctx, checkEvery)
+		call, err := d.network.guard.Call(ctx, m.Addr)
+		if cancel(); err != nil {
+			return nil
+		}
+		return call
+	}
+	return nil
+}
+
+// otherMembers returns the members that have not left, without this node.
+func (d *daemon) otherMembers() []status.MemberView {
 	reply := <-d.Ask(d.ctx, status.GetMembers{})
 	view, _ := reply.Body.(status.MembersView)
-	for i := range view.Members {
-		if m := &view.Members[i]; !m.Self && (m.Status == core.Alive || m.Status == core.Suspect) {
+	return slices.DeleteFunc(view.Members, func(m status.MemberView) bool { return m.Self || m.Status == core.Left })
+}
+
+// toward returns the addresses of the living members, followed by those of the seeds.
+func (d *daemon) toward(members []status.MemberView) (addrs []netip.Addr) {
+	for i := range members {
+		if m := &members[i]; m.Status == core.Alive || m.Status == core.Suspect {
 			addrs = append(addrs, m.Addr.Addr())
 		}
 	}
-	return addrs
+	return append(addrs, literal(*d.seeds.Load())...)
+}
+
+// heardWithin returns the members from which a datagram has come lately. Members send those
+// to the advertised address, whatever address this node sends from.
+func heardWithin(members []status.MemberView, window time.Duration) map[netutil.PeerID]bool {
+	heard, since := map[netutil.PeerID]bool{}, time.Now().Add(-window).UnixNano()
+	for i := range members {
+		if members[i].LastContact > since {
+			heard[netutil.PeerID(members[i].ID)] = true
+		}
+	}
+	return heard
 }
