@@ -58,7 +58,7 @@ func (w *World) Sever(from, to int) {
 	}
 }
 
-// Move gives a host that is down another address.
+// Move gives a host another address. A node that runs there must be told with node.Moved.
 func (w *World) Move(i int) {
 	h := w.hosts[i]
 	a := h.addr.Addr().As4()

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"hb/core"
+
+	"hb/core/node"
 )
 
 // Nothing survives the loss of a majority's disks. So the chaos may take from
@@ -120,12 +122,27 @@ func (c *chaos) sever() {
 	c.w.Sever(b, a)
 }
 
-// move brings a host back at another address.
+// move gives a host another address, while its node runs or while it is down.
 func (c *chaos) move() {
 	i := c.victim()
+	if c.count%2 == 0 {
+		c.readdress(i)
+		return
+	}
 	c.w.Kill(i)
 	c.w.Move(i)
 	c.w.after(c.lasting(), func() { c.w.Restart(i) })
+}
+
+// readdress changes the address of a host, which breaks its connections. Its node notices
+// that a little later.
+func (c *chaos) readdress(i int) {
+	c.w.Move(i)
+	for j := range c.w.hosts {
+		c.w.Sever(i, j)
+		c.w.Sever(j, i)
+	}
+	c.w.after(c.lasting(), func() { c.w.Ask(i, node.Moved{Addr: c.w.hosts[i].addr}) })
 }
 
 // removal ends all hosts and brings each back at another address.
