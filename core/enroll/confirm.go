@@ -192,8 +192,17 @@ func (j Joining) memberAt(ctx context.Context, addr string) core.NodeID {
 	return seen.Server.Node
 }
 
-// restart has the node begin again under its ID, with a new certificate and an empty log.
+// restart has the node begin again under its ID, with a new certificate and an empty log. It
+// refuses to give up a log for one of an older epoch.
 func (j Joining) restart(ctx context.Context, got *Admitted) error {
+	running, err := j.running()
+	if err != nil {
+		return err
+	}
+	if log := j.log(context.WithoutCancel(ctx), running); log != nil && log.Epoch.Number() > got.epoch.Number() {
+		return core.Faultf(core.CodeBadInput, "this machine's log is of epoch %v, but the member at %s is still in epoch %v, from before a restore or recovery", log.Epoch, got.By, got.epoch).
+			WithHint("use a token of the restored cluster; to give up this machine's log instead, stop the node and run hb recover --rejoin first")
+	}
 	if err := j.Local.Pause(ctx); err != nil {
 		return err
 	}

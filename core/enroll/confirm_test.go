@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -86,6 +87,18 @@ func TestJoinLeavesARunningMemberAlone(t *testing.T) {
 				t.Errorf("paused: %t, uses of the token: %d, token still kept: %t", n.paused, d.asked-asked, kept)
 			}
 		})
+	}
+}
+
+func TestJoinKeepsALogThatIsNewerThanThatOfTheMemberWhoAnswers(t *testing.T) {
+	d := newDoor(t)
+	backup := d.state.Encode()
+	j, n, _ := d.runningMember()
+	d.restore(backup) // it does not know the machine
+	n.log.Epoch = d.epoch.Next(1)
+	j.Token = d.token()
+	if got, err := Join(t.Context(), j); !errors.Is(err, core.CodeError(core.CodeBadInput)) || n.paused || n.rejoins > 0 {
+		t.Errorf("Join = %+v, %v; paused: %t, logs set aside: %d", got, err, n.paused, n.rejoins)
 	}
 }
 
