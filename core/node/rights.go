@@ -126,7 +126,7 @@ var (
 	errNobody        = errors.New("frame on a stream without a certificate")
 	errImpostor      = errors.New("frame that names another sender than its stream's certificate does")
 	errUnknownMember = errors.New("it answers for this cluster, but is not a member in this node's log; " +
-		"if all members that this node knew have been replaced, stop the node and type hb join TOKEN")
+		"if all members that this node knew have been replaced, type hb join TOKEN")
 	errOtherKey = errors.New("frame on a stream with another key than the log has of its sender")
 )
 

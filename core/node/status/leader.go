@@ -95,7 +95,8 @@ func (p *Part) noLeaderReason() (why, hint string) {
 	case able < need:
 		return fmt.Sprintf("of the %d voters %d are needed to elect one%s%s", len(voters), need,
 				p.clause(unresponsive, "does not answer", "do not answer"), p.clause(void, "has lost its log", "have lost their logs")),
-			"start the missing voters, and nothing is lost; if too many are gone for good: " + recoverHint
+			"start the missing voters, and nothing is lost; if too many are gone for good: " + recoverHint +
+				"; but if other members have replaced them: hb join TOKEN HOST"
 	case len(doubtful) > 0 && len(p.unresponsive(p.host.Log().Witnesses(), void)) > 0:
 		unresponsive = p.unresponsive(p.host.Log().Witnesses(), void)
 		return fmt.Sprintf("a crash cut short the last write of %s, and only %s could say what it contained%s",
