@@ -331,10 +331,9 @@ func (l *Log) idle() bool {
 		l.disk.installing == 0 && len(l.disk.pending) == 0 && (l.Term() == 0 || !l.unwritten()) && len(l.serve.waiting) == 0
 }
 
-// resting reports whether a tick would do nothing.
-func (l *Log) resting() bool {
-	f := &l.follow
-	return l.idle() && !f.live && f.piece == nil && f.asked.to == 0 && f.nudge == 0 && f.most <= l.Commit()
+// satisfied reports whether there is no reason to pull more than is committed here.
+func (f *follow) satisfied(commit uint64) bool {
+	return !f.live && f.piece == nil && f.asked.to == 0 && f.nudge == 0 && f.most <= commit
 }
 
 func (l *Log) tickFollow() {

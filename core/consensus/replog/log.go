@@ -127,7 +127,7 @@ func (l *Log) Next() core.Instant { return core.Earlier(l.nextTick(), l.nextNews
 // tick to the next heartbeat, and so wakes up half as often.
 func (l *Log) nextTick() core.Instant {
 	switch {
-	case l.next != 0 && l.resting():
+	case l.next != 0 && l.idle() && l.follow.satisfied(l.Commit()):
 		return core.Never
 	case l.next != 0 && l.idle() && l.follow.asked.to != 0:
 		return max(l.next, l.follow.asked.deadline)
