@@ -14,13 +14,21 @@ func TestARackThatFailsIsAFewLinesInEachLog(t *testing.T) {
 	const all, rack, few = 60, 25, 4
 	w := startCluster(t, 4711, all)
 	var dark []int
-	for i := all - rack; i < all; i++ {
+	for i, voters := all-1, 0; len(dark) < rack; i-- {
+		if w.votes(i) {
+			if voters++; voters > 1 {
+				continue // without a quorum nobody is agreed down
+			}
+		}
 		dark = append(dark, i)
 	}
 	w.PowerCut(dark...)
 	reach(t, w, time.Minute, node.Condition{Kind: "members", N: all - rack})
 	pass(t, w, 30*time.Second) // who does not vote reads the log now and then
-	for _, h := range w.hosts[:all-rack] {
+	for _, h := range w.hosts {
+		if !h.up() {
+			continue
+		}
 		var down []string
 		for _, line := range h.lines {
 			if strings.HasPrefix(line, "agreed-down") {
