@@ -124,7 +124,7 @@ func (n *localNode) Pause(ctx context.Context) (err error) {
 // resume lets the node go on, with the hb.toml that is there now.
 func (n *localNode) resume() {
 	if n.lock != nil {
-		n.lock.Close()
+		_ = n.lock.Close() // nothing was written
 		n.lock = nil
 	}
 }
