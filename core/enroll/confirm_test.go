@@ -46,7 +46,7 @@ func (d *door) runningMember() (Joining, *fakeNode, core.NodeID) {
 	if n.store, _, err = store.OpenDir(j.Data); err != nil {
 		d.Fatal(err)
 	}
-	d.Cleanup(func() { n.store.Close() })
+	d.Cleanup(func() { _ = n.store.Close() })
 	if err := n.store.SaveIdentity(&wire.Identity{Format: 1, Cluster: id.Cluster[:], Node: uint64(id.Node), Raft: 7}); err != nil {
 		d.Fatal(err)
 	}
