@@ -83,7 +83,7 @@ func (c *cpu) charge(h *host, cost time.Duration) {
 	}
 }
 
-// chargeStep charges for an event and its effects.
+// chargeStep charges h the processor time of handling ev and performing its effects.
 func (c *cpu) chargeStep(h *host, ev node.Event, effects []node.Effect) {
 	if c == nil {
 		return

@@ -14,8 +14,8 @@ const (
 	flapCalm    = time.Hour
 )
 
-// outagesAfter returns a member's count of outages once its current state has ended, at the
-// log's time wall.
+// outagesAfter returns the number of outages that a member has if its current state ends at
+// wall, the log's Unix time in nanoseconds.
 func outagesAfter(m *wire.Agreed, wall int64, level core.Features) uint32 {
 	switch {
 	case level < core.FeaturesOutages || m.GetState() != Up:

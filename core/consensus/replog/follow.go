@@ -331,7 +331,7 @@ func (l *Log) idle() bool {
 		l.disk.installing == 0 && len(l.disk.pending) == 0 && (l.Term() == 0 || !l.unwritten()) && len(l.serve.waiting) == 0
 }
 
-// satisfied reports whether there is no reason to pull more than is committed here.
+// satisfied reports whether the follower has no pull in flight and needs no entries after commit.
 func (f *follow) satisfied(commit uint64) bool {
 	return !f.live && f.piece == nil && f.asked.to == 0 && f.nudge == 0 && f.most <= commit
 }

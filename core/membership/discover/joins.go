@@ -76,7 +76,7 @@ func (j *joins) end(addr netip.AddrPort) bool {
 	return i >= 0
 }
 
-// awaited returns until when an answer from a host that was reached is expected, or 0.
+// awaited returns the latest deadline of the connected joins, or 0 if there are none.
 func (j *joins) awaited() (until core.Instant) {
 	for _, p := range j.pending {
 		if p.connected {
