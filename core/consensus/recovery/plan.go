@@ -93,7 +93,7 @@ func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, e
 	}
 	if p.From.Index == 0 {
 		return nil, core.Faultf(core.CodeBadInput, "%s contains no log: there is nothing to recover", p.Own.Where).
-			WithHint("name the directories of other survivors")
+			WithHint("name the directories of other survivors, or run hb recover on one of them; without any, use a backup: hb snapshot restore FILE")
 	}
 	if p.onlyVoter() && !force {
 		p.Needless = fmt.Sprintf("%s is the only voter of epoch %v and needs no others: start it", p.Own.Name, p.Own.Epoch())

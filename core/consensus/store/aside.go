@@ -1,6 +1,7 @@
 package store
 
 import (
+	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -17,10 +18,19 @@ func IsAside(data string) bool {
 	return err == nil && len(found) > 0
 }
 
+// HasIdentity reports whether a data directory is a node's.
+func HasIdentity(data string) bool {
+	_, err := os.Stat(filepath.Join(data, idName))
+	return err == nil
+}
+
 // setAside moves identity, log, snapshots and journal to a fresh directory and
 // says which; "" if there was nothing worth keeping. The identity goes first,
 // durably: what it leaves behind is set aside by the next Open.
 func setAside(fs FS) (string, error) {
+	if err := dropCheckpoint(fs); err != nil {
+		return "", fault(fs.Path(checkpointName), err)
+	}
 	var names []string
 	worth := false
 	for _, dir := range []string{"", walDir, snapDir, journalDir} {

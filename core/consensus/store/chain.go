@@ -5,6 +5,7 @@ import "fmt"
 // chain is a log of frames over the segments of one directory. What the frames
 // mean is for its user.
 type chain struct {
+	watcher
 	fs    FS
 	dir   string
 	magic string
@@ -108,6 +109,8 @@ func (c *chain) seal() error {
 // frame of a segment is a base or a resume, whatever h says. ErrFull leaves the
 // chain as it was, but for what is written over next time.
 func (c *chain) write(h head, parts ...[]byte) error {
+	c.inspectActive()
+	c.active().stamp.written = true
 	h.seq = c.seq + 1
 	if c.blank() && h.kind != kindSeal {
 		h.kind = kindBase
@@ -153,7 +156,8 @@ func (c *chain) sync() error {
 		c.again = true
 		return c.refused(err)
 	}
-	c.dirty, c.again = false, false
+	c.inspectActive()
+	c.dirty, c.again, c.active().stamp.written = false, false, false
 	for len(c.voids) > 0 {
 		if err := c.remove(c.voids[0]); err != nil {
 			return err
@@ -179,7 +183,7 @@ func (c *chain) drop(keep uint64) error {
 
 // remove takes one segment away durably, before any later one is touched.
 func (c *chain) remove(s segment) error {
-	if err := c.fs.Remove(segmentName(c.dir, s.number)); err != nil {
+	if err := c.fs.Remove(segmentName(c.dir, s.number)); err != nil && !missing(err) {
 		return c.fail(err)
 	}
 	return c.fail(c.fs.SyncDir(c.dir))

@@ -66,7 +66,7 @@ func memberFiles(fsys FS) (names []string, err error) {
 			}
 		}
 	}
-	return append(names, instanceName, idName), nil
+	return append(names, checkpointName, instanceName, idName), nil
 }
 
 // Copy gives a directory's content in memory: to be opened, and written to,

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -17,6 +18,7 @@ type visitor func(s *segment, h head, payload []byte) error
 // fate is what loading a chain found beyond its good frames.
 type fate struct {
 	torn    bool
+	lost    bool   // the checkpoint proves that what is torn was synced
 	claim   head   // of the torn frame, zero when not even its header is there
 	why     string // where it is torn
 	damaged string // not empty: something that was synced is missing or changed
@@ -32,8 +34,8 @@ type raw struct {
 
 // load reads the chain, lets visit have its good frames, and makes it ready to
 // go on: after the last of them, or, when it is torn, damaged or new, with a
-// segment that is still to be made.
-func (c *chain) load(visit visitor) (fate, error) {
+// segment that is still to be made. A chain that ends before frame synced counts as torn.
+func (c *chain) load(visit visitor, synced uint64) (fate, error) {
 	raws, err := c.readAll()
 	if err != nil || len(raws) == 0 {
 		return fate{}, err
@@ -65,15 +67,20 @@ func (c *chain) load(visit visitor) (fate, error) {
 	if err := c.secure(raws[:at+1]); err != nil {
 		return fate{}, err
 	}
-	if r.end == endTorn {
+	// An only segment without a frame is what a crash leaves of a Rewrite.
+	lost := c.seq < synced || synced > 0 && at == 0 && r.from == 0 && raws[0].number > 1
+	if lost {
+		r.why = "its last writes are lost: the file was damaged, or replaced by an older copy"
+	}
+	if r.end == endTorn || lost {
 		c.broken = true
-		return fate{torn: true, claim: r.claim, why: fmt.Sprintf("%s: %s", c.name(raws[at].number), r.why)}, nil
+		return fate{torn: true, lost: lost, claim: r.claim, why: fmt.Sprintf("%s: %s", c.name(raws[at].number), r.why)}, nil
 	}
 	c.file, err = c.fs.Open(segmentName(c.dir, raws[at].number))
 	if err != nil {
 		return fate{}, fault(c.name(raws[at].number), err)
 	}
-	c.off = r.off
+	c.at, c.off = r.from, r.off
 	return fate{}, nil
 }
 
@@ -166,7 +173,7 @@ func (c *chain) abandoned(rest []raw, r *scan) int {
 			return i
 		}
 		r.end = endTorn
-		r.why = firstOf(r.why, begun.why)
+		r.why = cmp.Or(r.why, begun.why)
 		if r.claim.last.before(begun.claim.last) {
 			r.claim.last = begun.claim.last
 		}
@@ -219,6 +226,12 @@ func (c *chain) isVoid(number uint64) bool {
 
 func (c *chain) name(number uint64) string { return c.fs.Path(segmentName(c.dir, number)) }
 
+// numberOf returns the number of the segment with a name, or false if it is none.
+func (c *chain) numberOf(name string) (uint64, bool) {
+	number, err := strconv.ParseUint(strings.TrimSuffix(name, ".wal"), 16, 64)
+	return number, err == nil && segmentName(c.dir, number) == c.dir+"/"+name
+}
+
 // readAll reads every segment of the directory and removes unfinished ones.
 func (c *chain) readAll() ([]raw, error) {
 	names, err := c.fs.List(c.dir)
@@ -234,9 +247,9 @@ func (c *chain) readAll() ([]raw, error) {
 			}
 			continue
 		}
-		number, err := strconv.ParseUint(strings.TrimSuffix(name, ".wal"), 16, 64)
-		if err != nil || segmentName(c.dir, number) != path {
-			continue // not ours
+		number, ok := c.numberOf(name)
+		if !ok {
+			continue
 		}
 		data, err := readFile(c.fs, path)
 		if err != nil {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"io"
 	"io/fs"
 	"maps"
@@ -209,4 +210,8 @@ func sameEntries(a, b []*raftpb.Entry) bool {
 
 func sameRecords(a, b []*wire.Record) bool {
 	return slices.EqualFunc(a, b, func(x, y *wire.Record) bool { return proto.Equal(x, y) })
+}
+
+func saveWhole(fsys FS, snap *raftpb.Snapshot) error {
+	return saveSnapshot(fsys, snap.GetMetadata(), bytes.NewReader(snap.GetData()))
 }

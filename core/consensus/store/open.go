@@ -1,9 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -50,7 +53,10 @@ func OpenWith(fs FS, options Options) (*Store, *Restored, error) {
 	if options.Journal == 0 {
 		options.Journal = 1 << 20
 	}
-	s := &Store{fs: fs, release: release}
+	s := &Store{fs: fs, release: release, stamps: map[string]stamp{}}
+	if _, real := fs.(realFS); real {
+		s.lock, _ = os.Stat(fs.Path(LockName)) // it was just opened
+	}
 	s.wal.chain = chain{fs: fs, dir: walDir, magic: "hb-wal\n\n", size: options.Segment}
 	s.journal.chain = chain{fs: fs, dir: journalDir, magic: "hb-jour\n", size: options.Journal}
 	s.journal.live = map[uint64][][]byte{}
@@ -66,22 +72,20 @@ func OpenWith(fs FS, options Options) (*Store, *Restored, error) {
 // restore reads everything. What it writes on the way is safe to repeat: the
 // next start finds the same again.
 func (s *Store) restore(r *Restored) error {
-	if err := s.restoreIdentity(r); err != nil {
+	c := readCheckpoint(s.fs)
+	// An older hb may have changed the identity at a later start, and left the checkpoint.
+	last, _, _ := readInstance(s.fs)
+	if err := s.restoreIdentity(r, c, c.id != nil && last <= c.Instance); err != nil {
 		return err
 	}
-	if err := s.restoreInstance(r); err != nil {
+	if s.id == nil || !c.isOf(s.id) || c.id.Raft != s.id.Raft {
+		c = checkpoint{}
+	}
+	if err := s.restoreInstance(r, c); err != nil {
 		return err
 	}
-	for _, dir := range []string{walDir, snapDir, journalDir} {
-		if err := s.fs.MkdirAll(dir); err != nil {
-			return fault(s.fs.Path(dir), err)
-		}
-	}
-	// Names that an earlier process gave and did not live to sync.
-	for _, dir := range []string{"", walDir, snapDir, journalDir} {
-		if err := s.fs.SyncDir(dir); err != nil {
-			return fault(s.fs.Path(dir), err)
-		}
+	if err := s.makeDirs(); err != nil {
+		return err
 	}
 	if s.id == nil {
 		// A founding, or a departure, that was not finished.
@@ -93,22 +97,41 @@ func (s *Store) restore(r *Restored) error {
 			r.Remarks = append(r.Remarks, fmt.Sprintf("%s had no identity file: its other files are now in %s", s.fs.Path(""), s.fs.Path(where)))
 		}
 	}
-	if err := s.restoreJournal(r); err != nil {
+	if err := s.restoreJournal(r, c); err != nil {
 		return err
 	}
-	return s.restoreLog(r)
+	return s.restoreLog(r, c)
 }
 
-func (s *Store) restoreIdentity(r *Restored) error {
-	content, good, err := readSealed(s.fs, idName)
-	if missing(err) {
-		return nil
-	} else if err != nil {
-		return s.lost(idName, err)
+// makeDirs makes the subdirectories, and syncs the names that an earlier process gave.
+func (s *Store) makeDirs() error {
+	for _, dir := range []string{walDir, snapDir, journalDir} {
+		if err := s.fs.MkdirAll(dir); err != nil {
+			return fault(s.fs.Path(dir), err)
+		}
 	}
+	for _, dir := range []string{"", walDir, snapDir, journalDir} {
+		if err := s.fs.SyncDir(dir); err != nil {
+			return fault(s.fs.Path(dir), err)
+		}
+	}
+	return nil
+}
+
+// restoreIdentity reads the identity, or takes it from a checkpoint that is current.
+func (s *Store) restoreIdentity(r *Restored, c checkpoint, current bool) error {
+	content, good, err := readSealed(s.fs, idName)
 	id := &wire.Identity{}
-	if err := wire.Unmarshal(content, id); err != nil {
-		return s.lost(idName, errUnreadable)
+	if err == nil && wire.Unmarshal(content, id) != nil {
+		err = errUnreadable
+	}
+	switch {
+	case current && (missing(err) || err == errUnreadable || err == nil && c.isOf(id) && !proto.Equal(id, c.id)):
+		id, content, good = c.id, wire.Marshal(c.id), false
+	case missing(err):
+		return nil
+	case err != nil:
+		return s.lost(idName, err)
 	}
 	if id.Format > format {
 		return tooNew(s.fs.Path(idName), id.Format)
@@ -117,45 +140,55 @@ func (s *Store) restoreIdentity(r *Restored) error {
 	if good {
 		return nil
 	}
-	r.Remarks = append(r.Remarks, fmt.Sprintf("%s: one of the two copies in this file was damaged; it was repaired from the other", s.fs.Path(idName)))
-	if err := writeSealed(s.fs, idName, content); err != nil {
-		return fault(s.fs.Path(idName), err)
-	}
-	return nil
+	r.Remarks = append(r.Remarks, s.fs.Path(idName)+repaired)
+	return s.fail(idName, writeSealed(s.fs, idName, content))
 }
+
+const repaired = " was damaged, missing or outdated; it was repaired from a second copy"
 
 // lost is the fault of a file without which the node does not know who it is.
 func (s *Store) lost(name string, err error) error {
 	f := fault(s.fs.Path(name), err)
 	if f.Hint == "" {
-		f.Hint = "restore the directory from a backup; or move it away and join as a new node"
+		f.Hint = "restore the directory from a backup; or move it away and join as a new node (hb join)"
 	}
 	return f
 }
 
 // restoreInstance raises the counter of starts. One that went back would make
 // this node look older than its dead self.
-func (s *Store) restoreInstance(r *Restored) error {
-	content, good, err := readSealed(s.fs, instanceName)
+func (s *Store) restoreInstance(r *Restored, c checkpoint) error {
+	last, good, err := readInstance(s.fs)
 	switch {
 	case missing(err) && s.id == nil:
-		content, good = make([]byte, 4), true
+		good = true
+	case last < c.Instance && (err == nil || missing(err) || err == errUnreadable):
+		last, good = c.Instance+unrecordedStarts, false
 	case missing(err):
 		return s.lost(instanceName, errors.New("this file is missing, although the directory belongs to a node"))
 	case err != nil:
 		return s.lost(instanceName, err)
-	case len(content) != 4:
-		return s.lost(instanceName, errUnreadable)
 	}
 	if !good {
-		r.Remarks = append(r.Remarks, fmt.Sprintf("%s: one of the two copies in this file was damaged; it was repaired from the other", s.fs.Path(instanceName)))
+		r.Remarks = append(r.Remarks, s.fs.Path(instanceName)+repaired)
 	}
-	r.Instance = core.Instance(binary.LittleEndian.Uint32(content) + 1)
+	r.Instance = last + 1
 	return s.writeInstance(r.Instance)
 }
 
+// readInstance returns the number of the last start, or 0 and an error of readSealed.
+func readInstance(fs FS) (last core.Instance, good bool, err error) {
+	content, good, err := readSealed(fs, instanceName)
+	if len(content) != 4 {
+		return 0, false, cmp.Or(err, errUnreadable)
+	}
+	return core.Instance(binary.LittleEndian.Uint32(content)), good, nil
+}
+
+func encodeInstance(i core.Instance) []byte { return binary.LittleEndian.AppendUint32(nil, uint32(i)) }
+
 func (s *Store) writeInstance(to core.Instance) error {
-	if err := writeSealed(s.fs, instanceName, binary.LittleEndian.AppendUint32(nil, uint32(to))); err != nil {
+	if err := writeSealed(s.fs, instanceName, encodeInstance(to)); err != nil {
 		return fault(s.fs.Path(instanceName), err)
 	}
 	s.instance = to
@@ -166,9 +199,9 @@ func (s *Store) writeInstance(to core.Instance) error {
 // directory that may have forgotten some: it was put back from a backup.
 func (s *Store) SkipStarts(n uint32) error { return s.writeInstance(s.instance + core.Instance(n)) }
 
-func (s *Store) restoreJournal(r *Restored) error {
+func (s *Store) restoreJournal(r *Restored, c checkpoint) error {
 	j := &s.journal
-	f, err := j.load(j.visit)
+	f, err := j.load(j.visit, c.Journal)
 	if err != nil {
 		return err
 	}
@@ -182,6 +215,9 @@ func (s *Store) restoreJournal(r *Restored) error {
 			return fault(s.fs.Path(journalDir), err)
 		}
 	}
+	if f.lost {
+		f.torn, f.damaged = false, f.why
+	}
 	if f.damaged != "" {
 		r.JournalDamaged = core.Faultf(core.CodeIO, "%s", f.damaged)
 	}
@@ -193,7 +229,7 @@ func (s *Store) restoreJournal(r *Restored) error {
 	return err
 }
 
-func (s *Store) restoreLog(r *Restored) error {
+func (s *Store) restoreLog(r *Restored, c checkpoint) error {
 	found, err := listSnapshots(s.fs)
 	if err != nil {
 		return err
@@ -203,7 +239,7 @@ func (s *Store) restoreLog(r *Restored) error {
 		return err
 	}
 	w := &s.wal
-	f, err := w.load(w.visit)
+	f, err := w.load(w.visit, c.Log)
 	if err != nil {
 		return err
 	}
@@ -212,15 +248,15 @@ func (s *Store) restoreLog(r *Restored) error {
 	}
 	s.snap = metaPosition(snap.GetMetadata())
 	rest, superseded, gap := w.settle(s.snap)
-	w.entries = nil
+	w.entries = slices.Clone(rest)
 	s.attached = len(rest) > 0
 	none := ""
 	if len(w.segs) == 0 && s.id != nil {
 		none = s.fs.Path(walDir) + ": all segments are missing"
 	}
-	s.damaged = firstOf(f.damaged, none, gap)
-	if s.damaged != "" && gap == s.damaged && len(bad) > 0 {
-		s.damaged += "; " + strings.Join(bad, "; ")
+	s.damaged = cmp.Or(f.damaged, none, gap)
+	if s.damaged != "" && gap == s.damaged {
+		s.damaged = strings.Join(append(bad, s.fs.Path(snapDir)+": "+gap), "; ")
 	}
 	if s.damaged != "" {
 		r.Damaged = core.Faultf(core.CodeIO, "%s", s.damaged)
@@ -230,6 +266,10 @@ func (s *Store) restoreLog(r *Restored) error {
 	if f.torn {
 		r.Remarks = append(r.Remarks, f.why)
 		w.doubtful(f.claim, s.id.GetRaft())
+	}
+	if f.lost {
+		r.Lost = core.Faultf(core.CodeIO, "%s", f.why)
+		w.doubtful(head{last: position{c.Term, c.Index}, hardTerm: c.HardTerm}, s.id.GetRaft())
 	}
 	if w.doubt != nil {
 		r.Doubt = &Doubt{w.doubt.term, w.doubt.index}
@@ -294,13 +334,4 @@ func (s *Store) hand(r *Restored, rest []entry) error {
 func newerRecord(path string) error {
 	return core.Faultf(core.CodeConfig, "%s contains records of a kind that this hb does not know", path).
 		WithHint("use the newer hb that wrote it")
-}
-
-func firstOf(words ...string) string {
-	for _, w := range words {
-		if w != "" {
-			return w
-		}
-	}
-	return ""
 }

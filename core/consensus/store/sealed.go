@@ -25,6 +25,11 @@ var errUnreadable = errors.New("damaged: no copy in it has a good checksum")
 // writeSealed replaces a sealed file; durable when it returns. A crash leaves
 // the old or the new one.
 func writeSealed(fsys FS, name string, content []byte) error {
+	return replaceFile(fsys, "", name, seal(content))
+}
+
+// seal returns the bytes of a sealed file.
+func seal(content []byte) []byte {
 	size := (sealHead + len(content) + sector - 1) / sector * sector
 	b := make([]byte, 2*size)
 	le := binary.LittleEndian
@@ -34,7 +39,7 @@ func writeSealed(fsys FS, name string, content []byte) error {
 	copy(b[sealHead:], content)
 	le.PutUint32(b, castagnoli(b[4:sealHead+len(content)]))
 	copy(b[size:], b[:size])
-	return replaceFile(fsys, "", name, b)
+	return b
 }
 
 // readSealed gives the content of a sealed file, and whether all copies are

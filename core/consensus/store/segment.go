@@ -27,6 +27,7 @@ type segment struct {
 	number, first, salt uint64
 	size                int64
 	low, high           uint64 // smallest and greatest index it holds; 0: none
+	stamp               stamp
 }
 
 func (s *segment) covers(index uint64) {

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -58,8 +57,8 @@ func newDraft(fs FS, meta *raftpb.SnapshotMetadata, body wire.Body, ending strin
 // Discard removes a draft that is of no use any more.
 func (d *Draft) Discard() { d.fs.Remove(d.name) } // what is left goes with the next start
 
-func saveSnapshot(fs FS, snap *raftpb.Snapshot) error {
-	d, err := newDraft(fs, snap.GetMetadata(), bytes.NewReader(snap.GetData()), partly)
+func saveSnapshot(fs FS, meta *raftpb.SnapshotMetadata, body wire.Body) error {
+	d, err := newDraft(fs, meta, body, partly)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,8 @@ package store
 
 import (
 	"bytes"
+	"cmp"
+	"os"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -49,7 +51,9 @@ type Restored struct {
 	// What is whole is in the other fields, but the node must not vote, nor
 	// write, before SaveIdentity gave it a new raft ID. Nil when all is whole.
 	Damaged error
-	// JournalDamaged says the same of the runner's journal: it may have
+	// Lost says that the log ends before what was synced. Doubt then covers what is missing.
+	Lost error
+	// JournalDamaged says what Damaged does of the runner's journal: it may have
 	// forgotten attempts. Reported once; the store has already gone on from
 	// what was whole.
 	JournalDamaged error
@@ -85,6 +89,8 @@ type Store struct {
 	renewed  bool     // it gave one, but the log does not say so yet
 	failed   error
 	closed   bool
+	lock     os.FileInfo      // nil on a file system that is not the real one
+	stamps   map[string]stamp // of the files other than segments
 }
 
 // SaveIdentity writes who this node is; durable when it returns. The same
@@ -110,6 +116,10 @@ func (s *Store) SaveIdentity(id *wire.Identity) error {
 		}
 		s.renewed = s.renewed || old.Raft != id.Raft
 	}
+	if err := dropCheckpoint(s.fs); err != nil {
+		return s.fail(checkpointName, err)
+	}
+	delete(s.stamps, idName)
 	if err := writeSealed(s.fs, idName, wire.Marshal(id)); err != nil {
 		return s.fail(idName, err)
 	}
@@ -136,13 +146,13 @@ func (s *Store) Write(records []*wire.Record) error {
 	return s.wal.write(records)
 }
 
-// Sync makes what was written durable. Any error but ErrFull is final: nothing more
-// is accepted, and the node must stop.
+// Sync makes what was written durable. Any error but ErrFull and Altered is final: nothing
+// more is accepted, and the node must stop.
 func (s *Store) Sync() error {
 	if s.failed != nil {
 		return s.failed
 	}
-	return s.wal.sync()
+	return cmp.Or(s.wal.sync(), s.wal.altered)
 }
 
 // WriteJournal appends records (intents, starts, ends, forgotten fences) to the
@@ -160,7 +170,7 @@ func (s *Store) SyncJournal() error {
 	if s.failed != nil {
 		return s.failed
 	}
-	return s.journal.sync()
+	return cmp.Or(s.journal.sync(), s.journal.altered)
 }
 
 // SaveSnapshot writes a snapshot file, durable when it returns, then drops the
@@ -170,7 +180,7 @@ func (s *Store) SyncJournal() error {
 // snapshot is beyond the log's end.)
 func (s *Store) SaveSnapshot(snap *raftpb.Snapshot, keep uint64, replace bool) error {
 	at := metaPosition(snap.GetMetadata())
-	return s.save(at, keep, replace, func() error { return saveSnapshot(s.fs, snap) })
+	return s.save(at, keep, replace, func() error { return saveSnapshot(s.fs, snap.GetMetadata(), bytes.NewReader(snap.GetData())) })
 }
 
 // SaveDraft is SaveSnapshot with a file that was written before.
@@ -186,7 +196,9 @@ func (s *Store) save(at position, keep uint64, replace bool, write func() error)
 	if err := write(); err != nil {
 		return s.fail(snapName(at), err)
 	}
+	delete(s.stamps, snapName(s.snap))
 	s.snap = at
+	s.wal.forget(at.index)
 	if replace || at.index > s.wal.last.index {
 		if err := s.wal.write([]*wire.Record{markRecord(at)}); err != nil {
 			return err
@@ -246,20 +258,13 @@ func (s *Store) Close() error {
 		return nil
 	}
 	s.closed = true
-	err := s.closeFiles()
-	if e := s.release(); err == nil {
-		err = e
-	}
+	err := cmp.Or(s.closeFiles(), s.release())
 	s.fail("", core.Faultf(core.CodeInternal, "the store is closed"))
 	return err
 }
 
 func (s *Store) closeFiles() error {
-	err := s.wal.close()
-	if e := s.journal.close(); err == nil {
-		err = e
-	}
-	return err
+	return cmp.Or(s.wal.close(), s.journal.close())
 }
 
 // usable refuses to build on a damaged log.

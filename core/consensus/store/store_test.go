@@ -231,7 +231,7 @@ func TestADamagedSnapshotFallsBackToTheOneBeforeIfTheLogBridges(t *testing.T) {
 func TestACrashBetweenASnapshotAndItsMarkIsFinishedAtTheNextStart(t *testing.T) {
 	m, s := member(t)
 	put(t, s, entryRecord(2, 2, "a"), entryRecord(2, 3, "b"), entryRecord(2, 4, "c"), hardState(2, 0, 2))
-	must(t, saveSnapshot(m, snapshotAt(3, 3, "of another history"))) // no Mark follows
+	must(t, saveWhole(m, snapshotAt(3, 3, "of another history"))) // no Mark follows
 	s, r := reopen(t, s, m)
 	if len(r.Entries) != 0 || r.Snapshot.GetMetadata().GetIndex() != 3 {
 		t.Fatalf("entries %s after %v", positions(r), r.Snapshot.GetMetadata())

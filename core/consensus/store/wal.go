@@ -22,9 +22,9 @@ type wal struct {
 	payload []byte
 	base    []byte
 
-	// Only while loading:
+	// entries are the last ones of the log: all while loading, and later those that Rewrite may need.
 	entries []entry
-	newer   bool
+	newer   bool // loading has met a record of a later hb
 }
 
 // tip is what the log says at its end.
@@ -100,6 +100,9 @@ func (w *wal) write(records []*wire.Record) error {
 		return err
 	}
 	w.note(w.active(), records)
+	for _, r := range records {
+		w.keep(r)
+	}
 	w.tip = t
 	w.reached()
 	return nil
