@@ -55,6 +55,7 @@ type daemon struct {
 	knocks      knocks       // of machines that were not let in
 	credentials *credentials // nil: none
 	writer      *diskWriter
+	damage      damage
 	history     *history.DB
 	records     *history.Tasks // in history
 	sweeper     *sweeper
