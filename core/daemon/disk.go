@@ -28,6 +28,8 @@ type disk interface {
 	SaveDraft(d *store.Draft, keep uint64) error
 	SaveIdentity(id *wire.Identity) error
 	SetAside() error
+	Audit() error
+	Rewrite(meta *raftpb.SnapshotMetadata, body wire.Body) error
 	Prepare() error
 	Close() error
 }
@@ -51,6 +53,7 @@ type diskWriter struct {
 	quit    <-chan struct{} // ends the patience with a full disk
 	// retry is how often a full disk is tried; default fullRetry.
 	retry time.Duration
+	repair
 
 	wal, journal group
 	snapped      uint64 // the index of the last snapshot
@@ -75,6 +78,7 @@ func (g *group) add(seq uint64, records []*wire.Record) {
 // run writes until the box is closed and empty, or the disk fails.
 func (w *diskWriter) run() {
 	defer w.disk.Close()
+	defer w.disk.Audit() // for the checkpoint
 	for {
 		effects, ok := w.box.take(nil)
 		if !ok {
@@ -83,6 +87,9 @@ func (w *diskWriter) run() {
 		if err := w.write(effects); err != nil {
 			w.tell(node.DiskFailed{Err: err})
 			return
+		}
+		if w.altered != nil {
+			continue
 		}
 		// With nothing else to do, the next file of the log is made ready.
 		if err := w.disk.Prepare(); err != nil && !errors.Is(err, store.ErrFull) {
@@ -98,6 +105,9 @@ func (w *diskWriter) write(effects []node.Effect) error {
 	for _, f := range effects {
 		if err := w.one(f); err != nil {
 			return err
+		}
+		if _, is := f.(audit); !is {
+			w.auditSoon()
 		}
 	}
 	return w.flush()
@@ -155,8 +165,8 @@ func (w *diskWriter) flush() error {
 // sync waits until a file is on disk, and says so.
 func (w *diskWriter) sync(figure *metric.Histogram, sync func() error, done node.Event) error {
 	err := w.patiently(func() error { return timed(figure, sync) })
-	if err == nil {
-		w.tell(done)
+	if err = w.notice(err); err == nil {
+		w.confirm(done)
 	}
 	return err
 }
@@ -169,6 +179,11 @@ func giveWay() { runtime.Gosched() }
 // barrier carries out an effect that is durable when it returns.
 func (w *diskWriter) barrier(f node.Effect) error {
 	switch f := f.(type) {
+	case audit:
+		w.armed = false
+		return w.notice(w.disk.Audit())
+	case rewrite:
+		return w.rewrite(f.SnapshotView)
 	case drafted:
 		return w.saveSnapshot(f.SaveSnapshot, f.draft)
 	case node.SaveSnapshot:
@@ -177,7 +192,7 @@ func (w *diskWriter) barrier(f node.Effect) error {
 		if err := w.patiently(func() error { return w.disk.SaveIdentity(f.Identity) }); err != nil {
 			return err
 		}
-		w.tell(node.IdentitySaved{})
+		w.confirm(node.IdentitySaved{})
 	case node.SetAside:
 		w.aside = true
 		return w.disk.SetAside()
@@ -199,7 +214,10 @@ func (w *diskWriter) saveSnapshot(f node.SaveSnapshot, draft *store.Draft) error
 		if draft != nil {
 			draft.Discard()
 		}
-		return nil // meanwhile another came from a peer
+		if f.Index <= w.rewritten {
+			w.confirm(node.SnapshotSaved{Index: f.Index})
+		}
+		return nil // meanwhile another came from a peer, or from a repair
 	}
 	err := error(store.ErrFull)
 	if draft != nil {
@@ -215,7 +233,7 @@ func (w *diskWriter) saveSnapshot(f node.SaveSnapshot, draft *store.Draft) error
 		return err
 	}
 	w.snapped = f.Index
-	w.tell(node.SnapshotSaved{Index: f.Index})
+	w.confirm(node.SnapshotSaved{Index: f.Index})
 	return nil
 }
 

@@ -55,10 +55,12 @@ func (f *fakeDisk) SaveSnapshot(s *raftpb.Snapshot, keep uint64, replace bool) e
 func (f *fakeDisk) SaveDraft(*store.Draft, uint64) error {
 	return f.note("draft", 0)
 }
-func (f *fakeDisk) SaveIdentity(*wire.Identity) error { return f.note("identity", 0) }
-func (f *fakeDisk) SetAside() error                   { return f.note("aside", 0) }
-func (f *fakeDisk) Prepare() error                    { return store.ErrFull }
-func (f *fakeDisk) Close() error                      { return nil }
+func (f *fakeDisk) SaveIdentity(*wire.Identity) error                 { return f.note("identity", 0) }
+func (f *fakeDisk) SetAside() error                                   { return f.note("aside", 0) }
+func (f *fakeDisk) Prepare() error                                    { return store.ErrFull }
+func (f *fakeDisk) Audit() error                                      { return nil }
+func (f *fakeDisk) Rewrite(*raftpb.SnapshotMetadata, wire.Body) error { return f.note("rewrite", 0) }
+func (f *fakeDisk) Close() error                                      { return nil }
 
 func startWriter(t *testing.T, f disk) (*diskWriter, <-chan node.Event, func()) {
 	told := make(chan node.Event, 1000)

@@ -58,7 +58,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	if err != nil {
 		return d, faultOf(err)
 	}
-	st, restored, fault := openStore(files, &o, d.logger.line)
+	st, restored, fault := d.openStore(files)
 	if fault != nil {
 		return d, fault
 	}
@@ -68,6 +68,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	}
 	d.openHistory(restored.Identity)
 	d.writer = &diskWriter{disk: st, box: newMailbox[node.Effect](), tell: d.queue.written, log: d.logger.line, quit: d.ctx.Done(), figures: d.figures}
+	d.writer.repair = repair{fetch: d.fetchSnapshot, record: d.recordDamage}
 	if fault, ok := d.untilPossible(ctx, d.openWorld); fault != nil || !ok {
 		if !ok {
 			d.abandon()
@@ -101,6 +102,8 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 		Notary: d.credentials.notary(), CertifiedUntil: d.credentials.until(), RenewBefore: pki.RenewBefore,
 		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.beacons != nil, Rand: newRand(), History: d.records, Events: history.Events{DB: d.history},
 	}, restored)
+	_ = st.Audit() // the writer's first one reports the same
+	d.group.Go(d.watchFiles)
 	d.machine, d.tasks.secrets = machine, secrets{open: machine.Secret, data: conf.Node.Data, given: map[core.Fence]string{}}
 	return d, nil
 }
@@ -169,6 +172,9 @@ func (o *Options) guarded(credentials bool) *core.Fault {
 	case !o.Dev && store.IsAside(o.Config.Node.Data):
 		return core.Faultf(core.CodeConfig, "this machine has left its cluster: %s contains no credentials any more", o.Config.Node.Data).
 			WithHint("hb join TOKEN makes it a member again; systemctl disable hb.service keeps the next boot from starting it")
+	case !o.Dev && store.HasIdentity(o.Config.Node.Data) && modified(filepath.Join(o.Config.Node.Data, "pki")) != "":
+		_, err := pki.Load(o.Config.Node.Data)
+		return credentialsFault(cmp.Or(err, errors.New("the credentials have just changed")))
 	case !o.Dev:
 		return core.Faultf(core.CodeConfig, "this machine is not a member of a cluster yet: %s contains no credentials", o.Config.Node.Data).
 			WithHint("hb init creates a cluster, hb join TOKEN joins one; hb node --dev needs no credentials, but works on loopback only")
@@ -197,8 +203,8 @@ func (d *daemon) agreeWith(r *node.Restored) *core.Fault {
 
 // openStore opens the data directory, and founds a cluster in it if that is
 // wanted and it belongs to none.
-func openStore(files store.FS, o *Options, log func(bool, string)) (*store.Store, node.Restored, *core.Fault) {
-	none := node.Restored{}
+func (d *daemon) openStore(files store.FS) (*store.Store, node.Restored, *core.Fault) {
+	none, o, log := node.Restored{}, &d.options, d.logger.line
 	st, found, err := store.Open(files)
 	if err != nil {
 		return nil, none, faultOf(err)
@@ -208,6 +214,11 @@ func openStore(files store.FS, o *Options, log func(bool, string)) (*store.Store
 	}
 	if found.JournalDamaged != nil {
 		log(true, fmt.Sprintf("this node's journal of tasks was damaged, so it may have forgotten attempts: %v", found.JournalDamaged))
+	}
+	if damage := cmp.Or(found.Damaged, found.Lost); damage != nil {
+		d.recordDamage(fmt.Sprintf("%v. Other voters, if any, have what it lost; an only voter has lost changes", damage))
+	} else if found.JournalDamaged != nil {
+		d.recordDamage(fmt.Sprintf("%v. It may have forgotten attempts", found.JournalDamaged))
 	}
 	restored := node.Restored{
 		Identity: found.Identity, Instance: found.Instance, Hard: found.Hard, Snapshot: found.Snapshot,
