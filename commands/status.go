@@ -89,6 +89,9 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 		}
 		page = append(page, [2]string{label, why})
 	}
+	if s.Damage != "" {
+		page = append(page, [2]string{"damage", s.Damage})
+	}
 	if s.Unfit != "" {
 		page = append(page, [2]string{"unfit", s.Unfit})
 	}

@@ -34,8 +34,8 @@ func KeepEnd(data string, end error) {
 
 func line(text string) string { return strings.ReplaceAll(text, "\n", " ") }
 
-// keptEnd reads what KeepEnd wrote; empty: nothing.
-func keptEnd(data string) (why, hint string) {
+// KeptEnd reads what KeepEnd wrote; empty: nothing.
+func KeptEnd(data string) (why, hint string) {
 	text, err := os.ReadFile(filepath.Join(data, endFile))
 	if err != nil {
 		return "", ""

@@ -10,7 +10,7 @@ func TestWhyANodeEndedIsKeptUntilItRunsAgain(t *testing.T) {
 	dir := t.TempDir()
 	expect := func(wantWhy, wantHint string) {
 		t.Helper()
-		if why, hint := keptEnd(dir); why != wantWhy || hint != wantHint {
+		if why, hint := KeptEnd(dir); why != wantWhy || hint != wantHint {
 			t.Errorf("kept: %q, %q; want %q, %q", why, hint, wantWhy, wantHint)
 		}
 	}

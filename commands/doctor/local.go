@@ -234,7 +234,7 @@ func (g *gathering) lookAtEnd() {
 		why, hint, again = UnitFault()
 	}
 	if why == "" && !again && g.Data != "" {
-		why, hint = keptEnd(g.Data)
+		why, hint = KeptEnd(g.Data)
 	}
 	if !again {
 		g.facts.Ended, g.facts.EndedHint = why, hint

@@ -136,6 +136,9 @@ type Status struct {
 	// ZoneMajority is the zone that holds a majority of the votes although members in other
 	// zones could vote; absent if there is none.
 	ZoneMajority *ZoneVotes `json:"zone_majority,omitempty"`
+	// Damage says which file of this node's data directory was found damaged, and what to do;
+	// absent if none was.
+	Damage string `json:"damage,omitempty"`
 	// RoundTrip is that to the leader or to a majority of the voters, whichever is longer.
 	RoundTrip float64 `json:"round_trip_seconds"`
 }

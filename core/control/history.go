@@ -21,6 +21,8 @@ const tailLimit = 2 * time.Second
 // Keeper is a Backend that knows what its node keeps of the tasks that have ended.
 type Keeper interface {
 	Kept(ctx context.Context) *api.Kept
+	// Damage returns the value of [api.Status.Damage].
+	Damage(hasLeader bool) string
 }
 
 // deleteTask expires a task at once, and responds with its last record.

@@ -41,7 +41,7 @@ func (s server) status(r *http.Request) (any, error) {
 		out.Files = &stored
 	}
 	if k, is := s.backend.(Keeper); is {
-		out.Kept = k.Kept(r.Context())
+		out.Kept, out.Damage = k.Kept(r.Context()), k.Damage(out.Leader.ID != nil)
 	}
 	return out, nil
 }

@@ -151,6 +151,7 @@ var wrong = []row{
 	{"no-cgroups", Warn, "not to be seen", "Delegate=yes", func(f *Facts) {
 		f.Node.Status.Unconfined = new("the whole of cgroup v2 is not to be seen here")
 	}, false},
+	{"damage", Warn, "wal was deleted", "dmesg", func(f *Facts) { f.Node.Status.Damage = "wal was deleted" }, false},
 	{"no-limits", Warn, "cpu and memory", "hb.service", func(f *Facts) { f.Node.Status.Unlimited = []string{"cpu", "memory"} }, false},
 	{"no-limits", Warn, "memory", "unified_cgroup_hierarchy", func(f *Facts) { f.Node.Status.Unlimited, f.Process.Service = []string{"memory"}, true }, false},
 	{"file-limit", Warn, "65000 of 65536", "/proc/7/fd", func(f *Facts) { f.Process.Files = 65000 }, false},

@@ -48,6 +48,11 @@ func (f *Facts) health() (found []Finding) {
 	default:
 		found = append(found, ok("cluster", "%s: %s, %d of %d members alive, leader %s", value(s.Cluster.Name), s.Health, s.MembersAlive, s.Members, value(s.Leader.Name)))
 	}
+	if s.Damage != "" {
+		found = append(found, warn("damage", "%s", s.Damage).
+			because("either the disk fails, or another program changes files in the data directory").
+			mend("dmesg shows errors of the disk; keep cleanup jobs away from the data directory"))
+	}
 	if s.Stress >= stressWarn {
 		found = append(found, warn("stress", "this machine is overloaded: stress %d of 1000", s.Stress).
 			because("a node that waits for processor, memory or disk answers late, and others suspect it of having failed").
