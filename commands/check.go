@@ -115,6 +115,7 @@ func runCheck(c *call) error {
 	if err != nil {
 		return err
 	}
+	facts.AddEnd(whyEnded(c))
 	s := facts.Judge(limits)
 	if facts.HasLeader() {
 		ctx, done, err := c.answerWithin(checkLocksTime)

@@ -1,12 +1,15 @@
 package commands
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 
+	"hb/commands/doctor"
 	"hb/commands/render"
 	"hb/core/config"
+	"hb/core/consensus/store"
 	"hb/core/trust/pki"
 )
 
@@ -25,17 +28,36 @@ func (c *call) starting() string {
 	if data == "" {
 		data = config.DefaultData(own, os.Getenv)
 	}
+	start := "start it with "
+	if why := whyEnded(c); why != "" {
+		start = why + "; then " + start
+	}
 	switch system := config.DefaultData(0, os.Getenv); {
 	case isMember(data) && path == "" && own == 0 && hasUnit():
-		return "start it with systemctl start hb" + doctorSaysWhy
+		return start + "systemctl start hb" + doctorSaysWhy
 	case isMember(data):
-		return "start it with " + render.CommandLine(startWords(path)) + doctorSaysWhy
+		return start + render.CommandLine(startWords(path)) + doctorSaysWhy
+	case whyEnded(c) != "": // its credentials are incomplete
+		return whyEnded(c)
 	case isMember(system):
 		return "have root start it: systemctl start hb, or hb node"
 	case own == 0 && hasUnit():
 		return "hb join TOKEN joins a cluster, hb init founds one"
 	}
 	return "hb join TOKEN joins a cluster, hb init founds one, and hb node --dev only tries hb out on this machine"
+}
+
+// whyEnded returns why this machine's node has ended by itself and what to do, or "".
+func whyEnded(c *call) string {
+	data, err := c.dataDir()
+	if host, _ := c.via(); err != nil || host != "" || !store.HasIdentity(data) {
+		return ""
+	}
+	why, hint := doctor.KeptEnd(data)
+	if why == "" {
+		return ""
+	}
+	return "the node has ended: " + why + "; " + cmp.Or(hint, "hb doctor says more")
 }
 
 const doctorSaysWhy = " (hb doctor says why it does not run)"

@@ -88,6 +88,7 @@ func (v *Facts) Judge(limits Limits) *Result {
 		add(faultState(v.fault), v.fault.Error())
 	} else {
 		add(Critical, v.outage())
+		add(Warning, v.status.Damage)
 		add(Warning, v.status.QueueFull)
 		add(Warning, render.Paused(v.status))
 		add(Warning, render.Missing(v.status.Kept, v.now.Add(-lossWarned)))
@@ -118,6 +119,13 @@ func (v *Facts) Judge(limits Limits) *Result {
 		s.addStoppedRuns(v.members.Members)
 	}
 	return s
+}
+
+// AddEnd adds why a node that does not answer has ended by itself, unless that is "".
+func (v *Facts) AddEnd(why string) {
+	if why != "" && errors.Is(v.fault, core.CodeError(core.CodeNoNode)) {
+		v.fault = fmt.Errorf("%w; %s", v.fault, why)
+	}
 }
 
 // faultState returns Critical if err means that the node is down or hangs, and otherwise
