@@ -1,0 +1,412 @@
+package cluster
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+var wholeMatrix = flag.Bool("damage", false, "run every cell of the damage matrix, not only a sample")
+
+// A fileKind is one kind of file in a data directory.
+type fileKind struct {
+	name, glob string
+	// named is what a message about it contains, after the directory. Empty: the file is only a
+	// hint or a cache, and hb may replace it without a word.
+	named string
+	// promises marks the files on which the votes and acknowledgements of a voter rest.
+	promises bool
+}
+
+var fileKinds = []fileKind{
+	{"log", "wal/*.wal", "wal", true},
+	{"snapshot", "snap/*.snap", "snap", true},
+	{"id", "id", "id", true},
+	{"instance", "instance", "instance", true},
+	{"checkpoint", "checkpoint", "", true},
+	{"journal", "journal/*.wal", "journal", false},
+	{"key", "pki/node.key", "pki/node.key", false},
+	{"certificate", "pki/node.crt", "pki/node.crt", false},
+	{"machine", "pki/machine", "", false},
+	{"history", "history.db", "history.db", false},
+	{"mark", "history.mark", "", false},
+	{"output", "spool/*", "", false},
+	{"blob", "blobs/*", "", false},
+	{"strength", "strength", "", false},
+	{"lock", "lock", "", false},
+}
+
+// A harm returns what becomes of the bytes of a file, given those of an older copy. Nil deletes it.
+// Other harms are done in place, which is the hardest to notice.
+type harm struct {
+	name string
+	do   func(now, older []byte) []byte
+}
+
+var harms = []harm{
+	{"truncated", func(b, _ []byte) []byte { return b[:used(b)/2] }},
+	{"zeroed", func(b, _ []byte) []byte { return make([]byte, len(b)) }},
+	{"flipped", flipBit},
+	{"deleted", func(_, _ []byte) []byte { return nil }},
+	{"older", func(b, older []byte) []byte {
+		if older == nil {
+			return b
+		}
+		return older
+	}},
+}
+
+// used returns the length of b without the zeros at its end.
+func used(b []byte) int { return len(bytes.TrimRight(b, "\x00")) }
+
+// flipBit changes the first byte that is not zero from the middle of the content on.
+func flipBit(b, _ []byte) []byte {
+	b, middle := slices.Clone(b), used(b)/2
+	if i := slices.IndexFunc(b[middle:], func(c byte) bool { return c != 0 }); i >= 0 {
+		b[middle+i] ^= 4
+	}
+	return b
+}
+
+var sampleCells = []string{
+	"log/deleted/running/only", "log/zeroed/running/three", "log/older/stopped/three",
+	"log/flipped/stopped/only", "id/deleted/stopped/only", "key/zeroed/stopped/only",
+}
+
+// TestDamage damages each kind of file in each way, under a node that runs or not, and that is the
+// only voter or one of three. Either the node then works with nothing lost, and has named the file;
+// or hb status, hb check and hb doctor name the file and a command.
+func TestDamage(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	for _, kind := range fileKinds {
+		for _, h := range harms {
+			for _, where := range []string{"running/only", "running/three", "stopped/only", "stopped/three"} {
+				name := kind.name + "/" + h.name + "/" + where
+				if !*wholeMatrix && !slices.Contains(sampleCells, name) {
+					continue
+				}
+				t.Run(strings.ReplaceAll(name, "/", "-"), func(t *testing.T) {
+					t.Parallel()
+					c := newCell(t, kind, h, strings.HasSuffix(where, "three"))
+					if strings.HasPrefix(where, "running") {
+						c.harmRunning()
+					} else {
+						c.harmStopped()
+					}
+					t.Logf("%-36s %s", strings.ReplaceAll(name, "/", "-"), c.verdict())
+				})
+			}
+		}
+	}
+}
+
+// A cell is one cluster of the matrix.
+type cell struct {
+	*cluster
+	kind   fileKind
+	harm   harm
+	victim *node
+	older  string   // a copy of its data directory from an earlier start
+	keys   []string // whose writes were acknowledged
+	tasks  []string // that have printed sent on the victim
+	sent   []byte
+	said   string // by the victim's earlier starts
+}
+
+func newCell(t *testing.T, kind fileKind, h harm, three bool) *cell {
+	c := &cell{kind: kind, harm: h, older: filepath.Join(t.TempDir(), "older")}
+	l, cl, token := begin(t, map[bool]int{false: 1, true: 3}[three])
+	c.cluster, c.victim = cl, cl.nodes[0]
+	for i := 1; i < l.count; i++ {
+		c.join(c.set(l, i, fmt.Sprintf("n%d", i+1)), token)
+	}
+	c.settle()
+	for i := range 5000 { // more than the record of a task keeps
+		c.sent = fmt.Appendln(c.sent, i)
+	}
+	config, err := os.ReadFile(c.victim.Config)
+	c.check(err)
+	c.check(os.WriteFile(c.victim.Config, append(config, "[tasks.cat]\ncommand = [\"/bin/cat\", \"sent\"]\nuser = \"root\"\naccept_files = true\n"...), 0o600))
+	c.check(os.WriteFile(filepath.Join(c.victim.Dir, "sent"), c.sent, 0o600))
+	c.restart()
+	c.work()
+	c.halt(c.victim)
+	c.check(exec.Command("cp", "-a", c.victim.Data(), c.older).Run())
+	c.start(c.victim)
+	c.settle()
+	c.work()
+	return c
+}
+
+func (c *cell) check(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *cell) settle() {
+	for _, n := range c.nodes {
+		c.must(n, "wait", "ready", "leader", fmt.Sprint("voters=", len(c.nodes)), "--timeout", "60s")
+	}
+}
+
+func (c *cell) restart() {
+	c.halt(c.victim)
+	c.start(c.victim)
+	c.settle()
+}
+
+// write reports whether a new key was acknowledged.
+func (c *cell) write() bool {
+	key := fmt.Sprint("k", len(c.keys))
+	ok := c.hb(c.victim, "set", key, key, "--timeout", "20s").code == 0
+	if ok {
+		c.keys = append(c.keys, key)
+	}
+	return ok
+}
+
+// runTask has the victim print a file that is sent to it.
+func (c *cell) runTask() (id string, r result) {
+	if r = c.hb(c.victim, "submit", "--on", c.victim.Name, "--send", filepath.Join(c.victim.Dir, "sent"), "cat"); r.code != 0 {
+		return "", r
+	}
+	id = strings.TrimSpace(r.out)
+	if r = c.hb(c.victim, "task", "wait", id, "--timeout", "30s"); r.code != 0 {
+		return id, r
+	}
+	return id, c.hb(c.victim, "task", "logs", id, "--timeout", "30s")
+}
+
+func (c *cell) work() {
+	var id string
+	var r result
+	untilTrue(c.t, "a task runs before the damage", func() bool { id, r = c.runTask(); return r.code == 0 })
+	c.tasks = append(c.tasks, id)
+	untilTrue(c.t, "keys are written before the damage", func() bool { return c.write() && c.write() && c.write() })
+}
+
+// damage harms every file of the cell's kind.
+func (c *cell) damage() {
+	data := c.victim.Data()
+	paths, _ := filepath.Glob(filepath.Join(data, c.kind.glob))
+	if len(paths) == 0 {
+		c.t.Fatalf("there is no %s", c.kind.glob)
+	}
+	changed := false
+	for _, path := range paths {
+		now, err := os.ReadFile(path)
+		c.check(err)
+		older, _ := os.ReadFile(filepath.Join(c.older, strings.TrimPrefix(path, data)))
+		switch to := c.harm.do(now, older); {
+		case to == nil:
+			c.check(os.Remove(path))
+		case bytes.Equal(to, now):
+			continue
+		default:
+			f, err := os.OpenFile(path, os.O_WRONLY, 0)
+			c.check(err)
+			_, err = f.Write(to)
+			c.check(err)
+			c.check(f.Truncate(int64(len(to))))
+			c.check(f.Close())
+		}
+		changed = true
+	}
+	if !changed {
+		c.t.Skipf("SKIPPED: the file has not changed since the copy, so %s is NOT tested", filepath.Base(c.t.Name()))
+	}
+}
+
+// harmRunning damages a leader, and kills it once it has had the time to notice.
+func (c *cell) harmRunning() {
+	if c.leader(c.victim) != c.victim {
+		untilTrue(c.t, "the victim leads", func() bool {
+			c.hb(c.victim, "leader", "transfer", c.victim.Name)
+			return c.leader(c.victim) == c.victim
+		})
+	}
+	c.damage()
+	if !c.write() && !c.ended() {
+		c.t.Errorf("it neither takes a write nor ends")
+	}
+	// The log gets no time: what was acknowledged must be on disk by now.
+	if c.kind.name != "log" {
+		if _, r := c.runTask(); r.code == 124 {
+			c.t.Errorf("a task hangs: %s", r.err)
+		}
+		within(10*time.Second, func() bool {
+			return c.kind.named == "" || c.ended() || c.names(c.victim.Log.String()+c.hb(c.victim, "status", "--json").out)
+		})
+		if c.kind.named != "" && !c.names(c.victim.Log.String()) {
+			if silent := c.silent(); silent != "" {
+				c.t.Errorf("the running node has not noticed: %s", silent)
+			}
+		}
+	}
+	c.kill(c.victim)
+	c.said = c.victim.Log.String()
+	c.start(c.victim)
+}
+
+// harmStopped damages a stopped node. Of three voters, it and one other hold the last writes, and it
+// first meets the third alone: if it votes for that one, they are lost.
+func (c *cell) harmStopped() {
+	if len(c.nodes) == 1 || !c.kind.promises {
+		c.halt(c.victim)
+		c.damage()
+		c.start(c.victim)
+		return
+	}
+	holder, behind := c.nodes[1], c.nodes[2]
+	c.halt(behind)
+	untilTrue(c.t, "two of three write", c.write)
+	c.kill(holder)
+	c.halt(c.victim)
+	c.damage()
+	c.start(c.victim)
+	c.start(behind)
+	c.hb(behind, "wait", "leader", "--timeout", "6s")
+	c.start(holder)
+}
+
+func (c *cell) ended() bool {
+	select {
+	case <-c.victim.Ended():
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *cell) names(text string) bool {
+	return strings.Contains(text, filepath.Join(c.victim.Data(), c.kind.named))
+}
+
+// silent returns what the first of hb status, check and doctor says that does not name the file and
+// a command, or "".
+func (c *cell) silent() string {
+	for _, command := range []string{"status", "check", "doctor"} {
+		r := c.victim.run(c.t, command)
+		text := unfold(r.out + r.err)
+		helps := strings.Contains(text, "hb recover") || strings.Contains(text, "hb join")
+		if !c.names(text) || !helps || command != "status" && r.code == 0 && !strings.Contains(text, "warn") {
+			return fmt.Sprintf("hb %s exits %d with: %s", command, r.code, text)
+		}
+	}
+	return ""
+}
+
+// verdict says how the cell has ended, or fails the test.
+func (c *cell) verdict() string {
+	works := false
+	within(60*time.Second, func() bool {
+		works = c.hb(c.victim, "wait", "ready", "leader", "--timeout", "3s").code == 0
+		return works || c.ended() || len(c.nodes) == 1 && c.silent() == ""
+	})
+	if !works {
+		return c.reported()
+	}
+	c.settle()
+	if _, r := c.runTask(); r.code != 0 || r.out != string(c.sent) {
+		c.t.Fatalf("a new task exits %d with %d bytes: %s", r.code, len(r.out), r.err)
+	}
+	if lost := c.lost(); lost != "" {
+		if len(c.nodes) > 1 && c.kind.promises {
+			c.t.Fatalf("%s, although a majority had it", lost)
+		}
+		if silent := c.silent(); silent != "" {
+			c.t.Fatalf("%s, and %s", lost, silent)
+		}
+		return "reported: " + lost
+	}
+	switch {
+	case c.kind.named == "":
+		return "harmless"
+	case !c.names(c.said + c.victim.Log.String() + c.hb(c.victim, "status", "--json").out):
+		c.t.Fatal("it works, but has not named the file")
+	}
+	return "repaired"
+}
+
+// lost names something that was acknowledged and is gone, or returns "". The output of a task is
+// on one disk only: it may be gone, if hb task logs says so.
+func (c *cell) lost() string {
+	for _, n := range c.nodes {
+		for _, key := range c.keys {
+			if r := c.hb(n, "get", "--agreed", key); strings.TrimSpace(r.out) != key {
+				return "the key " + key + " is lost"
+			}
+		}
+	}
+	for i, id := range c.tasks {
+		r := c.hb(c.victim, "task", "logs", id, "--timeout", "30s")
+		if r.code == 124 || r.out != string(c.sent) && (c.kind.name != "output" || r.err == "") {
+			return "the output of task " + strconv.Itoa(i+1) + " is lost or wrong"
+		}
+	}
+	return ""
+}
+
+// reported judges a node that does not work, and follows its advice as far as that needs no backup.
+func (c *cell) reported() string {
+	if silent := c.silent(); silent != "" {
+		c.t.Fatalf("it does not work, and %s", silent)
+	}
+	if c.ended() {
+		code := c.victim.Cmd.ProcessState.ExitCode()
+		if code != 65 && code != 78 {
+			c.t.Fatalf("it exits %d, after which systemd starts it again and again", code)
+		}
+		return fmt.Sprint("reported: exit ", code)
+	}
+	c.halt(c.victim)
+	c.start(c.victim)
+	if !within(30*time.Second, func() bool { return c.silent() == "" }) {
+		c.t.Fatalf("after another start %s", c.silent())
+	}
+	c.halt(c.victim)
+	advice := []string{"recover", "--yes"}
+	if len(c.nodes) > 1 {
+		advice = append(advice, "--rejoin")
+	}
+	r := c.victim.run(c.t, advice...)
+	if r.code != 0 && strings.Contains(r.err, "hb snapshot restore") {
+		return "reported: needs a backup"
+	} else if r.code != 0 {
+		c.t.Fatalf("hb recover exits %d: %s", r.code, r.err)
+	}
+	c.start(c.victim)
+	c.settle()
+	if len(c.nodes) > 1 {
+		if lost := c.lost(); lost != "" {
+			c.t.Fatalf("after hb recover --rejoin %s", lost)
+		}
+		return "reported: hb recover --rejoin helps"
+	}
+	return "reported: hb recover helps"
+}
+
+// within reports whether something becomes true in time.
+func within(limit time.Duration, ok func() bool) bool {
+	late, again := time.After(limit), time.NewTicker(200*time.Millisecond)
+	defer again.Stop()
+	for !ok() {
+		select {
+		case <-again.C:
+		case <-late:
+			return false
+		}
+	}
+	return true
+}
