@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sys/unix"
 
 	"hb/commands/check"
 	"hb/commands/cmdline"
 	"hb/commands/render"
 	"hb/core/config"
+	"hb/core/files/space"
 )
 
 func checkCommand() *cli.Command {
@@ -164,11 +164,11 @@ func (c *call) diskLeft() float64 {
 			}
 		}
 	}
-	var st unix.Statfs_t
-	if data == "" || unix.Statfs(data, &st) != nil {
+	u, err := space.Of(data)
+	if err != nil || u.Total.Bytes == 0 {
 		return -1
 	}
-	return float64(st.Bavail*uint64(st.Bsize)) / (1 << 20)
+	return float64(u.Free.Bytes) / (1 << 20)
 }
 
 // checkCode makes the exit code of hb check one of Nagios': what is wrong with the

@@ -23,6 +23,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/core/files/space"
 	"hb/core/proc"
 	"hb/core/tasks/runnerd"
 	"hb/core/trust/pki"
@@ -66,12 +67,8 @@ func (g *gathering) lookAtData() {
 	if d.Exists {
 		d.Open, d.Fault = inspect(at, info)
 	}
-	var st unix.Statfs_t
-	if unix.Statfs(at, &st) == nil {
-		d.Free, d.Inodes = st.Bavail*uint64(st.Bsize), st.Ffree
-		if st.Files == 0 { // a file system that does not count them
-			d.Inodes = ^uint64(0)
-		}
+	if u, err := space.Of(at); err == nil {
+		d.Free, d.Inodes = uint64(u.Free.Bytes), uint64(u.Free.Inodes)
 	}
 	if d.SyncFault != "" {
 		return

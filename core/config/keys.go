@@ -65,7 +65,7 @@ func sections() []section {
 		{"detector", "How members notice that another member has failed."},
 		{"log", "The replicated log: the cluster's record of its members, tasks, schedules, locks and shared values, on which a majority of the voters agrees."},
 		{"metrics", "Metrics for Prometheus. The local socket always serves them at /metrics. The packages install alerts and a dashboard in /usr/share/hb/monitoring."},
-		{"output", "How long the results of tasks are kept: their records and lines, what they print, and their files. Together they take at most a tenth of the disk, and leave 15 % of it free. Beyond that the job that takes the most gives way first; hb-operations(7) has the rules."},
+		{"output", "How long the results of tasks are kept: their records and lines, what they print, and their files. Together they take at most a tenth of the disk, and leave 15 % of it free, or 12 GiB if that is less. Beyond that the job that takes the most gives way first; hb-operations(7) has the rules."},
 		{"copy", "Where hb copy may write on this machine. With allow_exec = true, administrators of any member may write anywhere on it."},
 		{tasksSection, "Tasks that can be run on this machine by name. Each has a section of its own, [tasks.NAME]."},
 	}

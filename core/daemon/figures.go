@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
-	"golang.org/x/sys/unix"
 
 	"hb/core"
 	"hb/core/control"
+	"hb/core/files/space"
 	"hb/core/metric"
 )
 
@@ -104,13 +104,13 @@ func memoryFigures() []metric.Family {
 
 // diskFigures are about the file system that the data directory is on.
 func diskFigures(dir string) []metric.Family {
-	var st unix.Statfs_t
-	if unix.Statfs(dir, &st) != nil {
+	u, err := space.Of(dir)
+	if err != nil {
 		return nil
 	}
 	return []metric.Family{
-		metric.Gauge("hb_disk_free_bytes", "Free bytes of the file system that the data directory is on.", float64(st.Bavail)*float64(st.Bsize)),
-		metric.Gauge("hb_disk_size_bytes", "Size of that file system.", float64(st.Blocks)*float64(st.Bsize)),
+		metric.Gauge("hb_disk_free_bytes", "Free bytes of the file system that the data directory is on.", float64(min(u.Free.Bytes, u.Total.Bytes))),
+		metric.Gauge("hb_disk_size_bytes", "Size of that file system.", float64(u.Total.Bytes)),
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core/consensus/store"
+	"hb/core/files/space"
 	"hb/core/node"
 )
 
@@ -133,20 +134,13 @@ func (f *fitness) look() string {
 
 // noRoom says why nothing can be written in a directory.
 func noRoom(dir string) string {
-	var st unix.Statfs_t
-	if unix.Statfs(dir, &st) != nil {
-		return ""
-	}
-	free := st.Bavail
-	if os.Geteuid() == 0 { // what is reserved is root's
-		free = st.Bfree
-	}
-	switch {
-	case st.Flags&unix.ST_RDONLY != 0:
+	switch u, err := space.Of(dir); {
+	case err != nil:
+	case u.ReadOnly:
 		return fmt.Sprintf("the file system of %s is read-only", dir)
-	case free*uint64(st.Bsize) < leastRoom:
+	case u.Free.Bytes+u.Privileged < leastRoom:
 		return fmt.Sprintf("the disk of %s is full", dir)
-	case st.Files > 0 && st.Ffree == 0:
+	case u.Free.Inodes == 0:
 		return fmt.Sprintf("the file system of %s has room for no more files", dir)
 	}
 	return ""

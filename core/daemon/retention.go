@@ -6,13 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"hb/core"
 	"hb/core/consensus/history"
@@ -42,7 +39,7 @@ type sweeper struct {
 	records *history.Tasks
 	live    *attempts
 	view    func() (tasks.RetentionView, error)
-	statfs  func(path string, st *unix.Statfs_t) error
+	usage   func(dir string) (space.Usage, error)
 	log     func(warn bool, text string)
 	urge    chan struct{}   // asks for a sweep of the output now
 	printed <-chan struct{} // tells that an attempt with output has ended
@@ -65,7 +62,7 @@ type keptOutput struct {
 
 func (d *daemon) newSweeper(dataDir string, keep time.Duration) *sweeper {
 	s := &sweeper{
-		dataDir: dataDir, keep: keep, records: d.records, live: &d.tasks.live, statfs: unix.Statfs, log: d.logger.line,
+		dataDir: dataDir, keep: keep, records: d.records, live: &d.tasks.live, usage: space.Of, log: d.logger.line,
 		view: func() (tasks.RetentionView, error) { return d.retention(d.ctx) }, output: runnerd.OutputOf(dataDir), urge: make(chan struct{}, 1),
 		printed: d.tasks.printed,
 	}
@@ -155,11 +152,10 @@ func (s *sweeper) keepReserve() error {
 		return nil
 	}
 	for times := int64(2); ; times-- {
-		var st unix.Statfs_t
-		if err := s.statfs(s.dataDir, &st); err != nil {
+		u, err := s.usage(s.dataDir)
+		if err != nil {
 			return err
 		}
-		u := space.UsageOf(&st)
 		if u.Check(space.Amount{}) == nil {
 			return nil
 		}
@@ -176,24 +172,14 @@ func (s *sweeper) keepReserve() error {
 
 // room returns how many bytes and inodes results may use, given their current use.
 func (s *sweeper) room(bytes, inodes int64) (int64, int64, error) {
-	var st unix.Statfs_t
-	if err := s.statfs(s.dataDir, &st); err != nil {
-		return 0, 0, err
-	}
-	bytes = runnerd.RoomForOutput(int64(st.Blocks)*int64(st.Bsize), int64(st.Bavail)*int64(st.Bsize), bytes)
-	if st.Files == 0 { // the file system makes them as needed
-		return bytes, math.MaxInt64, nil
-	}
-	return bytes, runnerd.RoomForOutput(int64(min(st.Files, 1<<60)), int64(min(st.Ffree, 1<<60)), inodes), nil
+	u, err := s.usage(s.dataDir)
+	room := u.Room(space.Amount{Bytes: bytes, Inodes: inodes})
+	return room.Bytes, room.Inodes, err
 }
 
 func (s *sweeper) leastRecords() int64 {
-	var st unix.Statfs_t
-	if s.statfs(s.dataDir, &st) != nil {
-		return leastHistory
-	}
-	size := int64(st.Blocks) * int64(st.Bsize)
-	return min(leastHistory, runnerd.RoomForOutput(size, size, 0))
+	u, _ := s.usage(s.dataDir) // after an error there is no limit
+	return min(leastHistory, u.Share().Bytes)
 }
 
 // sweep deletes what has expired, then output and last records beyond their room.

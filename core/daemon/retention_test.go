@@ -8,13 +8,16 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"hb/core"
 	"hb/core/consensus/history"
+	"hb/core/files/space"
 	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
 )
+
+func largeDisk(inodes, free int64) space.Usage {
+	return space.Usage{Total: space.Amount{Bytes: 1 << 42, Inodes: inodes}, Free: space.Amount{Bytes: 1 << 42, Inodes: free}}
+}
 
 // testSweeper returns the sweeper of a node without records, on a large and empty disk.
 func testSweeper(dir string, live *attempts, keep time.Duration) *sweeper {
@@ -23,11 +26,8 @@ func testSweeper(dir string, live *attempts, keep time.Duration) *sweeper {
 		view: func() (tasks.RetentionView, error) {
 			return tasks.RetentionView{Applied: 1, Now: time.Now().UnixNano()}, nil
 		},
-		statfs: func(_ string, st *unix.Statfs_t) error {
-			*st = unix.Statfs_t{Bsize: 4096, Blocks: 1 << 30, Bavail: 1 << 30}
-			return nil
-		},
-		log: func(bool, string) {},
+		usage: func(string) (space.Usage, error) { return largeDisk(0, space.Unlimited), nil },
+		log:   func(bool, string) {},
 	}
 	s.kept.Store(&keptOutput{})
 	return s
@@ -49,10 +49,7 @@ func TestOutputGivesWayWhenInodesRunOutAndTheNodeSaysSo(t *testing.T) {
 	var said []string
 	s := testSweeper(dir, live, 24*time.Hour)
 	s.log = func(_ bool, text string) { said = append(said, text) }
-	s.statfs = func(_ string, st *unix.Statfs_t) error {
-		*st = unix.Statfs_t{Bsize: 4096, Blocks: 1 << 30, Bavail: 1 << 30, Files: 100, Ffree: 12} // 15 are to be free
-		return nil
-	}
+	s.usage = func(string) (space.Usage, error) { return largeDisk(100, 12), nil } // 15 are to be free
 	want := func(err error, fences ...core.Fence) {
 		t.Helper()
 		left, failed := s.output.List(func(core.Fence) bool { return false })

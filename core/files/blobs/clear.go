@@ -97,7 +97,7 @@ func (s *Store) clear(name string, wanted func(ID) bool, stays func(ID, int64) b
 
 func (s *Store) nearlyFull() bool {
 	free, size, err := s.disk.Space(s.dir)
-	return err == nil && free < size/nearlyFullShare
+	return err == nil && free < min(size/nearlyFullShare, 16<<30)
 }
 
 func (s *Store) there(id ID) bool {

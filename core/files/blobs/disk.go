@@ -4,6 +4,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"hb/core/files/space"
 )
 
 // Disk is a store's file system where that may be full, and forgets what was not synced when
@@ -20,11 +22,8 @@ type Disk struct {
 // thisDisk is the real one.
 var thisDisk = Disk{
 	Space: func(dir string) (free, size int64, err error) {
-		var st unix.Statfs_t
-		if err := unix.Statfs(dir, &st); err != nil {
-			return 0, 0, err
-		}
-		return int64(st.Bavail) * int64(st.Bsize), int64(st.Blocks) * int64(st.Bsize), nil
+		u, err := space.Of(dir)
+		return u.Free.Bytes, u.Total.Bytes, err
 	},
 	Write: func(file *os.File, b []byte, at int64) error {
 		_, err := file.WriteAt(b, at)

@@ -1,10 +1,12 @@
 // Package space accounts for the blocks and inodes of the file system that holds a node's data.
 //
 // A part of both is the log's reserve. The files of tasks are stored only while the reserve stays
-// free, and a task that eats into half of it is stopped.
+// free, and a task that eats into half of it is stopped. The results of tasks leave three times the
+// reserve free.
 package space
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"sync"
@@ -23,11 +25,25 @@ const (
 // than the reserve, so that tasks can still be used to examine a machine whose disk is nearly full.
 const minFreeBytes = 64 << 20
 
+// Results may take one resultShare-th of a file system, and leave resultReserves times the reserve free.
+const (
+	resultShare    = 10
+	resultReserves = 3
+)
+
+// Unlimited is the largest amount. A few of it can be added without overflow.
+const Unlimited = 1 << 60
+
 // Amount is a quantity of disk space.
 type Amount struct{ Bytes, Inodes int64 }
 
-// Usage describes a file system. One that does not count inodes has a total of none.
-type Usage struct{ Total, Free Amount }
+// Usage describes a file system. Of what it does not count, the total is 0 and Unlimited is free.
+type Usage struct {
+	Total, Free Amount
+	// Privileged is how many bytes beyond Free this process may use because it is root.
+	Privileged int64
+	ReadOnly   bool
+}
 
 // Of returns the usage of the file system that holds dir.
 func Of(dir string) (Usage, error) {
@@ -35,28 +51,45 @@ func Of(dir string) (Usage, error) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return Usage{}, fmt.Errorf("statfs %s: %w", dir, err)
 	}
-	return UsageOf(&st), nil
+	return usageOf(&st, os.Geteuid() == 0), nil
 }
 
-// UsageOf returns the usage that statfs has reported.
-func UsageOf(st *unix.Statfs_t) Usage {
-	block := int64(st.Bsize)
-	return Usage{Amount{int64(st.Blocks) * block, int64(st.Files)}, Amount{int64(st.Bavail) * block, int64(st.Ffree)}}
+func usageOf(st *unix.Statfs_t, root bool) Usage {
+	u := Usage{Free: Amount{Unlimited, Unlimited}, ReadOnly: st.Flags&unix.ST_RDONLY != 0}
+	// Blocks are counted in f_frsize. f_bsize is the best size of a write, which may be far larger.
+	if block := uint64(cmp.Or(int64(st.Frsize), int64(st.Bsize))); block > 0 && st.Blocks > 0 {
+		bytes := func(blocks uint64) int64 { return int64(min(blocks, st.Blocks, Unlimited/block) * block) }
+		u.Total.Bytes, u.Free.Bytes = bytes(st.Blocks), bytes(st.Bavail)
+		if root { // ext4 counts as free up to 4096 blocks that it keeps from root too
+			u.Privileged = max(0, bytes(st.Bfree-min(st.Bfree, 4096))-u.Free.Bytes)
+		}
+	}
+	// Without a limit on inodes, btrfs reports 0 of 0 free, CephFS -1, and others any number.
+	if st.Ffree < st.Files {
+		u.Total.Inodes, u.Free.Inodes = int64(min(st.Files, Unlimited)), int64(min(st.Ffree, Unlimited))
+	}
+	return u
 }
 
 // Exhausted reports whether the file system that holds dir has no room for what tasks print:
 // less than Floor is free for this process, and less than minFreeBytes.
 func Exhausted(dir string) bool {
-	var st unix.Statfs_t
-	if unix.Statfs(dir, &st) != nil {
-		return false
+	u, err := Of(dir)
+	return err == nil && u.Free.Bytes+u.Privileged < min(u.Floor().Bytes, minFreeBytes)
+}
+
+// Share returns the most that the results of tasks may take, however much is free.
+func (u Usage) Share() Amount {
+	return Amount{cmp.Or(u.Total.Bytes, Unlimited) / resultShare, cmp.Or(u.Total.Inodes, Unlimited) / resultShare}
+}
+
+// Room returns how much the results of tasks may take, given how much they take now.
+func (u Usage) Room(used Amount) Amount {
+	share, reserve := u.Share(), u.Reserve()
+	return Amount{
+		max(0, min(share.Bytes, used.Bytes+u.Free.Bytes-resultReserves*reserve.Bytes)),
+		max(0, min(share.Inodes, used.Inodes+u.Free.Inodes-resultReserves*reserve.Inodes)),
 	}
-	if os.Geteuid() == 0 {
-		// ext4 counts as free up to 4096 blocks that it keeps from root too.
-		st.Bavail = max(st.Bavail, st.Bfree-min(st.Bfree, 4096))
-	}
-	u := UsageOf(&st)
-	return u.Free.Bytes < min(u.Floor().Bytes, minFreeBytes)
 }
 
 // Reserve returns how much has to stay free for the log.

@@ -15,32 +15,20 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/files/space"
 )
 
-// All that tasks have left may take a tenth of its file system, and leaves 15 % of that free, as
-// the journals of systemd do. That goes for blocks and for inodes.
-const (
-	spoolsShare = 10 // percent
-	spoolsFree  = 15 // percent
-	// spoolsOne is the part of this that one attempt may take: a quarter.
-	spoolsOne = 4
-)
-
-// RoomForOutput returns how much output may take of a file system of that size of which so
-// much is free, if it takes so much now.
-func RoomForOutput(size, free, used int64) int64 {
-	return max(0, min(size/100*spoolsShare, used+free-size/100*spoolsFree))
-}
+// spoolsOne is the part of the results' share of the disk that one attempt may take: a quarter.
+const spoolsOne = 4
 
 // roomForOne is how much the output of one attempt may take behind its first part, if it
 // takes so much now.
 func roomForOne(dir string, now int64) int64 {
-	var st unix.Statfs_t
-	if unix.Statfs(dir, &st) != nil {
+	u, err := space.Of(dir)
+	if err != nil {
 		return 0
 	}
-	size := int64(st.Blocks) * int64(st.Bsize)
-	return min(size/100*spoolsShare/spoolsOne, now+int64(st.Bavail)*int64(st.Bsize)-size/100*spoolsFree)
+	return min(u.Share().Bytes/spoolsOne, u.Room(space.Amount{Bytes: now}).Bytes)
 }
 
 func spoolsDir(dataDir string) string { return filepath.Join(dataDir, "spool") }

@@ -44,20 +44,6 @@ func TestWhatAttemptsHaveLeftIsListedAndDropped(t *testing.T) {
 	}
 }
 
-func TestOutputTakesATenthAndLeavesTheDiskFree(t *testing.T) {
-	const size = 1000 << 20
-	for _, c := range []struct{ free, used, room int64 }{
-		{900 << 20, 0, 100 << 20},       // an empty disk
-		{200 << 20, 10 << 20, 60 << 20}, // 15 % stay free
-		{100 << 20, 80 << 20, 30 << 20},
-		{10 << 20, 20 << 20, 0}, // others have filled it
-	} {
-		if got := RoomForOutput(size, c.free, c.used); got != c.room {
-			t.Errorf("%d free, %d used: room for %d, not %d", c.free, c.used, got, c.room)
-		}
-	}
-}
-
 // Shared inputs are hard links. Where each takes an inode, dropping them must count as making room.
 func TestHardLinksOnTmpfsCountAsInodes(t *testing.T) {
 	dir, err := os.MkdirTemp("/dev/shm", "hb-test-")
