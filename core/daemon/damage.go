@@ -139,6 +139,7 @@ type finding struct {
 
 func (d *daemon) damagePath() string { return filepath.Join(d.options.Config.Node.Data, damageFile) }
 
+// recordDamage has hb status, check and doctor show text, which names the file and what became of it.
 func (d *daemon) recordDamage(text string) {
 	_ = os.WriteFile(d.damagePath(), []byte(text+"\n"), 0o600) // the log has it, too
 	d.damage.last.Store(&finding{time.Now(), text})
@@ -148,6 +149,11 @@ func (d *daemon) recordDamage(text string) {
 func (d *daemon) watchFiles() {
 	data := d.options.Config.Node.Data
 	for seen := modified(filepath.Join(data, "pki")); ; {
+		if last := d.damage.last.Load(); last != nil && time.Since(last.at) > damageShown {
+			if s, _ := d.status(d.ctx); s.Leader.ID != 0 {
+				_ = os.Remove(d.damagePath()) // or else in the next round
+			}
+		}
 		if info, err := os.Stat(d.damagePath()); errors.Is(err, os.ErrNotExist) {
 			d.damage.last.Store(nil)
 		} else if text, _ := os.ReadFile(d.damagePath()); err == nil && len(text) > 0 {
@@ -195,7 +201,7 @@ func (d *daemon) Damage(hasLeader bool) string {
 		return fmt.Sprintf("this node will not start again: %s; save the cluster's state now (hb snapshot save), then %s", f.Message, cmp.Or(f.Hint, "restore the file from a backup"))
 	}
 	last := d.damage.last.Load()
-	if last == nil || hasLeader && time.Since(last.at) > damageShown {
+	if last == nil {
 		return ""
 	}
 	todo := "To dismiss this, delete " + d.damagePath()

@@ -30,6 +30,7 @@ func BenchmarkAppendSync(b *testing.B) {
 			s, _, err := Open(fsys)
 			must(b, err)
 			defer s.Close()
+			must(b, s.Audit()) // as in a node, each sync then checks its file
 			raw := newRawFile(b)
 			data := strings.Repeat("d", 256)
 			bare := make([]byte, batch*(256+16))

@@ -27,6 +27,7 @@
 //
 //	id                     wire.Identity, written once             sealed.go
 //	instance               how often the node was started          sealed.go
+//	checkpoint             id, instance, and the ends of the logs  checkpoint.go
 //	wal/NUMBER.wal         segments of the log                     segment.go, frame.go
 //	snap/TERM-INDEX.snap   snapshots, with a hash at the end       snapshot.go
 //	journal/NUMBER.wal     segments of the runner's journal        journal.go
@@ -84,11 +85,19 @@
 // have held a vote that is now lost, Restored.Hard gets the term with a vote for
 // the node itself, which forbids any other and harms nobody.
 //
+// # Files that another program changes
+//
+// A sync to a deleted or overwritten file succeeds, and the next start loses the
+// write. So each sync checks that its segment is still in place, and Audit checks
+// the other files. After an Altered the caller confirms nothing until Rewrite has
+// written all files anew from memory (audit.go).
+//
+// Audit also updates the checkpoint. A start that finds the log behind it knows that
+// synced frames are gone, and reports Restored.Lost and a Doubt.
+//
 // # Limits
 //
-// A last frame that vanishes whole, every sector of it zero again, leaves no
-// trace; no format can tell it from one that was never written. Nor is a file
-// that someone replaced by an older copy of itself, checksums and all, noticed
-// unless a later one contradicts it. Reads are not checked again after the
-// start. A store is used by one goroutine.
+// Frames that vanish whole leave no trace unless the checkpoint counts them, so an
+// older copy of the whole directory is not noticed. Audit compares sizes and times:
+// bits that rot are found by the next start. A store is used by one goroutine.
 package store

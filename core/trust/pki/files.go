@@ -90,7 +90,7 @@ func Load(data string) (*Credentials, error) {
 	}
 	c, err := NewCredentials(keys, blocks[0], blocks[1])
 	if err != nil {
-		return nil, core.Faultf(core.CodeConfig, "%s: %v", path, err)
+		return nil, core.Faultf(core.CodeConfig, "%s: %v", path, err).WithHint("%s", damaged(path).Hint)
 	}
 	return c, nil
 }
