@@ -120,8 +120,8 @@ func replaced(was os.FileInfo, name string) bool {
 
 // look is what is in the way now; empty: nothing.
 func (f *fitness) look() string {
-	if why := noRoom(f.dir); why != "" {
-		return why
+	if u, err := space.Of(f.dir); err == nil && noRoom(f.dir, u) != "" {
+		return noRoom(f.dir, u)
 	}
 	if why := f.absent.Load(); why != nil && *why != "" {
 		return *why
@@ -133,9 +133,8 @@ func (f *fitness) look() string {
 }
 
 // noRoom says why nothing can be written in a directory.
-func noRoom(dir string) string {
-	switch u, err := space.Of(dir); {
-	case err != nil:
+func noRoom(dir string, u space.Usage) string {
+	switch {
 	case u.ReadOnly:
 		return fmt.Sprintf("the file system of %s is read-only", dir)
 	case u.Free.Bytes+u.Privileged < leastRoom:

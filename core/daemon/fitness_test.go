@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core/consensus/store"
+	"hb/core/files/space"
 	"hb/core/node"
 )
 
@@ -38,11 +39,18 @@ func TestWhatKeepsTasksFromBeingBegunIsSeen(t *testing.T) {
 			t.Errorf("%v: %q, not %q", files, got, want)
 		}
 	}
-	if why := noRoom(t.TempDir()); why != "" {
-		t.Errorf("here: %s", why)
+	here, err := space.Of(t.TempDir())
+	if why := noRoom("here", here); why != "" || err != nil {
+		t.Errorf("%s (%v)", why, err)
 	}
-	if why := noRoom("/proc"); why == "" { // it has no blocks at all
-		t.Error("/proc takes files")
+	for want, u := range map[string]space.Usage{
+		"is full":       {Free: space.Amount{Bytes: 4096, Inodes: 9}},
+		"no more files": {Free: space.Amount{Bytes: 1 << 30}},
+		"read-only":     {Free: here.Free, ReadOnly: true},
+	} {
+		if why := noRoom("there", u); !strings.Contains(why, want) {
+			t.Errorf("%+v: %q", u, why)
+		}
 	}
 }
 
