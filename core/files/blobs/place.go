@@ -33,3 +33,6 @@ func Rank(id ID, members []core.NodeID) []core.NodeID {
 	}
 	return out
 }
+
+// MaxSmall is the size of the largest blob that is read again each time it is counted as a copy.
+const MaxSmall = 1<<20 + 64<<10

@@ -179,7 +179,10 @@ func (s *server) keep(last func(ID) error) http.HandlerFunc {
 			http.Error(w, "expected an ID and an address", http.StatusBadRequest)
 			return
 		}
-		if err = s.Fetch(r.Context(), id, []netip.AddrPort{from}); err == nil {
+		if !s.store.Intact(r.Context(), id) {
+			err = s.Fetch(r.Context(), id, []netip.AddrPort{from})
+		}
+		if err == nil {
 			err = last(id)
 		}
 		if err != nil {

@@ -1,6 +1,7 @@
 package blobs
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"hash/maphash"
@@ -34,13 +35,14 @@ type Store struct {
 	disk Disk
 	wait time.Duration // pieceWait
 
-	mu       sync.Mutex // also held while a blob gets its name, or loses it
-	arriving map[ID]*arrival
-	making   map[string]bool // files that are being written, and have no name of a blob yet
-	recent   []named         // the sums that were read last, the newest first
-	held     map[ID]int      // blobs that Clear leaves alone, and for how many
-	lasting  map[ID]bool     // blobs that this process has synced
-	large    map[ID]largeBlob
+	mu        sync.Mutex // also held while a blob gets its name, or loses it
+	arriving  map[ID]*arrival
+	making    map[string]bool // files that are being written, and have no name of a blob yet
+	recent    []named         // the sums that were read last, the newest first
+	held      map[ID]int      // blobs that Clear leaves alone, and for how many
+	states    map[ID]*copyState
+	large     map[ID]largeBlob
+	dirSynced bool // the name of dir survives a loss of power
 
 	allocating sync.Mutex // held from a look at the free space until the blocks are taken
 	indexes    indexes
@@ -64,7 +66,7 @@ func Open(dir string) *Store { return OpenOn(thisDisk, dir) }
 
 // OpenOn gives that of a directory on a certain disk.
 func OpenOn(disk Disk, dir string) *Store {
-	return &Store{dir: dir, disk: disk, wait: pieceWait, arriving: map[ID]*arrival{}, making: map[string]bool{}, held: map[ID]int{}, lasting: map[ID]bool{}, large: map[ID]largeBlob{}}
+	return &Store{dir: dir, disk: disk, wait: pieceWait, arriving: map[ID]*arrival{}, making: map[string]bool{}, held: map[ID]int{}, states: map[ID]*copyState{}, large: map[ID]largeBlob{}}
 }
 
 // Path is the file that has a blob which is here.
@@ -134,7 +136,7 @@ func (s *Store) put(r io.Reader, expected, divisor int64) (id ID, size int64, er
 		return ID{}, 0, err
 	}
 	id = all.id()
-	if !s.Has(id) {
+	if !s.Intact(context.Background(), id) {
 		if err := s.settle(id, all, file); err != nil {
 			return id, all.size, err
 		}
@@ -230,39 +232,14 @@ func (s *Store) settle(id ID, all sums, file *os.File) error {
 	return nil
 }
 
-// Last makes a blob that is here outlive a loss of power, if it does not yet. What a task only
-// reads need not: it would find out, and fetch it again.
-func (s *Store) Last(id ID) error {
-	s.mu.Lock()
-	lasts := s.lasting[id]
-	s.mu.Unlock()
-	if lasts {
-		return nil
-	}
-	for _, path := range []string{s.Path(id), s.Path(id) + sumsOf, s.dir} {
-		file, err := os.Open(path)
-		if err != nil {
-			return diskFault(err)
-		}
-		err = s.disk.Sync(file)
-		file.Close()
-		if err != nil {
-			return diskFault(err)
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.there(id) {
-		return fs.ErrNotExist
-	}
-	s.lasting[id] = true
-	return nil
-}
-
 // name gives the sums of a blob and its contents their names, both or none as others see it.
 func (s *Store) name(id ID, all sums, sums, contents string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.state(id).checked && s.there(id) {
+		// Another transfer has finished first. Its file may have been synced, and reported as a copy.
+		return os.Remove(contents)
+	}
 	if err := os.Rename(sums, s.Path(id)+sumsOf); err != nil {
 		return err
 	}
@@ -270,6 +247,7 @@ func (s *Store) name(id ID, all sums, sums, contents string) error {
 	if err := errors.Join(os.Chtimes(contents, now, now), os.Rename(contents, s.Path(id))); err != nil {
 		return err
 	}
+	s.states[id] = &copyState{checked: true}
 	s.remember(id, all)
 	s.noteLarge(id, all.size, now)
 	return nil
@@ -373,7 +351,10 @@ func (s *Store) whole(id ID, file *os.File, all sums, piece int, buf []byte) ([]
 	if errors.Is(err, errDamaged) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		_ = s.drop(id)
+		read, _ := file.Stat()
+		if now, _ := os.Lstat(s.Path(id)); os.SameFile(read, now) { // else a good copy has replaced it
+			_ = s.drop(id)
+		}
 	}
 	return b, err
 }
@@ -441,7 +422,7 @@ func (s *Store) piece(id ID, piece int, buf []byte, done <-chan struct{}) ([]byt
 // drop deletes a blob. The caller has the lock.
 func (s *Store) drop(id ID) error {
 	s.recent = slices.DeleteFunc(s.recent, func(n named) bool { return n.id == id })
-	delete(s.lasting, id)
+	delete(s.states, id)
 	delete(s.large, id)
 	err := os.Remove(s.Path(id))
 	if gone := os.Remove(s.Path(id) + sumsOf); err == nil && !errors.Is(gone, fs.ErrNotExist) {
