@@ -1,7 +1,8 @@
 package commands
 
 import (
-	"bufio"
+	"bytes"
+	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -13,18 +14,19 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/client"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
 	"hb/core/consensus/store"
 	"hb/core/text/textfile"
-	"hb/core/wire"
 )
 
 func snapshotCommand() *cli.Command {
@@ -33,8 +35,9 @@ func snapshotCommand() *cli.Command {
 		Usage: "save, inspect and restore snapshots of the cluster's state",
 		Description: `A snapshot is one file, with a checksum, that holds the state of the cluster at
 one entry of the replicated log: members, tasks, schedules, locks, values and
-settings. Nodes keep snapshots of their own; these commands are for backups
-outside the cluster.
+settings. It also holds the files and lines of all schedules, and up to 256 MiB
+of those of open tasks, the smallest first. Nodes keep snapshots of their own;
+these commands are for backups outside the cluster.
 
 Examples:
 
@@ -48,24 +51,24 @@ started, and prints what the snapshot holds. An existing FILE is replaced only
 once the new one is complete. Without a majority of the voters, only --stale
 works.
 
-If this node lacks records of ended tasks, because it is still fetching them or
-they are lost, the snapshot is partial: it has everything else, and hb saves it
-with a warning. A snapshot in FILE that lacks less is then kept as
-FILE.before-N.
+If this node cannot get some records of ended tasks or some files, or the files
+of open tasks exceed the limit, the snapshot is partial: it has everything else,
+and hb saves it with a warning. A snapshot in FILE that lacks less is then kept
+as FILE.before-N.
 
 Examples:
 
     hb snapshot save cluster.snapshot`},
-			{Name: "inspect", Usage: "check a snapshot and show what it holds", ArgsUsage: "FILE", Action: plainWords(1, runSnapshotInspect),
+			{Name: "inspect", Usage: "check a snapshot and show what it holds", ArgsUsage: "FILE", Action: plainWords(1, withSnapshot(runSnapshotInspect)),
 				Description: `Checks the file of a snapshot and shows its cluster, its last log entry and what
-it holds. A partial snapshot lacks records of ended tasks, and hb says which; it
-can be restored. hb exits 65 if the file is truncated or damaged, and 78 if a
-newer hb wrote it.
+it holds. A partial snapshot lacks records of ended tasks, or the files of
+schedules or open tasks, and hb says which; it can be restored. hb exits 65 if
+the file is truncated or damaged, and 78 if a newer hb wrote it.
 
 Examples:
 
     hb snapshot inspect cluster.snapshot`},
-			{Name: "restore", Usage: "start a lost cluster again from a snapshot", ArgsUsage: "FILE", Action: plainWords(1, runSnapshotRestore),
+			{Name: "restore", Usage: "start a lost cluster again from a snapshot", ArgsUsage: "FILE", Action: plainWords(1, withSnapshot(runSnapshotRestore)),
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "data", Usage: "restore into the data directory `DIR` (default: the one in hb.toml)"},
 					pausedFlag(),
@@ -110,45 +113,66 @@ On a machine without the key of the cluster's certificate authority, such as a
 new one, hb creates a new authority. Then every other machine, including old
 members, joins with hb join and a token from hb token create here.`
 
+// saveLimit is how long saving a snapshot may take, unless --timeout is given.
+const saveLimit = 12 * time.Hour
+
 func runSnapshotSave(c *call) error {
 	if len(c.words) == 0 {
 		return usage("hb snapshot save needs a file, or - for the standard output")
 	}
-	ctx, cl, done, err := c.asking()
+	// The node must answer within the usual time, but large files take longer.
+	ctx, cl, done, err := c.askingWithin(saveLimit)
 	if err != nil {
 		return err
 	}
 	defer done()
-	file, err := cl.Snapshot(ctx, c.Bool("stale"))
-	if err != nil {
+	if err := c.withNode(func(ctx context.Context, cl *client.Client) error {
+		_, err := cl.Status(ctx)
+		return err
+	}); err != nil {
 		return err
 	}
-	s, err := recovery.Inspect("the node's snapshot", file)
-	if c.words[0] == "-" {
-		if err == nil { // or else the node is newer than this hb
-			warnOfPartial(c, s)
+	name := c.words[0]
+	var s *recovery.Snapshot
+	save := func(w io.Writer) error {
+		r, pipe := io.Pipe()
+		var invalid error
+		var reading sync.WaitGroup
+		reading.Go(func() {
+			s, invalid = recovery.Read("the node's snapshot", r)
+			_, _ = io.Copy(io.Discard, r) // the writer reports errors
+		})
+		err := cl.WriteSnapshot(ctx, c.Bool("stale"), io.MultiWriter(w, pipe))
+		_ = pipe.Close()
+		reading.Wait()
+		if err != nil || invalid != nil && name == "-" { // the node may be newer than this hb
+			return err
+		} else if invalid != nil {
+			return invalid
 		}
-		_, err := c.stdout.Write(file)
-		return err
+		warnOfPartial(c, s)
+		return nil
 	}
+	if name == "-" {
+		return save(c.stdout)
+	}
+	err = replaceFile(name, func(w io.Writer) error {
+		if err := save(w); err != nil {
+			return err
+		}
+		return keepBetterSnapshot(c, name, s)
+	})
 	if err != nil {
 		return err
 	}
-	warnOfPartial(c, s)
-	if err := keepBetterSnapshot(c, c.words[0], s); err != nil {
-		return err
-	}
-	if err := replaceFile(c.words[0], file); err != nil {
-		return err
-	}
-	s.Where = c.words[0]
+	s.Where = name
 	return printSnapshot(c, s)
 }
 
-// warnOfPartial warns if a snapshot lacks records.
+// warnOfPartial warns if a snapshot lacks records or files.
 func warnOfPartial(c *call, s *recovery.Snapshot) {
 	hint := "everything else is in it, and it can be restored"
-	if s.Older.Fetching {
+	if s.Older.Fetching || len(s.Files.Schedules) > 0 {
 		hint = "save on another member, or again when all members are up; hb forget removes one that is gone for good"
 	}
 	if lacks := s.Lacks(); lacks != "" {
@@ -157,16 +181,17 @@ func warnOfPartial(c *call, s *recovery.Snapshot) {
 }
 
 // keepBetterSnapshot copies the snapshot in a file that next is about to replace, if it may have
-// records that next lacks.
+// records or files that next lacks.
 func keepBetterSnapshot(c *call, name string, next *recovery.Snapshot) error {
 	if info, err := os.Stat(name); next.Lacks() == "" || err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
-	file, err := readSnapshotFile(name)
+	file, err := os.Open(name)
 	if err != nil {
 		return fileFault(name, err)
 	}
-	old, err := recovery.Inspect(name, file)
+	defer func() { _ = file.Close() }() // it was only read
+	old, err := readSnapshot(name, file)
 	switch {
 	case errors.Is(err, core.CodeError(core.CodeBadInput)): // it is no backup
 		return nil
@@ -178,21 +203,24 @@ func keepBetterSnapshot(c *call, name string, next *recovery.Snapshot) error {
 		kept = fmt.Sprintf("%s.before-%d", name, n)
 		_, err = os.Lstat(kept)
 	}
-	if err := replaceFile(kept, file); err != nil {
+	if err := replaceFile(kept, func(w io.Writer) error {
+		_, err := io.Copy(w, io.NewSectionReader(file, 0, old.Size))
+		return err
+	}); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.stderr, "hb: the earlier snapshot may have records that the new one lacks, and is kept as %s\n", render.Safe(kept))
+	fmt.Fprintf(c.stderr, "hb: the earlier snapshot may have records or files that the new one lacks, and is kept as %s\n", render.Safe(kept))
 	return nil
 }
 
 // replaceFile writes a file that is there as a whole or not at all.
-func replaceFile(name string, content []byte) error {
+func replaceFile(name string, write func(io.Writer) error) error {
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".part-")
 	if err != nil {
 		return fileFault(name, err)
 	}
 	defer os.Remove(f.Name()) // there only if something failed
-	_, err = f.Write(content)
+	err = write(f)
 	if err == nil {
 		err = f.Sync()
 	}
@@ -215,7 +243,10 @@ func fileFault(name string, err error) error {
 		err = path.Err
 	}
 	var big *textfile.TooBig
+	var fault *core.Fault
 	switch {
+	case errors.As(err, &fault):
+		return err
 	case errors.As(err, &big):
 		return core.Faultf(core.CodeBadInput, "%s: %v", name, err)
 	case errors.Is(err, fs.ErrNotExist):
@@ -226,45 +257,51 @@ func fileFault(name string, err error) error {
 	return core.Faultf(core.CodeIO, "%s: %v", name, err)
 }
 
-// maxSnapshot bounds what is read as a snapshot: a log that means more would fit into no
-// member's memory.
-const maxSnapshot = 1 << 30
-
-func readSnapshot(c *call) (*recovery.Snapshot, error) {
-	if len(c.words) == 0 {
-		return nil, usage("%s needs a file", c.name())
-	}
-	file, err := readSnapshotFile(c.words[0])
+// readSnapshot reads and checks the snapshot in a file.
+func readSnapshot(name string, r io.Reader) (*recovery.Snapshot, error) {
+	s, err := recovery.Read(name, r)
 	if err != nil {
-		return nil, fileFault(c.words[0], err)
+		return nil, fileFault(name, err)
 	}
-	return recovery.Inspect(c.words[0], file)
+	return s, nil
 }
 
-// readSnapshotFile reads a snapshot. A pipe or device may never end, so if it does not start
-// like a snapshot, only its first bytes are returned.
-func readSnapshotFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
+// withSnapshot returns a command that opens the file in its argument for run.
+func withSnapshot(run func(*call, *os.File) error) func(*call) error {
+	return func(c *call) error {
+		if len(c.words) == 0 {
+			return usage("%s needs a file", c.name())
+		}
+		file, err := os.Open(c.words[0])
+		if err != nil {
+			return fileFault(c.words[0], err)
+		}
+		defer func() { _ = file.Close() }() // it was only read
+		return run(c, file)
 	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
-		return textfile.Read(path, maxSnapshot)
-	}
-	r := bufio.NewReader(f)
-	head, err := r.Peek(r.Size())
-	switch {
-	case err != nil && !errors.Is(err, io.EOF):
-		return nil, err
-	case !wire.BeginsAsSnapshot(head):
-		return head, nil
-	}
-	return textfile.ReadFrom(r, maxSnapshot)
 }
 
-func runSnapshotInspect(c *call) error {
-	s, err := readSnapshot(c)
+// readForRestore is like readSnapshot, but lets Restore read the files of tasks a second time.
+// It holds what comes through a pipe in memory.
+func readForRestore(file *os.File) (s *recovery.Snapshot, err error) {
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+		if s, err = readSnapshot(file.Name(), file); err == nil {
+			s.Files.Source = file
+		}
+		return s, err
+	}
+	var piped bytes.Buffer
+	s, err = readSnapshot(file.Name(), io.TeeReader(io.LimitReader(file, recovery.MaxSnapshot), &piped))
+	if piped.Len() == recovery.MaxSnapshot {
+		return nil, core.Faultf(core.CodeBadInput, "%s: %v", file.Name(), &textfile.TooBig{Most: recovery.MaxSnapshot}).WithHint("save it as a file, and restore that")
+	} else if err == nil {
+		s.Files.Source = bytes.NewReader(piped.Bytes())
+	}
+	return s, err
+}
+
+func runSnapshotInspect(c *call, file *os.File) error {
+	s, err := readSnapshot(file.Name(), file)
 	if err != nil {
 		return err
 	}
@@ -278,7 +315,7 @@ func runSnapshotInspect(c *call) error {
 type snapshotDoc struct {
 	Schema      string     `json:"schema"`
 	File        string     `json:"file"`
-	Size        int        `json:"size_bytes"`
+	Size        int64      `json:"size_bytes"`
 	Cluster     string     `json:"cluster"`
 	ClusterName string     `json:"cluster_name"`
 	Epoch       string     `json:"epoch"`
@@ -290,6 +327,11 @@ type snapshotDoc struct {
 	Members     int        `json:"members"`
 	Tasks       int        `json:"tasks"`
 	Open        int        `json:"open_tasks"`
+	FileBytes   int64      `json:"files_bytes,omitempty"`
+	// The schedules and open tasks whose files or lines the snapshot lacks.
+	SchedulesLacking []string `json:"schedules_lacking_files,omitempty"`
+	TasksLacking     []string `json:"tasks_lacking_files,omitempty"`
+	Secrets          []string `json:"secrets,omitempty"` // their keys
 }
 
 func docOf(s *recovery.Snapshot) snapshotDoc {
@@ -297,6 +339,7 @@ func docOf(s *recovery.Snapshot) snapshotDoc {
 		Schema: "hb.snapshot/1", File: s.Where, Size: s.Size, Cluster: s.Ledger.Cluster().String(), ClusterName: s.Ledger.Name(),
 		Epoch: s.Ledger.Epoch().String(), Index: strconv.FormatUint(s.Index, 10), Term: strconv.FormatUint(s.Term, 10),
 		Tasks: s.Records(), Open: s.Ledger.Open(), Voters: []string{}, Lacks: knownText(s.Lacks()),
+		FileBytes: s.Files.Bytes, SchedulesLacking: s.Files.Schedules, TasksLacking: s.Files.Tasks, Secrets: s.Ledger.Secrets(),
 	}
 	if wall := s.Ledger.Wall(); wall != 0 {
 		at := time.Unix(0, wall).UTC()
@@ -324,14 +367,21 @@ func printSnapshot(c *call, s *recovery.Snapshot) error {
 		if doc.Lacks != nil {
 			state = "partial: it lacks " + *doc.Lacks
 		}
-		return render.Pairs(c.stdout, [][2]string{
+		rows := [][2]string{
 			{"file", fmt.Sprintf("%s, %d bytes, %s", doc.File, doc.Size, state)},
 			{"cluster", fmt.Sprintf("%s (%s), epoch %s", doc.ClusterName, doc.Cluster, doc.Epoch)},
 			{"log", fmt.Sprintf("up to entry %s of term %s, written %s", doc.Index, doc.Term, written)},
 			{"voters", strings.Join(doc.Voters, ", ")},
 			{"members", strconv.Itoa(doc.Members)},
 			{"tasks", fmt.Sprintf("%d, of which %d have not ended", doc.Tasks, doc.Open)},
-		}, c.width(), c.color())
+		}
+		if doc.FileBytes > 0 {
+			rows = append(rows, [2]string{"files", fmt.Sprintf("%d bytes of files and lines of schedules and open tasks", doc.FileBytes)})
+		}
+		if len(doc.Secrets) > 0 {
+			rows = append(rows, [2]string{"secrets", "lost in a restore without the disk of a member: " + strings.Join(doc.Secrets, ", ")})
+		}
+		return render.Pairs(c.stdout, rows, c.width(), c.color())
 	}
 	return c.print(doc, []any{doc}, &render.Table{Rows: [][]string{{
 		doc.File, doc.Cluster, doc.ClusterName, doc.Epoch, doc.Index, doc.Term, written, strings.Join(doc.Voters, ","),
@@ -339,8 +389,8 @@ func printSnapshot(c *call, s *recovery.Snapshot) error {
 	}}})
 }
 
-func runSnapshotRestore(c *call) error {
-	s, err := readSnapshot(c)
+func runSnapshotRestore(c *call, file *os.File) error {
+	s, err := readForRestore(file)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -158,11 +160,36 @@ func (c *Client) Positions(ctx context.Context) (*api.Positions, error) {
 // Snapshot gives the log's meaning as a file: all that was agreed when asked, or
 // with stale what the node itself has applied.
 func (c *Client) Snapshot(ctx context.Context, stale bool) ([]byte, error) {
+	var b bytes.Buffer
+	if err := c.WriteSnapshot(ctx, stale, &b); err != nil {
+		return nil, err
+	}
+	return b.Bytes(), nil
+}
+
+// WriteSnapshot is like Snapshot, but writes the snapshot to w as it arrives. With the files of
+// schedules it may be too large for memory.
+func (c *Client) WriteSnapshot(ctx context.Context, stale bool, w io.Writer) error {
 	path := "/v1/snapshot"
 	if stale {
 		path += "?stale=true"
 	}
-	return c.read(ctx, http.MethodGet, path, nil)
+	resp, err := c.do(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }() // it was only read
+	for buf := make([]byte, 256<<10); err == nil; {
+		var n int
+		n, err = resp.Body.Read(buf)
+		if _, err := w.Write(buf[:n]); err != nil {
+			return err
+		}
+	}
+	if err != io.EOF {
+		return c.broken(ctx, err)
+	}
+	return nil
 }
 
 // Metrics gives the node's figures, in Prometheus' text.

@@ -27,6 +27,17 @@ const (
 	snapshotFormat = 1
 )
 
+// FilesHeader returns the start of a backup that has files of tasks in front of its snapshot. It is
+// the header of an empty snapshot of format 2, so that hb 0.3 asks for a newer hb. Snapshots
+// themselves must skip that format.
+func FilesHeader() []byte {
+	h := make([]byte, snapshotHead)
+	copy(h[4:], snapshotMagic)
+	binary.LittleEndian.PutUint32(h[12:], 2)
+	binary.LittleEndian.PutUint32(h, Checksum(h[4:]))
+	return h
+}
+
 // Body is what a snapshot holds, wherever that is now: all of it need not be in
 // memory as bytes. A bytes.Reader is one.
 type Body interface {

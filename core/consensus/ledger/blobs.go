@@ -41,6 +41,25 @@ func (s *State) Blobs() map[string]bool {
 	return ids
 }
 
+// Blobs returns the sizes, by ID, of the blobs of schedules, and of those that only open tasks need.
+func (v *Version) Blobs() (ofSchedules, ofTasks map[string]uint64) {
+	ofSchedules, ofTasks = map[string]uint64{}, map[string]uint64{}
+	add := func(sizes map[string]uint64, spec *wire.Spec) {
+		for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems()} {
+			if _, scheduled := ofSchedules[string(b.GetId())]; len(b.GetId()) > 0 && !scheduled {
+				sizes[string(b.Id)] = b.Size
+			}
+		}
+	}
+	for _, sc := range v.ledger.Schedules {
+		add(ofSchedules, sc.Spec)
+	}
+	for _, k := range v.tasks {
+		add(ofTasks, k.task.GetSpec())
+	}
+	return ofSchedules, ofTasks
+}
+
 // EndedBlobs calls yield with the ID of each blob of each task that has ended.
 func (v View) EndedBlobs(yield func(id []byte)) {
 	for _, k := range v {

@@ -22,16 +22,17 @@ import (
 type Snapshot struct {
 	Where       string
 	Index, Term uint64
-	Size        int // of the file, in bytes
+	Size        int64 // of the file, in bytes
 	Voters      []Voter
 	Ledger      *ledger.State
 	Older       history.Contents // the records of tasks that had left the ledger
 	export      []byte           // of those
+	Files       Files
 	// Authority sees to it that the node holds the key of the cluster's authority.
 	Authority Authority
 }
 
-// Inspect reads a snapshot's file; where names it in errors. A fault has
+// Inspect reads a snapshot without files of tasks; where names it in errors. A fault has
 // CodeBadInput when it is cut, changed or none at all, CodeConfig when a newer hb
 // wrote it.
 func Inspect(where string, file []byte) (*Snapshot, error) {
@@ -43,10 +44,11 @@ func Inspect(where string, file []byte) (*Snapshot, error) {
 	case err != nil:
 		return nil, malformed(where, err)
 	}
-	s := &Snapshot{Where: where, Index: raw.Metadata.GetIndex(), Term: raw.Metadata.GetTerm(), Size: len(file), export: export}
+	s := &Snapshot{Where: where, Index: raw.Metadata.GetIndex(), Term: raw.Metadata.GetTerm(), Size: int64(len(file)), export: export}
 	if s.Ledger, err = decode(raw.Data, where); err != nil {
 		return nil, err
 	}
+	s.Files = filesOf(s.Ledger, nil)
 	if len(export) > 0 || s.Ledger.HasArchived() {
 		if s.Older, err = history.Inspect(bytes.NewReader(export), s.Ledger.LastArchived()); err != nil {
 			return nil, malformed(where, err)
@@ -63,7 +65,7 @@ func malformed(where string, err error) error {
 	return core.Faultf(core.CodeBadInput, "%s is not a complete snapshot: %v", where, err)
 }
 
-// Lacks describes the records that the snapshot should have and does not, or returns "".
+// Lacks describes the records and files that the snapshot should have and does not, or returns "".
 func (s *Snapshot) Lacks() string {
 	var parts []string
 	if s.Older.Fetching {
@@ -72,17 +74,17 @@ func (s *Snapshot) Lacks() string {
 	if s.Older.LostUntil != 0 {
 		parts = append(parts, "some records of ended tasks from before "+core.Stamp(s.Older.LostUntil)+", which the cluster has lost")
 	}
-	return strings.Join(parts, "; and ")
+	return strings.Join(append(parts, s.Files.lacks()...), "; and ")
 }
 
 // Records returns the number of records of tasks in the snapshot.
 func (s *Snapshot) Records() int { return s.Ledger.Records() + int(s.Older.Records) }
 
-// LacksMoreThan reports whether an earlier snapshot may have records that s lacks, other
+// LacksMoreThan reports whether an earlier snapshot may have records or files that s lacks, other
 // than those that have expired.
 func (s *Snapshot) LacksMoreThan(earlier *Snapshot) bool {
 	stillToCome := s.Older.Fetching && (!earlier.Older.Fetching || s.Records() < earlier.Records())
-	return earlier.Records() > 0 && (stillToCome || s.Older.LostUntil > earlier.Older.LostUntil)
+	return s.Files.lacksAnyOf(earlier.Files) || earlier.Records() > 0 && (stillToCome || s.Older.LostUntil > earlier.Older.LostUntil)
 }
 
 // Restored says what became of a restored snapshot.
@@ -101,6 +103,9 @@ func (s *Snapshot) Words(now time.Time) []string {
 	words := append(s.Review(now).Words(), fenceWarnings(s.Ledger, beginIndex(s.Ledger, s.Index, now), now)...)
 	if lacks := s.Lacks(); lacks != "" {
 		words = append(words, "The snapshot lacks "+lacks+".")
+	}
+	if len(s.Files.missing) > 0 {
+		words = append(words, "These cannot run unless a member that joins still has their files. Add such a schedule again with hb schedule add, and cancel and submit such a task again.")
 	}
 	return words
 }
@@ -128,6 +133,9 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 		}
 	}
 	out := &Restored{Epoch: epoch.Next(r.Uint64()), Index: max(beginIndex(s.Ledger, s.Index, now), last+laterJump)}
+	if err := s.Files.restore(files.Path("blobs")); err != nil {
+		return nil, core.Faultf(core.CodeIO, "the files of tasks cannot be stored: %v", err)
+	}
 	node, err := s.Authority.settle(s.Ledger, core.NodeID(id.GetNode()))
 	if err != nil {
 		return nil, err

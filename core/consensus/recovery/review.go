@@ -82,12 +82,8 @@ func missed(sc *wire.Schedule, now time.Time) bool {
 // one about locks.
 func (r Review) Words() (words []string) {
 	add := func(what string, names []string) {
-		const most = 20
-		if len(names) > most {
-			names = append(names[:most:most], fmt.Sprintf("and %d more", len(names)-most))
-		}
 		if len(names) > 0 {
-			words = append(words, what+": "+strings.Join(names, ", ")+".")
+			words = append(words, what+": "+shortList(names)+".")
 		}
 	}
 	add("Tasks that will run, again if they have run meanwhile", taskNames(r.Run))
@@ -97,6 +93,15 @@ func (r Review) Words() (words []string) {
 	add("Schedules with --once that skip the missed times, since they may have run meanwhile", r.Skip)
 	return append(words, fmt.Sprintf("Locks: for its first %v the cluster grants no lock, and starts no task with --exclusive or --at-most, "+
 		"because earlier holders may still be at work.", core.Lease+core.LeaseGrace))
+}
+
+// shortList joins the first names, and counts the others.
+func shortList(names []string) string {
+	const most = 20
+	if len(names) > most {
+		names = append(names[:most:most], fmt.Sprintf("and %d more", len(names)-most))
+	}
+	return strings.Join(names, ", ")
 }
 
 func taskNames(tasks []*wire.Task) (names []string) {
