@@ -233,6 +233,9 @@ func (c *call) withNode(ask func(context.Context, *client.Client) error) error {
 // printMade prints the task that was made: what submit, retry and a schedule's
 // run have in common.
 func (c *call) printMade(made *api.Submitted) error {
+	if made.AtRisk != "" {
+		c.warn("the task's files have too few copies: "+made.AtRisk, "hb makes more when members are up and have room; until then the loss of a disk can fail the task")
+	}
 	if c.isJSON() {
 		return render.JSON(c.stdout, made)
 	}

@@ -284,6 +284,8 @@ type Submitted struct {
 	Node   *string `json:"node"`
 	// Copies is how many members have the task's files on disk; null: it has no files.
 	Copies *int `json:"copies"`
+	// AtRisk says why the files have too few copies. The members try to make more.
+	AtRisk string `json:"at_risk,omitempty"`
 }
 
 // Task is the shape hb.task/1: everything that the cluster knows about a task.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/items"
 	"hb/core/node/tasks"
 	"hb/core/wire"
@@ -19,15 +20,37 @@ import (
 type Files interface {
 	// Keep keeps what r gives on this member's disk: so many bytes, or with -1 any number.
 	Keep(r io.Reader, size int64) (*wire.Blob, error)
-	// Share sees to it that what a task brings along outlives the loss of a member, and
-	// returns how many have it.
-	Share(ctx context.Context, spec *wire.Spec) (copies int, err error)
+	// Share copies the files of a task to other members.
+	Share(ctx context.Context, spec *wire.Spec) (Shared, error)
 	// Stored says what this member keeps.
 	Stored() Stored
 	// Left opens, as a tar archive, what an attempt has left in its directory.
 	Left(ctx context.Context, t *wire.Task, q FileQuery) (io.ReadCloser, error)
 	// Items gives the items of a task.
 	Items(ctx context.Context, blob *wire.Blob) (*items.List, error)
+}
+
+// Shared describes the copies of a task's files.
+type Shared struct {
+	Copies int    // of the blob that has the fewest; 0 if the task has no files
+	AtRisk string // why there are too few, or ""
+}
+
+// submitted returns the answer for a task whose files were shared.
+func (s Shared) submitted(v tasks.Submitted) Submitted {
+	out := submittedOf(v)
+	if out.AtRisk = s.AtRisk; s.Copies > 0 {
+		out.Copies = &s.Copies
+	}
+	return out
+}
+
+// Replicas is a Files that passes on the files of open tasks and schedules.
+type Replicas interface {
+	// HandOver copies them to other members, as far as a few seconds allow, before this one leaves.
+	HandOver(ctx context.Context)
+	// WriteFiles writes those of a ledger that belong in its backup, and can be had.
+	WriteFiles(ctx context.Context, w io.Writer, v *ledger.Version) error
 }
 
 // Reserves is a Files that has room for some callers when its disk is full.
@@ -89,23 +112,18 @@ func (p *patient) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// safe has the files of a task kept by more members than one; nil: it has none.
-func (s server) safe(ctx context.Context, spec *wire.Spec) (*int, error) {
+// safe signs a task, and has its files copied to other members.
+func (s server) safe(ctx context.Context, spec *wire.Spec) (Shared, error) {
 	if err := s.sign(ctx, spec); err != nil {
-		return nil, err
+		return Shared{}, err
 	}
 	if spec.GetPlace() != nil {
 		spec.Place.Admin = callerOf(ctx).Right >= Admin
 	}
-	if !bringsAny(spec) {
-		return nil, nil
+	if f, is := s.backend.(Files); is && bringsAny(spec) {
+		return f.Share(ctx, spec)
 	}
-	f, is := s.backend.(Files)
-	if !is {
-		return nil, nil // the files cannot have come by it
-	}
-	copies, err := f.Share(ctx, spec)
-	return &copies, err
+	return Shared{}, nil
 }
 
 // bringsAny reports whether a task brings anything along.

@@ -21,8 +21,10 @@ type filing struct {
 	lost error
 }
 
-func (filing) Keep(io.Reader, int64) (*wire.Blob, error)        { return nil, errKeepsNone }
-func (f filing) Share(context.Context, *wire.Spec) (int, error) { return 1, f.lost }
+func (filing) Keep(io.Reader, int64) (*wire.Blob, error) { return nil, errKeepsNone }
+func (f filing) Share(context.Context, *wire.Spec) (Shared, error) {
+	return Shared{Copies: 1}, f.lost
+}
 func (filing) Left(context.Context, *wire.Task, FileQuery) (io.ReadCloser, error) {
 	return nil, errKeepsNone
 }

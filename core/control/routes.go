@@ -159,7 +159,7 @@ func (s server) submit(r *http.Request) (any, error) {
 			return nil, core.Faultf(core.CodeUsage, "%v", err)
 		}
 	}
-	copies, err := s.safe(r.Context(), spec)
+	shared, err := s.safe(r.Context(), spec)
 	if err != nil {
 		return nil, err
 	}
@@ -167,9 +167,7 @@ func (s server) submit(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, inWordsOf(want, err)
 	}
-	out := submittedOf(v)
-	out.Copies = copies
-	return out, err
+	return shared.submitted(v), err
 }
 
 // run submits a task, and answers when it has ended.
@@ -222,14 +220,12 @@ func (s server) retry(r *http.Request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		copies, err := s.safe(r.Context(), spec)
+		shared, err := s.safe(r.Context(), spec)
 		if err != nil {
 			return nil, err
 		}
 		v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: as, Spec: spec})
-		out := submittedOf(v)
-		out.Copies = copies
-		return out, err
+		return shared.submitted(v), err
 	}
 	v, err := one[tasks.Submitted](r.Context(), s, tasks.Retry{Task: id, As: as})
 	return submittedOf(v), err
@@ -307,5 +303,8 @@ func (s server) wait(r *http.Request) (any, error) {
 }
 
 func (s server) leave(r *http.Request) (any, error) {
+	if files, is := s.backend.(Replicas); is {
+		files.HandOver(r.Context())
+	}
 	return one[api.Empty](r.Context(), s, lifecycle.Leave{})
 }

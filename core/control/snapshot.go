@@ -2,13 +2,12 @@ package control
 
 import (
 	"net/http"
-	"strconv"
 
 	"hb/core/node"
 	"hb/core/wire"
 )
 
-// snapshot answers with a snapshot as a file (core/wire, snapshot.go), followed by the history.
+// snapshot answers with a backup: the files of tasks, a snapshot (core/wire, snapshot.go), and the history.
 func (s server) snapshot(w http.ResponseWriter, r *http.Request) {
 	stale, err := yesNo(r, "stale")
 	if err != nil {
@@ -20,13 +19,14 @@ func (s server) snapshot(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	header := w.Header()
-	header["Content-Type"] = []string{"application/octet-stream"}
-	if v.History == nil {
-		header["Content-Length"] = []string{strconv.FormatInt(wire.SnapshotSize(v.Meta, v.Ledger), 10)}
-	}
+	w.Header()["Content-Type"] = []string{"application/octet-stream"}
 	w.WriteHeader(http.StatusOK)
-	err = wire.WriteSnapshot(w, v.Meta, v.Ledger)
+	if files, is := s.backend.(Replicas); is {
+		err = files.WriteFiles(r.Context(), w, v.Ledger)
+	}
+	if err == nil {
+		err = wire.WriteSnapshot(w, v.Meta, v.Ledger)
+	}
 	if err == nil && v.History != nil {
 		err = v.History.Export(w, 0, v.Meta.GetIndex())
 	}

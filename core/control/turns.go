@@ -48,12 +48,10 @@ func (s server) submitTurns(r *http.Request) (any, error) {
 			return nil, core.Faultf(core.CodeUsage, "%v", err)
 		}
 	}
-	copies, err := s.safe(r.Context(), spec)
+	shared, err := s.safe(r.Context(), spec)
 	if err != nil {
 		return nil, err
 	}
 	v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: id, Spec: spec})
-	out := submittedOf(v)
-	out.Copies = copies
-	return out, err
+	return shared.submitted(v), err
 }

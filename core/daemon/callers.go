@@ -21,7 +21,6 @@ import (
 type callers struct {
 	listener atomic.Pointer[control.Listener] // nil before the socket is served
 	refusals refusalLog
-	uploads  uploads
 }
 
 // judgeCaller returns who is at the other end of a connection, and that user's rights.

@@ -18,6 +18,7 @@ import (
 	"hb/core/control"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/taskfiles"
 	"hb/netutil"
 )
 
@@ -33,6 +34,8 @@ const (
 
 // daemon is a node with the world around it.
 type daemon struct {
+	*taskfiles.Manager // implements control.Files
+
 	options     Options
 	machine     machine
 	disk        disk

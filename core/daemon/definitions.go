@@ -319,7 +319,7 @@ func (d *definition) digest() uint64 {
 
 // exec starts an attempt, if this node runs such.
 func (t *executor) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
-	spec := t.lines.fill(o.Exec.Fence, wire.PlainSpec(grant.Spec))
+	spec := t.files.FillLine(core.Fence(o.Exec.Fence), wire.PlainSpec(grant.Spec))
 	as, err := t.may.complete(o.Exec, spec)
 	if as.pending != nil || errors.Is(err, errNoSubmitter) && spec.On == "" && !spec.All {
 		t.giveBack(o.Exec.Fence, as)
@@ -343,7 +343,8 @@ func (t *executor) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
 		env = append(env, credentialsVariable+"="+dir)
 	}
 	keepWithin(o.Exec, grant.Has)
-	t.files.place(o.Exec, spec)
+	t.files.SetPaths(o.Exec, spec)
+	o.Exec.NoTruncate = spec.GetNoTruncate()
 	t.live.note(core.Fence(o.Exec.Fence), 0)
 	o.Exec.Env = raw(env)
 	t.session.send(o)

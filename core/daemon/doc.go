@@ -26,8 +26,7 @@
 //	tasks.go    attempts and their output: the runner process
 //	attempts.go which there are, for those who look from outside the loop
 //	definitions.go which tasks may run here, as whom, with which limits
-//	files.go    the files of tasks, which members keep and share
-//	bring.go    their way to an attempt; left.go what that has left behind
+//	files.go    the files of attempts (on core/taskfiles)
 //	environment.go what a task finds in its environment
 //	proc.go     processor time of processes; load.go the machine's load
 //

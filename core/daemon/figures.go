@@ -83,7 +83,7 @@ func (d *daemon) Figures() []metric.Family {
 		metric.Counter("hb_paused_seconds_total", "How long it stood still in all.", time.Duration(f.paused.Load()).Seconds()),
 		metric.By("hb_queue_length", "What waits for the node's loop (it holds 1024) and for its disk.", "gauge", "queue",
 			[]string{"events", "disk"}, map[string]int{"events": len(d.queue.in), "disk": d.writer.box.len()}),
-		metric.Gauge("hb_files_bytes", "What the files of tasks take on this member's disk.", float64(d.luggage.bytes.Load())),
+		metric.Gauge("hb_files_bytes", "What the files of tasks take on this member's disk.", float64(d.Stored().Bytes)),
 		metric.By("hb_files_bytes_total", "Bytes of the files of tasks, from and to other members.", "counter", "direction", []string{"in", "out"}, d.luggage.moved()),
 		metric.Gauge("go_goroutines", "Goroutines of the node.", float64(runtime.NumGoroutine())),
 	}

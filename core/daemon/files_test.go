@@ -1,97 +1,38 @@
 package daemon
 
 import (
-	"bytes"
 	"context"
-	"net"
-	"net/netip"
-	"os"
-	"sync"
-	"sync/atomic"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"hb/core"
+	"hb/core/config"
 	"hb/core/control"
 	"hb/core/files/blobs"
 	"hb/core/node"
 	"hb/core/node/status"
-	"hb/core/node/tasks"
+	"hb/core/taskfiles"
 	"hb/core/wire"
 )
 
-// someFiles is a node's part that keeps files. Of the members it hears what view says, and
-// they can be called by dial.
-func someFiles(t *testing.T, view func() status.MembersView, dial func(context.Context, netip.AddrPort) (net.Conn, error)) *files {
-	var group sync.WaitGroup
-	ctx, cancel := context.WithCancel(context.Background())
-	f := &files{dataDir: t.TempDir(), ctx: ctx, spawn: group.Go, under: map[core.Fence]context.CancelFunc{}}
-	f.ask = func(_ context.Context, q node.Request) <-chan node.Reply {
-		out := make(chan node.Reply, 1)
-		switch q.(type) {
-		case status.GetMembers:
-			out <- node.Reply{Body: view(), Last: true}
-		case tasks.GetBlobs:
-			out <- node.Reply{Body: tasks.BlobsView{}, Last: true}
-		}
-		return out
-	}
-	f.store = blobs.Open(f.dataDir + "/blobs")
-	f.fetcher = blobs.NewFetcher(f.store, func() netip.AddrPort { return *f.self.Load() }, dial)
-	f.self.Store(new(netip.AddrPort))
-	t.Cleanup(func() {
-		cancel()
-		group.Wait()
-		f.fetcher.Close()
-	})
-	return f
-}
-
-// A member whose process hangs answers nothing, and its kernel keeps the stream open.
-func TestNobodyWaitsForEverForAMemberThatHangs(t *testing.T) {
-	var down atomic.Bool
-	hangs := status.MemberView{ID: 2, Addr: netip.MustParseAddrPort("127.0.0.1:1"), Status: core.Alive}
-	called := make(chan struct{}, 9)
-	f := someFiles(t, func() status.MembersView {
-		now := hangs
-		if down.Load() {
-			now.Status = core.Dead
-		}
-		return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}, now}}
-	}, func(context.Context, netip.AddrPort) (net.Conn, error) {
-		here, there := net.Pipe()
-		t.Cleanup(func() { there.Close() })
-		called <- struct{}{}
-		return here, nil
-	})
-	id, _, err := f.store.Put(bytes.NewReader([]byte("x")), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	kept, left := make(chan error, 1), make(chan error, 1)
-	go func() { kept <- f.keep(id, member{hangs.ID, hangs.Addr}) }()
-	go func() {
-		_, err := f.left(t.Context(), hangs.ID, 1, control.FileQuery{})
-		left <- err
-	}()
-	<-called
-	<-called
-	down.Store(true)
-	if err := await(t, kept, "the end of the wait for a member that is down"); err == nil {
-		t.Error("it counts as a copy")
-	}
-	if err := await(t, left, "the end of the wait for what a task has left"); err == nil {
-		t.Error("what a task has left is there")
-	}
-}
+// The server asks for these at run time.
+var _ interface {
+	control.Files
+	control.Reserves
+	control.Deltas
+	control.Replicas
+} = (*daemon)(nil)
 
 func TestAMemberWithoutTheFilesDoesNotDrawAllTasksThatOthersCouldRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		alone := func() status.MembersView {
-			return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}, Isolated: true}
+		ask := func(context.Context, node.Request) <-chan node.Reply {
+			out := make(chan node.Reply, 1)
+			out <- node.Reply{Body: status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}, Isolated: true}}
+			return out
 		}
-		f, told, began := someFiles(t, alone, nil), make(chan node.FilesFetched, 9), time.Now()
+		f, told, began := &files{dataDir: t.TempDir(), ctx: t.Context(), spawn: func(do func()) { go do() }}, make(chan node.FilesFetched, 9), time.Now()
+		f.Manager = taskfiles.New(taskfiles.Options{Store: blobs.Open(f.dataDir + "/blobs"), Ask: ask})
 		f.tell = func(ev node.Event) bool {
 			told <- ev.(node.FilesFetched)
 			return true
@@ -110,22 +51,16 @@ func TestAMemberWithoutTheFilesDoesNotDrawAllTasksThatOthersCouldRun(t *testing.
 	})
 }
 
-func TestATaskGetsNoDamagedInput(t *testing.T) {
-	f := someFiles(t, func() status.MembersView {
-		return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}}
-	}, nil)
-	id, size, err := f.store.Put(bytes.NewReader([]byte("input")), 5)
-	if err != nil {
-		t.Fatal(err)
+func TestANamedTaskIsToldItsLine(t *testing.T) {
+	added := []string{"HB_ARRAY_INDEX=2", "HB_ARRAY_ID=x", "HB_ARRAY_INDEX=7", "HB_ARRAY_ITEM=a \xff.txt"}
+	env := environment(&wire.Grant{Task: make([]byte, 16)}, added, nil, "n", 1)
+	for _, want := range added[1:] {
+		if !slices.Contains(env, want) {
+			t.Errorf("the environment has no %q: %q", want, env)
+		}
 	}
-	spec := &wire.Spec{Input: &wire.Blob{Id: id[:], Size: uint64(size)}}
-	if err := f.prepare(t.Context(), 1, spec, account{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(f.store.Path(id), []byte("inpvt"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.prepare(t.Context(), 2, spec, account{}); err == nil {
-		t.Error("it is given to the task as it is")
+	d := definitions{byName: map[string]*definition{"job": {Task: &config.Task{Command: []string{"/bin/true"}}}}}
+	if _, err := d.complete(&wire.RunnerExec{}, &wire.Spec{Name: "job", Env: added}); err != nil {
+		t.Error(err)
 	}
 }

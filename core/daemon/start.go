@@ -327,7 +327,6 @@ func (d *daemon) openTasks(id core.NodeID, doubtful bool) *core.Fault {
 		sessions: newMailbox[*session](), goodbye: make(chan bool, 1), over: make(chan struct{}), printed: make(chan struct{}, 1),
 	}
 	d.luggage = newFiles(dir, d)
-	d.tasks.lines = newLines(d.luggage)
 	d.tasks.files = d.luggage
 	d.sweeper = d.newSweeper(dir, cmp.Or(d.options.Config.Output.Keep, ledger.DefaultKeep))
 	if d.options.Nothing {

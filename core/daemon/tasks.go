@@ -28,7 +28,6 @@ type executor struct {
 	name    string
 	id      core.NodeID
 	files   *files
-	lines   *lines
 	secrets secrets
 	fit     fitness
 	live    attempts
@@ -292,7 +291,6 @@ func (t *executor) order(e node.RunnerOrder) {
 		fence := core.Fence(o.Drop)
 		t.drop(fence, 0)
 		t.files.forget(fence)
-		t.lines.take(fence)
 		t.session.send(o)
 	case *wire.ToRunner_Release:
 		t.drop(core.Fence(o.Release), 0) // its files were lost, and it never began
@@ -304,16 +302,12 @@ func (t *executor) order(e node.RunnerOrder) {
 
 // bring has the files of an attempt brought here, for its user.
 func (t *executor) bring(g *wire.Grant) {
-	if t.lines.atHand(g) {
+	if t.files.PrepareCached(core.Fence(g.Fence), g.Spec) {
 		t.spawn(func() { t.tell(node.FilesFetched{Fence: core.Fence(g.Fence)}) })
 		return
 	}
 	t.live.note(core.Fence(g.Fence), 0)
 	as, _ := t.may.complete(&wire.RunnerExec{}, wire.PlainSpec(g.Spec)) // if it may not run here, exec says so
-	if g.Spec.Items != nil {
-		t.lines.bring(g, as)
-		return
-	}
 	t.files.bring(g, as)
 }
 

@@ -12,7 +12,7 @@ func floors() [][]string {
 			"api", "client", "control", "config", "enroll", "proc", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
 			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine",
 		},
-		4: {"daemon", "sim"},
+		4: {"daemon", "sim", "taskfiles"},
 	}
 }
 
@@ -54,12 +54,14 @@ func allowedSideways() []sideways {
 
 		{"tasks/runnerd", "proc", "it ends what tasks have started"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},
+		{"consensus/recovery", "files/blobs", "a backup has the files of tasks"},
 		{"enroll", "trust/pki consensus/store config", "it stores credentials, under a name that hb.toml would take"},
 		{"trust/machine", "trust/pki", "its record lies beside the keys"},
 		{"locks/lease", "api", "it sends and receives those types"},
 		{"client", "api locks/lease config/paths", "it uses those types, holds locks and finds the socket"},
 		{"client/clienttest", "client", "it returns one for each node"},
 		{"control", "api client", "it serves those types, and keeps aliases for older importers"},
+		{"daemon", "taskfiles", "it runs that beside the node"},
 
 		{"commands/console commands/cmdline commands/sshrelay", "commands/render", "they print tables or quote command lines"},
 		{"commands/live", output, "it prints"},

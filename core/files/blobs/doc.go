@@ -3,6 +3,8 @@
 //
 //	id.go       what a blob is called, and the sums of its pieces
 //	store.go    the blobs on this machine's disk
+//	verify.go   whether one is undamaged, and synced
+//	archive.go  blobs in a backup
 //	arrival.go  one that is on its way here
 //	fetch.go    where its pieces come from
 //	index.go    the files in a blob, by their contents
@@ -32,11 +34,10 @@
 //
 // # Who has it
 //
-// Nobody keeps a list. Of the members that are up, a blob belongs to the two for whom the
+// Nobody keeps a list. Of the members that are up, a blob belongs to those for whom the
 // hash of its ID and of theirs is highest (Thaler and Ravishankar, "Using name-based
-// mappings to increase hit rates", 1998), and is looked for there first. A task is put in the
-// log once two members have its blobs; each that has one sees to it from time to time that
-// the right two have it, too, for as long as the log refers to it.
+// mappings to increase hit rates", 1998), and is looked for there first. Package taskfiles
+// decides how many of them keep it.
 //
 // # One link, many members
 //

@@ -10,11 +10,11 @@ import (
 	"hb/core"
 )
 
-// Copies is how many members keep a blob.
-const Copies = 2
+// MaxSmall is the size of the largest blob that the voters keep: 1 MiB of files, and room for the
+// headers of their bundle.
+const MaxSmall = 1<<20 + 64<<10
 
-// Rank sorts members by how much a blob belongs to each; the first Copies of those that are
-// up keep it.
+// Rank sorts members by how much a blob belongs to each.
 func Rank(id ID, members []core.NodeID) []core.NodeID {
 	type ranked struct {
 		member core.NodeID
@@ -33,6 +33,3 @@ func Rank(id ID, members []core.NodeID) []core.NodeID {
 	}
 	return out
 }
-
-// MaxSmall is the size of the largest blob that is read again each time it is counted as a copy.
-const MaxSmall = 1<<20 + 64<<10

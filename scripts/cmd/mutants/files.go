@@ -27,6 +27,11 @@ var fileBugs = []bug{
 		"	return slices.Contains(s.large[id].senders, sender)\n",
 		"	return true\n",
 	}}}, "core/files/blobs.TestADeltaUsesOnlyWhatItsUserHasSent"},
+	{mutant{"small files miss the voters", []change{{
+		"core/taskfiles/replicate.go",
+		"	if size <= blobs.MaxSmall {\n",
+		"	if size < 0 {\n",
+	}}}, "core/taskfiles.TestSmallFilesAreOnAMajorityBeforeTheAcknowledgement"},
 	{mutant{"two writers count on the same disk space", []change{{
 		"core/files/space/space.go",
 		"usage.Check(all)",

@@ -1,4 +1,4 @@
-package daemon
+package taskfiles
 
 import (
 	"bytes"
@@ -26,24 +26,26 @@ type sites struct {
 	t      *testing.T
 	all    []*site
 	wanted map[string]bool // by open tasks
+	voters int             // how many of the first machines vote
 }
 
 // site is a machine.
 type site struct {
-	of   *sites
-	id   core.NodeID
-	at   netip.AddrPort
-	dir  string
-	disk *platter
+	of     *sites
+	id     core.NodeID
+	at     netip.AddrPort
+	dir    string
+	disk   *platter
+	starts core.Instance
 
-	plug   *plug  // nil: it has no power
-	node   *files // what runs there
+	plug   *plug    // nil: it has no power
+	node   *Manager // what runs there
 	cancel context.CancelFunc
 	group  *sync.WaitGroup
 }
 
 func newSites(t *testing.T, seed uint64, n int) *sites {
-	s := &sites{links: newLinks(seed), t: t, wanted: map[string]bool{}}
+	s := &sites{links: newLinks(seed), t: t, wanted: map[string]bool{}, voters: min(n, 3)}
 	for i := range n {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), 7117)
 		s.all = append(s.all, &site{of: s, id: core.NodeID(i + 1), at: at, dir: t.TempDir()})
@@ -56,18 +58,23 @@ func newSites(t *testing.T, seed uint64, n int) *sites {
 func (s *site) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.group = new(sync.WaitGroup)
-	f := &files{
-		dataDir: s.dir, store: blobs.OpenOn(s.disk.disk(), s.dir+"/blobs"), ask: s.ask, log: func(bool, string) {},
-		ctx: ctx, spawn: s.group.Go, under: map[core.Fence]context.CancelFunc{},
-		kept: func() (map[string]bool, error) { return nil, nil },
-	}
-	f.self.Store(&s.at)
 	plug := s.of.plugIn(s.at)
-	f.fetcher = blobs.NewFetcher(f.store, func() netip.AddrPort { return s.at }, plug.dial)
+	m := New(Options{
+		DataDir: s.dir, Store: blobs.OpenOn(s.disk.disk(), s.dir+"/blobs"), Addr: s.at, Dial: plug.dial, Ask: s.ask,
+		Ended: func() (map[string]bool, error) { return nil, nil }, Warn: func(string) {}, Spawn: s.group.Go, Context: ctx,
+	})
 	s.of.mu.Lock()
-	s.plug, s.node, s.cancel = plug, f, cancel
+	s.plug, s.node, s.cancel = plug, m, cancel
+	s.starts++
 	s.of.mu.Unlock()
-	f.serve(plug, http.NewServeMux())
+	mux := http.NewServeMux()
+	m.Routes(mux)
+	server := &http.Server{Handler: mux}
+	s.group.Go(func() { _ = server.Serve(plug) })
+	s.group.Go(func() {
+		m.Run()
+		_ = server.Close()
+	})
 }
 
 // stop takes the power away, and returns when nothing runs there any more.
@@ -91,11 +98,14 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 	case status.GetMembers:
 		view := status.MembersView{}
 		for _, one := range s.of.all {
-			believed := core.Alive
+			believed, role := core.Alive, "member"
+			if int(one.id) <= s.of.voters {
+				role = "voter"
+			}
 			if one.plug == nil {
 				believed = core.Dead
 			}
-			view.Members = append(view.Members, status.MemberView{ID: one.id, Addr: one.at, Status: believed, Self: one == s})
+			view.Members = append(view.Members, status.MemberView{ID: one.id, Addr: one.at, Status: believed, Self: one == s, Role: role, Instance: one.starts})
 		}
 		out <- node.Reply{Body: view, Last: true}
 	case tasks.GetBlobs:
@@ -121,7 +131,7 @@ func (s *sites) want(id blobs.ID, wanted bool) {
 
 func noise(seed uint64, n int) []byte {
 	b := make([]byte, n)
-	rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16)}).Read(b)
+	_, _ = rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16)}).Read(b)
 	return b
 }
 
@@ -143,13 +153,13 @@ func TestAFileIsOnAllMachinesSoonAfterItsSenderHasSentItOnce(t *testing.T) {
 		}
 		s.want(id, true)
 		began := time.Now()
-		if copies, err := sender.share(t.Context(), id, true); err != nil || copies != blobs.Copies {
-			t.Fatalf("%d members have it, %v", copies, err)
+		if shared, err := sender.share(t.Context(), id, true); err != nil || shared.Copies != minCopies {
+			t.Fatalf("%d members have it, %v", shared.Copies, err)
 		}
 		var group sync.WaitGroup
 		for i, one := range s.all[1:] {
 			group.Go(func() {
-				if err := one.node.prepare(t.Context(), core.Fence(i), &wire.Spec{Input: &wire.Blob{Id: id[:], Size: size}}, account{}); err != nil {
+				if err := one.node.Prepare(t.Context(), Attempt{Fence: core.Fence(i), Spec: &wire.Spec{Input: &wire.Blob{Id: id[:], Size: size}}}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -159,7 +169,7 @@ func TestAFileIsOnAllMachinesSoonAfterItsSenderHasSentItOnce(t *testing.T) {
 		if took := time.Since(began).Seconds(); took > 1.6*once {
 			t.Errorf("it takes %.1f s, and one link needs %.1f s", took, once)
 		}
-		if _, sent := sender.fetcher.Moved(); sent > size*5/4 {
+		if _, sent := sender.Fetcher.Moved(); sent > size*5/4 {
 			t.Errorf("its sender has sent %.2f times as much", float64(sent)/size)
 		}
 	})

@@ -1,4 +1,4 @@
-package daemon
+package taskfiles
 
 import (
 	"bytes"
@@ -39,7 +39,7 @@ func (s *storm) upTo(n int) int {
 }
 
 // one is a machine that has power; nil: the one that was looked at has none.
-func (s *storm) one() (*site, *files) {
+func (s *storm) one() (*site, *Manager) {
 	one := s.all[s.upTo(len(s.all))]
 	s.sites.mu.Lock()
 	defer s.sites.mu.Unlock()
@@ -61,9 +61,9 @@ func (s *storm) submit(contents []byte) {
 		if err != nil {
 			continue
 		}
-		copies, err := node.share(node.ctx, id, s.upTo(2) == 0)
-		if err != nil || copies < blobs.Copies {
-			continue // the client hears of one copy, and may want that; here none does
+		shared, err := node.share(node.o.Context, id, s.upTo(2) == 0)
+		if err != nil || shared.AtRisk != "" {
+			continue // the client hears of too few copies, and may want that; here none does
 		}
 		s.want(id, true)
 		held := 0
@@ -72,7 +72,7 @@ func (s *storm) submit(contents []byte) {
 				held++
 			}
 		}
-		if held < blobs.Copies {
+		if held < minCopies {
 			s.t.Errorf("seed %d: a task is acknowledged, and what it brings is on %d disks", s.seed, held)
 		}
 		s.mu.Lock()
@@ -86,17 +86,17 @@ func (s *storm) submit(contents []byte) {
 }
 
 // run brings what a task needs to a machine, and looks whether it is that.
-func (s *storm) run(node *files, id blobs.ID, contents []byte) error {
+func (s *storm) run(node *Manager, id blobs.ID, contents []byte) error {
 	s.mu.Lock()
 	s.fence++
 	fence := core.Fence(s.fence)
 	s.mu.Unlock()
 	spec := &wire.Spec{Input: &wire.Blob{Id: id[:], Size: uint64(len(contents))}}
-	if err := node.prepare(node.ctx, fence, spec, account{}); err != nil {
+	if err := node.Prepare(node.o.Context, Attempt{Fence: fence, Spec: spec}); err != nil {
 		return err
 	}
 	order := &wire.RunnerExec{Fence: uint64(fence)}
-	node.place(order, spec)
+	node.SetPaths(order, spec)
 	if b, err := os.ReadFile(order.Input); err == nil && !bytes.Equal(b, contents) {
 		s.t.Errorf("seed %d: a task gets wrong bytes", s.seed)
 	}
@@ -172,7 +172,7 @@ func TestWhatTasksBringOutlivesAllFaults(t *testing.T) {
 				for _, one := range s.all {
 					one.disk.fill(true) // then it goes soon
 				}
-				pass(blobs.AtLeast + 3*tendEvery)
+				pass(blobs.AtLeast + 3*cleanEvery)
 				for _, one := range s.all {
 					if left := one.disk.files(); len(left) > 0 {
 						t.Errorf("nothing refers to %v", left)

@@ -1,4 +1,4 @@
-package daemon
+package taskfiles
 
 import (
 	"errors"
@@ -94,7 +94,7 @@ func (p *platter) powerOff() {
 			if p.dirty[inode(file)] {
 				p.spoil(file)
 			}
-			file.Close()
+			_ = file.Close()
 		}
 	}
 	clear(p.dirty)
@@ -111,7 +111,7 @@ func (p *platter) rot() {
 			name, _, _ := strings.Cut(filepath.Base(path), ".")
 			p.rotten[name] = true
 			p.spoil(file)
-			file.Close()
+			_ = file.Close()
 		}
 	}
 }
@@ -142,7 +142,7 @@ func (p *platter) hasHad(id blobs.ID, contents []byte) bool {
 	if err != nil {
 		return false
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	b, err := io.ReadAll(file)
 	return err == nil && string(b) == string(contents) && !p.dirty[inode(file)]
 }

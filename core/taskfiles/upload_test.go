@@ -1,4 +1,4 @@
-package daemon
+package taskfiles
 
 import (
 	"bytes"
@@ -20,11 +20,11 @@ func TestADiskThatOneUserHasFilledTakesTheFilesOfOthers(t *testing.T) {
 		Write: func(_ *os.File, b []byte, _ int64) error { free -= int64(len(b)); return nil },
 		Sync:  func(*os.File) error { return nil },
 	}
-	d := &daemon{luggage: &files{store: blobs.OpenOn(disk, t.TempDir()), kept: func() (map[string]bool, error) { return nil, nil }, ask: func(context.Context, node.Request) <-chan node.Reply {
+	m := New(Options{Store: blobs.OpenOn(disk, t.TempDir()), Ended: func() (map[string]bool, error) { return nil, nil }, Ask: func(context.Context, node.Request) <-chan node.Reply {
 		replies := make(chan node.Reply, 1)
 		replies <- node.Reply{Body: tasks.BlobsView{}}
 		return replies
-	}}}
+	}})
 	file := make([]byte, 4<<20)
 	for _, c := range []struct {
 		caller control.Caller
@@ -32,7 +32,7 @@ func TestADiskThatOneUserHasFilledTakesTheFilesOfOthers(t *testing.T) {
 	}{{control.Caller{Who: "sam"}, 5}, {control.Caller{Who: "sue"}, 4}, {control.Caller{Who: "root", Right: control.Admin}, 8}} {
 		kept := 0
 		for ; kept < 100; kept++ {
-			if _, err := d.KeepFor(c.caller, bytes.NewReader(file), int64(len(file))); err != nil {
+			if _, err := m.KeepFor(c.caller, bytes.NewReader(file), int64(len(file))); err != nil {
 				break
 			}
 		}

@@ -1,4 +1,4 @@
-package daemon
+package taskfiles
 
 import (
 	"bytes"
@@ -10,7 +10,6 @@ import (
 
 	"hb/core"
 	"hb/core/bundle"
-	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/files/blobs"
 	"hb/core/items"
@@ -27,10 +26,10 @@ func TestALineGetsIntoTheWordsAndTheEnvironmentOfItsElement(t *testing.T) {
 	if n := elementOf(spec); n != 2 {
 		t.Fatalf("it is element %d", n)
 	}
-	l := newLines(&files{fetcher: blobs.NewFetcher(blobs.Open(t.TempDir()), nil, nil)})
-	l.give(5, items.Item{N: 7, Line: []byte("a \xff.txt")}) // it has failed before, as 7
-	got := l.fill(5, spec)
-	env := environment(&wire.Grant{Task: make([]byte, 16)}, got.Env, nil, "n", 1)
+	m := New(Options{})
+	m.lines.assigned.Store(core.Fence(5), items.Item{N: 7, Line: []byte("a \xff.txt")}) // it has failed before, as 7
+	got := m.FillLine(5, spec)
+	env := got.Env
 	for _, want := range []string{"A={}", "HB_ARRAY_INDEX=7", "HB_ARRAY_ITEM=a \xff.txt", "HB_ARRAY_ID=x"} {
 		if !slices.Contains(env, want) {
 			t.Errorf("the environment has no %q: %q", want, env)
@@ -39,25 +38,21 @@ func TestALineGetsIntoTheWordsAndTheEnvironmentOfItsElement(t *testing.T) {
 	if !slices.Equal(got.Argv, []string{"cp", "a \xff.txt", "a \xff.bak"}) || got.Args[0] != "7" || spec.Argv[1] != "{}" {
 		t.Errorf("the words are %q and %q, of %q", got.Argv, got.Args, spec.Argv)
 	}
-	if _, is := l.take(5); is {
+	if _, is := m.lines.assigned.Load(core.Fence(5)); is {
 		t.Error("an attempt that has begun keeps its line")
 	}
-	if plain := (&wire.Spec{Argv: []string{"{}"}}); l.fill(6, plain) != plain {
+	if plain := (&wire.Spec{Argv: []string{"{}"}}); m.FillLine(6, plain) != plain {
 		t.Error("a task without lines is changed")
-	}
-	d := definitions{byName: map[string]*definition{"job": {Task: &config.Task{Command: []string{"/bin/true"}}}}}
-	if _, err := d.complete(&wire.RunnerExec{}, &wire.Spec{Name: "job", Env: got.Env[1:]}); err != nil {
-		t.Errorf("a task by name is not told its line: %v", err)
 	}
 }
 
 func TestTheItemsOfTheLastTasksAreHeldInMemory(t *testing.T) {
-	l := newLines(&files{fetcher: blobs.NewFetcher(blobs.Open(t.TempDir()), nil, nil)})
-	for n := range mostLists + 1 {
-		l.keep(blobs.ID{byte(n)}, &items.List{})
-		l.find(blobs.ID{0}) // it is used all the time
+	var l lineCache
+	for n := range maxLists + 1 {
+		l.add(blobs.ID{byte(n)}, &items.List{})
+		l.get(blobs.ID{0}) // it is used all the time
 	}
-	if l.find(blobs.ID{0}) == nil || l.find(blobs.ID{1}) != nil || l.find(blobs.ID{mostLists}) == nil || len(l.lists) != mostLists {
+	if l.get(blobs.ID{0}) == nil || l.get(blobs.ID{1}) != nil || l.get(blobs.ID{maxLists}) == nil || len(l.lists) != maxLists {
 		t.Errorf("%d lists are held, and not those that are used", len(l.lists))
 	}
 }
@@ -69,12 +64,12 @@ func TestTheFilesOfALineAreTheirUsers(t *testing.T) {
 	if err := os.WriteFile(dir+"/in", []byte("text"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	as := account{credential: &wire.RunnerUser{Uid: user, Gid: user}}
+	as := &wire.RunnerUser{Uid: user, Gid: user}
 	want := user
 	if os.Geteuid() != 0 {
-		as, want = account{}, os.Geteuid()
+		as, want = nil, os.Geteuid()
 	}
-	f := &files{dataDir: dir}
+	m := New(Options{DataDir: dir})
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -82,8 +77,8 @@ func TestTheFilesOfALineAreTheirUsers(t *testing.T) {
 	if err := bundle.Pack(w, []bundle.Item{{Path: dir + "/in", Name: "sub/in"}}); err != nil {
 		t.Fatal(err)
 	}
-	w.Close()
-	if err := f.unpack(r, 0, core.Fence(9), as); err != nil {
+	_ = w.Close()
+	if err := m.unpack(Attempt{Fence: 9, User: func() *wire.RunnerUser { return as }}, r, 0); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{".", "sub", "sub/in"} {
@@ -103,7 +98,7 @@ func TestOnlyTheFilesOfItsLineAreReadForAnElement(t *testing.T) {
 	f := someFiles(t, func() status.MembersView {
 		return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}}
 	}, nil)
-	name := f.dataDir + "/in"
+	name := f.o.DataDir + "/in"
 	var all bytes.Buffer
 	if err := os.WriteFile(name, make([]byte, blobs.PieceSize), 0o600); err != nil {
 		t.Fatal(err)
@@ -125,7 +120,8 @@ func TestOnlyTheFilesOfItsLineAreReadForAnElement(t *testing.T) {
 	}
 	own := &wire.Blob{Id: id[:], Size: size}
 	for n, well := range []bool{true, false} {
-		err := newLines(f).unpackFor(t.Context(), core.Fence(n+1), own, 0, items.Item{From: uint64(n) * size / 2, Size: size / 2}, account{})
+		a := Attempt{Fence: core.Fence(n + 1), Spec: &wire.Spec{Files: own}, User: func() *wire.RunnerUser { return nil }}
+		err := f.unpackItem(t.Context(), a, 0, items.Item{From: uint64(n) * size / 2, Size: size / 2})
 		if (err == nil) != well {
 			t.Errorf("line %d: %v", n+1, err)
 		}

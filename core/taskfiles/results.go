@@ -1,4 +1,4 @@
-package daemon
+package taskfiles
 
 import (
 	"bytes"
@@ -11,21 +11,19 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/control"
-	"hb/core/files/blobs"
 	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 	"hb/netutil"
 )
 
-// Left is control.Files'.
-func (d *daemon) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (io.ReadCloser, error) {
+// Left implements control.Files.
+func (m *Manager) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (io.ReadCloser, error) {
 	attempts := t.GetAttempts()
 	switch {
 	case t.GetSpec().GetFiles() == nil:
@@ -37,7 +35,7 @@ func (d *daemon) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (i
 		return nil, notBelow(q.Path)
 	}
 	last := attempts[len(attempts)-1]
-	return d.luggage.left(ctx, core.NodeID(last.Node), core.Fence(last.Fence), q)
+	return m.openResults(ctx, core.NodeID(last.Node), core.Fence(last.Fence), q)
 }
 
 func notBelow(path string) error {
@@ -45,43 +43,43 @@ func notBelow(path string) error {
 }
 
 var (
-	// errGone is of a directory that is not kept any more, and errAbsent of one without that
-	// file.
+	// errGone means that the directory was deleted, and errAbsent that it lacks the file.
 	errGone   = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early").WithCause(core.CauseOther)
 	errAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left").WithCause(core.CauseNoSuchFile)
 )
 
-// left opens what an attempt of a member has left.
-func (f *files) left(ctx context.Context, at core.NodeID, fence core.Fence, q control.FileQuery) (io.ReadCloser, error) {
-	others, _, _, err := f.others(ctx, blobs.ID{})
-	if err != nil {
+// openResults opens the files that an attempt has left on a member.
+func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fence, q control.FileQuery) (io.ReadCloser, error) {
+	view, err := ask[status.MembersView](ctx, m, status.GetMembers{Of: []core.NodeID{at}})
+	switch {
+	case err != nil:
 		return nil, err
+	case len(view.Members) > 0 && view.Members[0].Self:
+		return m.packResults(fence, q)
+	case len(view.Members) == 0 || view.Members[0].Status == core.Left:
+		return nil, core.Faultf(core.CodeUnheard, "the files were on a member that has left the cluster").WithCause(core.CauseOther)
 	}
-	there := slices.IndexFunc(others, func(m member) bool { return m.id == at })
-	if there < 0 {
-		reply := <-f.ask(ctx, status.Get{})
-		if status, is := reply.Body.(status.View); !is || status.ID != at {
-			return nil, f.missing(ctx, at)
-		}
-		return f.openLeft(fence, q)
+	holder := view.Members[0]
+	if holder.Status != core.Alive && holder.Status != core.Suspect {
+		return nil, core.Faultf(core.CodeBusy, "the files are on %s, which is down", holder.Name).WithHint("try again when that member is up")
 	}
-	ctx, cancel := f.whileUp(ctx, others[there])
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/left/%v", others[there].at, fence), nil)
+	ctx, cancel := m.whileUp(ctx, Peer{ID: at, Addr: holder.Addr})
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/left/%v", holder.Addr, fence), nil)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
 	r.URL.RawQuery = q.Encode()
-	answer, err := f.fetcher.Client().Do(r)
+	answer, err := m.Fetcher.Client().Do(r)
 	switch {
 	case err != nil:
 		cancel()
 		return nil, core.Faultf(core.CodeBusy, "the member that ran the task does not answer: %v", netutil.Reason(err))
 	case answer.StatusCode == http.StatusOK:
-		return &leftBody{answer.Body, cancel}, nil
+		return &cancelingBody{answer.Body, cancel}, nil
 	}
 	defer cancel()
-	defer answer.Body.Close()
+	defer func() { _ = answer.Body.Close() }() // it was only read
 	why, _ := io.ReadAll(io.LimitReader(answer.Body, 500))
 	switch {
 	case answer.StatusCode != http.StatusNotFound:
@@ -93,75 +91,65 @@ func (f *files) left(ctx context.Context, at core.NodeID, fence core.Fence, q co
 	return nil, core.Faultf(core.CodeIO, "the member that ran the task cannot send the files: %s", bytes.TrimSpace(why))
 }
 
-// missing says why a member does not give what it has left: it is down, or will not come back.
-func (f *files) missing(ctx context.Context, at core.NodeID) *core.Fault {
-	reply := <-f.ask(ctx, status.GetMembers{})
-	view, _ := reply.Body.(status.MembersView)
-	for _, m := range view.Members {
-		if m.ID == at && m.Status != core.Left {
-			return core.Faultf(core.CodeBusy, "the files are on %s, which is down", m.Name).WithHint("try again when that member is up")
-		}
-	}
-	return core.Faultf(core.CodeUnheard, "the files were on a member that has left the cluster").WithCause(core.CauseOther)
-}
-
-// leftBody is what another member gives.
-type leftBody struct {
+// A cancelingBody cancels its request's context when it is closed.
+type cancelingBody struct {
 	io.ReadCloser
 	cancel context.CancelFunc
 }
 
-// Close ends the watch over that member, too.
-func (b *leftBody) Close() error {
+// Close implements io.Closer.
+func (b *cancelingBody) Close() error {
 	b.cancel()
 	return b.ReadCloser.Close()
 }
 
-// openLeft packs what an attempt has left on this machine.
-func (f *files) openLeft(fence core.Fence, q control.FileQuery) (io.ReadCloser, error) {
+// packResults packs the files that an attempt has left on this member.
+func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (_ io.ReadCloser, err error) {
 	path := cmp.Or(q.Path, ".")
 	if !filepath.IsLocal(path) {
 		return nil, notBelow(path)
 	}
-	root, err := os.OpenRoot(runnerd.WorkDir(f.dataDir, fence))
+	root, err := os.OpenRoot(runnerd.WorkDir(m.o.DataDir, fence))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, errGone
 	}
 	if err != nil {
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
+	defer func() {
+		if err != nil {
+			_ = root.Close()
+		}
+	}()
 	if _, err := root.Stat(path); err != nil {
-		root.Close()
 		return nil, errAbsent
 	}
 	dir, err := root.Stat(".")
 	if err != nil {
-		root.Close()
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
-	results := &bundle.Results{Skip: q.Skip, Sent: runnerd.ReadManifest(f.dataDir, fence)}
+	results := &bundle.Results{Skip: q.Skip, Sent: runnerd.ReadManifest(m.o.DataDir, fence)}
 	results.Dir, _ = filepath.EvalSymlinks(root.Name()) // as the task saw it; if unknown, no link is rewritten
 	items := []bundle.Item{{Path: path, In: root, Name: filepath.Base(path), User: runnerd.WorkDirUser(dir), Filter: &q.Filter, Results: results}}
 	if _, err := bundle.Size(items); err != nil { // what cannot be packed is named before anything is sent
-		root.Close()
 		return nil, err
 	}
 	r, w := io.Pipe()
-	f.spawn(func() {
-		defer root.Close()
-		w.CloseWithError(bundle.Pack(w, items))
+	m.o.Spawn(func() {
+		_ = w.CloseWithError(bundle.Pack(w, items))
+		_ = root.Close()
 	})
 	return r, nil
 }
 
-// giveLeft answers another member.
-func (f *files) giveLeft(w http.ResponseWriter, r *http.Request) {
+// serveResults answers openResults of another member.
+func (m *Manager) serveResults(w http.ResponseWriter, r *http.Request) {
 	fence, err := strconv.ParseUint(r.PathValue("fence"), 10, 64)
 	if err != nil {
 		http.Error(w, "expected a fence", http.StatusBadRequest)
 		return
 	}
-	body, err := f.openLeft(core.Fence(fence), control.ParseFileQuery(r.URL.Query()))
+	body, err := m.packResults(core.Fence(fence), control.ParseFileQuery(r.URL.Query()))
 	if err != nil {
 		status := http.StatusInternalServerError
 		if err == errGone || err == errAbsent {
@@ -170,7 +158,7 @@ func (f *files) giveLeft(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), status)
 		return
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }() // it was only read
 	if _, err := io.Copy(w, body); err != nil {
 		panic(http.ErrAbortHandler)
 	}

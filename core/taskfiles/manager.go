@@ -1,0 +1,164 @@
+package taskfiles
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"hb/core"
+	"hb/core/control"
+	"hb/core/files/blobs"
+	"hb/core/files/space"
+	"hb/core/node"
+	"hb/core/node/tasks"
+)
+
+const (
+	// watchEvery is how often Run looks for a change of the members.
+	watchEvery = 5 * time.Second
+	// cleanEvery is how often it deletes unused blobs, and repairs although nothing has changed.
+	cleanEvery = time.Minute
+	// recheckEvery is how often it asks members again for the copies that they have confirmed.
+	recheckEvery = time.Hour
+	// repairsPerChange is how many repairs follow a change. The first may meet a stale connection,
+	// or miss a task that is being submitted.
+	repairsPerChange = 3
+)
+
+// Options connect a Manager to its node.
+type Options struct {
+	DataDir string
+	Store   *blobs.Store
+	Addr    netip.AddrPort // this member's, until the node reports another
+	Dial    func(context.Context, netip.AddrPort) (net.Conn, error)
+	Ask     func(context.Context, node.Request) <-chan node.Reply
+	// Ended returns the blobs of the tasks that have ended and not expired.
+	Ended func() (map[string]bool, error)
+	Warn  func(text string)
+	// Spawn starts a goroutine that the node waits for. Context ends when the node does.
+	Spawn   func(func())
+	Context context.Context
+}
+
+// A Manager holds a member's files of tasks. It is safe for concurrent use.
+type Manager struct {
+	Fetcher *blobs.Fetcher
+
+	o       Options
+	store   *blobs.Store
+	lender  *blobs.Lender
+	addr    atomic.Pointer[netip.AddrPort]
+	bytes   atomic.Int64 // in the store
+	budget  space.Budget
+	lines   lineCache
+	uploads uploads
+}
+
+// New returns a Manager. The caller serves its Routes and calls Run.
+func New(o Options) *Manager {
+	m := &Manager{o: o, store: o.Store}
+	m.addr.Store(&o.Addr)
+	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
+	m.lender = blobs.NewLender(m.Fetcher)
+	return m
+}
+
+// Routes adds the handlers for other members to mux.
+func (m *Manager) Routes(mux *http.ServeMux) {
+	mux.Handle("/blobs/", m.Fetcher.Handler())
+	mux.HandleFunc("GET /left/{fence}", m.serveResults)
+}
+
+// Stored implements control.Files.
+func (m *Manager) Stored() control.Stored {
+	return control.Stored{Bytes: m.bytes.Load(), Arriving: m.store.Arriving()}
+}
+
+var errStopping = core.Faultf(core.CodeBusy, "the node is stopping")
+
+// ask returns the node's answer to a request.
+func ask[T any](ctx context.Context, m *Manager, q node.Request) (answer T, err error) {
+	switch body := (<-m.o.Ask(ctx, q)).Body.(type) {
+	case T:
+		return body, nil
+	case *core.Fault:
+		return answer, body
+	}
+	return answer, errStopping
+}
+
+// Run deletes unused blobs and repairs the copies of the others, until the node ends.
+func (m *Manager) Run() {
+	defer m.Fetcher.Close()
+	ctx, confirmed := m.o.Context, map[blobs.ID][]Peer{}
+	var up []Peer
+	var warned string
+	for uptime, repairs := time.Duration(0), 0; ; uptime += watchEvery {
+		if uptime%recheckEvery == 0 {
+			clear(confirmed)
+		}
+		if due := uptime%cleanEvery == 0; !m.store.Empty() {
+			c, err := m.cluster(ctx, false)
+			if !slices.Equal(c.up, up) {
+				up, repairs = c.up, repairsPerChange
+			}
+			if err == nil && due {
+				err = m.clean()
+			}
+			if due || repairs > 0 {
+				err = errors.Join(err, m.repair(ctx, c, confirmed))
+			}
+			if !isTransient(err) {
+				repairs = max(0, repairs-1)
+				if err != nil && ctx.Err() == nil && err.Error() != warned {
+					warned = err.Error()
+					m.o.Warn("this node cannot maintain the files of tasks: " + warned)
+				}
+			}
+		}
+		select {
+		case <-time.After(watchEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// isTransient reports whether err is about the state of the node, which reports that itself.
+func isTransient(err error) bool {
+	return errors.Is(err, errStopping) || errors.Is(err, core.CodeError(core.CodeNoQuorum))
+}
+
+// clean deletes the blobs that nothing refers to.
+func (m *Manager) clean() error {
+	open, err := ask[tasks.BlobsView](m.o.Context, m, tasks.GetBlobs{})
+	if err != nil {
+		return err
+	}
+	ended, err := m.o.Ended()
+	if err != nil {
+		return err
+	}
+	in := func(set map[string]bool) func(blobs.ID) bool {
+		return func(id blobs.ID) bool { return set[string(id[:])] }
+	}
+	_, bytes, err := m.store.ClearKeeping(in(open.Wanted), in(ended), time.Now())
+	m.bytes.Store(bytes)
+	return err
+}
+
+// makeRoom deletes unused blobs if the disk has no room for so many more bytes.
+func (m *Manager) makeRoom(bytes int64) error {
+	if m.store.Room(bytes) == nil {
+		return nil
+	}
+	if err := m.clean(); err != nil {
+		return err
+	}
+	return m.store.Room(bytes)
+}

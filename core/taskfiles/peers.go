@@ -1,0 +1,136 @@
+package taskfiles
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/files/blobs"
+	"hb/core/node/status"
+)
+
+const (
+	// upEvery is how often a call checks that its peer is still up.
+	upEvery = 2 * time.Second
+	// maxAsked is how many members are asked to give a blob, or to take one.
+	maxAsked = 16
+)
+
+// A Peer is a member that is up.
+type Peer struct {
+	ID   core.NodeID
+	Addr netip.AddrPort
+
+	instance    core.Instance // a member that has restarted may have lost its copies
+	self, voter bool
+}
+
+// A cluster is this node's view of the members.
+type cluster struct {
+	up              []Peer // including this member
+	members, voters int    // including those that are down
+	isolated        bool
+}
+
+// cluster returns the current view. If agreed is set, it first waits for a quorum.
+func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
+	view, err := ask[status.MembersView](ctx, m, status.GetMembers{Agreed: agreed})
+	c := cluster{isolated: view.Isolated}
+	for _, v := range view.Members {
+		p := Peer{v.ID, v.Addr, v.Instance, v.Self, v.Role == "leader" || v.Role == "voter"}
+		if p.self {
+			m.addr.Store(&p.Addr)
+		} else if v.Status == core.Left {
+			continue
+		}
+		if c.members++; p.voter {
+			c.voters++
+		}
+		if p.self || v.Status == core.Alive || v.Status == core.Suspect {
+			c.up = append(c.up, p)
+		}
+	}
+	return c, err
+}
+
+// Peers returns the other members that are up.
+func (m *Manager) Peers(ctx context.Context) ([]Peer, error) {
+	c, err := m.cluster(ctx, false)
+	return withoutSelf(c.up), err
+}
+
+func withoutSelf(peers []Peer) []Peer {
+	return slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return p.self })
+}
+
+func countVoters(peers []Peer) (n int) {
+	for _, p := range peers {
+		if p.voter {
+			n++
+		}
+	}
+	return n
+}
+
+// rank sorts peers by blobs.Rank. It returns the first n, with all voters if voters is set, and
+// the rest.
+func rank(id blobs.ID, peers []Peer, n int, voters bool) (first, rest []Peer) {
+	byID, ids := map[core.NodeID]Peer{}, []core.NodeID{}
+	for _, p := range peers {
+		byID[p.ID], ids = p, append(ids, p.ID)
+	}
+	for i, member := range blobs.Rank(id, ids) {
+		if p := byID[member]; i < n || voters && p.voter {
+			first = append(first, p)
+		} else {
+			rest = append(rest, p)
+		}
+	}
+	return first, rest
+}
+
+// sources returns the members to ask for a blob, the likeliest first, and reports whether no
+// other member can have it.
+func (c cluster) sources(id blobs.ID) (addrs []netip.AddrPort, complete bool) {
+	peers, rest := rank(id, withoutSelf(c.up), c.largeCopies(), true)
+	peers = append(peers, rest...)
+	for _, p := range peers[:min(maxAsked, len(peers))] {
+		addrs = append(addrs, p.Addr)
+	}
+	return addrs, !c.isolated && len(addrs) == c.members-1
+}
+
+// Call calls do with a context that ends when the peer is no longer up.
+func (m *Manager) Call(p Peer, do func(context.Context) error) error {
+	ctx, cancel := m.whileUp(m.o.Context, p)
+	defer cancel()
+	if err := do(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// whileUp returns a context that ends when the peer is no longer up. A process that hangs does
+// not answer, and its kernel keeps the stream open.
+func (m *Manager) whileUp(ctx context.Context, p Peer) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	m.o.Spawn(func() {
+		for {
+			select {
+			case <-time.After(upEvery):
+			case <-ctx.Done():
+				return
+			}
+			up, _ := m.Peers(ctx) // none if the node is stopping
+			if !slices.ContainsFunc(up, func(q Peer) bool { return q.ID == p.ID && q.Addr == p.Addr }) {
+				cancel(fmt.Errorf("%v is no longer up", p.ID))
+				return
+			}
+		}
+	})
+	return ctx, func() { cancel(nil) }
+}

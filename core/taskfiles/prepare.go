@@ -1,0 +1,146 @@
+package taskfiles
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+
+	"hb/core"
+	"hb/core/bundle"
+	"hb/core/files/blobs"
+	"hb/core/files/space"
+	"hb/core/tasks/runnerd"
+	"hb/core/wire"
+)
+
+// An Attempt is one run of a task on this member.
+type Attempt struct {
+	Fence core.Fence
+	Spec  *wire.Spec
+	// User returns the owner of its files, or nil for this process's user. It may block.
+	User func() *wire.RunnerUser
+}
+
+// Prepare fetches the files, input and line of an attempt, and unpacks the files in its directory.
+func (m *Manager) Prepare(ctx context.Context, a Attempt) error {
+	if a.Spec.GetItems() != nil {
+		return m.prepareElement(ctx, a)
+	}
+	return m.prepareWhole(ctx, a)
+}
+
+func (m *Manager) prepareWhole(ctx context.Context, a Attempt) error {
+	if id := a.Spec.GetInput().GetId(); len(id) > 0 {
+		if err := m.fetch(ctx, blobs.ID(id)); err != nil {
+			return err
+		}
+	}
+	files := a.Spec.GetFiles()
+	if files == nil {
+		return nil
+	}
+	if len(files.Id) == 0 {
+		return m.unpack(a, nil, 0)
+	}
+	id := blobs.ID(files.Id)
+	unpack := func(r io.ReadCloser) error {
+		defer func() { _ = r.Close() }() // it was only read
+		return m.unpack(a, contextReader{ctx, r}, files.Size)
+	}
+	if !m.store.Has(id) {
+		return m.withSources(ctx, id, func(sources []netip.AddrPort) error { return unpack(m.Fetcher.Follow(ctx, id, sources)) })
+	}
+	r, err := m.store.Read(id)
+	if err != nil {
+		return err
+	}
+	return unpack(r)
+}
+
+// fetch returns when a blob is on this member's disk, and has been read back without damage.
+func (m *Manager) fetch(ctx context.Context, id blobs.ID) error {
+	if m.store.Verify(ctx, id) {
+		return nil
+	}
+	err := m.withSources(ctx, id, func(sources []netip.AddrPort) error { return m.Fetcher.Fetch(ctx, id, sources) })
+	if err == nil && !m.store.Verify(ctx, id) {
+		return fmt.Errorf("the file %v has just arrived, but is damaged on this member's disk", id)
+	}
+	return err
+}
+
+// withSources calls get with the members that may have a blob.
+func (m *Manager) withSources(ctx context.Context, id blobs.ID, get func(sources []netip.AddrPort) error) error {
+	if err := m.makeRoom(0); err != nil {
+		return err
+	}
+	c, err := m.cluster(ctx, false)
+	if err != nil {
+		return err
+	}
+	sources, complete := c.sources(id)
+	err = get(sources)
+	if absent, ok := errors.AsType[*blobs.Absent](err); ok && !complete {
+		absent.Sure = false
+	}
+	return err
+}
+
+// unpack creates the directory of an attempt from a bundle of the given size, or empty if r is
+// nil. It leaves the log's reserve of blocks and inodes free.
+func (m *Manager) unpack(a Attempt, r io.Reader, size uint64) error {
+	var owner *bundle.Owner
+	if user := a.User(); user != nil {
+		owner = &bundle.Owner{UID: int(user.Uid), GID: int(user.Gid)}
+	}
+	room := m.budget.Begin(m.o.DataDir)
+	defer room.Release()
+	reserve := func(bytes int64) error { return room.Next(space.Amount{Bytes: bytes, Inodes: 1}) }
+	if err := reserve(int64(min(size, blobs.MaxSize))); err != nil {
+		return err
+	}
+	root, err := runnerd.MakeWorkDir(m.o.DataDir, a.Fence, owner != nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }() // it is only a handle
+	if r != nil {
+		var sent bundle.Manifest
+		if err := (bundle.Unpacker{Owner: owner, Reserve: reserve, Sent: &sent}).Unpack(r, root); err != nil {
+			return err
+		}
+		if err := runnerd.WriteManifest(m.o.DataDir, a.Fence, &sent); err != nil {
+			return err
+		}
+	}
+	if owner != nil { // last, so that the user cannot interfere with the unpacking
+		return root.Chown(".", owner.UID, owner.GID)
+	}
+	return nil
+}
+
+// A contextReader stops reading when its context ends.
+type contextReader struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+// Read implements io.Reader.
+func (c contextReader) Read(b []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return c.r.Read(b)
+}
+
+// SetPaths sets the directory and the input file of a prepared attempt.
+func (m *Manager) SetPaths(e *wire.RunnerExec, spec *wire.Spec) {
+	if spec.GetFiles() != nil && e.Cwd == "" {
+		e.Cwd = runnerd.WorkDir(m.o.DataDir, core.Fence(e.Fence))
+	}
+	if id := spec.GetInput().GetId(); len(id) > 0 {
+		e.Input = m.store.Path(blobs.ID(id))
+	}
+}

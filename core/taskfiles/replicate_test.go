@@ -1,0 +1,189 @@
+package taskfiles
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"hb/core/control"
+	"hb/core/files/blobs"
+	"hb/core/wire"
+)
+
+// withSites runs a test on n machines, of which the first ones vote.
+func withSites(t *testing.T, n, voters int, test func(*testing.T, *sites)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSites(t, 1, n)
+		s.voters = voters
+		for _, one := range s.all {
+			one.start()
+		}
+		defer func() {
+			for _, one := range s.all {
+				if one.plug != nil {
+					one.stop()
+				}
+			}
+			pass(2 * s.silence) // calls to machines without power end
+		}()
+		synctest.Wait()
+		test(t, s)
+	})
+}
+
+// submit shares the input of a task from the last machine, and makes the task an open one.
+func (s *sites) submit(contents []byte) (blobs.ID, control.Shared) {
+	s.t.Helper()
+	m := s.all[len(s.all)-1].node
+	blob, err := m.Keep(bytes.NewReader(contents), int64(len(contents)))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	shared, err := m.Share(s.t.Context(), &wire.Spec{Input: blob})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.want(blobs.ID(blob.Id), true)
+	return blobs.ID(blob.Id), shared
+}
+
+// holders returns those of some machines that are up and have a synced copy of a blob.
+func holders(among []*site, id blobs.ID, contents []byte) []*site {
+	return slices.DeleteFunc(slices.Clone(among), func(s *site) bool { return s.plug == nil || !s.disk.hasHad(id, contents) })
+}
+
+func TestSmallFilesAreOnAMajorityBeforeTheAcknowledgement(t *testing.T) {
+	for _, voters := range []int{1, 2, 3, 5} {
+		withSites(t, 9, voters, func(t *testing.T, s *sites) {
+			for n, size := range []int{1, 10, 100, 1000, 1 << 20} {
+				contents := noise(uint64(n), size)
+				id, shared := s.submit(contents)
+				if got := len(holders(s.all[:voters], id, contents)); got <= voters/2 || shared.AtRisk != "" {
+					t.Errorf("%d bytes are on %d of %d voters: %+v", size, got, voters, shared)
+				}
+			}
+		})
+	}
+}
+
+func TestLargeFilesSurviveTheLossOfTheirHoldersOneByOne(t *testing.T) {
+	for voters, copies := range map[int]int{1: 2, 5: 3, 7: 4} {
+		withSites(t, 9, voters, func(t *testing.T, s *sites) {
+			contents := noise(1, blobs.MaxSmall+1)
+			id, _ := s.submit(contents)
+			for lost := range 4 {
+				have := holders(s.all, id, contents)
+				if len(have) < copies || len(have) > copies+2 {
+					t.Fatalf("%d voters, %d holders lost: %d copies, want %d", voters, lost, len(have), copies)
+				}
+				have[0].stop()
+				pass(2*watchEvery + 3*s.silence) // a source may still name the lost one for a piece
+			}
+		})
+	}
+}
+
+func TestANewOrEmptiedVoterGetsTheSmallFiles(t *testing.T) {
+	withSites(t, 9, 1, func(t *testing.T, s *sites) {
+		contents := []byte("lines")
+		id, _ := s.submit(contents)
+		s.mu.Lock()
+		s.voters = 7
+		s.mu.Unlock()
+		pass(2 * watchEvery)
+		s.all[0].stop()
+		if err := os.RemoveAll(s.all[0].disk.dir); err != nil {
+			t.Fatal(err)
+		}
+		s.all[0].start()
+		pass(3*watchEvery + s.silence) // the first call uses a stale connection
+		if got := len(holders(s.all[:7], id, contents)); got != 7 {
+			t.Errorf("%d of 7 voters have a copy", got)
+		}
+	})
+}
+
+func TestMembersThatLeaveInARowHandTheirFilesOver(t *testing.T) {
+	withSites(t, 7, 1, func(t *testing.T, s *sites) {
+		contents := noise(1, blobs.MaxSmall+1)
+		id, _ := s.submit(contents)
+		for range 6 {
+			leaving := holders(s.all, id, contents)[0]
+			leaving.node.HandOver(t.Context())
+			leaving.stop()
+			if len(holders(s.all, id, contents)) == 0 {
+				t.Fatal("the last copy has left")
+			}
+		}
+	})
+}
+
+func TestTooFewCopiesAreReportedAndMadeLater(t *testing.T) {
+	withSites(t, 5, 3, func(t *testing.T, s *sites) {
+		s.all[0].disk.fill(true)
+		s.all[1].disk.fill(true)
+		contents := []byte("lines")
+		id, shared := s.submit(contents)
+		if !strings.Contains(shared.AtRisk, "a majority") || !strings.Contains(shared.AtRisk, "no room") {
+			t.Errorf("Share = %+v", shared)
+		}
+		s.all[0].disk.fill(false)
+		pass(cleanEvery + watchEvery)
+		if got := len(holders(s.all[:3], id, contents)); got != 2 {
+			t.Errorf("%d voters have a copy, want 2", got)
+		}
+	})
+}
+
+// A member does not sync what it fetches for an attempt, so a power cut may leave a damaged file.
+func TestACopyThatAPowerCutHasDamagedDoesNotCount(t *testing.T) {
+	for _, size := range []int{100, blobs.MaxSmall + 1} {
+		withSites(t, 2, 1, func(t *testing.T, s *sites) {
+			contents := noise(1, size)
+			blob, err := s.all[1].node.Keep(bytes.NewReader(contents), int64(size))
+			if err == nil {
+				err = s.all[0].node.fetch(t.Context(), blobs.ID(blob.Id))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.all[0].stop()
+			s.all[0].start()
+			if id, shared := s.submit(contents); shared.Copies != 2 || len(holders(s.all, id, contents)) != 2 {
+				t.Errorf("%d bytes: %+v, but %d good copies", size, shared, len(holders(s.all, id, contents)))
+			}
+		})
+	}
+}
+
+func TestABackupHasTheFilesOfSchedulesAndTheSmallestOfTasks(t *testing.T) {
+	withSites(t, 3, 3, func(t *testing.T, s *sites) {
+		ofSchedules, ofTasks, want := map[string]uint64{string(make([]byte, 32)): 1}, map[string]uint64{}, map[blobs.ID]int64{}
+		for n, c := range []struct {
+			of            map[string]uint64
+			size, claimed int
+			saved         bool
+		}{{ofSchedules, 500, 500, true}, {ofTasks, 900, 1, false}, {ofTasks, 30, 30, true}, {ofTasks, 50, 50, true}, {ofTasks, 60, 60, false}} {
+			blob, err := s.all[n%3].node.Keep(strings.NewReader(fmt.Sprintf("%*d", c.size, n)), -1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if c.of[string(blob.Id)] = uint64(c.claimed); c.saved {
+				want[blobs.ID(blob.Id)] = int64(c.size)
+			}
+		}
+		var file bytes.Buffer
+		if err := s.all[0].node.writeArchive(t.Context(), &file, ofSchedules, ofTasks, 100); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := blobs.ReadArchive(bufio.NewReader(&file), nil); err != nil || !maps.Equal(got, want) {
+			t.Errorf("the archive has %v, %v; want %v", got, err, want)
+		}
+	})
+}
