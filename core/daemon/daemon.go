@@ -19,6 +19,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/taskfiles"
+	"hb/core/tasks/retention"
 	"hb/netutil"
 )
 
@@ -61,7 +62,7 @@ type daemon struct {
 	damage      damage
 	history     *history.DB
 	records     *history.Tasks // in history
-	sweeper     *sweeper
+	sweeper     *retention.Sweeper
 	requests    atomic.Uint64
 	held        atomic.Int64 // bytes of replies that wait for clients
 	group       sync.WaitGroup
@@ -92,7 +93,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	logging.Go(func() { d.logger.run(d.options.Log) })
 	writing.Go(d.writer.run)
 	d.group.Go(d.keepHistory)
-	go d.sweeper.run(d.ctx.Done()) // a disk that hangs may keep it
+	go d.sweeper.Run(d.ctx, d.tasks.printed) // a disk that hangs may keep it
 	d.network.serve(d.ctx, d.group.Go)
 	calls := http.NewServeMux()
 	calls.HandleFunc("GET /history/{after}/{upTo}", d.giveHistory)
@@ -185,7 +186,7 @@ func (d *daemon) carry(f node.Effect) {
 		d.saveSnapshot(f)
 	case node.Archive:
 		if d.records.Add(ledger.Moved(f)); len(f.Deleted) > 0 {
-			d.sweeper.soon()
+			d.sweeper.Soon()
 		}
 	case node.Recall:
 		d.group.Go(func() { d.queue.tell(f.Read(d.records)) })

@@ -49,7 +49,7 @@ func newFiles(dataDir string, d *daemon) *files {
 	return &files{
 		Manager: d.Manager, dataDir: dataDir, fetcher: d.Fetcher, tell: d.queue.tell, log: d.logger.line, ctx: d.ctx, spawn: d.group.Go,
 		relay: &netutil.Relay{Guard: d.network.guard, Member: d.memberAt, Ends: d.network.tunnels, Context: d.ctx},
-		sweep: func(bytes, inodes int64) error { return d.sweeper.makeRoom(bytes, inodes) },
+		sweep: func(bytes, inodes int64) error { return d.sweeper.MakeRoom(bytes, inodes) },
 	}
 }
 

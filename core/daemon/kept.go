@@ -17,11 +17,11 @@ func (d *daemon) Kept(ctx context.Context) *api.Kept {
 	if !ok || d.records == nil {
 		return nil
 	}
-	stored, output := d.records.Status(), d.sweeper.kept.Load()
+	stored, output := d.records.Status(), d.sweeper.Kept()
 	k := &api.Kept{
 		Records: stored.Records + int64(view.Ended), RecordBytes: stored.Bytes, Keys: view.Keys,
 		Since:   timeOf(min(cmp.Or(stored.Since, view.Since), cmp.Or(view.Since, stored.Since))),
-		Outputs: output.count, OutputBytes: output.bytes, OutputSince: timeOf(output.since),
+		Outputs: output.Count, OutputBytes: output.Bytes, OutputSince: timeOf(output.Since),
 		DroppedRecords: stored.Dropped, DroppedOutputs: stored.DroppedOutputs,
 		Dropped: timeOf(stored.DroppedAt), Fetching: stored.Fetching, LostUntil: timeOf(stored.LostUntil),
 		HistoryDamaged: timeOf(d.history.Damaged()),

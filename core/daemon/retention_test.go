@@ -12,6 +12,7 @@ import (
 	"hb/core/consensus/history"
 	"hb/core/files/space"
 	"hb/core/node/tasks"
+	"hb/core/tasks/retention"
 	"hb/core/tasks/runnerd"
 )
 
@@ -19,18 +20,23 @@ func largeDisk(inodes, free int64) space.Usage {
 	return space.Usage{Total: space.Amount{Bytes: 1 << 42, Inodes: inodes}, Free: space.Amount{Bytes: 1 << 42, Inodes: free}}
 }
 
-// testSweeper returns the sweeper of a node without records, on a large and empty disk.
-func testSweeper(dir string, live *attempts, keep time.Duration) *sweeper {
-	s := &sweeper{
-		dataDir: dir, keep: keep, records: history.NewTasks(history.Memory()), live: live, output: runnerd.OutputOf(dir),
-		view: func() (tasks.RetentionView, error) {
-			return tasks.RetentionView{Applied: 1, Now: time.Now().UnixNano()}, nil
+// fixedDisk is a data directory on a disk whose usage does not change.
+type fixedDisk struct {
+	outputDisk
+	usage space.Usage
+}
+
+func (d fixedDisk) Usage() (space.Usage, error) { return d.usage, nil }
+
+// testSweeper returns the sweeper of a node without records.
+func testSweeper(dir string, live *attempts, keep time.Duration, usage space.Usage) *retention.Sweeper {
+	return retention.New(retention.Options{
+		Disk: fixedDisk{outputDisk{runnerd.OutputOf(dir), dir, live}, usage}, Keep: keep, Records: history.NewTasks(history.Memory()),
+		View: func() (tasks.RetentionView, error) {
+			return tasks.RetentionView{Applied: uint64(time.Now().UnixNano()), Now: time.Now().UnixNano()}, nil
 		},
-		usage: func(string) (space.Usage, error) { return largeDisk(0, space.Unlimited), nil },
-		log:   func(bool, string) {},
-	}
-	s.kept.Store(&keptOutput{})
-	return s
+		Now: time.Now, Log: func(bool, string) {},
+	})
 }
 
 func TestOutputGivesWayWhenInodesRunOutAndTheNodeSaysSo(t *testing.T) {
@@ -47,25 +53,24 @@ func TestOutputGivesWayWhenInodesRunOutAndTheNodeSaysSo(t *testing.T) {
 		}
 	}
 	var said []string
-	s := testSweeper(dir, live, 24*time.Hour)
-	s.log = func(_ bool, text string) { said = append(said, text) }
-	s.usage = func(string) (space.Usage, error) { return largeDisk(100, 12), nil } // 15 are to be free
+	s := testSweeper(dir, live, 24*time.Hour, largeDisk(100, 12)) // 15 are to be free
+	s.Log = func(_ bool, text string) { said = append(said, text) }
 	want := func(err error, fences ...core.Fence) {
 		t.Helper()
-		left, failed := s.output.List(func(core.Fence) bool { return false })
+		left, failed := runnerd.OutputOf(dir).List(func(core.Fence) bool { return false })
 		if err != nil || failed != nil || !slices.EqualFunc(left, fences, func(l runnerd.Left, f core.Fence) bool { return l.Fence == f }) {
 			t.Fatalf("%+v are left (%v, %v), want %v", left, err, failed, fences)
 		}
 	}
-	want(s.sweep(), 4, 5)
+	want(s.Sweep(false), 4, 5)
 	if len(said) != 1 || !strings.Contains(said[0], "deleted 3 outputs before their time") {
 		t.Errorf("the node says %q", said)
 	}
-	want(s.sweep(), 5)        // it is in its first hour
-	want(s.makeRoom(0, 2), 5) // it would not help
-	s.futile = time.Time{}
-	want(s.makeRoom(0, 1))
-	if status := s.records.Status(); status.DroppedOutputs != 5 {
+	want(s.Sweep(false), 5)   // it is in its first hour
+	want(s.MakeRoom(0, 2), 5) // it would not help
+	s.Now = func() time.Time { return time.Now().Add(time.Second) }
+	want(s.MakeRoom(0, 1))
+	if status := s.Records.Status(); status.DroppedOutputs != 5 {
 		t.Errorf("the status is %+v", status)
 	}
 }

@@ -58,11 +58,6 @@ func (f *files) giveWay(lack error, spec *wire.Spec) {
 	bytes, inodes := int64(spec.GetFiles().GetSize()+spec.GetInput().GetSize()), int64(0)
 	if s, is := errors.AsType[*space.Shortage](lack); is {
 		bytes, inodes = s.Need.Bytes+s.Reserve().Bytes-s.Free.Bytes, s.Need.Inodes+s.Reserve().Inodes-s.Free.Inodes
-		if s.Total.Inodes == 0 {
-			inodes = 0
-		} else if inodes > 0 {
-			inodes += s.Reserve().Inodes // how many files are still to come is not known
-		}
 	}
 	if err := f.sweep(bytes, inodes); err != nil && f.ctx.Err() == nil {
 		f.log(true, "this node cannot delete old results of tasks: "+err.Error())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/files/space"
 	"hb/core/node"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
@@ -31,10 +32,10 @@ func TestWhatStillRunsKeepsItsDirectoryOverARestartOfItsNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	sweeper := testSweeper(dir, &tasks.live, 2*time.Hour)
+	sweeper := testSweeper(dir, &tasks.live, 2*time.Hour, largeDisk(0, space.Unlimited))
 	left := func() (there []core.Fence) {
 		t.Helper()
-		if err := sweeper.sweepOutput(0, 0, 0); err != nil {
+		if err := sweeper.Sweep(true); err != nil {
 			t.Fatal(err)
 		}
 		for f := range core.Fence(4) {

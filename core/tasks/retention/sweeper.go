@@ -1,0 +1,240 @@
+// Package retention deletes the records, output and directories of tasks when they expire, and
+// earlier when they take too much of the disk.
+//
+// core/files/space says how much room results have, and core/consensus/history which of them go
+// first. policy.go says how much is evicted when a task or the log needs room at once.
+// A Sweeper gets its disk and its clock from the caller, so the simulator can drive it.
+package retention
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/history"
+	"hb/core/files/space"
+	"hb/core/node/tasks"
+)
+
+const (
+	// sweepEvery is how often the node looks for what has expired or takes too much.
+	sweepEvery = time.Minute
+	// sweepRest is how many times as long as a sweep took the next one waits, unless the disk is
+	// short: very many outputs cost a hundredth of a processor at most.
+	sweepRest = 100
+	// leastHistory is what the records of tasks may take however full the disk is, unless that is
+	// more than all results may take of an empty one.
+	leastHistory = 64 << 20
+)
+
+// Disk holds what attempts have left on a member.
+type Disk interface {
+	Usage() (space.Usage, error)
+	// Outputs returns those of the attempts that have ended, sorted by fence. It returns false
+	// while the node does not know which attempts run.
+	Outputs() (outputs []history.Output, known bool, err error)
+	Drop(core.Fence) error
+}
+
+// Options connect a Sweeper to its member.
+type Options struct {
+	Disk    Disk
+	Records *history.Tasks
+	Keep    time.Duration // for output whose expiry the log does not have
+	View    func() (tasks.RetentionView, error)
+	Now     func() time.Time
+	Log     func(warn bool, text string)
+}
+
+// A Sweeper enforces the retention of one member. It is safe for concurrent use.
+type Sweeper struct {
+	Options
+	kept atomic.Pointer[Kept]
+	urge chan struct{} // asks Run for a sweep now
+
+	mu      sync.Mutex // held during a sweep
+	applied uint64     // of the ledger at the last sweep
+	next    int64      // when an output expires next, in Unix nanoseconds
+	rested  time.Time  // when the next sweep may list the outputs
+	policy  policy
+}
+
+// New returns a Sweeper that has not swept yet.
+func New(o Options) *Sweeper { return &Sweeper{Options: o, urge: make(chan struct{}, 1)} }
+
+// Kept describes the outputs that a sweep has left.
+type Kept struct {
+	space.Amount
+	Count int64
+	Since int64 // when the oldest was written, in Unix nanoseconds
+}
+
+// Kept returns what the last sweep has left. It does not wait for the disk.
+func (s *Sweeper) Kept() Kept { return *cmp.Or(s.kept.Load(), &Kept{}) }
+
+// Soon asks Run for a sweep, and does not wait for it.
+func (s *Sweeper) Soon() {
+	select {
+	case s.urge <- struct{}{}:
+	default:
+	}
+}
+
+// Run sweeps every minute until ctx ends. It also keeps the log's reserve free whenever printed
+// says that an attempt has left output.
+func (s *Sweeper) Run(ctx context.Context, printed <-chan struct{}) {
+	said := ""
+	due := time.After(2 * time.Second) // the first waits until the log is applied
+	for {
+		var err error
+		select {
+		case <-due:
+			err, due = s.Sweep(false), time.After(sweepEvery)
+		case <-s.urge:
+			err = s.Sweep(true)
+		case <-printed:
+		case <-ctx.Done():
+			return
+		}
+		if err = cmp.Or(err, s.MakeRoom(0, 0)); err != nil && !errors.Is(err, ErrStopping) && err.Error() != said {
+			said = err.Error()
+			s.Log(true, "this node cannot delete old results of tasks: "+said)
+		}
+	}
+}
+
+// ErrStopping is the error of View once the node stops. Run does not log it.
+var ErrStopping = errors.New("the node is stopping")
+
+// MakeRoom evicts output of any age until so many bytes and inodes are freed and the log's reserve
+// is free. If less than that can be evicted, it evicts nothing.
+func (s *Sweeper) MakeRoom(bytes, inodes int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	began, lack := s.Now(), space.Amount{Bytes: bytes, Inodes: inodes}
+	if !s.policy.due(began, lack) {
+		return nil
+	}
+	var freed space.Amount
+	for _, spare := range []bool{true, false} {
+		u, err := s.Disk.Usage()
+		evict := goal(u, space.Amount{Bytes: bytes - freed.Bytes, Inodes: inodes - freed.Inodes}, spare)
+		if err != nil || evict == (space.Amount{}) {
+			return err
+		}
+		if freed, err = s.sweepOutput(0, evict); err != nil {
+			return err
+		}
+	}
+	if freed == (space.Amount{}) {
+		s.policy = policy{s.Now(), s.Now().Sub(began)}
+	}
+	return nil
+}
+
+// Sweep deletes what has expired, then output and last records beyond their room. Unless it is
+// urgent or the disk is short, it leaves the output alone for a while after a long sweep.
+func (s *Sweeper) Sweep(urgent bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	view, err := s.View()
+	if err != nil {
+		return err
+	}
+	if err := s.Records.Expire(view.Now); err != nil {
+		return err
+	}
+	summary, err := s.Records.Summary()
+	if err != nil {
+		return err
+	}
+	u, err := s.Disk.Usage()
+	if err != nil {
+		return err
+	}
+	kept := s.Kept()
+	room := u.Room(space.Amount{Bytes: kept.Bytes + summary.Bytes, Inodes: kept.Inodes})
+	short := kept.Bytes > max(0, room.Bytes-summary.Bytes) || kept.Inodes > room.Inodes
+	changed := view.Applied != s.applied || view.Now > s.next
+	if began := s.Now(); short || changed && (urgent || !began.Before(s.rested)) {
+		_, err = s.sweepOutput(summary.Bytes, space.Amount{})
+		s.rested = s.Now().Add(sweepRest * s.Now().Sub(began))
+	}
+	dropped, failed := s.Records.Shrink(max(min(leastHistory, u.Share().Bytes), room.Bytes), s.Now().UnixNano(), history.LastRunsOf(view.Schedules))
+	s.tellDropped("records", dropped)
+	return cmp.Or(err, failed)
+}
+
+// sweepOutput deletes the outputs that have expired, and those beyond the room that a history of
+// that size leaves them. If evict is not zero, it frees that much instead, or nothing.
+func (s *Sweeper) sweepOutput(records int64, evict space.Amount) (freed space.Amount, err error) {
+	outputs, known, err := s.Disk.Outputs()
+	if !known || err != nil {
+		return freed, err
+	}
+	u, err := s.Disk.Usage()
+	if err != nil {
+		return freed, err
+	}
+	view, err := s.View()
+	if err != nil {
+		return freed, err
+	}
+	used := total(outputs)
+	room := u.Room(space.Amount{Bytes: used.Bytes + records, Inodes: used.Inodes})
+	sweep := history.Sweep{
+		Outputs: outputs, Records: view.Records, Applied: view.Applied, Last: history.LastRunsOf(view.Schedules),
+		Now: view.Now, Keep: s.Keep, Bytes: max(0, room.Bytes-records), Inodes: room.Inodes,
+	}
+	if evict != (space.Amount{}) {
+		sweep.Urgent, sweep.Bytes, sweep.Inodes = true, used.Bytes-evict.Bytes, used.Inodes-evict.Inodes
+	}
+	verdict, err := s.Records.Judge(sweep)
+	if err != nil {
+		return freed, err
+	}
+	kept := total(verdict.Kept)
+	s.applied, s.next = view.Applied, verdict.Next
+	s.kept.Store(kept)
+	return space.Amount{Bytes: used.Bytes - kept.Bytes, Inodes: used.Inodes - kept.Inodes}, s.carryOut(verdict)
+}
+
+func (s *Sweeper) carryOut(v history.Verdict) (err error) {
+	for _, o := range slices.Concat(v.Expired, v.Early) {
+		err = cmp.Or(err, s.Disk.Drop(o.Fence)) // the others go nevertheless
+	}
+	dropped := map[string]int64{}
+	for _, o := range v.Early {
+		dropped[o.Job()]++
+	}
+	s.tellDropped("outputs", dropped)
+	return cmp.Or(err, s.Records.NoteDropped(s.Now().UnixNano(), v.Early))
+}
+
+// tellDropped logs a warning about evictions, which are counted by job.
+func (s *Sweeper) tellDropped(what string, byJob map[string]int64) {
+	if len(byJob) == 0 {
+		return
+	}
+	var all int64
+	for _, n := range byJob {
+		all += n
+	}
+	most := slices.MaxFunc(slices.Sorted(maps.Keys(byJob)), func(a, b string) int { return cmp.Compare(byJob[a], byJob[b]) })
+	s.Log(true, fmt.Sprintf("the disk of the data directory is short of room: this node has deleted %d %s before their time, %d of them of %s", all, what, byJob[most], most))
+}
+
+func total(outputs []history.Output) *Kept {
+	k := &Kept{Count: int64(len(outputs))}
+	for _, o := range outputs {
+		k.Bytes, k.Inodes, k.Since = k.Bytes+o.Bytes, k.Inodes+o.Inodes, min(o.Written, cmp.Or(k.Since, o.Written))
+	}
+	return k
+}
