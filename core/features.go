@@ -79,5 +79,6 @@ const (
 	FeaturesFetchPlan   Features = 6 // a task says where its results go
 	FeaturesLinkProbes  Features = 6 // members answer datagrams that measure links
 	FeaturesPending     Features = 7 // a machine that was let in but has not started can be forgotten
+	FeaturesClockDoubt  Features = 7 // an Expire says how far its time may be ahead
 	FeaturesOutages     Features = 7 // the directory counts the recent outages of each member
 )

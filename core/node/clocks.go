@@ -2,11 +2,16 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/links/clocks"
+	"hb/core/node/cluster"
 	"hb/core/tasks/timetable"
 	"hb/core/wire"
 )
@@ -72,7 +77,36 @@ func (n *Node) clockVoters() (voters []clocks.Voter) {
 		row, known := n.membership.Table().Get(id)
 		voters = append(voters, clocks.Voter{ID: id, Old: known && row.Features < core.FeaturesRewind, Down: !known || !row.Living()})
 	}
+	if len(voters) == 1 && voters[0].ID == n.self.ID {
+		voters = append(voters, clockWitnesses(n.view)...)
+	}
 	return voters
+}
+
+// clockWitnesses returns up to four members that an only voter asks for their clocks, the living first.
+func clockWitnesses(v cluster.View) []clocks.Voter {
+	var living, down []clocks.Voter
+	for _, m := range v.Ledger().Members() {
+		id := core.NodeID(m.Row.Id)
+		switch row, known := v.Table().Get(id); {
+		case id == v.ID() || m.State == ledger.Left || core.Features(m.Row.Features) < core.FeaturesRewind:
+		case known && row.Living():
+			living = append(living, clocks.Voter{ID: id, Witness: true})
+		default:
+			down = append(down, clocks.Voter{ID: id, Witness: true, Down: true})
+		}
+	}
+	return append(living, down...)[:min(4, len(living)+len(down))]
+}
+
+// lastWall returns the time of the last entry on the disk, or else that of the snapshot.
+func lastWall(from Restored, snapshot int64) int64 {
+	for _, raw := range slices.Backward(from.Entries) {
+		if e, err := wire.DecodeEntry(raw.GetData()); raw.GetType() == raftpb.EntryNormal && err == nil && e.WallNanos != 0 {
+			return e.WallNanos
+		}
+	}
+	return snapshot
 }
 
 // judgeClocks renews the judgement, tells the timetable, and logs what has changed.
@@ -83,6 +117,13 @@ func (n *Node) judgeClocks() {
 		n.tasks.SetClock(timetable.Clock{
 			Offset: j.Offset, Pending: j.Verdict == clocks.Pending, Confirmed: j.Verdict == clocks.Agrees || j.Verdict == clocks.Wrong,
 		})
+	}
+	if j.Verdict == clocks.Agrees && j.JumpUntil > n.now.Add(time.Minute) && (j.JumpUntil != before.JumpUntil || before.Verdict != j.Verdict) {
+		n.log(false, fmt.Sprintf("this machine's clock is %s ahead of its last reading: in case it is wrong, results and keys expire by the earlier time for the next %s",
+			core.FormatDuration(j.Jump.Round(time.Minute)), core.FormatDuration(j.JumpUntil.Sub(n.now).Round(time.Minute))))
+	}
+	if j.Lag > 0 && len(j.Skews) > len(before.Skews) {
+		n.log(true, fmt.Sprintf("the clock of this only voter is %s ahead of other members': set them; until then results and keys expire by the earlier time", core.FormatDuration(j.Lag.Round(time.Second))))
 	}
 	if j.Verdict == before.Verdict {
 		return

@@ -31,7 +31,7 @@ func (n *Node) forgetLapsed() {
 	led := n.now.Sub(n.agreement.begun)
 	for _, m := range n.ledger.Members() {
 		at, ever := n.ledger.LapsesAt(m)
-		if !ever || n.view.ClusterWall() < at || led < min(lapseGrace, time.Duration(at-m.SinceNanos)) || !n.mayLapse(m) {
+		if !ever || n.view.ExpiryWall() < at || led < min(lapseGrace, time.Duration(at-m.SinceNanos)) || !n.mayLapse(m) {
 			continue
 		}
 		n.log(false, fmt.Sprintf("%s has been down for %v, so the cluster forgets it: its join token says so (--forget-after)", m.Row.Name, core.FormatDuration(time.Duration(at-m.SinceNanos))))

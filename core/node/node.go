@@ -233,6 +233,7 @@ func (n *Node) makeMachines(from Restored) {
 		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex, Damaged: from.Damaged != nil,
 	})
 	n.clocks = clocks.New(n.self.ID)
+	n.clocks.Resume(lastWall(from, n.ledger.Wall()))
 	n.memberships = part.NewStepper(n.membership.Step, n.carryView)
 	n.discovers = part.NewStepper(n.discovery.Step, n.carryDiscover)
 	n.replogs = part.NewStepper(n.replog.Step, n.carryLog)

@@ -9157,8 +9157,10 @@ func (x *Cancel) GetBy() string {
 
 // Expire drops records of finished tasks.
 type Expire struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Tasks         [][]byte               `protobuf:"bytes,1,rep,name=tasks,proto3" json:"tasks,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Tasks [][]byte               `protobuf:"bytes,1,rep,name=tasks,proto3" json:"tasks,omitempty"`
+	// How far the time of the entry may be ahead: keys last that much longer. From feature level 7.
+	DoubtNanos    int64 `protobuf:"varint,2,opt,name=doubt_nanos,json=doubtNanos,proto3" json:"doubt_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9198,6 +9200,13 @@ func (x *Expire) GetTasks() [][]byte {
 		return x.Tasks
 	}
 	return nil
+}
+
+func (x *Expire) GetDoubtNanos() int64 {
+	if x != nil {
+		return x.DoubtNanos
+	}
+	return 0
 }
 
 // DeleteTask has a task that has ended expire now; since feature level 6.
@@ -13108,9 +13117,11 @@ const file_hb_proto_rawDesc = "" +
 	"\x04turn\x18\x04 \x01(\fR\x04turn\",\n" +
 	"\x06Cancel\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x0e\n" +
-	"\x02by\x18\x02 \x01(\tR\x02by\"\x1e\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\"?\n" +
 	"\x06Expire\x12\x14\n" +
-	"\x05tasks\x18\x01 \x03(\fR\x05tasks\" \n" +
+	"\x05tasks\x18\x01 \x03(\fR\x05tasks\x12\x1f\n" +
+	"\vdoubt_nanos\x18\x02 \x01(\x03R\n" +
+	"doubtNanos\" \n" +
 	"\n" +
 	"DeleteTask\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\"\x8e\x04\n" +

@@ -202,7 +202,7 @@ func (s *State) expire(c *wire.Expire) {
 			s.forget(e)
 		}
 	}
-	s.archive.keys.lapse(s.wall)
+	s.archive.keys.lapse(s.wall - c.GetDoubtNanos())
 }
 
 // known finds the task that a command names, or refuses the command.

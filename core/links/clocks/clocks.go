@@ -26,6 +26,10 @@ const (
 	keepFor = time.Hour
 	// stepAbove tells a clock that was set from one that NTP slews.
 	stepAbove = time.Second
+	// A jump ahead is doubted for one doubtShare-th of its length, and at most for longestDoubt.
+	// So a night without power delays expiry by minutes, and a wrong month leaves a day to notice it.
+	doubtShare   = 24
+	longestDoubt = 24 * time.Hour
 )
 
 // Verdict says how a node's clock compares with those of the voters. The package
@@ -60,6 +64,20 @@ type Judgement struct {
 	// Skews are the clocks that disagree with the majority, or with this node's if
 	// there is no majority, by ID. This node's own may be among them.
 	Skews []Skew
+	// Lag is how far the witnesses' time is behind Offset; 0 unless that exceeds Tolerance.
+	Lag time.Duration
+	// Jump is how far this clock is ahead of its own earlier reading, which counts until JumpUntil.
+	Jump      time.Duration
+	JumpUntil core.Instant
+}
+
+// Doubt returns by how much the time of Offset may be ahead. Nothing is deleted before it is due
+// by the earlier time, too.
+func (j Judgement) Doubt(now core.Instant) time.Duration {
+	if now < j.JumpUntil {
+		return max(j.Lag, j.Jump)
+	}
+	return j.Lag
 }
 
 // Skew says how far a member's clock is ahead; it is negative if the clock is behind.
@@ -73,6 +91,8 @@ type Voter struct {
 	ID core.NodeID
 	// Old reports that its release does not tell its clock, Down that it is believed dead.
 	Old, Down bool
+	// Witness marks a member without a vote, with which an only voter compares its clock.
+	Witness bool
 }
 
 // clock is a wall clock as an offset from this node's Instant, give or take margin.
@@ -99,6 +119,9 @@ type Monitor struct {
 	term     uint64 // of the present leader
 	last     Judgement
 	expires  core.Instant // when last must be made again
+
+	earlier  time.Duration // the offset before the clock jumped ahead
+	believed core.Instant  // when that jump is no longer doubted
 }
 
 // New returns a monitor without readings for the node self.
@@ -106,13 +129,32 @@ func New(self core.NodeID) *Monitor {
 	return &Monitor{own: clock{node: self}, others: map[core.NodeID]clock{}, answered: map[core.NodeID]core.Instant{}}
 }
 
+// Resume tells the monitor the last Unix time, in nanoseconds, that the node has stored before
+// this start, or 0. It is called before Set.
+func (m *Monitor) Resume(wall int64) { m.earlier = time.Duration(wall) }
+
 // Set records this node's wall clock as Unix time minus the Instant. If the clock
 // has jumped, Set calls Recheck.
 func (m *Monitor) Set(now core.Instant, offset time.Duration) {
-	if m.own.offset != 0 && (offset-m.own.offset).Abs() > stepAbove {
+	switch {
+	case m.own.offset == 0 && m.earlier != 0:
+		m.doubt(now, m.earlier-time.Duration(now), offset)
+	case m.own.offset != 0 && (offset-m.own.offset).Abs() > stepAbove:
 		m.Recheck(now)
+		if now >= m.believed {
+			m.earlier = m.own.offset
+		}
+		m.doubt(now, min(m.earlier, m.own.offset), offset)
 	}
 	m.own.offset, m.expires = offset, now
+}
+
+// doubt records that the clock has jumped from one offset to another.
+func (m *Monitor) doubt(now core.Instant, from, to time.Duration) {
+	m.earlier, m.believed = from, now
+	if to-from > Tolerance {
+		m.believed = now.Add(min((to-from)/doubtShare, longestDoubt))
+	}
 }
 
 // Led tells the monitor the term of the present leader, 0 if there is none, and whether that
@@ -171,7 +213,14 @@ func (m *Monitor) Record(now core.Instant, r Reading) {
 // Judge compares this node's clock with those of the voters. The node need not be
 // one of them.
 func (m *Monitor) Judge(now core.Instant, voters []Voter) Judgement {
-	m.last, m.expires = m.judge(now, voters), now.Add(askCalm)
+	voting := slices.DeleteFunc(slices.Clone(voters), func(v Voter) bool { return v.Witness })
+	m.last, m.expires = m.judge(now, voting), now.Add(askCalm)
+	if len(voting) < len(voters) {
+		m.hearWitnesses(now, voters)
+	}
+	if confirmed := m.last.Verdict == Wrong || m.last.Verdict == Agrees && len(voting) > 1; !confirmed {
+		m.last.Jump, m.last.JumpUntil = m.own.offset-m.earlier, m.believed
+	}
 	calm := m.last.Verdict == Agrees && len(m.last.Skews) == 0 && len(m.readings(now, voters)) == len(voters)
 	if calm && m.asked >= m.checking && m.asked != 0 {
 		m.due = m.asked.Add(askCalm)
@@ -182,6 +231,19 @@ func (m *Monitor) Judge(now core.Instant, voters []Voter) Judgement {
 		m.expires = end
 	}
 	return m.last
+}
+
+// hearWitnesses sets the Lag of an only voter from the median of all clocks, the earlier one of two.
+func (m *Monitor) hearWitnesses(now core.Instant, all []Voter) {
+	known := m.readings(now, all)
+	if len(known) == 1 && now < m.checking.Add(askCalm) { // none has answered yet
+		m.last.Lag, m.expires = time.Duration(now.Add(m.own.offset)), m.checking.Add(askCalm)
+		return
+	}
+	byTime := slices.SortedFunc(slices.Values(known), func(a, b clock) int { return cmp.Compare(a.offset, b.offset) })
+	if median := byTime[(len(known)-1)/2]; median.offset < m.own.offset && !median.agrees(m.own) {
+		m.last.Lag, m.last.Skews = m.own.offset-median.offset, skews(known, m.own)
+	}
 }
 
 func (m *Monitor) judge(now core.Instant, voters []Voter) Judgement {

@@ -119,3 +119,51 @@ func TestDelaysMakeNoClockWrong(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOnlyVoterDeletesByTheMedianOfItsWitnesses(t *testing.T) {
+	for _, c := range []struct {
+		ahead []time.Duration
+		lag   time.Duration
+	}{
+		{[]time.Duration{day, 0}, day},
+		{[]time.Duration{0, day}, 0},
+		{[]time.Duration{time.Second, 0}, 0},
+		{[]time.Duration{0, 0, -day}, 0},
+		{[]time.Duration{day, 0, -day}, day},
+		{[]time.Duration{day, gone}, 0}, // after a minute
+	} {
+		m, voters := heard(c.ahead...)
+		for i := 1; i < len(voters); i++ {
+			voters[i].Witness = true
+		}
+		if j := m.Judge(start, voters); c.ahead[1] == gone && j.Doubt(start) < right {
+			t.Errorf("%v: before any answer the doubt is only %v", c.ahead, j.Doubt(start))
+		}
+		now := start.Add(time.Minute)
+		if j := m.Judge(now, voters); j.Verdict != Agrees || j.Doubt(now) != c.lag || (len(j.Skews) > 0) != (c.lag > 0) {
+			t.Errorf("%v: %+v", c.ahead, j)
+		}
+	}
+}
+
+func TestAJumpAheadIsBelievedAfterAWhile(t *testing.T) {
+	m, alone := New(1), []Voter{{ID: 1}}
+	m.Resume(int64(start.Add(right)))
+	for i, step := range []struct{ at, ahead, doubt time.Duration }{
+		{0, day, day}, // since the last start
+		{59 * time.Minute, day, day},
+		{time.Hour, day, 0},
+		{2 * time.Hour, 2 * day, day},
+		{2*time.Hour + time.Minute, 100 * day, 99 * day},
+		{25 * time.Hour, 100 * day, 99 * day},
+		{26 * time.Hour, day, 0}, // it is set right
+		{27 * time.Hour, 100 * day, 99 * day},
+		{51 * time.Hour, 100 * day, 0},
+	} {
+		now := start.Add(step.at)
+		m.Set(now, right+step.ahead)
+		if got := m.Judge(now, alone).Doubt(now); got != step.doubt {
+			t.Errorf("step %d: the doubt is %v", i, got)
+		}
+	}
+}

@@ -23,6 +23,13 @@
 // once. Older releases do not tell their clocks: they count as voters, and agree
 // with nobody.
 //
+// # Deleting
+//
+// An only voter is its own majority, and acts on its clock. Since deleting cannot be
+// undone, that waits for Judgement.Doubt: for the clocks of a few other members, the
+// witnesses, and for a while after the clock has jumped ahead, across a restart too.
+// The latter holds for every node whose clock no other voter has confirmed.
+//
 // # Limits
 //
 // A majority whose clocks are wrong by the same amount is believed. Nothing here

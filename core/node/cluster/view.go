@@ -41,6 +41,10 @@ func (v View) WallAt(t core.Instant) int64 { return int64(t) + int64(v.WallOffse
 // cluster: the majority's if its own clock is wrong.
 func (v View) ClusterWall() int64 { return int64(v.Now().Add(v.Clock().Offset)) }
 
+// ExpiryWall returns the Unix time in nanoseconds by which this node deletes: ClusterWall, less
+// what that may be ahead. It is 0 while no time is known.
+func (v View) ExpiryWall() int64 { return max(0, v.ClusterWall()-int64(v.Clock().Doubt(v.Now()))) }
+
 // ClockPending reports whether a leader must wait for the voters' clocks before it writes.
 func (v View) ClockPending() bool { return v.Clock().Verdict == clocks.Pending }
 

@@ -58,18 +58,21 @@ func (p *Pipeline) Redirect(c *wire.Command) {
 
 // Enqueue adds c to the leader's batch.
 func (p *Pipeline) Enqueue(c *wire.Command) {
-	if p.expiresTooEarly(c) {
-		return
+	if x := c.GetExpire(); x != nil {
+		if x.DoubtNanos = p.view.ClusterWall() - p.view.ExpiryWall(); p.expiresTooEarly(x) {
+			return
+		}
 	}
 	p.batch.commands = append(p.batch.commands, c)
 	p.batch.bytes += proto.Size(c)
 }
 
-// expiresTooEarly reports whether c would drop records by a time that is in doubt.
+// expiresTooEarly reports whether x would drop records by a time that is in doubt.
 // Records expire by the time of the last entry, and keeping them longer does no harm.
-func (p *Pipeline) expiresTooEarly(c *wire.Command) bool {
-	return c.GetExpire() != nil &&
-		(p.view.ClocksDisputed() || p.view.Ledger().Wall() > p.view.ClusterWall()+int64(clocks.Tolerance))
+func (p *Pipeline) expiresTooEarly(x *wire.Expire) bool {
+	state := p.view.Ledger()
+	return p.view.ClocksDisputed() || state.Wall() > p.view.ClusterWall()+int64(clocks.Tolerance) ||
+		x.DoubtNanos > 0 && state.Features() < core.FeaturesClockDoubt
 }
 
 // Flush passes the batch to the log. It waits while an append is on its way to the

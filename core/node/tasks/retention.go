@@ -31,7 +31,7 @@ type RetentionView struct {
 	// Ended and Since are the results of ledger.State.EndedRecords.
 	Ended int
 	Since int64
-	// Now is the cluster's Unix time in nanoseconds, or 0 unless the clocks are known to agree.
+	// Now is the Unix time in nanoseconds by which results expire, or 0 unless the clocks are known to agree.
 	Now int64
 }
 
@@ -44,7 +44,7 @@ func (p *Part) handleGetRetention(id uint64, q GetRetention) {
 		v.Records, v.Schedules, v.Members = state.View(), state.Schedules(), state.Members()
 	}
 	if !p.view.ClocksDisputed() && !p.view.ClockPending() {
-		v.Now = p.view.ClusterWall()
+		v.Now = p.view.ExpiryWall()
 	}
 	p.clients.Reply(id, v)
 }
