@@ -216,7 +216,7 @@ func (d *daemon) openStore(files store.FS) (*store.Store, node.Restored, *core.F
 		log(true, fmt.Sprintf("this node's journal of tasks was damaged, so it may have forgotten attempts: %v", found.JournalDamaged))
 	}
 	if damage := cmp.Or(found.Damaged, found.Lost); damage != nil {
-		d.recordDamage(fmt.Sprintf("%v. Other voters, if any, have what it lost; an only voter has lost changes", damage))
+		d.recordDamage(fmt.Sprintf("%v. Other voters, if any, have what it lost; an only voter has lost changes, and repeats fencing tokens unless you stop it and run hb recover --force", damage))
 	} else if found.JournalDamaged != nil {
 		d.recordDamage(fmt.Sprintf("%v. It may have forgotten attempts", found.JournalDamaged))
 	}

@@ -56,12 +56,16 @@ var harms = []harm{
 	{"zeroed", func(b, _ []byte) []byte { return make([]byte, len(b)) }},
 	{"flipped", flipBit},
 	{"deleted", func(_, _ []byte) []byte { return nil }},
-	{"older", func(b, older []byte) []byte {
-		if older == nil {
-			return b
-		}
-		return older
-	}},
+	{"older", func(_, older []byte) []byte { return older }}, // which lacks the newer files
+}
+
+// noOlderCopy says of which kinds no older copy can be made, and why. Any other cell fails if its
+// harm changes nothing.
+var noOlderCopy = map[string]string{
+	"key":         "it is written once",
+	"machine":     "it is written once for a machine",
+	"strength":    "it is written once for a machine",
+	"certificate": "it changes after months; an older one is still valid, or has expired as in expiry_test.go",
 }
 
 // used returns the length of b without the zeros at its end.
@@ -79,6 +83,7 @@ func flipBit(b, _ []byte) []byte {
 var sampleCells = []string{
 	"log/deleted/running/only", "log/zeroed/running/three", "log/older/stopped/three",
 	"log/flipped/stopped/only", "id/deleted/stopped/only", "key/zeroed/stopped/only",
+	"log/older/stopped/only", "output/flipped/stopped/only",
 }
 
 // TestDamage damages each kind of file in each way, under a node that runs or not, and that is the
@@ -92,6 +97,10 @@ func TestDamage(t *testing.T) {
 			for _, where := range []string{"running/only", "running/three", "stopped/only", "stopped/three"} {
 				name := kind.name + "/" + h.name + "/" + where
 				if !*wholeMatrix && !slices.Contains(sampleCells, name) {
+					continue
+				}
+				if why := noOlderCopy[kind.name]; why != "" && h.name == "older" {
+					t.Logf("%-36s not applicable: %s", strings.ReplaceAll(name, "/", "-"), why)
 					continue
 				}
 				t.Run(strings.ReplaceAll(name, "/", "-"), func(t *testing.T) {
@@ -141,8 +150,16 @@ func newCell(t *testing.T, kind fileKind, h harm, three bool) *cell {
 	c.work()
 	c.halt(c.victim)
 	c.check(exec.Command("cp", "-a", c.victim.Data(), c.older).Run())
+	if h.name == "older" && kind.name == "id" { // which changes only with the raft ID or the epoch
+		if r := c.victim.run(t, "recover", "--yes", map[bool]string{false: "--force", true: "--rejoin"}[three]); r.code != 0 {
+			t.Fatalf("hb recover exits %d: %s", r.code, r.err)
+		}
+	}
 	c.start(c.victim)
 	c.settle()
+	if h.name == "older" && kind.name == "snapshot" {
+		c.snapshotLog(c.victim)
+	}
 	c.work()
 	return c
 }
@@ -178,7 +195,7 @@ func (c *cell) write() bool {
 
 // runTask has the victim print a file that is sent to it.
 func (c *cell) runTask() (id string, r result) {
-	if r = c.hb(c.victim, "submit", "--on", c.victim.Name, "--send", filepath.Join(c.victim.Dir, "sent"), "cat"); r.code != 0 {
+	if r = c.hb(c.victim, "submit", "--on", c.victim.Name, "--send", filepath.Join(c.victim.Dir, "sent"), "--send", filepath.Join(c.victim.Dir, "round"), "cat"); r.code != 0 {
 		return "", r
 	}
 	id = strings.TrimSpace(r.out)
@@ -191,6 +208,7 @@ func (c *cell) runTask() (id string, r result) {
 func (c *cell) work() {
 	var id string
 	var r result
+	c.check(os.WriteFile(filepath.Join(c.victim.Dir, "round"), fmt.Append(nil, len(c.tasks)), 0o600)) // for a new blob
 	untilTrue(c.t, "a task runs before the damage", func() bool { id, r = c.runTask(); return r.code == 0 })
 	c.tasks = append(c.tasks, id)
 	untilTrue(c.t, "keys are written before the damage", func() bool { return c.write() && c.write() && c.write() })
@@ -224,7 +242,7 @@ func (c *cell) damage() {
 		changed = true
 	}
 	if !changed {
-		c.t.Skipf("SKIPPED: the file has not changed since the copy, so %s is NOT tested", filepath.Base(c.t.Name()))
+		c.t.Fatal("the harm changes nothing")
 	}
 }
 
@@ -344,7 +362,9 @@ func (c *cell) verdict() string {
 func (c *cell) lost() string {
 	for _, n := range c.nodes {
 		for _, key := range c.keys {
-			if r := c.hb(n, "get", "--agreed", key); strings.TrimSpace(r.out) != key {
+			var r result
+			untilTrue(c.t, "a read is answered", func() bool { r = c.hb(n, "get", "--agreed", key); return r.code != 106 && r.code != 124 })
+			if strings.TrimSpace(r.out) != key {
 				return "the key " + key + " is lost"
 			}
 		}

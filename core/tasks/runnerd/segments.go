@@ -93,7 +93,13 @@ func readOnce(path string, from, size int64, max int) (p pieceOf, err error) {
 	if p.data, torn, err = readRecords(files[at].path(path), from-files[at].start, end-files[at].start, max); err != nil {
 		return p, err
 	}
-	p.eof = last && (torn || from+int64(len(p.data)) == end)
+	done := torn || from+int64(len(p.data)) == end
+	switch file := files[at].path(path); {
+	case !done || !damaged(file):
+		p.eof = last && done
+	case !last || len(p.data) == 0: // or else the next read says so
+		return pieceOf{}, fmt.Errorf("%s is damaged, so the output may be wrong or incomplete", file)
+	}
 	return p, nil
 }
 

@@ -2,6 +2,7 @@ package runnerd
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"sync"
@@ -45,10 +46,11 @@ type spool struct {
 
 	mu       sync.Mutex
 	file     *os.File
-	start    int64 // the place at which the file begins
-	size     int64 // the place at which the next record begins
-	bytes    int64 // of output in the records before it
-	checkAt  int64 // the size at which the disk is looked at again
+	sum      uint32 // of the file
+	start    int64  // the place at which the file begins
+	size     int64  // the place at which the next record begins
+	bytes    int64  // of output in the records before it
+	checkAt  int64  // the size at which the disk is looked at again
 	segments []segment
 	dropped  bool  // something is missing in the middle
 	failed   error // why nothing is kept any more
@@ -115,8 +117,10 @@ func (s *spool) put(record []byte) error {
 	_, err := s.file.WriteAt(record, s.size-s.start)
 	if err != nil {
 		_ = s.file.Truncate(s.size - s.start) // readers stop at s.size anyway
+		return err
 	}
-	return err
+	s.sum = crc32.Update(s.sum, castagnoli(), record)
+	return nil
 }
 
 // fits reports whether the present file takes so many more bytes. Segments grow with the
@@ -154,8 +158,8 @@ func (s *spool) makeRoom(more int64) error {
 	if err != nil {
 		return err
 	}
-	s.file.Close()
-	s.file, s.start = file, s.size
+	closeWithSum(s.file, s.sum)
+	s.file, s.start, s.sum = file, s.size, 0
 	s.segments = append(s.segments, next)
 	return nil
 }
@@ -166,7 +170,7 @@ func (s *spool) end() (truncated bool, why error) {
 	defer s.mu.Unlock()
 	s.ended = true
 	if s.file != nil {
-		s.file.Close()
+		closeWithSum(s.file, s.sum)
 	}
 	s.wake()
 	return s.dropped || s.failed != nil, s.failed

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
 	"hb/core/wire/alloctest"
@@ -248,4 +249,27 @@ func FuzzWholeRecords(f *testing.F) {
 		}
 		pieces(t, data[:n])
 	})
+}
+
+func TestAReaderIsToldThatAFinishedSpoolHasChanged(t *testing.T) {
+	whole := append(record(1, "one"), record(1, "two")...)
+	for _, now := range [][]byte{whole, whole[:7], whole[:9], bytes.Replace(whole, []byte("one"), []byte("onf"), 1)} {
+		s := newSpool(filepath.Join(t.TempDir(), "1"))
+		s.write(1, []byte("one"))
+		s.write(1, []byte("two"))
+		_, _ = s.end()
+		if err := unix.Setxattr(s.path, "user.test", nil, 0); err != nil {
+			t.Skipf("SKIPPED: no extended attributes, so checksums of output are NOT tested in this run: %v", err)
+		}
+		if err := os.WriteFile(s.path, now, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p, err := readSpool(s.path, 0, -1, 1000)
+		if err == nil && !p.eof {
+			_, err = readSpool(s.path, int64(len(p.data)), -1, 1000)
+		}
+		if len(p.data) == 0 || (err == nil) != bytes.Equal(now, whole) {
+			t.Errorf("%q gives %q, %v", now, p.data, err)
+		}
+	}
 }
