@@ -43,7 +43,7 @@ func (n *Node) keepClocks() {
 	}
 	if n.clocks.Ask(n.now) {
 		for _, v := range n.clockVoters() {
-			if v.ID != n.self.ID && !v.Old && (!v.Down || n.replog.Leading() && n.view.ClockPending()) {
+			if v.ID != n.self.ID && !v.Old && (!v.Witness || n.clocks.Settled(n.now)) && (!v.Down || n.replog.Leading() && n.view.ClockPending()) {
 				n.askPosition(v.ID, 0)
 			}
 		}

@@ -185,6 +185,10 @@ func (m *Monitor) Ask(now core.Instant) bool {
 	return true
 }
 
+// Settled reports whether the latest Recheck is a round ago. Witnesses are not asked before:
+// in a cluster that is forming they are about to become voters.
+func (m *Monitor) Settled(now core.Instant) bool { return now.Sub(m.checking) >= AskEvery }
+
 // Next returns when a voter must call Ask and Stale at the latest.
 func (m *Monitor) Next() core.Instant { return core.Earlier(m.due, m.expires) }
 
