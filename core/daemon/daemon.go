@@ -20,6 +20,7 @@ import (
 	"hb/core/node/status"
 	"hb/core/taskfiles"
 	"hb/core/tasks/retention"
+	"hb/core/retention"
 	"hb/netutil"
 )
 

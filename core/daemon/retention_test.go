@@ -12,7 +12,7 @@ import (
 	"hb/core/consensus/history"
 	"hb/core/files/space"
 	"hb/core/node/tasks"
-	"hb/core/tasks/retention"
+	"hb/core/retention"
 	"hb/core/tasks/runnerd"
 )
 

@@ -14,7 +14,7 @@ import (
 	"hb/core/files/space"
 	"hb/core/node"
 	"hb/core/node/tasks"
-	"hb/core/tasks/retention"
+	"hb/core/retention"
 	"hb/core/wire"
 )
 

@@ -6,5 +6,4 @@
 //	runner     the life of the tasks on one machine
 //	supervise  how long their processes may run, with or without a daemon
 //	runnerd    the process that starts tasks, keeps their output and outlives the daemon
-//	retention  when their records and output are deleted
 package tasks

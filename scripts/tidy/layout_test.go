@@ -10,7 +10,7 @@ func floors() [][]string {
 		2: {"node"},
 		3: {
 			"api", "client", "control", "config", "enroll", "proc", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
-			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "tasks/retention",
+			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "retention",
 		},
 		4: {"daemon", "sim", "taskfiles"},
 	}
@@ -53,7 +53,7 @@ func allowedSideways() []sideways {
 		{parts, base + " node/part", "a part sees the base packages, and no other part"},
 
 		{"tasks/runnerd", "proc", "it ends what tasks have started"},
-		{"tasks/retention", "consensus/history", "it deletes records, and asks whose an output is"},
+		{"retention", "consensus/history", "it deletes records, and asks whose an output is"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},
 		{"consensus/recovery", "files/blobs", "a backup has the files of tasks"},
 		{"enroll", "trust/pki consensus/store config", "it stores credentials, under a name that hb.toml would take"},

@@ -25,7 +25,7 @@ var mutants = []mutant{
 	}}},
 	{"a sync of the log syncs nothing", []change{{
 		"core/consensus/store/store.go",
-		"	return s.wal.sync()\n",
+		"	return cmp.Or(s.wal.sync(), s.wal.altered)\n",
 		"	return nil\n",
 	}}},
 	{"apply grants although a grant is open", []change{{
