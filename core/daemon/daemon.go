@@ -18,9 +18,8 @@ import (
 	"hb/core/control"
 	"hb/core/node"
 	"hb/core/node/status"
-	"hb/core/taskfiles"
-	"hb/core/tasks/retention"
 	"hb/core/retention"
+	"hb/core/taskfiles"
 	"hb/netutil"
 )
 

@@ -157,6 +157,10 @@ func newCell(t *testing.T, kind fileKind, h harm, three bool) *cell {
 	}
 	c.start(c.victim)
 	c.settle()
+	untilTrue(t, "the victim votes", func() bool {
+		_, settled := c.voters(c.victim)
+		return settled && slices.Contains([]string{"voter", "leader"}, c.status(c.victim).Role)
+	})
 	if h.name == "older" && kind.name == "snapshot" {
 		c.snapshotLog(c.victim)
 	}
@@ -336,6 +340,9 @@ func (c *cell) verdict() string {
 		return c.reported()
 	}
 	c.settle()
+	if len(c.nodes) == 1 && c.kind.name == "log" && c.lost() != "" {
+		return c.reported("--force") // or else its fencing tokens repeat
+	}
 	if _, r := c.runTask(); r.code != 0 || r.out != string(c.sent) {
 		c.t.Fatalf("a new task exits %d with %d bytes: %s", r.code, len(r.out), r.err)
 	}
@@ -378,8 +385,8 @@ func (c *cell) lost() string {
 	return ""
 }
 
-// reported judges a node that does not work, and follows its advice as far as that needs no backup.
-func (c *cell) reported() string {
+// reported judges a node that does not work or has lost changes, and follows its advice as far as that needs no backup.
+func (c *cell) reported(flags ...string) string {
 	if silent := c.silent(); silent != "" {
 		c.t.Fatalf("it does not work, and %s", silent)
 	}
@@ -396,7 +403,7 @@ func (c *cell) reported() string {
 		c.t.Fatalf("after another start %s", c.silent())
 	}
 	c.halt(c.victim)
-	advice := []string{"recover", "--yes"}
+	advice := append([]string{"recover", "--yes"}, flags...)
 	if len(c.nodes) > 1 {
 		advice = append(advice, "--rejoin")
 	}
@@ -413,6 +420,9 @@ func (c *cell) reported() string {
 			c.t.Fatalf("after hb recover --rejoin %s", lost)
 		}
 		return "reported: hb recover --rejoin helps"
+	}
+	if _, r := c.runTask(); r.code != 0 || r.out != string(c.sent) {
+		c.t.Fatalf("after hb recover a task exits %d with %d bytes: %s", r.code, len(r.out), r.err)
 	}
 	return "reported: hb recover helps"
 }

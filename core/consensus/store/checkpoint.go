@@ -22,6 +22,7 @@ type progress struct {
 	Instance              core.Instance
 	Log, Journal          uint64 // numbers of their last frames
 	Term, Index, HardTerm uint64 // of the last entry, and of the hard state
+	Snapshot              uint64 // index of the newest
 }
 
 // checkpoint is what a start has found; zero if the file is missing or damaged.
@@ -40,15 +41,15 @@ func readCheckpoint(fs FS) checkpoint {
 	return c
 }
 
-// isOf reports whether the checkpoint belongs to the same node and epoch as id.
+// isOf reports whether the checkpoint belongs to the same node as id.
 func (c checkpoint) isOf(id *wire.Identity) bool {
-	return c.id != nil && c.id.Node == id.Node && c.id.Epoch == id.Epoch && bytes.Equal(c.id.Cluster, id.Cluster)
+	return c.id != nil && c.id.Node == id.Node && bytes.Equal(c.id.Cluster, id.Cluster)
 }
 
 // writeCheckpoint brings the checkpoint up to date. Everything written must be synced.
 func (s *Store) writeCheckpoint() {
 	w := &s.wal
-	content, _ := binary.Append(nil, binary.LittleEndian, progress{s.instance, w.seq, s.journal.seq, w.last.term, w.last.index, w.hard.GetTerm()})
+	content, _ := binary.Append(nil, binary.LittleEndian, progress{s.instance, w.seq, s.journal.seq, w.last.term, w.last.index, w.hard.GetTerm(), s.snap.index})
 	want := seal(append(content, wire.Marshal(s.id)...))
 	has, _ := readFile(s.fs, checkpointName)
 	if bytes.Equal(has, want) {

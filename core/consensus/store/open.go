@@ -78,7 +78,7 @@ func (s *Store) restore(r *Restored) error {
 	if err := s.restoreIdentity(r, c, c.id != nil && last <= c.Instance); err != nil {
 		return err
 	}
-	if s.id == nil || !c.isOf(s.id) || c.id.Raft != s.id.Raft {
+	if s.id == nil || !c.isOf(s.id) || c.id.Raft != s.id.Raft || c.id.Epoch != s.id.Epoch {
 		c = checkpoint{}
 	}
 	if err := s.restoreInstance(r, c); err != nil {
@@ -247,6 +247,9 @@ func (s *Store) restoreLog(r *Restored, c checkpoint) error {
 		return newerRecord(s.fs.Path(walDir))
 	}
 	s.snap = metaPosition(snap.GetMetadata())
+	if len(bad) == 0 && s.snap.index < c.Snapshot {
+		bad = append(bad, s.fs.Path(snapDir)+": the newest snapshot is missing")
+	}
 	rest, superseded, gap := w.settle(s.snap)
 	w.entries = slices.Clone(rest)
 	s.attached = len(rest) > 0

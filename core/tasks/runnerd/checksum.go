@@ -1,7 +1,10 @@
 package runnerd
 
 import (
+	"bytes"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"os"
@@ -9,29 +12,39 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sumAttribute is the extended attribute in which a finished file of a spool has its CRC-32C. That
-// takes no inode, and leaves the records as older releases read them.
+// sumAttribute is the extended attribute in which a finished file of a spool has its length and
+// CRC-32C. That takes no inode, and leaves the records as older releases read them.
 const sumAttribute = "user.hb.crc32c"
 
 func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 
-func closeWithSum(file *os.File, sum uint32) {
-	_ = unix.Fsetxattr(int(file.Fd()), sumAttribute, binary.BigEndian.AppendUint32(nil, sum), 0) // not every file system can
-	_ = file.Close()
+func encodeSum(size int64, sum uint32) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, uint64(size)), sum)
 }
 
-// damaged reports whether a file has a checksum that its contents contradict.
-func damaged(path string) bool {
-	var want [crc32.Size]byte
-	if n, err := unix.Getxattr(path, sumAttribute, want[:]); err != nil || n != len(want) {
-		return false
+// closeFile stores the checksum of the present file, and closes it.
+func (s *spool) closeFile() {
+	_ = unix.Fsetxattr(int(s.file.Fd()), sumAttribute, encodeSum(s.size-s.start, s.sum), 0) // not every file system can
+	_ = s.file.Close()
+}
+
+var errDamaged = errors.New("is damaged, so this node withholds the output in it")
+
+// verify returns errDamaged if a file contradicts its checksum. One that is only shorter passes:
+// a power cut does that, and readers see by the task's record that output is missing.
+func verify(path string, size int64) error {
+	want := encodeSum(0, 0)
+	if n, err := unix.Getxattr(path, sumAttribute, want); err != nil || n != len(want) || uint64(size) < binary.BigEndian.Uint64(want) {
+		return nil
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return false // it was dropped meanwhile
+		return err
 	}
 	defer func() { _ = file.Close() }()
 	sum := crc32.New(castagnoli())
-	_, err = io.Copy(sum, file)
-	return err != nil || sum.Sum32() != binary.BigEndian.Uint32(want[:])
+	if _, err = io.Copy(sum, file); err == nil && !bytes.Equal(encodeSum(size, sum.Sum32()), want) {
+		return fmt.Errorf("%s %w", path, errDamaged)
+	}
+	return err
 }

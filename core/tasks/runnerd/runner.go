@@ -417,6 +417,8 @@ func (r *runner) read(q *wire.RunnerRead) {
 		p, err := readSpool(path, from, size, int(q.GetMaxBytes()))
 		if errors.Is(err, fs.ErrNotExist) {
 			err = errNoSpool
+		} else if errors.Is(err, errDamaged) {
+			r.put(input{note: err.Error()})
 		}
 		if err != nil {
 			out.Error = err.Error()

@@ -89,17 +89,16 @@ func readOnce(path string, from, size int64, max int) (p pieceOf, err error) {
 	if from < 0 || from > end {
 		return p, fmt.Errorf("the output ends at byte %d, before byte %d", end, from)
 	}
+	if from == files[at].start {
+		if err := verify(files[at].path(path), end-from); err != nil {
+			return pieceOf{}, err
+		}
+	}
 	var torn bool
 	if p.data, torn, err = readRecords(files[at].path(path), from-files[at].start, end-files[at].start, max); err != nil {
 		return p, err
 	}
-	done := torn || from+int64(len(p.data)) == end
-	switch file := files[at].path(path); {
-	case !done || !damaged(file):
-		p.eof = last && done
-	case !last || len(p.data) == 0: // or else the next read says so
-		return pieceOf{}, fmt.Errorf("%s is damaged, so the output may be wrong or incomplete", file)
-	}
+	p.eof = last && (torn || from+int64(len(p.data)) == end)
 	return p, nil
 }
 

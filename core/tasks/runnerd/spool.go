@@ -158,7 +158,7 @@ func (s *spool) makeRoom(more int64) error {
 	if err != nil {
 		return err
 	}
-	closeWithSum(s.file, s.sum)
+	s.closeFile()
 	s.file, s.start, s.sum = file, s.size, 0
 	s.segments = append(s.segments, next)
 	return nil
@@ -170,7 +170,7 @@ func (s *spool) end() (truncated bool, why error) {
 	defer s.mu.Unlock()
 	s.ended = true
 	if s.file != nil {
-		closeWithSum(s.file, s.sum)
+		s.closeFile()
 	}
 	s.wake()
 	return s.dropped || s.failed != nil, s.failed

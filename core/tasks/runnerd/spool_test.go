@@ -253,7 +253,7 @@ func FuzzWholeRecords(f *testing.F) {
 
 func TestAReaderIsToldThatAFinishedSpoolHasChanged(t *testing.T) {
 	whole := append(record(1, "one"), record(1, "two")...)
-	for _, now := range [][]byte{whole, whole[:7], whole[:9], bytes.Replace(whole, []byte("one"), []byte("onf"), 1)} {
+	for i, now := range [][]byte{whole, whole[:9], slices.Concat(whole, whole), bytes.Replace(whole, []byte("one"), []byte("onf"), 1)} {
 		s := newSpool(filepath.Join(t.TempDir(), "1"))
 		s.write(1, []byte("one"))
 		s.write(1, []byte("two"))
@@ -264,11 +264,7 @@ func TestAReaderIsToldThatAFinishedSpoolHasChanged(t *testing.T) {
 		if err := os.WriteFile(s.path, now, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		p, err := readSpool(s.path, 0, -1, 1000)
-		if err == nil && !p.eof {
-			_, err = readSpool(s.path, int64(len(p.data)), -1, 1000)
-		}
-		if len(p.data) == 0 || (err == nil) != bytes.Equal(now, whole) {
+		if p, err := readSpool(s.path, 0, -1, 1000); errors.Is(err, errDamaged) != (i >= 2) || (len(p.data) == 0) != (i >= 2) {
 			t.Errorf("%q gives %q, %v", now, p.data, err)
 		}
 	}
