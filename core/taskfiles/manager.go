@@ -115,7 +115,7 @@ func (m *Manager) Run() {
 			}
 			if !isTransient(err) {
 				repairs = max(0, repairs-1)
-				if err != nil && ctx.Err() == nil && err.Error() != warned {
+				if err != nil && repairs == 0 && ctx.Err() == nil && err.Error() != warned {
 					warned = err.Error()
 					m.o.Warn("this node cannot maintain the files of tasks: " + warned)
 				}

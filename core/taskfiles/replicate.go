@@ -201,6 +201,9 @@ func (m *Manager) repair(ctx context.Context, c cluster, confirmed map[blobs.ID]
 			return ctx.Err()
 		}
 		confirmed[id] = holders
+		if m.store.Has(id) { // a peer that has failed must not cost a timeout for each further blob
+			c.up = slices.DeleteFunc(slices.Clone(c.up), func(p Peer) bool { return slices.Contains(targets, p) && !slices.Contains(holders, p) })
+		}
 		if short := q.check(holders); short != nil && failed != nil && err == nil {
 			err = fmt.Errorf("the files %v have too few copies: %w", id, explain(short, failed))
 		}

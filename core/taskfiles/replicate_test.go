@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"hb/core/control"
 	"hb/core/files/blobs"
@@ -105,6 +106,25 @@ func TestANewOrEmptiedVoterGetsTheSmallFiles(t *testing.T) {
 		pass(3*watchEvery + s.silence) // the first call uses a stale connection
 		if got := len(holders(s.all[:7], id, contents)); got != 7 {
 			t.Errorf("%d of 7 voters have a copy", got)
+		}
+	})
+}
+
+func TestASilentMemberCostsARepairOneTimeout(t *testing.T) {
+	withSites(t, 4, 3, func(t *testing.T, s *sites) {
+		m := s.all[3].node
+		for n := range 8 {
+			blob, err := m.Keep(bytes.NewReader([]byte{byte(n)}), 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.want(blobs.ID(blob.Id), true)
+		}
+		c, _ := m.cluster(t.Context(), false)
+		s.all[0].stop()
+		began := time.Now()
+		if err := m.repair(t.Context(), c, map[blobs.ID][]Peer{}); err != nil || time.Since(began) > 2*upEvery {
+			t.Errorf("repair = %v after %v", err, time.Since(began))
 		}
 	})
 }
