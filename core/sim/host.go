@@ -75,6 +75,7 @@ type host struct {
 	until    int64         // when its certificate ends, in a world with tokens
 	offer    *wire.Offer   // what it is configured to run; nil: anything
 
+	hardware hardware
 	storage  *storage
 	records  *history.Tasks
 	part     node.Part // in the log, when it was looked at last
@@ -92,7 +93,7 @@ func newHost(w *World, i int) *host {
 		calls: map[uint64]*Call{},
 	}
 	h.zero = core.Instant(time.Minute) + core.Instant(h.luck.Int64N(int64(time.Hour)))
-	h.storage = newStorage(h)
+	h.hardware, h.storage = newHardware(h.name), newStorage(h)
 	h.children = newChildren(h)
 	return h
 }
@@ -114,7 +115,7 @@ func (h *host) up() bool { return h.m != nil }
 
 // boot starts the node's process on what its disk holds.
 func (h *host) boot() {
-	if h.up() || !h.powered {
+	if h.up() || !h.powered || h.isHeld() {
 		return
 	}
 	h.life++

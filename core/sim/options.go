@@ -122,7 +122,7 @@ type Faults struct {
 	// Sever breaks the connections between two hosts with all that is under way
 	// in them, such as half a snapshot.
 	Sever int
-	// Move gives a host another address, running or not; Removal restarts all at new ones.
+	// Move gives a host another address, running or as a clone; Removal restarts all at new ones.
 	Move, Removal int
 	// Ambush is, in percent, how often a message of an election brings
 	// misfortune on those between whom it travels, within its own time of

@@ -87,16 +87,23 @@ func (c *chaos) rot() {
 // wipe brings a host back with an empty disk.
 func (c *chaos) wipe() {
 	i, lasting := c.victim(), c.lasting()
+	if c.loseData(i) {
+		c.w.after(lasting, func() { c.w.Restart(i) })
+	}
+}
+
+// loseData empties the disk of a host unless that could be too much, and reports whether it has.
+func (c *chaos) loseData(i int) (lost bool) {
 	for j, h := range c.w.hosts {
 		if h.look(); j != i && (!h.up() || h.part.Doubt) {
-			return // as lost says
+			return false // as lost says
 		}
 	}
 	c.inflict(i, func() {
-		c.wound.gone = true
+		c.wound.gone, lost = true, true
 		c.w.Wipe(i)
-		c.w.after(lasting, func() { c.w.Restart(i) })
 	})
+	return lost
 }
 
 // failSync makes a sync fail; the service manager starts the node again.
@@ -122,7 +129,7 @@ func (c *chaos) sever() {
 	c.w.Sever(b, a)
 }
 
-// move gives a host another address, while its node runs or while it is down.
+// move gives a host another address, while its node runs or with another machine.
 func (c *chaos) move() {
 	i := c.victim()
 	if c.count%2 == 0 {
@@ -131,7 +138,11 @@ func (c *chaos) move() {
 	}
 	c.w.Kill(i)
 	c.w.Move(i)
-	c.w.after(c.lasting(), func() { c.w.Restart(i) })
+	answer := c.clone(i)
+	c.w.after(c.lasting(), func() {
+		answer()
+		c.w.Restart(i)
+	})
 }
 
 // readdress changes the address of a host, which breaks its connections. Its node notices

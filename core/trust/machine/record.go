@@ -22,8 +22,8 @@ type Record struct {
 // IsCopy reports whether the keys are on another machine than their owner.
 func (r Record) IsCopy() bool { return len(r.Changed) > 0 }
 
-// next returns the record as it is to be on the machine now.
-func (r Record) next(now Identity) Record {
+// Next returns the record as it is to be on the machine now.
+func (r Record) Next(now Identity) Record {
 	var changed []string
 	wasCopy := false
 	for _, key := range []string{ID, UUID, Host} {
@@ -44,7 +44,7 @@ func (r Record) next(now Identity) Record {
 // Compare is like [Check], but writes nothing.
 func Compare(data string, now Identity) Record {
 	old, _ := load(data) // as if there were none
-	return old.next(now)
+	return old.Next(now)
 }
 
 // Check compares the record in a data directory with the machine now, updates it and returns
@@ -55,7 +55,7 @@ func Check(data string, now Identity) (Record, error) {
 		return Record{}, nil // the caller reports that when it needs them
 	}
 	old, warning := load(data)
-	r := old.next(now)
+	r := old.Next(now)
 	if warning != nil || !maps.Equal(r.Owner, old.Owner) || !slices.Equal(r.Changed, old.Changed) {
 		if err := r.save(data); err != nil {
 			return r, fmt.Errorf("hb may not notice a copy of this machine, or take this one for a copy later: %w", err)
