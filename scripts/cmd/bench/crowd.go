@@ -88,6 +88,10 @@ func (b *bench) crowded(ctx context.Context) (rows []row, err error) {
 		if !b.parts.MatchString(p.name) && p.name != "start" {
 			continue
 		}
+		if hosts[0].onLoopback() && (p.name == "idle" || p.name == "split") {
+			fmt.Fprintf(os.Stderr, "bench: %s is left out: it needs a network namespace for each member\n", p.name)
+			continue
+		}
 		fmt.Fprintf(os.Stderr, "bench: crowd of %d, %s …\n", b.size, p.name)
 		limited, cancel := context.WithTimeout(ctx, partLimit)
 		c.watch.ctx = limited
@@ -278,8 +282,10 @@ func (c *crowd) whole(ctx context.Context) error {
 
 // mend brings back whatever a part has left broken.
 func (c *crowd) mend(ctx context.Context) error {
-	if err := unplug(false); err != nil {
-		return err
+	if !c.nodes[0].host.onLoopback() {
+		if err := unplug(false); err != nil {
+			return err
+		}
 	}
 	for _, i := range c.nodes {
 		if err := i.host.mute(false); err != nil {

@@ -28,6 +28,9 @@ func newHosts(n int) (hosts []*host, err error) {
 	if os.Getenv(ownNetwork) == "" || os.Geteuid() != 0 {
 		return nil, errors.New("machines of their own need root, and a network namespace, which scripts/bench makes")
 	}
+	if n > maxNamespaces {
+		return loopbackHosts(n)
+	}
 	neighbours := ""
 	wires := "link add br0 type bridge\nlink set br0 up\nlink add br1 type bridge\nlink set br1 up\n" +
 		"link add cable0 type veth peer name cable1\nlink set cable0 master br0 up\nlink set cable1 master br1 up\n"
@@ -72,6 +75,9 @@ func unplug(away bool) error {
 // mute takes the host off its bridge, which drops all its packets, or puts it back. The
 // host keeps its carrier, and nothing tells the others: they see a machine that lost power.
 func (h *host) mute(on bool) error {
+	if h.onLoopback() {
+		return h.muteAddress(on)
+	}
 	if on {
 		return ip("link set " + h.port + " nomaster\n")
 	}
@@ -89,6 +95,9 @@ func silenced(i *instance) error { return errors.Join(i.host.mute(true), killed(
 
 // removeHosts leaves the network as it was before newHosts.
 func removeHosts(hosts []*host) error {
+	if hosts[0].onLoopback() {
+		return nft("delete table ip bench")
+	}
 	for _, h := range hosts {
 		h.netns.Close()
 	}
@@ -110,6 +119,9 @@ func newNamespace() (ns *os.File, err error) {
 // within calls a function whose thread is on the host; a process that it starts stays
 // there.
 func (h *host) within(f func() error) error {
+	if h.onLoopback() {
+		return f()
+	}
 	return elsewhere(func() error {
 		if err := unix.Setns(int(h.netns.Fd()), unix.CLONE_NEWNET); err != nil {
 			return os.NewSyscallError("setns", err)
