@@ -26,6 +26,29 @@ type batch struct {
 	offered []*wire.Command
 }
 
+// A proposalID identifies a proposal among those of all members.
+type proposalID struct{ proposer, id uint64 }
+
+// pending holds the proposals that this leader has accepted in a term and not yet applied.
+// It ignores copies of them, which all members would have to store and apply.
+type pending struct {
+	term uint64
+	ids  map[proposalID]bool
+}
+
+func (s *pending) add(term uint64, c *wire.Command) {
+	if s.ids == nil || s.term != term {
+		s.term, s.ids = term, map[proposalID]bool{}
+	}
+	s.ids[proposalID{c.Proposer, c.Id}] = true
+}
+
+func (s *pending) has(term uint64, c *wire.Command) bool {
+	return s.term == term && s.ids[proposalID{c.Proposer, c.Id}]
+}
+
+func (s *pending) remove(c *wire.Command) { delete(s.ids, proposalID{c.Proposer, c.Id}) }
+
 // take empties the batch and returns its commands.
 func (b *batch) take() []*wire.Command {
 	commands := b.commands
@@ -39,6 +62,7 @@ func (p *Pipeline) HandlePropose(from core.NodeID, m *wire.Propose) {
 	case c == nil || c.Body == nil || c.Id != m.Id || core.NodeID(c.Proposer) != from:
 	case !p.view.Log().Leading():
 		p.Redirect(c)
+	case p.pending.has(p.view.Log().Term(), c):
 	case !p.host.MayPropose(from, c):
 		p.Reject(c, core.Faultf(core.CodeDenied, "only the leader itself proposes this"))
 	default:
@@ -62,6 +86,9 @@ func (p *Pipeline) Enqueue(c *wire.Command) {
 		if x.DoubtNanos = p.view.ClusterWall() - p.view.ExpiryWall(); p.expiresTooEarly(x) {
 			return
 		}
+	}
+	if c.Id != 0 && core.NodeID(c.Proposer) != p.view.ID() {
+		p.pending.add(p.view.Log().Term(), c)
 	}
 	p.batch.commands = append(p.batch.commands, c)
 	p.batch.bytes += proto.Size(c)

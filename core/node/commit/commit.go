@@ -54,6 +54,7 @@ type Pipeline struct {
 
 	proposals proposals
 	batch     batch
+	pending   pending
 	reads     reads
 }
 

@@ -161,3 +161,25 @@ func TestAReadWithoutAQuorumFailsLaterOnASlowNetwork(t *testing.T) {
 		t.Errorf("answer %v, want no quorum", answer)
 	}
 }
+
+func TestTheLeaderIgnoresCopiesOfAPendingProposal(t *testing.T) {
+	c := parttest.New(3, nil)
+	send := func() {
+		remote := set("a")
+		remote.Proposer, remote.Id = 3, 7
+		c.Commit.HandlePropose(3, &wire.Propose{Id: 7, Command: remote})
+	}
+	c.DiskBusy = true
+	send()
+	send()
+	c.DiskBusy = false
+	c.Settle()
+	if len(c.Committed) != 1 {
+		t.Fatalf("the log has %d copies, want 1", len(c.Committed))
+	}
+	send() // the answer may have been lost
+	c.Settle()
+	if len(c.Committed) != 2 {
+		t.Errorf("a copy that came after the answer was ignored")
+	}
+}

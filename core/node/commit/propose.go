@@ -124,6 +124,7 @@ func (p *Pipeline) Withdraw(match func(*wire.Command) bool, why *core.Fault) {
 // Applied answers the proposer of a command that the ledger has applied.
 func (p *Pipeline) Applied(o *ledger.Outcome) {
 	c := o.Command
+	p.pending.remove(c)
 	if c.Id == 0 || c.Proposer == 0 || o.Repeated {
 		return
 	}
@@ -146,6 +147,7 @@ func (p *Pipeline) Applied(o *ledger.Outcome) {
 // Answer delivers r to the proposer of c, on this node or another.
 func (p *Pipeline) Answer(c *wire.Command, r Result) {
 	if id := core.NodeID(c.Proposer); id != p.view.ID() {
+		p.pending.remove(c)
 		p.out.Answer(id, &wire.Envelope{Body: &wire.Envelope_Proposed{Proposed: &wire.Proposed{
 			Id: c.Id, Index: r.Fence.Index(), Position: uint32(r.Fence) & (1<<20 - 1), Verdict: r.Verdict,
 			Node: uint64(r.Node), Task: r.Task,
