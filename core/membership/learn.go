@@ -125,7 +125,7 @@ func (m *Machine) tell(now core.Instant, to core.NodeID, addr netip.AddrPort, ro
 	if m.without.Has(detect.Correction) {
 		return
 	}
-	if last, told := m.heal.told[to]; told && now.Sub(last) < m.period || m.detector == nil {
+	if last, told := m.heal.told[to]; told && now.Sub(last) < m.period+m.overload.Slack() || m.detector == nil {
 		return
 	}
 	m.heal.told[to] = now

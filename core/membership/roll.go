@@ -32,12 +32,18 @@ const (
 	rollAgain = 100 * time.Millisecond
 )
 
-// callRoll begins a roll call, unless one is under way.
+// callRoll begins a roll call, unless one is under way. A node whose slack for overload
+// exceeds a period skips it, because it could not read the answers of all in time.
 func (m *Machine) callRoll(now core.Instant) {
 	if m.roll != nil {
 		return
 	}
-	r := &roll{nonce: m.nonce(), next: now, doubt: now.Add(m.period / 3), end: now.Add(m.period * 3 / 2)}
+	if m.overload.Slack() > m.period {
+		m.out = append(m.out, Rolled{})
+		return
+	}
+	period := m.period + m.overload.Slack()
+	r := &roll{nonce: m.nonce(), next: now, doubt: now.Add(period / 3), end: now.Add(period * 3 / 2)}
 	m.table.Each(func(row member.Row) bool {
 		if row.Status == core.Alive && row.ID != m.self {
 			r.absent = append(r.absent, row.ID)
@@ -93,7 +99,7 @@ func (m *Machine) askAbsent(now core.Instant) {
 		r.next = core.Never
 		return
 	}
-	r.next, r.unasked = now.Add(rollAgain), len(r.absent)
+	r.next, r.unasked = now.Add(rollAgain+m.overload.Slack()/4), len(r.absent)
 }
 
 // present takes an ack.

@@ -41,7 +41,7 @@ type probe struct {
 // probe begins to probe a member.
 func (s *swim) probe(now core.Instant, row member.Row) *probe {
 	length := s.probeLength()
-	direct := max(s.health.scale(s.directTimeout(row.ID)), time.Duration(s.tuning.Direct*float64(s.load.Slack())))
+	direct := max(s.health.scale(s.directTimeout(row.ID)), s.directSlack())
 	p := &probe{
 		target: row, nonce: relay.Nonce(s.rand), sent: now,
 		ask: now.Add(direct), end: now.Add(length),
@@ -62,6 +62,11 @@ func (s *swim) directTimeout(id core.NodeID) time.Duration {
 		return p.rtt.timeout(most)
 	}
 	return s.typical.timeout(most)
+}
+
+// directSlack is the part of the slack for overload that a member's own ack gets.
+func (s *swim) directSlack() time.Duration {
+	return time.Duration(s.tuning.Direct * float64(s.load.Slack()))
 }
 
 func (s *swim) ping(p *probe) {
@@ -102,14 +107,21 @@ func (s *swim) nacked(nack *wire.Packet) {
 // endProbes goes on with the probes that got no ack in time, and fails those
 // that got none at all.
 func (s *swim) endProbes(now core.Instant) {
+	if len(s.probes) == 0 {
+		return
+	}
 	var failed []*probe
+	oldest := s.probes[0]
 	s.probes = slices.DeleteFunc(s.probes, func(p *probe) bool {
+		if now >= p.end && s.load.Slack() > 0 { // the overload may have begun after the probe
+			p.end = max(p.end, p.sent.Add(s.periods(1)))
+		}
 		if now >= p.end {
 			failed = append(failed, p)
 			return true
 		}
 		if now >= p.ask {
-			s.askAgain(now, p)
+			s.askAgain(now, p, oldest)
 		}
 		return false
 	})
@@ -120,8 +132,12 @@ func (s *swim) endProbes(now core.Instant) {
 
 // askAgain asks the target a second time, and helpers unless the second ping is
 // still to be waited for.
-func (s *swim) askAgain(now core.Instant, p *probe) {
+func (s *swim) askAgain(now core.Instant, p, oldest *probe) {
 	p.ask = core.Never
+	if s.load.Slack() > 0 && p != oldest { // all answers may be late, and helpers multiply the load
+		s.pingAgain(p)
+		return
+	}
 	if s.without.Has(detect.Persistence) {
 		s.askHelpers(now, p, s.tuning.PingTwice)
 		return
@@ -174,9 +190,32 @@ func (s *swim) failed(p *probe) {
 	if !known || !row.Living() || row.Instance != p.target.Instance || row.Incarnation != p.target.Incarnation {
 		return
 	}
-	if !s.gates.frozen() {
+	if !s.gates.frozen() && (row.Status == core.Suspect || !s.accusesMany()) {
 		s.accuse(row, core.Suspect, wire.ReasonSilent)
 	}
+}
+
+// maxAccused is how many members an overloaded node may accuse at a time.
+const maxAccused = 3
+
+// accusesMany reports whether this node is overloaded and must raise no further suspicion.
+// The fault is then likely its own, and each accusation is work for all members.
+func (s *swim) accusesMany() bool {
+	if s.load.Slack() == 0 {
+		return false
+	}
+	n := 0
+	for _, c := range s.suspicions {
+		if c.row.Accuser == s.self && !c.unreachable {
+			n++
+		}
+	}
+	for _, f := range s.out { // these are not in the table yet
+		if _, is := f.(detect.Claim); is {
+			n++
+		}
+	}
+	return n >= maxAccused
 }
 
 // probeOf finds the probe of a member that is under way.

@@ -127,6 +127,9 @@ func (s *swim) verdict(c *suspicion) core.Instant {
 		return core.Never
 	}
 	ends := max(c.ends(), c.again)
+	if s.load.Slack() > 0 { // the overload may have begun after the suspicion
+		ends = max(ends, c.begun.Add(s.periods(s.tuning.Min)))
+	}
 	if p := s.peers[c.row.ID]; p != nil && p.heard != 0 && !s.without.Has(detect.SilenceGate) {
 		ends = max(ends, p.heard.Add(s.periods(silence)))
 	}

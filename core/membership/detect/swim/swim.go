@@ -56,7 +56,7 @@ func (t Tuning) New(o detect.Options) detect.Detector {
 		gates: gates{heard: o.Now, due: core.Never},
 	}
 	s.meet(o.Now)
-	s.gates.due = s.Next()
+	s.gates.due = s.due()
 	return s
 }
 
@@ -94,12 +94,15 @@ func (s *swim) Step(now core.Instant, ev detect.Event) []detect.Effect {
 	case detect.Doubted:
 		s.doubted(now, e.ID)
 	}
-	s.gates.due = s.Next()
+	s.gates.due = s.due()
 	return s.out
 }
 
 // Next implements detect.Detector.
-func (s *swim) Next() core.Instant {
+func (s *swim) Next() core.Instant { return s.gates.due }
+
+// due returns the earliest of all deadlines.
+func (s *swim) due() core.Instant {
 	next := core.Earlier(s.next, s.nextDoubt())
 	for _, p := range s.probes {
 		next = core.Earlier(next, core.Earlier(p.ask, p.end))

@@ -154,6 +154,6 @@ func (s *swim) seekCorroboration(now core.Instant, c *suspicion) {
 func (s *swim) doubted(now core.Instant, id core.NodeID) {
 	if row, known := s.table.Get(id); known && row.Living() && id != s.self && s.probeOf(id) == nil {
 		p := s.probe(now, row)
-		p.prompted, p.ask, p.end = true, now.Add(s.directTimeout(id)), now.Add(s.periods(1))
+		p.prompted, p.ask, p.end = true, now.Add(s.directTimeout(id)+s.directSlack()), now.Add(s.periods(1))
 	}
 }
