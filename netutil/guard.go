@@ -62,6 +62,9 @@ type Guard struct {
 	// than streams; nil: there are none. Both are set before the first stream.
 	Returns string
 	Recall  func(at netip.AddrPort, call uint64)
+	// Slack returns how long this node may have to wait for a processor; nil means not at all.
+	// It is set before the first stream.
+	Slack func() time.Duration
 
 	protocol, strangers string
 	credentials         func() (Credentials, error)

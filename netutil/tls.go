@@ -22,6 +22,18 @@ const (
 	handshakeBytes = 16 << 10
 )
 
+// handshakeSteps is how often a handshake waits for a processor, on both sides together.
+const handshakeSteps = 4
+
+// stretch lengthens the limit of a handshake on an overloaded node. One that timed out
+// would be repeated, and cost the same again.
+func (g *Guard) stretch(limit time.Duration) time.Duration {
+	if g.Slack == nil {
+		return limit
+	}
+	return limit + handshakeSteps*g.Slack()
+}
+
 // mute ends whatever is written to a connection from now on, by a deadline that has passed.
 func mute(conn net.Conn) { conn.SetWriteDeadline(time.Unix(1, 0)) }
 
@@ -113,7 +125,7 @@ func (g *Guard) accept(ctx context.Context, conn net.Conn, strangers bool) (*tls
 	var who peer
 	leash := &leash{Conn: conn, left: handshakeBytes}
 	t := tls.Server(leash, g.serverConfig(strangers, &who))
-	if err := shake(ctx, conn, t, handshakeLimit); err != nil {
+	if err := shake(ctx, conn, t, g.stretch(handshakeLimit)); err != nil {
 		return nil, peer{}, err
 	}
 	if t.ConnectionState().NegotiatedProtocol == g.strangers {
@@ -143,7 +155,7 @@ func (g *Guard) dial(ctx context.Context, conn net.Conn, protocols ...string) (*
 		return nil, peer{}, err
 	}
 	t := tls.Client(conn, c)
-	if err := shake(ctx, conn, t, dialledLimit); err != nil {
+	if err := shake(ctx, conn, t, g.stretch(dialledLimit)); err != nil {
 		return nil, peer{}, err
 	}
 	return t, who, nil

@@ -37,6 +37,7 @@ const (
 type daemon struct {
 	*taskfiles.Manager // implements control.Files
 
+	slack       sharedSlack
 	options     Options
 	machine     machine
 	disk        disk
@@ -114,7 +115,8 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 
 	l := &loop{
 		machine: d.machine, now: now, at: now(), queue: d.queue, clients: clients{}, longest: d.herald.longest(),
-		carry: d.carry, flush: d.network.pool.Flush, seen: d.tasks.seen, stepped: p.step, late: d.figures.woke, turned: d.herald.turn,
+		carry: d.carry, flush: d.network.pool.Flush, seen: d.tasks.seen, late: d.figures.woke, turned: d.herald.turn,
+		stepped: func(now core.Instant) { p.step(now); d.slack.publish() },
 	}
 	l.step(node.Clock{Offset: wallOffset()}) // before anything has a time
 	fault := l.run(ctx)

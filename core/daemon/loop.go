@@ -26,6 +26,10 @@ const shutdownLimit = runner.StopAfter + 15*time.Second
 // microseconds, so that all of them take no more than a millisecond or two.
 const together = 64
 
+// overtaking is how many datagrams may overtake each other event. The limit keeps a
+// flood of them from holding up frames and clients.
+const overtaking = 4
+
 // loop owns the machine and the table of clients.
 type loop struct {
 	machine machine
@@ -77,6 +81,10 @@ func (l *loop) run(ctx context.Context) *core.Fault {
 			l.wakeUp()
 			l.take(i)
 			l.takeMore(min(len(l.queue.in), together))
+		case i := <-l.queue.datagrams:
+			l.wakeUp()
+			l.take(i)
+			l.takeMore(min(len(l.queue.in), together))
 		case ev := <-l.queue.disk:
 			l.wakeUp()
 			l.step(ev)
@@ -108,6 +116,7 @@ func (l *loop) until(next core.Instant) time.Duration {
 // process that was paused must read its mail before it judges others.
 func (l *loop) tick() {
 	l.wakeUp()
+	l.takeUrgent(queueLength)
 	l.takeMore(len(l.queue.in))
 	l.at = l.now()
 	if !l.stopped && l.machine.Next() <= l.at {
@@ -126,8 +135,17 @@ func (l *loop) wakeUp() {
 // takeMore gives the machine what else has come: all at one time, and what it
 // sends for that leaves together.
 func (l *loop) takeMore(n int) {
-	for l.takeWritten(); n > 0 && !l.stopped; n-- {
+	for l.takeUrgent(together); n > 0 && !l.stopped; n-- {
 		l.take(<-l.queue.in)
+		l.takeUrgent(overtaking)
+	}
+}
+
+// takeUrgent gives the machine what the disk has done, and at most n datagrams.
+func (l *loop) takeUrgent(n int) {
+	l.takeWritten()
+	for n = min(n, len(l.queue.datagrams)); n > 0 && !l.stopped; n-- {
+		l.take(<-l.queue.datagrams)
 		l.takeWritten()
 	}
 }

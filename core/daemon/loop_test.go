@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -340,5 +341,34 @@ func TestAfterTheEndAQuestionIsAnsweredByNothing(t *testing.T) {
 		if got, open := <-c; open {
 			t.Fatalf("got %+v", got)
 		}
+	}
+}
+
+func TestDatagramsOvertakeFramesButDoNotHoldThemUp(t *testing.T) {
+	const frames, datagrams = 200, 4 * together
+	var order []byte
+	m := newFake(func(ev node.Event) []node.Effect {
+		switch ev.(type) {
+		case node.Frame:
+			order = append(order, 'f')
+		case node.Datagram:
+			order = append(order, 'd')
+		}
+		if len(order) == frames+datagrams {
+			return []node.Effect{node.Stop{}}
+		}
+		return nil
+	})
+	r := startLoopWith(t, m, func(l *loop) {
+		for range frames {
+			l.queue.tell(frame("a"))
+		}
+		for range datagrams {
+			l.queue.offer(node.Datagram{})
+		}
+	})
+	await(t, r.ended, "the end")
+	if bytes.IndexByte(order, 'd') > 1 || bytes.IndexByte(order, 'f') > together+1 || order[len(order)-1] != 'f' {
+		t.Errorf("order of events: %s", order)
 	}
 }

@@ -169,7 +169,7 @@ func (n *network) read(next func() (netutil.Received, error), beacon bool) {
 			n.queue.offer(node.Unreachable{To: got.From})
 		default:
 			n.figures.datagramsIn.add(len(got.Data))
-			if !n.queue.offer(node.Datagram{From: got.From, Data: got.Data, Beacon: beacon}) {
+			if !n.queue.offer(node.Datagram{From: got.From, Data: got.Data, Beacon: beacon, Arrived: now()}) {
 				n.figures.lost.Add(1)
 			}
 		}

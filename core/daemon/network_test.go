@@ -32,6 +32,7 @@ func wired(t *testing.T, bind ...string) (*network, <-chan input) {
 func wiredBehind(t *testing.T, g *netutil.Guard, bind ...string) (*network, <-chan input) {
 	t.Helper()
 	q := newQueue()
+	q.datagrams = q.in // one channel to read
 	n := &network{queue: q, figures: newFigures(), guard: g, log: func(_ bool, text string) { t.Log(text) }}
 	n.openPools()
 	var at []netip.AddrPort

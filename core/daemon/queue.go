@@ -24,11 +24,17 @@ type queue struct {
 	// disk has what the disk has done. It overtakes what others want: behind a thousand
 	// frames a leader's disk would seem to hang, and its log with it.
 	disk chan node.Event
-	done chan struct{} // closed when the loop takes no more
+	// datagrams overtake frames and requests too. A leader whose acks and heartbeats waited
+	// behind its work would be taken for dead whenever it has much to do.
+	datagrams chan input
+	done      chan struct{} // closed when the loop takes no more
 }
 
 func newQueue() *queue {
-	return &queue{in: make(chan input, queueLength), disk: make(chan node.Event, queueLength), done: make(chan struct{})}
+	return &queue{
+		in: make(chan input, queueLength), disk: make(chan node.Event, queueLength), datagrams: make(chan input, queueLength),
+		done: make(chan struct{}),
+	}
 }
 
 // written puts an event of the disk's.
@@ -56,8 +62,12 @@ func (q *queue) tell(ev node.Event) bool { return q.put(input{ev: ev}) }
 
 // offer drops the event when there is no room, and says so.
 func (q *queue) offer(ev node.Event) bool {
+	lane := q.in
+	if _, is := ev.(node.Datagram); is {
+		lane = q.datagrams
+	}
 	select {
-	case q.in <- input{ev: ev}:
+	case lane <- input{ev: ev}:
 		return true
 	default:
 		return false

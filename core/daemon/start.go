@@ -98,7 +98,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	machine := node.New(node.Options{
 		Name: conf.Node.Name, Version: o.Version, Addr: d.place.now, Tags: conf.Node.Tags, Offer: d.tasks.may.offer(),
 		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: runnerd.Unlimited(),
-		Boot: boot, Plain: d.credentials == nil, Vault: d.credentials.vault(),
+		Overload: &d.slack.gauge, Boot: boot, Plain: d.credentials == nil, Vault: d.credentials.vault(),
 		Notary: d.credentials.notary(), CertifiedUntil: d.credentials.until(), RenewBefore: pki.RenewBefore,
 		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.beacons != nil, Rand: newRand(), History: d.records, Events: history.Events{DB: d.history},
 	}, restored)
@@ -271,6 +271,7 @@ func (d *daemon) openNetwork() (fault *core.Fault) {
 	conf := &d.options.Config
 	d.network = &network{queue: d.queue, guard: d.credentials.guard(), stranger: d.stranger, log: d.logger.line, figures: d.figures}
 	if d.network.guard != nil {
+		d.network.guard.Slack = d.slack.get
 		d.network.guard.Calls, d.network.guard.Returns = pki.ProtoCall, pki.ProtoReturn
 		d.network.guard.Recall = func(at netip.AddrPort, call uint64) { d.queue.tell(node.Undialled{To: at, Call: call}) }
 	}

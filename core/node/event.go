@@ -24,6 +24,8 @@ type (
 		From   netip.AddrPort
 		Data   []byte
 		Beacon bool
+		// Arrived is when the driver read it, or 0 if that is now.
+		Arrived core.Instant
 	}
 
 	// Frame is one whole frame of a stream (a marshalled wire.Envelope).

@@ -69,7 +69,6 @@ import (
 	"hb/core/node/turns"
 	"hb/core/node/values"
 	"hb/core/node/work"
-	"hb/core/overload"
 	"hb/core/wire"
 )
 
@@ -114,11 +113,10 @@ type Node struct {
 	lastLeader cluster.Leader
 
 	// What the parts share.
-	view     cluster.View
-	out      cluster.Out
-	overload overload.Gauge
-	clients  *requests.Table
-	commit   *commit.Pipeline
+	view    cluster.View
+	out     cluster.Out
+	clients *requests.Table
+	commit  *commit.Pipeline
 
 	keys      *keys.Part
 	admission *admission.Part
@@ -151,7 +149,7 @@ func New(o Options, from Restored) *Node {
 		Instance: from.Instance, Name: o.Name, Addr: o.Addr, Version: o.Version, Features: o.Features,
 		Detector: o.Detector, Period: o.Period, Offer: o.Offer,
 	}
-	n.view, n.out = cluster.View{State: state{n}, Overload: &n.overload}, outlet{n}
+	n.view, n.out = cluster.View{State: state{n}, Overload: n.opts.Overload}, outlet{n}
 	n.clients = requests.New(n.view.Now, func(id uint64, body any, last bool) { n.put(Reply{ID: id, Body: body, Last: last}) })
 	n.commit = commit.New(n.view, n.out, n.clients, commitHost{n})
 	env := part.Env{View: n.view, Out: n.out, Clients: n.clients, Commit: n.commit}
@@ -220,14 +218,14 @@ func (n *Node) makeMachines(from Restored) {
 	}
 	n.membership = membership.New(membership.Options{
 		Self: row, Cluster: n.self.Tag(), NewDetector: factory, Period: n.self.Period, Rand: n.fork(),
-		Spread: mode, CanCast: n.opts.Beacons, Departed: n.departed(), Overload: &n.overload,
+		Spread: mode, CanCast: n.opts.Beacons, Departed: n.departed(), Overload: n.opts.Overload,
 	})
 	n.discovery = discover.New(discover.Options{
 		ID: n.self.ID, Instance: n.self.Instance, Name: n.self.Name, Version: n.self.Version, Addr: n.self.Addr, Cluster: n.self.Tag(),
-		Seeds: n.opts.Seeds, Beacons: n.opts.Beacons, Rand: n.fork(), Overload: &n.overload,
+		Seeds: n.opts.Seeds, Beacons: n.opts.Beacons, Rand: n.fork(), Overload: n.opts.Overload,
 	})
 	n.replog = replog.New(replog.Options{
-		Self: n.self.Raft, Node: n.self.ID, Rand: n.fork(), Limits: n.opts.Log, Overload: &n.overload,
+		Self: n.self.Raft, Node: n.self.ID, Rand: n.fork(), Limits: n.opts.Log, Overload: n.opts.Overload,
 	}, replog.Restored{
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,
 		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex, Damaged: from.Damaged != nil,

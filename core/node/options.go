@@ -15,6 +15,7 @@ import (
 	"hb/core/node/admission"
 	"hb/core/node/keys"
 	"hb/core/node/tasks"
+	"hb/core/overload"
 	"hb/core/wire"
 )
 
@@ -41,6 +42,8 @@ type Options struct {
 	Spread string
 	// Period is the detector's period; default 1 s.
 	Period time.Duration
+	// Overload is the gauge that the node keeps up to date, for a driver that reads it too.
+	Overload *overload.Gauge
 	// Slots is how many tasks run here at once; default 1.
 	Slots int
 	// Boot is the kernel's boot ID, by which a reboot is told from a new start of the node.
@@ -149,6 +152,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Features == 0 {
 		o.Features = core.FeaturesNow
+	}
+	if o.Overload == nil {
+		o.Overload = new(overload.Gauge)
 	}
 	if o.Period == 0 {
 		o.Period = time.Second

@@ -44,7 +44,7 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 		return n.effects
 	}
 	if due := min(n.membership.Next(), n.discovery.Next(), n.replog.Next()); due > n.now && due <= now {
-		n.overload.Observe(now, due)
+		n.opts.Overload.Observe(now, due)
 	}
 	n.now = max(n.now, now)
 	n.outer(ev)
@@ -80,6 +80,9 @@ func (n *Node) outer(ev Event) {
 	switch ev := ev.(type) {
 	case Tick:
 	case Datagram:
+		if ev.Arrived != 0 {
+			n.opts.Overload.ObserveBacklog(n.now, n.now.Sub(ev.Arrived))
+		}
 		n.datagram(ev)
 	case Frame:
 		n.frame(ev)
@@ -104,7 +107,7 @@ func (n *Node) outer(ev Event) {
 	case Clock:
 		n.setClock(ev.Offset)
 	case Measured:
-		n.overload.ObserveQueue(n.now, ev.Waiting)
+		n.opts.Overload.ObserveQueue(n.now, ev.Waiting)
 		n.work.Measured(ev.Load)
 	case Asked:
 		n.asked(ev)

@@ -37,7 +37,7 @@ const peersPause = 100 * time.Millisecond
 func (n *Node) peerChanged(row member.Row) {
 	when := n.now
 	if n.replog.Role(row.Raft) == "member" {
-		when = n.now.Add(peersPause)
+		when = n.now.Add(peersPause + n.opts.Overload.Slack()/4)
 	}
 	n.voters.review = core.Earlier(n.voters.review, when)
 }

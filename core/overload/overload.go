@@ -6,9 +6,10 @@
 // and all protocols follow one rule: each timeout, and each pause between two pieces of
 // optional work, is longer by the gauge's slack. Commits and answers never wait for it.
 //
-// The slack is ten times the recent delay, for which there are two kinds of evidence. Late
+// The slack is ten times the recent delay, for which there are three kinds of evidence. Late
 // timers show a CPU quota or a crowded hypervisor. A long run queue shows a crowded kernel,
-// which wakes idle processes on time while busy ones, such as a leader, starve. There is no
+// which wakes idle processes on time while busy ones, such as a leader, starve. Datagrams
+// that wait for the node show that it takes in more than it can handle. There is no
 // slack on a machine that is merely busy, nor after a single pause, however long: the
 // estimate can only double with each late timer.
 package overload
@@ -27,9 +28,10 @@ const (
 	// factor is the ratio of slack to delay.
 	factor = 10
 	// MaxSlack is the greatest slack.
-	MaxSlack = 10 * time.Second
-	// halfLife is how fast the estimate falls once timers are on time.
-	halfLife = 2 * time.Second
+	MaxSlack = time.Minute
+	// minHalfLife and maxHalfLife bound how fast the estimate falls once timers are on time.
+	// In between, the slack is its own half-life: work that it has put off is still to come.
+	minHalfLife, maxHalfLife = 2 * time.Second, 10 * time.Second
 )
 
 // A Gauge estimates how long a node waits for a processor. The zero Gauge is ready for use, and a
@@ -52,11 +54,20 @@ func (g *Gauge) ObserveQueue(now core.Instant, waiting int) {
 	g.raise(now, time.Duration(waiting)*perWaiting)
 }
 
+// ObserveBacklog records that a datagram has waited for the node. If peers are as slow, a
+// round trip takes twice that, and the slack is twice that again.
+func (g *Gauge) ObserveBacklog(now core.Instant, waited time.Duration) {
+	if delay := 4 * waited / factor; delay > max(g.late, 2*onTime) {
+		g.raise(now, min(delay, max(2*g.late, onTime)))
+	}
+}
+
 // raise lets the estimate decay until now, and makes it at least delay.
 func (g *Gauge) raise(now core.Instant, delay time.Duration) {
 	elapsed := now.Sub(g.at)
-	decayed := g.late >> (elapsed / halfLife)
-	decayed -= decayed * (elapsed % halfLife) / (2 * halfLife)
+	half := min(max(minHalfLife, g.Slack()), maxHalfLife)
+	decayed := g.late >> (elapsed / half)
+	decayed -= time.Duration(float64(decayed) * float64(elapsed%half) / float64(2*half))
 	g.late, g.at = max(decayed, min(delay, MaxSlack/factor)), now
 }
 

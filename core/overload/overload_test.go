@@ -29,7 +29,7 @@ func TestSlackFollowsLastingDelayOnly(t *testing.T) {
 		{"one long pause", 1, time.Hour, 0},
 		{"lasting delay", 5, 100 * time.Millisecond, time.Second},
 		{"very long delay", 10, time.Minute, MaxSlack},
-		{"recovery", 15, 0, 0},
+		{"recovery", 60, 0, 0},
 	} {
 		if got := fire(&g, &now, step.n, step.late); got != step.want {
 			t.Errorf("%s: slack %v, want %v", step.name, got, step.want)
@@ -46,5 +46,19 @@ func TestALongRunQueueCountsAtOnce(t *testing.T) {
 	}
 	if slack := (*Gauge)(nil).Slack(); slack != 0 {
 		t.Errorf("a nil gauge has slack %v", slack)
+	}
+}
+
+func TestABacklogCountsIfItLasts(t *testing.T) {
+	var g Gauge
+	now := core.Instant(time.Hour)
+	if g.ObserveBacklog(now, 5*time.Second); g.Slack() != 0 {
+		t.Errorf("slack %v after one datagram, want none", g.Slack())
+	}
+	for range 10 {
+		g.ObserveBacklog(now, 5*time.Second)
+	}
+	if g.Slack() != 20*time.Second {
+		t.Errorf("slack %v, want 20s", g.Slack())
 	}
 }

@@ -195,7 +195,7 @@ func (m *Monitor) look(now core.Instant, ev Look) {
 			*s = member{instance: o.Instance, verdict: s.verdict, advanced: now}
 		}
 		s.seen = now
-		m.set(o.Node, s, s.judge(now, o, ev.Commit))
+		m.set(o.Node, s, s.judge(now, o, ev))
 		if s.verdict == Behind || s.verdict == NotStarting {
 			impaired = append(impaired, &wire.Impaired{Node: uint64(o.Node), Reason: s.verdict.String(), Votes: s.verdict.Votes()})
 		}
@@ -225,14 +225,14 @@ func (m *Monitor) forgetAbsent(now core.Instant) {
 	}
 }
 
-func (s *member) judge(now core.Instant, o Observation, commit uint64) Verdict {
+func (s *member) judge(now core.Instant, o Observation, look Look) Verdict {
 	if o.At == 0 || o.Index > s.index || o.Index >= s.target {
-		s.index, s.target, s.advanced = o.Index, commit, now
+		s.index, s.target, s.advanced = o.Index, look.Commit, now
 	}
 	switch {
 	case o.NoPath >= avoidAfter:
 		return NoPath
-	case o.At != 0 && o.At.Sub(s.advanced) >= behindAfter:
+	case o.At != 0 && o.At.Sub(s.advanced) >= behindAfter+downPeriods*look.Slack:
 		return Behind
 	case o.NoSlots:
 		return NoSlots

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/overload"
 )
 
 const (
@@ -63,6 +64,8 @@ type Options struct {
 	Needed func(peer core.NodeID) bool
 	// RTT returns the failure detector's round trip to a peer, or 0.
 	RTT func(peer core.NodeID) time.Duration
+	// Overload lengthens all timeouts; nil if there is no gauge.
+	Overload *overload.Gauge
 }
 
 // Machine holds one member's paths. It is not safe for concurrent use.
@@ -144,11 +147,17 @@ func (m *Machine) RTT(peer core.NodeID) time.Duration {
 	return rtt
 }
 
+// trip returns the time that timeouts allow for each round trip to a peer. Most allow
+// two or more, so that they grow by about the slack for overload.
+func (m *Machine) trip(peer core.NodeID) time.Duration {
+	return m.RTT(peer) + m.opt.Overload.Slack()/2
+}
+
 // Unreachable returns for how long no path to a peer has answered, or 0 while
 // one works.
 func (m *Machine) Unreachable(now core.Instant, peer core.NodeID) time.Duration {
 	if p := m.paths[peer]; p != nil && p.searching != 0 {
-		return max(1, now.Sub(p.searching)-handshakeTrips*cmp.Or(m.RTT(peer), p.relayRTT))
+		return max(1, now.Sub(p.searching)-handshakeTrips*cmp.Or(m.RTT(peer), p.relayRTT)-2*m.opt.Overload.Slack())
 	}
 	return 0
 }
@@ -209,7 +218,7 @@ func (m *Machine) ExpectDatagram(now core.Instant, peer core.NodeID) (overdue bo
 	if p.expected == 0 {
 		p.expected = now
 	}
-	if now.Sub(p.expected) < directPatience+2*m.RTT(peer) {
+	if now.Sub(p.expected) < directPatience+2*m.trip(peer) {
 		return false
 	}
 	m.wake(p, now.Add(relayedEvery))

@@ -68,7 +68,7 @@ func (s *samples) least() time.Duration { return slices.Min(s.last[:]) }
 
 // probeLimit returns how long an answer may take on a path that works.
 func (m *Machine) probeLimit(p *path) time.Duration {
-	return relayedEvery + handshakeTrips*m.RTT(p.peer)
+	return relayedEvery + handshakeTrips*m.trip(p.peer)
 }
 
 func (m *Machine) probe(now core.Instant, p *path, via core.NodeID) {
@@ -96,7 +96,7 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 	m.beginSearch(now, p)
 	if ev.Failed {
 		// Long enough for the failure detector to find that a process has died.
-		m.wake(p, now.Add(directPatience/5))
+		m.wake(p, now.Add(directPatience/5+m.opt.Overload.Slack()))
 	}
 }
 
@@ -105,7 +105,7 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 func (m *Machine) beginSearch(now core.Instant, p *path) {
 	p.search, p.due = search{searching: now, hint: p.hint}, core.Never
 	m.probe(now, p, p.via)
-	m.wake(p, now.Add(directPatience+3*m.RTT(p.peer)))
+	m.wake(p, now.Add(directPatience+3*m.trip(p.peer)))
 }
 
 // asked follows a peer's probe: its path is worth trying, and a relayed one is a
@@ -185,7 +185,7 @@ func (m *Machine) round(now core.Instant, p *path) {
 		}
 	}
 	p.rounds++
-	m.wake(p, now.Add(wait))
+	m.wake(p, now.Add(wait+m.opt.Overload.Slack()))
 }
 
 // nextRelays returns the relays for one round: the hint, and the others in turn.
@@ -244,7 +244,7 @@ func (m *Machine) answered(now core.Instant, ev Answered) {
 	if sent.via == p.via && p.searching == 0 {
 		p.confirmed = now
 		p.samples.add(now.Sub(sent.at))
-		p.noUDP = p.via == 0 && p.expected != 0 && sent.at.Sub(p.expected) >= relayedEvery+2*m.RTT(p.peer)
+		p.noUDP = p.via == 0 && p.expected != 0 && sent.at.Sub(p.expected) >= relayedEvery+2*m.trip(p.peer)
 	}
 	m.report(now, p)
 }

@@ -16,7 +16,7 @@ import (
 // newRoutes returns a route machine that reads this node's view.
 func (p *Part) newRoutes() *route.Machine {
 	return route.New(route.Options{
-		Relays: p.relaysTo,
+		Relays: p.relaysTo, Overload: p.view.Overload,
 		Alive: func(id core.NodeID) bool {
 			row, ok := p.view.Table().Get(id)
 			return ok && row.Living()

@@ -83,6 +83,7 @@ func New(env part.Env, host Host, o Options) *Part {
 	})
 	p.runner = runner.New(runner.Options{
 		Boot: o.Boot, Node: self.ID, Instance: self.Instance, Slots: o.Slots, Has: self.Offer.GetHas(), Doubtful: o.JournalSince,
+		Overload: env.View.Overload,
 	}, o.Journal)
 	p.dispatcherStepper = part.NewStepper(p.dispatcher.Step, p.performDispatcher)
 	p.runnerStepper = part.NewStepper(p.runner.Step, p.performRunner)

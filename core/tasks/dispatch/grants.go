@@ -271,7 +271,7 @@ func (m *Machine) held(now core.Instant, ev Held) {
 		}
 		if g.held = slices.Contains(ev.Fences, g.fence); !g.held && g.taken == 0 {
 			// Sent only just now, it may not have been there yet.
-			m.wakeAt(g, max(now, g.sent.Add(Resend)))
+			m.wakeAt(g, max(now, g.sent.Add(Resend+m.opt.Overload.Slack())))
 		}
 		if g.runsSince, g.runs = ev.Begun[g.fence]; g.runs {
 			m.started(h, g)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/overload"
 	"hb/core/wire"
 )
 
@@ -49,6 +50,8 @@ type Options struct {
 	// Doubtful says that the journal was damaged, and may have lost attempts
 	// that were granted to runs of this node before this one; 0: it was not.
 	Doubtful core.Instance
+	// Overload lengthens the pauses between repeated reports; nil if there is no gauge.
+	Overload *overload.Gauge
 }
 
 // Event is what the node tells the machine.

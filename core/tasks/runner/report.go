@@ -68,7 +68,7 @@ func (m *Machine) report(now core.Instant, a *attempt) {
 		m.keepEnd(a) // nobody has heard the first report
 	}
 	a.wait = min(max(2*a.wait, reportFirst), reportMost)
-	a.again = now.Add(a.wait)
+	a.again = now.Add(a.wait + m.opt.Overload.Slack())
 	m.reportsDue = core.Earlier(m.reportsDue, a.again)
 	m.put(Report{m.done(a)})
 }
@@ -131,7 +131,7 @@ func (m *Machine) sayHeld(now core.Instant) {
 	}
 	m.heldSent, m.heldChanged, m.heldDue = now, false, core.Never
 	if len(held.Fences) > 0 {
-		m.heldDue = now.Add(heldEvery)
+		m.heldDue = now.Add(heldEvery + m.opt.Overload.Slack())
 	}
 	m.put(held)
 }
