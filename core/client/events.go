@@ -64,6 +64,19 @@ func (h *memory) fresh(e *api.Event) (bool, error) {
 	return true, nil
 }
 
+// foreignGap is the cursor of the gap with which a node answers a cursor that is not its own.
+const foreignGap = "1"
+
+// logEndsBefore reports whether the node's log may not have reached the entry before an index.
+func (c *Client) logEndsBefore(ctx context.Context, index uint64) bool {
+	s, err := c.Status(ctx)
+	if err != nil || s.Commit == nil {
+		return true
+	}
+	commit, _ := strconv.ParseUint(*s.Commit, 10, 64)
+	return commit+1 < index
+}
+
 // Events hands every event that is wanted to each, with the place behind it.
 func (c *Client) Events(ctx context.Context, q EventQuery, each func(*api.Event, Place) error) error {
 	known := memory{Place: q.After}
@@ -85,6 +98,9 @@ func (c *Client) Events(ctx context.Context, q EventQuery, each func(*api.Event,
 		var event api.Event
 		if err := json.Unmarshal(line, &event); err != nil {
 			return err
+		}
+		if event.Kind == "gap" && event.Cursor == foreignGap && c.logEndsBefore(ctx, known.Index) {
+			known = memory{} // the place is of another cluster, and would hide the events of this one
 		}
 		fresh, err := known.fresh(&event)
 		if err != nil {

@@ -13,6 +13,9 @@
 // copy of each moves to its new cursor, so a reader sees it once. A follower that has heard it
 // before the restart knows it by its index.
 //
+// Below the number of the start is a tag of the node, and each start counts from a scattered
+// number. So a cursor of another node, or of an earlier life of this one, gets a gap.
+//
 // # Gaps
 //
 // Wherever events are missing, the reader gets a record of the kind Gap, whose time is the end

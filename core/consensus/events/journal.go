@@ -45,6 +45,25 @@ type Journal struct {
 	damaged string // why stored events are missing; empty: none is
 }
 
+// Identify makes the cursors of this start differ from those of other nodes, and of a start with the
+// same number from an older copy of the data directory. It comes before any event.
+func (j *Journal) Identify(node core.NodeID, now int64) {
+	if j.next == j.first {
+		const scatter = 0x9e3779b97f4a7c15 // 2⁶⁴ by the golden ratio
+		j.first += (1+uint64(node)%255)<<tagBits + uint64(now)*scatter>>(64-tagBits+1)
+		j.next = j.first
+	}
+}
+
+// foreign reports whether a cursor is certainly not from this journal.
+func (j *Journal) foreign(cursor uint64) bool {
+	if cursor>>InstanceBits >= j.first>>InstanceBits {
+		return cursor < j.first-1 || cursor > j.next
+	}
+	tag := uint8(cursor >> tagBits) // 0 before hb 0.4
+	return tag != 0 && tag != uint8(j.first>>tagBits)
+}
+
 // Begin tells the journal from which snapshot the node starts: its last index, and the time of
 // that entry. It comes before any event. If stored events were lost, it returns a gap to add.
 func (j *Journal) Begin(index uint64, wall, now int64) (gap Record, damaged bool) {
@@ -200,7 +219,7 @@ func (j *Journal) After(since uint64, now int64) []Record {
 		out = append(out, Record{Cursor: l.Cursor, Wall: l.Wall, Kind: Gap, Subject: j.name, Detail: detail, OnlyFrequent: onlyFrequent})
 	}
 	switch {
-	case since > j.next:
+	case since > 0 && j.foreign(since):
 		gap(loss{Cursor: 1, Wall: now}, false, "the cursor is not of this node, which may have been replaced: all that it has follows")
 		since = 0
 	case since > 0 && since < j.first-1:

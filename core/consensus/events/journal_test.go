@@ -180,3 +180,28 @@ func TestEarlierStartsThatStoredNothingLeaveOneGap(t *testing.T) {
 		t.Errorf("the first start tells %q", got)
 	}
 }
+
+func TestACursorOfAnotherJournalGetsAGapAndAllEvents(t *testing.T) {
+	life := func(node core.NodeID, start core.Instance, now int64) *Journal {
+		j := Open(nil, "a", start)
+		j.Identify(node, now)
+		for range 3 {
+			j.Add(logged(7, "leader"))
+		}
+		return j
+	}
+	j := life(1, 2, 1000)
+	for name, other := range map[string]*Journal{
+		"another node": life(2, 2, 1000), "its earlier start": life(2, 1, 1000), "its later start": life(2, 3, 1000), "an older copy": life(1, 2, 1001),
+	} {
+		if got := j.After(other.Last()-1, 2000); len(got) != 4 || got[0].Kind != Gap || got[0].Cursor != 1 {
+			t.Errorf("after a cursor of %s: %v", name, got)
+		}
+	}
+	want(t, j, j.Last()-1, "leader@7")
+	for _, own := range []uint64{life(1, 1, 500).Last(), 1<<InstanceBits + 9} { // the latter is of hb 0.3
+		if got := j.After(own, 2000); len(got) != 4 || !strings.Contains(got[0].Detail, "started again") {
+			t.Errorf("after a cursor of an earlier start: %v", got)
+		}
+	}
+}

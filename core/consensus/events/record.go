@@ -31,6 +31,9 @@ func Frequent(kind string) bool {
 // InstanceBits is the bit offset of the instance number in a cursor.
 const InstanceBits = 40
 
+// tagBits is the bit offset of the node's tag, which takes the byte below the instance number.
+const tagBits = 32
+
 // size returns about how many bytes a record takes, in memory and on disk.
 func (r *Record) size() int { return 120 + len(r.Kind) + len(r.Subject) + len(r.Detail) + len(r.By) }
 

@@ -87,6 +87,7 @@ func (p *Part) leaderRecord(leader cluster.Leader) events.Record {
 // Start tells the journal from which snapshot the node starts, and records a gap if stored
 // events were lost.
 func (p *Part) Start() {
+	p.events.Identify(p.view.ID(), p.view.Wall())
 	if gap, damaged := p.events.Begin(p.view.Ledger().Applied(), p.view.Ledger().Wall(), p.view.Wall()); damaged {
 		p.Record(gap)
 	}
