@@ -163,6 +163,10 @@ func runTaskList(c *call) error {
 			whole.Incomplete = true
 			c.console().Notef("hb: older tasks may be missing: this node is still fetching their records from other members")
 		}
+		if page.Lacks != "" && whole.Lacks == "" {
+			whole.Lacks = page.Lacks
+			c.console().Notef("hb: older tasks may be missing: %s", render.Safe(page.Lacks))
+		}
 		// A node before hb 0.3 ignores --until and --schedule.
 		page.Tasks = slices.DeleteFunc(page.Tasks, func(t api.TaskRow) bool { return !q.Until.IsZero() && t.Submitted != nil && t.Submitted.After(q.Until) })
 		if q.Schedule != "" && slices.ContainsFunc(page.Tasks, func(t api.TaskRow) bool { return t.Schedule == nil }) {

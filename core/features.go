@@ -80,5 +80,6 @@ const (
 	FeaturesLinkProbes  Features = 6 // members answer datagrams that measure links
 	FeaturesPending     Features = 7 // a machine that was let in but has not started can be forgotten
 	FeaturesClockDoubt  Features = 7 // an Expire says how far its time may be ahead
+	FeaturesUndoMoves   Features = 7 // the ledger says which moves to the history a restore has undone
 	FeaturesOutages     Features = 7 // the directory counts the recent outages of each member
 )

@@ -401,6 +401,8 @@ type Tasks struct {
 	// Incomplete reports that the node is still fetching older records from other members, so
 	// ended tasks may be missing.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Lacks says which older records the node has lost, or deleted before their time; absent if none.
+	Lacks string `json:"lacks,omitempty"`
 }
 
 // TaskRow is a task in a list; node and attempt are those of its last attempt.

@@ -89,7 +89,7 @@ func (s server) tasks(r *http.Request) (*longList, error) {
 		q.Limit = min(left, pageSize(r.Context()))
 	}
 	page, err := s.listTasks(r.Context(), q)
-	doc := &Tasks{Schema: page.Schema, Tasks: []TaskRow{}, Incomplete: page.Incomplete}
+	doc := &Tasks{Schema: page.Schema, Tasks: []TaskRow{}, Incomplete: page.Incomplete, Lacks: page.Lacks}
 	return &longList{doc, "tasks", func(yield func(any, error) bool) {
 		for {
 			for i := range page.Tasks {

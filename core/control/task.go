@@ -176,7 +176,7 @@ func explanationOf(v *wire.Explained) Explanation {
 }
 
 func tasksOf(v tasks.ListView, who names, runs work.RunsView) Tasks {
-	out := Tasks{Schema: "hb.tasks/1", Tasks: []TaskRow{}, Next: known(cursorWord(v.Next), v.More), Incomplete: v.Incomplete}
+	out := Tasks{Schema: "hb.tasks/1", Tasks: []TaskRow{}, Next: known(cursorWord(v.Next), v.More), Incomplete: v.Incomplete, Lacks: v.Lacks}
 	for _, t := range v.Tasks {
 		row := TaskRow{
 			ID:        ledger.Name(t),

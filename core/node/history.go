@@ -25,6 +25,7 @@ func (f Recall) Read(h tasks.History) Recalled {
 			return ev
 		}
 	}
+	ev.Fetching, ev.Lacks = ev.Fetching || h.Fetching(), h.Lacks() // a lookup may have found damage
 	ev.Never = !ev.Fetching && h.Never(f.Tasks[0])
 	return ev
 }

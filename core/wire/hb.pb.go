@@ -9924,8 +9924,10 @@ type Ledger struct {
 	ArchivedSubmit uint64     `protobuf:"varint,951,opt,name=archived_submit,json=archivedSubmit,proto3" json:"archived_submit,omitempty"` // none was submitted at a later index
 	ArchivedMillis int64      `protobuf:"varint,952,opt,name=archived_millis,json=archivedMillis,proto3" json:"archived_millis,omitempty"` // none was minted later (Unix time)
 	HeldKeys       []*HeldKey `protobuf:"bytes,953,rep,name=held_keys,json=heldKeys,proto3" json:"held_keys,omitempty"`                    // their keys, by until_nanos and name
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Pairs of indexes: a restore has undone the moves after the first, up to the second. Since level 7.
+	Abandoned     []uint64 `protobuf:"varint,954,rep,packed,name=abandoned,proto3" json:"abandoned,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Ledger) Reset() {
@@ -10157,6 +10159,13 @@ func (x *Ledger) GetArchivedMillis() int64 {
 func (x *Ledger) GetHeldKeys() []*HeldKey {
 	if x != nil {
 		return x.HeldKeys
+	}
+	return nil
+}
+
+func (x *Ledger) GetAbandoned() []uint64 {
+	if x != nil {
+		return x.Abandoned
 	}
 	return nil
 }
@@ -13185,7 +13194,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fdropped_tags\x18\xee\x02 \x03(\tR\vdroppedTags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfe\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\b\n" +
 	"\x06Ledger\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -13220,7 +13229,8 @@ const file_hb_proto_rawDesc = "" +
 	"\barchived\x18\xb6\a \x01(\x04R\barchived\x12(\n" +
 	"\x0farchived_submit\x18\xb7\a \x01(\x04R\x0earchivedSubmit\x12(\n" +
 	"\x0farchived_millis\x18\xb8\a \x01(\x03R\x0earchivedMillis\x12)\n" +
-	"\theld_keys\x18\xb9\a \x03(\v2\v.hb.HeldKeyR\bheldKeysJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\xa2\x01\n" +
+	"\theld_keys\x18\xb9\a \x03(\v2\v.hb.HeldKeyR\bheldKeys\x12\x1d\n" +
+	"\tabandoned\x18\xba\a \x03(\x04R\tabandonedJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\xa2\x01\n" +
 	"\aHeldKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\fR\x04task\x12\x12\n" +

@@ -230,7 +230,11 @@ func (c *cell) damage() {
 		now, err := os.ReadFile(path)
 		c.check(err)
 		older, _ := os.ReadFile(filepath.Join(c.older, strings.TrimPrefix(path, data)))
-		switch to := c.harm.do(now, older); {
+		to := c.harm.do(now, older)
+		if c.kind.name == "history" && c.harm.name == "flipped" { // its middle may be a free page
+			to = bytes.ReplaceAll(now, []byte(`"leader"`), []byte(`"leadar"`))
+		}
+		switch {
 		case to == nil:
 			c.check(os.Remove(path))
 		case bytes.Equal(to, now):

@@ -199,3 +199,63 @@ func TestPowerCutsDuringTheMoveToTheHistoryLoseNothing(t *testing.T) {
 		t.Errorf("nothing has moved: %v", err)
 	}
 }
+
+func TestAnOnlyVoterRebuildsItsHistoryFromItsLog(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := loopback(t, 1)
+	c.startAll()
+	n := c.nodes[0]
+	c.recovered()
+	ids := c.manyRecords(n, 5)
+	want, path := c.records(n, ids), filepath.Join(n.Data(), "history.db")
+	var file []byte
+	c.eventually("the records are on disk", time.Minute, func() bool {
+		file, _ = os.ReadFile(path)
+		return len(file) > 128<<10
+	})
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err == nil {
+		_, err = f.Write(make([]byte, len(file)))
+	}
+	if err != nil || f.Close() != nil {
+		t.Fatal(err)
+	}
+	c.awaitRecords(n, ids, want)
+	if status := c.must(n, "status", "--json"); want == "" || !strings.Contains(status, `"history_damaged":"`) || !strings.Contains(status, `"lost_until":null`) {
+		t.Errorf("the status is %s", status)
+	}
+}
+
+func TestARestoreLeavesAllMembersWithTheSameHistory(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := loopback(t, 2)
+	c.startAll()
+	a, b := c.nodes[0], c.nodes[1]
+	c.must(b, "wait", "members=2", "leader", "--timeout", "90s")
+	ids := c.manyRecords(a, 5)
+	want, backup := c.records(a, ids), filepath.Join(t.TempDir(), "backup")
+	c.must(a, "snapshot", "save", backup)
+	c.must(a, "task", "delete", ids[0])
+	later := c.manyRecords(a, 5)
+	c.awaitRecords(b, later, c.records(a, later))
+	c.halt(b)
+	c.halt(a)
+	for _, args := range [][]string{{"snapshot", "restore", "--yes", "--data", a.Data(), backup}, {"recover", "--rejoin", "--yes", "--data", b.Data()}} {
+		if r := c.offline(args...); r.code != 0 {
+			t.Fatalf("hb %v exits %d: %s", args, r.code, r.err)
+		}
+	}
+	c.start(a)
+	c.start(b)
+	for _, n := range c.nodes {
+		c.awaitRecords(n, ids, want)
+		if list := c.must(n, "tasks", "-o", "plain"); strings.Count(list, "\n") != len(ids) {
+			t.Errorf("%s lists\n%s", n.Name, list)
+		}
+		if status := c.must(n, "status"); strings.Contains(status, "not kept") {
+			t.Errorf("the status of %s is\n%s", n.Name, status)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,7 +28,7 @@ type DB struct {
 	file    *file         // nil: there is none
 	written chan struct{} // wakes Run
 
-	flushing   sync.Mutex   // held by Flush and Claim
+	flushing   sync.Mutex   // held by Flush, Claim and Verify
 	failing    atomic.Bool  // the last flush has failed
 	lostBefore atomic.Int64 // see loadLoss
 
@@ -47,7 +48,8 @@ type entry struct {
 // told of damage and of failed writes, from any goroutine.
 func Open(dataDir string, warn func(string)) *DB {
 	db := Memory()
-	db.file = newFile(dataDir, warn, db.Write)
+	db.file = &file{path: filepath.Join(dataDir, FileName), maxSize: maxFileSize, warn: warn, queue: db.Write}
+	db.file.repairs.Store(&Repairs{})
 	return db
 }
 
@@ -211,12 +213,12 @@ func (db *DB) recent(bucket Bucket, from []byte, back bool, most int) []entry {
 	return list
 }
 
-// repairs returns how often the file was repaired, and may have lost entries.
-func (db *DB) repairs() int64 {
+// Repairs returns when the file last lost entries. It never waits.
+func (db *DB) Repairs() Repairs {
 	if db.file == nil {
-		return 0
+		return Repairs{}
 	}
-	return db.file.repairs.Load()
+	return *db.file.repairs.Load()
 }
 
 // Pending returns about how many bytes wait for a flush.
@@ -283,9 +285,10 @@ func (db *DB) Run(quit <-chan struct{}) {
 }
 
 // Claim says which cluster the history is of. The file of another cluster is set aside. A file
-// that was deleted or replaced since the cluster last wrote it is reported.
+// that was deleted or replaced since the cluster last wrote it is reported. An empty ID, which a
+// node has until it has joined, changes nothing.
 func (db *DB) Claim(cluster []byte) error {
-	if db.file == nil {
+	if db.file == nil || len(cluster) == 0 {
 		return nil
 	}
 	db.flushing.Lock()

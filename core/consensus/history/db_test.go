@@ -212,9 +212,10 @@ func TestATruncatedFileIsRepairedAndReported(t *testing.T) {
 	path := filepath.Join(source, FileName)
 	content, err := os.ReadFile(path)
 	must(t, err)
-	whole, err := openWhole(path, true)
+	whole, err := os.Open(path)
 	must(t, err)
-	used, page := whole.used.Load(), int64(os.Getpagesize())
+	page := int64(os.Getpagesize())
+	used := int64(readPages(whole).count) * page
 	must(t, whole.Close())
 
 	for _, length := range []int64{0, 1, page, 2*page - 1, 2 * page, 8 * page, 16 * page, used / 2, used - page, used - 1} {

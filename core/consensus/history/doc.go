@@ -2,12 +2,15 @@
 // no time of the node's loop.
 //
 //	db.go        an ordered key-value store: recent writes in memory, the rest in a file
-//	file.go      the file, a bbolt database; what happens when it is damaged
-//	bolt.go      opening that database, and checking that it has not lost its end
+//	file.go      the file, a bbolt database
+//	pages.go     reading that database without trusting it
+//	verify.go    the manifest, with which the file is compared
+//	rewrite.go   how the file is repaired and compacted
 //	loss.go      how a file that was deleted or replaced is noticed
 //	tasks.go     the records of the tasks that have left the ledger; query.go reads them
 //	expire.go    which records are deleted, and when
 //	outputs.go   the same for what attempts have printed and left on this member
+//	complete.go  which records are missing; spans.go has its ranges of log indexes
 //	transfer.go  how a member gets the records that it has missed
 //
 // # Writing
@@ -20,8 +23,14 @@
 //
 // # Damage
 //
-// Each value has a checksum. When a value or a page is found damaged, the file gets another name,
-// and what can still be read of it is copied to a new one. The same happens when the file is
-// shorter than its pages, or no longer at its path. The node goes on, and says so, as it does when
-// the file was deleted or replaced while it was down.
+// Each value has a checksum, and a manifest has their sum for each bucket. The file is verified
+// before bbolt first reads it, when another program has changed it, and by Verify. A file that is
+// damaged, or no longer at its path, is written anew from what can be read of it. The node goes on,
+// and says so, as it does when the file was deleted or replaced while it was down.
+//
+// # Completeness
+//
+// The ledger says up to which log index it has moved records, and the Summary for which indexes they
+// are stored. What is missing, also after a repair that has lost records, comes from the log on disk
+// or from other members. Every export says at which indexes it lacks records.
 package history

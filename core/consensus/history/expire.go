@@ -13,7 +13,8 @@ import (
 
 // Expire deletes the records that have expired by the Unix time now, in nanoseconds.
 func (h *Tasks) Expire(now int64) error {
-	if err := h.Settle(); err != nil {
+	h.expired.Store(now)
+	if err := h.change(func() error { return h.forgetThinned(now) }); err != nil {
 		return err
 	}
 	var failed error
@@ -36,6 +37,15 @@ func (h *Tasks) Expire(now int64) error {
 		return failed == nil
 	})
 	return cmp.Or(err, failed, h.change(h.findOldest))
+}
+
+// forgetThinned notes that the records which were deleted early would have expired by now.
+func (h *Tasks) forgetThinned(now int64) error {
+	if len(h.summary.Thinned) == 0 || now <= h.summary.ThinnedUntil {
+		return nil
+	}
+	h.summary.Thinned = nil
+	return h.write(&Batch{})
 }
 
 func (h *Tasks) findOldest() error {
@@ -66,6 +76,9 @@ func (h *Tasks) delete(id core.TaskID) error {
 // jobs that take the most, until a tenth of the limit is free. It spares the last runs of
 // schedules, and returns how many records of each job it has deleted.
 func (h *Tasks) Shrink(limit, now int64, last LastRuns) (dropped map[string]int64, err error) {
+	h.shrinking.Lock()
+	defer h.shrinking.Unlock()
+	limit = Limit(limit)
 	if s, err := h.Summary(); err != nil || s.Bytes <= limit {
 		return nil, err
 	}
@@ -101,7 +114,9 @@ func (h *Tasks) Shrink(limit, now int64, last LastRuns) (dropped map[string]int6
 			if value == nil {
 				return err
 			}
-			h.summary.Dropped, h.summary.DroppedJob, h.summary.DroppedAt = h.summary.Dropped+1+int64(t.Elements), job, now
+			s := &h.summary
+			s.Dropped, s.DroppedJob, s.DroppedAt = s.Dropped+1+int64(t.Elements), job, now
+			s.Thinned, s.ThinnedUntil = s.Thinned.with(span{0, r.moved()}), max(s.ThinnedUntil, ledger.Expires(t))
 			return h.remove(head{r.key, value})
 		})
 	})

@@ -4,198 +4,193 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
+	"maps"
 	"os"
-	"path/filepath"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	bolt "go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
 )
 
 const (
 	// FileName is the name of the file in the data directory.
 	FileName = "history.db"
 
-	// ownerBucket has the ID of the cluster under the same name.
-	ownerBucket = "cluster"
-	// derived is the bucket of what is computed from the others. A repair leaves it out.
-	derived Bucket = "derived"
-
+	// growBy is the step by which the file grows; bbolt's own 16 MiB would waste a small disk.
+	growBy = 1 << 20
 	// unmapAfter is the number of page reads after which the mapped pages are released.
 	unmapAfter = 64
 )
 
 var (
-	errDamaged = errors.New("the file is damaged")
-	errClosed  = errors.New("the node is stopping")
+	errDamaged  = errors.New("the file is damaged")
+	errReplaced = fmt.Errorf("%w: it has been deleted or replaced", errDamaged)
+	errClosed   = errors.New("the node is stopping")
 )
 
 // file is the bbolt database. It is opened when it is first needed.
 type file struct {
 	path     string
 	readOnly bool         // it is neither changed nor repaired
+	maxSize  int64        // what can be mapped
 	queue    func(*Batch) // DB.Write
-	lostAt   atomic.Int64 // when this process has found entries lost, in Unix nanoseconds
 	warn     func(string)
-	touched  atomic.Int64 // about how many pages were read since the last unmap
-	repairs  atomic.Int64
+	onDamage func(string) // may be nil
+	lostAt   atomic.Int64 // when this process has found damage, in Unix nanoseconds
+	repairs  atomic.Pointer[Repairs]
 
-	mu     sync.RWMutex // held for reading by transactions
-	bolt   *boltFile    // nil: not open
-	damage error        // why the file must be replaced, if a repair has failed
-	owner  []byte
-	closed bool
+	// mu admits one transaction at a time. When bbolt faults it may keep its locks, for which any
+	// other transaction would wait forever.
+	mu       sync.Mutex
+	source   *os.File    // the file, even if it has lost its name since; nil: not open
+	info     fs.FileInfo // of source, when it was last verified or written
+	verified scope
+	want     manifest // what source must hold; Sums is nil until that is known
+	bolt     *bolt.DB // nil: not mapped
+	touched  int      // about how many pages were read since the last unmap
+	owner    []byte
+	closed   bool
 }
 
-func newFile(dataDir string, warn func(string), queue func(*Batch)) *file {
-	return &file{path: filepath.Join(dataDir, FileName), warn: warn, queue: queue}
+// guarded calls do, and returns as errDamaged what bbolt makes of bad pages: a panic, or a fault
+// in the mapped file.
+func guarded(do func() error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%w: %v", errDamaged, p)
+		}
+	}()
+	return do()
 }
 
-// create makes a new file. It gets its name when it is whole, so that a power cut leaves no half.
-func (f *file) create(fill func(*bolt.DB) error) error {
-	part := f.path + ".part"
-	if err := os.RemoveAll(part); err != nil {
-		return err
+func openBolt(path string, readOnly bool) (*bolt.DB, error) {
+	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second, ReadOnly: readOnly, FreelistType: bolt.FreelistMapType})
+	if err == nil {
+		db.AllocSize = growBy
 	}
-	db, err := openBolt(part, false)
-	if err != nil {
-		return err
-	}
-	err = db.Update(func(tx *bolt.Tx) error {
-		return store(tx, ownerBucket, []entry{{key: []byte(ownerBucket), value: append([]byte{}, f.owner...)}})
-	})
-	if err == nil && fill != nil {
-		err = fill(db.DB)
-	}
-	if err = cmp.Or(err, db.Close()); err != nil {
-		return errors.Join(err, os.Remove(part))
-	}
-	if fill != nil {
-		if err := os.Rename(f.path, f.path+".damaged"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	return db, err
+}
+
+// use verifies the file as far as needed, and runs a transaction unless do is nil. On damage it
+// repairs the file and retries. Without a file it does nothing, unless it writes.
+func (f *file) use(within scope, write bool, do func(*bolt.Tx) error) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for repaired := false; ; repaired = true {
+		err := f.open(within, write)
+		if err == nil && f.source != nil && do != nil {
+			err = guarded(func() error { return f.transact(write, do) })
+			if db := f.bolt; db != nil && errors.Is(err, errDamaged) {
+				f.bolt, f.verified = nil, nothing
+				go func() { _ = db.Close() }() // may wait forever; see mu
+			} else if err != nil {
+				_ = f.unmap() // bbolt is of no more use if it could not extend its mapping
+			}
+		}
+		if !errors.Is(err, errDamaged) || repaired || f.readOnly {
 			return err
 		}
+		if failed := f.rewrite(err); failed != nil {
+			return fmt.Errorf("%s: %v, and cannot be written anew: %w", f.path, err, failed)
+		}
 	}
-	if err := os.Rename(part, f.path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(f.path))
-	if err != nil {
-		return err
-	}
-	return cmp.Or(dir.Sync(), dir.Close())
 }
 
-// open opens the file if it exists or creation is requested. The caller holds mu.
-func (f *file) open(create bool) (err error) {
+// open opens and verifies the file, if it exists or create is set. The caller holds mu.
+func (f *file) open(within scope, create bool) error {
 	if f.closed {
 		return errClosed
 	}
-	if f.bolt != nil {
+	info, err := os.Stat(f.path)
+	switch missing := errors.Is(err, fs.ErrNotExist); {
+	case missing && f.source == nil && create:
+		return f.rewrite(nil)
+	case missing && f.source == nil:
 		return nil
-	}
-	if _, err = os.Stat(f.path); errors.Is(err, fs.ErrNotExist) {
-		if f.damage != nil {
-			return f.repair(f.damage)
-		}
-		if !create || f.readOnly {
-			return nil
-		}
-		err = f.create(nil)
-	}
-	if err != nil {
+	case missing, err == nil && f.source != nil && !os.SameFile(info, f.info):
+		return errReplaced
+	case err != nil:
 		return err
+	case f.source == nil:
+		if f.source, err = os.Open(f.path); err != nil {
+			return err
+		}
+		f.info = info
 	}
-	if f.bolt, err = openWhole(f.path, f.readOnly); errors.Is(err, errDamaged) {
-		return f.repair(err)
+	changed := info.Size() != f.info.Size() || !info.ModTime().Equal(f.info.ModTime())
+	if changed || f.verified < within {
+		if err := f.verify(max(within, f.verified)); err != nil {
+			return err
+		}
+		if f.info = info; changed {
+			f.warn(f.path + " was changed by another program, but has all its entries")
+		}
 	}
-	return err
+	if info.Size() > f.maxSize && !f.readOnly {
+		return f.rewrite(nil)
+	}
+	return nil
 }
 
-// use runs a transaction. On damage it repairs the file and retries. Without a file it does
-// nothing, unless it writes.
-func (f *file) use(write bool, do func(*bolt.Tx) error) error {
-	var damaged *boltFile
-	var damage error
-	for repaired := false; ; {
-		f.mu.RLock()
-		db := f.bolt
-		if db != nil && db != damaged {
-			damage = guarded(func() error { return f.transact(db, write, do) })
-			f.mu.RUnlock()
-			if !errors.Is(damage, errDamaged) || repaired {
-				return damage
-			}
-			damaged, repaired = db, true
-		} else {
-			f.mu.RUnlock()
-		}
-		if exists, err := f.ready(write, damaged, damage); err != nil || !exists {
+// verify reads the file, and takes over its manifest if it is sound. The caller holds mu.
+func (f *file) verify(within scope) error {
+	s := surveyOf(f.source, within)
+	if f.verified = nothing; s.damage != nil {
+		return s.damage
+	}
+	if f.want.Tx != 0 && f.want.Tx != s.tx {
+		return errReplaced
+	}
+	if f.verified, f.want.Tx = within, s.tx; within == wholeFile {
+		f.want.Sums = s.sums
+	}
+	f.noteRepairs(s.manifest.Repairs)
+	return nil
+}
+
+func (f *file) transact(write bool, do func(*bolt.Tx) error) (err error) {
+	if f.bolt == nil {
+		if f.bolt, err = openBolt(f.path, f.readOnly); err != nil {
 			return err
 		}
 	}
-}
-
-// ready opens the file, or repairs it if it is still the damaged one.
-func (f *file) ready(create bool, damaged *boltFile, damage error) (exists bool, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if damaged != nil && f.bolt == damaged {
-		err = f.repair(damage)
-	} else {
-		err = f.open(create)
-	}
-	return f.bolt != nil, err
-}
-
-func (f *file) transact(db *boltFile, write bool, do func(*bolt.Tx) error) error {
-	if err := db.check(); err != nil {
-		return err
-	}
-	tx, err := db.Begin(write)
+	tx, err := f.bolt.Begin(write)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = tx.Rollback() }() // fails only after a commit
+	if uint64(tx.ID()) != f.want.Tx+uint64(byteOf(write)) {
+		return errReplaced
+	}
+	mapped := tx.Size()
 	if err := do(tx); err != nil {
 		return err
 	}
-	if write || f.touched.Load() >= unmapAfter {
-		f.touched.Store(0)
-		db.unmap()
+	if write || f.touched >= unmapAfter {
+		f.releasePages(mapped)
 	}
-	if !write {
-		return nil
-	}
-	id := tx.ID()
-	if err := db.commit(tx); err != nil {
-		return err
-	}
-	f.mark(id)
 	return nil
 }
 
-// checksum returns the checksum that follows a value in the file.
-func checksum(key, value []byte) uint32 {
-	return crc32.Update(crc32.ChecksumIEEE(key), crc32.IEEETable, value)
-}
-
-// checked returns a copy of a stored key and value.
-func checked(key, stored []byte) (entry, error) {
-	n := len(stored) - crc32.Size
-	if n < 0 || binary.BigEndian.Uint32(stored[n:]) != checksum(key, stored[:n]) {
-		return entry{}, fmt.Errorf("%w: a value has the wrong checksum", errDamaged)
-	}
-	both := append(append(make([]byte, 0, len(key)+n), key...), stored[:n]...)
-	return entry{key: both[:len(key):len(key)], value: both[len(key):]}, nil
+// releasePages takes the pages of the file out of the resident set, where a long scan would leave
+// all of them. They stay in the page cache. The length must not exceed the mapping, or the call
+// would zero the program's own memory: it is that of a transaction whose number is the known one.
+func (f *file) releasePages(length int64) {
+	f.touched = 0
+	_, _, _ = unix.Syscall(unix.SYS_MADVISE, f.bolt.Info().Data, uintptr(length), unix.MADV_DONTNEED) // only advice
 }
 
 // page returns the next entries, and whether a limit has cut them short.
 func (f *file) page(bucket Bucket, from []byte, back bool, most int) (found []entry, cut bool, err error) {
-	err = f.use(false, func(tx *bolt.Tx) error {
+	err = f.use(scopeOf(bucket), false, func(tx *bolt.Tx) error {
 		found, cut = nil, false
 		b := tx.Bucket([]byte(bucket))
 		if b == nil {
@@ -214,7 +209,7 @@ func (f *file) page(bucket Bucket, from []byte, back bool, most int) (found []en
 			found, size = append(found, e), size+len(v)
 			cut = len(found) == most || len(found) > 1 && size >= scanBytes
 		}
-		f.touched.Add(int64(1 + size/os.Getpagesize()))
+		f.touched += 1 + size/os.Getpagesize()
 		return nil
 	})
 	return found, cut, err
@@ -237,151 +232,95 @@ func seek(c *bolt.Cursor, from []byte, back bool) (key, value []byte) {
 
 // write stores a table in one transaction.
 func (f *file) write(table map[Bucket][]entry) error {
-	return f.use(true, func(tx *bolt.Tx) error {
-		for bucket, list := range table {
-			if err := store(tx, bucket, list); err != nil {
-				return err
-			}
+	return f.use(wholeFile, true, func(tx *bolt.Tx) error {
+		next := manifest{Sums: maps.Clone(f.want.Sums), Repairs: *f.repairs.Load()}
+		err := next.commit(tx, table, f.owner)
+		if info, failed := f.source.Stat(); failed == nil {
+			f.info = info // a commit that fails may have written, too
 		}
+		if err != nil {
+			if readPages(f.source).tx == next.Tx { // only its last sync has failed
+				f.want = next
+			}
+			return err
+		}
+		f.want = next
+		f.mark()
 		return nil
 	})
 }
 
-func store(tx *bolt.Tx, bucket Bucket, list []entry) error {
+// store writes entries to a bucket, and adjusts its sum.
+func (m *manifest) store(tx *bolt.Tx, bucket Bucket, list []entry) error {
 	b, err := tx.CreateBucketIfNotExists([]byte(bucket))
 	if err != nil {
 		return err
 	}
 	b.FillPercent = 0.9 // most keys rise with time
+	sum, c := m.Sums[bucket], b.Cursor()
 	for _, e := range list {
+		if key, old := c.Seek(e.key); bytes.Equal(key, e.key) {
+			sum -= weight(old)
+		}
 		if e.value == nil {
 			err = b.Delete(e.key)
 		} else {
-			err = b.Put(e.key, binary.BigEndian.AppendUint32(e.value[:len(e.value):len(e.value)], checksum(e.key, e.value)))
+			stored := binary.BigEndian.AppendUint32(e.value[:len(e.value):len(e.value)], checksum(e.key, e.value))
+			sum, err = sum+weight(stored), b.Put(e.key, stored)
 		}
 		if err != nil {
 			return err
 		}
 	}
+	if bucket != ownerBucket {
+		m.Sums[bucket] = sum
+	}
 	return nil
 }
 
-// repair replaces the file by one with all that can still be read of it. The caller holds mu.
-func (f *file) repair(damage error) (err error) {
-	if f.readOnly {
-		return damage
-	}
-	old := f.bolt
-	f.bolt, f.damage = nil, damage
-	if old != nil && errors.Is(old.check(), errTruncated) {
-		_ = old.Close() // even its header may be gone
-		old = nil
-	}
-	if old == nil {
-		old, _ = openBolt(f.path, true) // needs no free list; if it fails too, nothing can be read
-	}
-	err = f.create(func(fresh *bolt.DB) error {
-		if old == nil {
-			return nil
+// commit commits a table together with the manifest, and with the owner unless that is nil.
+func (m *manifest) commit(tx *bolt.Tx, table map[Bucket][]entry, owner []byte) error {
+	for bucket, list := range table {
+		if err := m.store(tx, bucket, list); err != nil {
+			return err
 		}
-		return salvage(old, fresh)
-	})
-	if old != nil {
-		err = cmp.Or(err, old.Close())
 	}
+	m.Tx = uint64(tx.ID())
+	value, err := json.Marshal(m)
 	if err != nil {
-		return fmt.Errorf("%s is damaged, and cannot be replaced: %w", f.path, err)
+		return err
 	}
-	f.damage = nil
-	f.repairs.Add(1)
-	f.lose(fmt.Sprintf("%s: %v; the node goes on with what it could read, and asks other members for the rest; %s.damaged, if it exists, may be deleted", f.path, damage, FileName))
-	f.bolt, err = openBolt(f.path, false)
+	list := []entry{{key: []byte(manifestKey), value: value}}
+	if owner != nil {
+		list = append(list, entry{key: []byte(ownerBucket), value: owner})
+	}
+	if err := m.store(tx, ownerBucket, list); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+// unmap closes bbolt's view of the file. The caller holds mu.
+func (f *file) unmap() (err error) {
+	if f.bolt != nil {
+		err, f.bolt = f.bolt.Close(), nil
+	}
 	return err
 }
 
-// salvage copies the sound entries of each bucket, from both its ends as far as its pages allow.
-func salvage(old *boltFile, fresh *bolt.DB) error {
-	var buckets []Bucket
-	_ = guarded(func() error { // those before the damage are copied
-		return old.View(func(tx *bolt.Tx) error {
-			return tx.ForEach(func(name []byte, _ *bolt.Bucket) error {
-				buckets = append(buckets, Bucket(name))
-				return nil
-			})
-		})
-	})
-	for _, bucket := range buckets {
-		if bucket == derived {
-			continue
-		}
-		whole, err := salvageBucket(old, fresh, bucket, false)
-		if err == nil && !whole {
-			_, err = salvageBucket(old, fresh, bucket, true)
-		}
-		if err != nil {
-			return err
-		}
+// release closes the file. The caller holds mu.
+func (f *file) release() error {
+	err := f.unmap()
+	if f.source != nil {
+		err = cmp.Or(err, f.source.Close())
 	}
-	return nil
-}
-
-// salvageBucket copies a bucket in one direction, and reports whether it came to the end.
-func salvageBucket(old *boltFile, fresh *bolt.DB, bucket Bucket, back bool) (whole bool, err error) {
-	var list []entry
-	size := 0
-	flush := func() {
-		err = cmp.Or(err, fresh.Update(func(tx *bolt.Tx) error { return store(tx, bucket, list) }))
-		list, size = nil, 0
-	}
-	damage := guarded(func() error {
-		return old.View(func(tx *bolt.Tx) error {
-			c := tx.Bucket([]byte(bucket)).Cursor()
-			next := c.Next
-			if back {
-				next = c.Prev
-			}
-			for k, v := seek(c, nil, back); k != nil && err == nil; k, v = next() {
-				if e, bad := checked(k, v); bad == nil {
-					list, size = append(list, e), size+len(v)
-				}
-				if size >= scanBytes {
-					flush()
-					old.unmap()
-				}
-			}
-			return nil
-		})
-	})
-	flush()
-	return damage == nil, err
-}
-
-// claim sets the file aside if it is another cluster's, and checks it against its mark.
-func (f *file) claim(cluster []byte) error {
-	f.mu.Lock()
-	f.owner = bytes.Clone(cluster)
-	f.mu.Unlock()
-	found, _, err := f.page(ownerBucket, nil, false, 1)
-	if err != nil {
-		return err
-	}
-	foreign := len(found) > 0 && len(found[0].value) > 0 && !bytes.Equal(found[0].value, cluster)
-	if err := f.checkMark(cluster, foreign); err != nil || !foreign {
-		return err
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	db := f.bolt
-	f.bolt = nil
-	return cmp.Or(db.Close(), os.Rename(f.path, fmt.Sprintf("%s.%x", f.path, found[0].value)))
+	f.source, f.verified, f.want = nil, nothing, manifest{}
+	return err
 }
 
 func (f *file) close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	db := f.bolt
-	if f.bolt, f.closed = nil, true; db == nil {
-		return nil
-	}
-	return db.Close()
+	f.closed = true
+	return f.release()
 }

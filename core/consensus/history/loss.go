@@ -8,8 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"time"
-
-	bolt "go.etcd.io/bbolt"
 )
 
 // A file that was deleted looks like that of a new node, and an older copy is a sound database. So
@@ -21,49 +19,74 @@ const lossBucket Bucket = "loss"
 
 func (f *file) markPath() string { return filepath.Join(filepath.Dir(f.path), markName) }
 
-// mark records a transaction that is on disk. The mark is not synced: it may be behind the file,
-// but is never ahead of it. The caller holds mu.
-func (f *file) mark(transaction int) {
+// mark records the last transaction, which is on disk. The mark is not synced: it may be behind the
+// file, but is never ahead of it. The caller holds mu.
+func (f *file) mark() {
 	if len(f.owner) == 0 {
 		return
 	}
 	out, err := os.OpenFile(f.markPath(), os.O_WRONLY|os.O_CREATE, 0o600)
 	if err == nil { // or else the next transaction tries again
-		_, _ = out.Write(append(binary.BigEndian.AppendUint64(nil, uint64(transaction)), f.owner...))
+		_, _ = out.Write(append(binary.BigEndian.AppendUint64(nil, f.want.Tx), f.owner...))
 		_ = out.Close()
 	}
 }
 
-// checkMark reports a loss if the file differs from the one last written here. The foreign flag
-// indicates that the file belongs to another cluster.
-func (f *file) checkMark(cluster []byte, foreign bool) error {
-	mark, _ := os.ReadFile(f.markPath()) // without one nothing is known
-	if len(mark) < 8 || !bytes.Equal(mark[8:], cluster) || f.lostAt.Load() != 0 {
-		return nil
+// readMark returns the transaction and the cluster of the mark, or zeros if it is missing or
+// implausible.
+func (f *file) readMark() (tx uint64, cluster []byte) {
+	mark, _ := os.ReadFile(f.markPath())
+	if len(mark) < 8 || binary.BigEndian.Uint64(mark) >= 1<<31 {
+		return 0, nil
 	}
-	what := "has been deleted"
-	err := f.use(false, func(tx *bolt.Tx) error {
-		if what = ""; foreign || uint64(tx.ID()) < binary.BigEndian.Uint64(mark) {
-			what = "has been replaced by an older or another file"
-		}
-		return nil
-	})
-	if err == nil && what != "" {
-		f.lose(fmt.Sprintf("%s %s; the node asks other members for the records of tasks that it lacks, but its own events in that file are lost", f.path, what))
-	}
-	return err
+	return binary.BigEndian.Uint64(mark), mark[8:]
 }
 
-// lose reports that the file has lost entries and arranges for the time to be stored.
+// claim sets the file aside if it is another cluster's, and reports a loss if it is not the one
+// that was last written here.
+func (f *file) claim(cluster []byte) error {
+	found, _, err := f.page(ownerBucket, nil, false, 1)
+	if err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if bytes.Equal(f.owner, cluster) {
+		return nil
+	}
+	_ = os.Remove(f.path + ".part") // of a rewrite that was interrupted
+	foreign := len(found) > 0 && len(found[0].value) > 0 && !bytes.Equal(found[0].value, cluster)
+	if tx, marked := f.readMark(); bytes.Equal(marked, cluster) && f.lostAt.Load() == 0 && (foreign || f.want.Tx < tx) {
+		what := "has been replaced by an older or another file"
+		if f.source == nil {
+			what = "has been deleted"
+		}
+		f.lose(fmt.Sprintf("%s %s; the node looks for the records of tasks that it lacks in its log and on other members, but its own events in that file are lost", f.path, what))
+	}
+	if foreign {
+		if err := cmp.Or(f.release(), os.Rename(f.path, fmt.Sprintf("%s.%x", f.path, found[0].value))); err != nil {
+			return err
+		}
+		f.noteRepairs(f.repairs.Load().after(true)) // a summary in memory is the other cluster's
+	}
+	f.owner = bytes.Clone(cluster)
+	return nil
+}
+
+// lose reports damage and arranges for the time to be stored.
 func (f *file) lose(warning string) {
 	now := time.Now().UnixNano()
 	f.lostAt.Store(now)
-	f.warn(warning)
+	if f.warn(warning); f.onDamage != nil {
+		f.onDamage(warning)
+	}
 	var b Batch
 	b.Put(lossBucket, []byte(lossBucket), binary.BigEndian.AppendUint64(nil, uint64(now)))
-	b.Delete(derived, []byte(summaryKey)) // one that waits for a flush still counts what is lost
 	f.queue(&b)
 }
+
+// OnDamage sets a function that also gets the warnings about damage. Call it before the DB is used.
+func (db *DB) OnDamage(record func(warning string)) { db.file.onDamage = record }
 
 // Damaged returns when the file was last found damaged, deleted or replaced, in Unix nanoseconds,
 // or 0. It knows of earlier starts after Claim, and never waits.

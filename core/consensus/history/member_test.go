@@ -178,3 +178,11 @@ func (m *member) has(id core.TaskID) bool {
 	t := m.task(id)
 	return t != nil && slices.ContainsFunc(m.outputs, func(o Output) bool { return uint64(o.Fence) == t.Attempts[0].Fence })
 }
+
+func expiryOf(id core.TaskID, now int64) *wire.Entry {
+	return &wire.Entry{WallNanos: now, Commands: []*wire.Command{{Body: &wire.Command_Expire{Expire: &wire.Expire{Tasks: [][]byte{id[:]}}}}}}
+}
+
+func deletionOf(id core.TaskID) *wire.Command {
+	return &wire.Command{Body: &wire.Command_DeleteTask{DeleteTask: &wire.DeleteTask{Task: id[:]}}}
+}

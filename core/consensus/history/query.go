@@ -23,6 +23,10 @@ var errPartMissing = errors.New("the records of some elements are missing")
 
 // Task returns the record of a task or an element, or nil.
 func (h *Tasks) Task(id core.TaskID) (*wire.Task, error) {
+	return undisturbed(h, func() (*wire.Task, error) { return h.task(id) })
+}
+
+func (h *Tasks) task(id core.TaskID) (*wire.Task, error) {
 	if t, err := h.whole(id); t != nil || err != nil {
 		return t, err
 	}
@@ -85,6 +89,19 @@ func (h *Tasks) Summary() (s Summary, err error) {
 
 // Find collects the tasks of a query; see ledger.Query.Collect.
 func (h *Tasks) Find(q ledger.Query) ([]*wire.Task, error) {
+	return undisturbed(h, func() ([]*wire.Task, error) { return h.find(q) })
+}
+
+// undisturbed repeats a read during which a repair has lost entries, some of which may be back.
+func undisturbed[T any](h *Tasks, read func() (T, error)) (T, error) {
+	before := h.db.Repairs()
+	if found, err := read(); h.db.Repairs() == before {
+		return found, err
+	}
+	return read()
+}
+
+func (h *Tasks) find(q ledger.Query) ([]*wire.Task, error) {
 	if len(q.Status) > 0 && !slices.ContainsFunc(q.Status, ledger.IsFinal) {
 		return nil, nil
 	}

@@ -25,8 +25,9 @@ const (
 	expiryBucket  Bucket = "expiry"   // time, key → nothing
 	blobsBucket   Bucket = "blobs"    // blob ID, key → nothing
 	outputsBucket Bucket = "attempts" // fence → Owner, of this member's attempts that left something
+	derived       Bucket = "derived"  // summaryKey → Summary
 
-	summaryKey = "tasks" // in derived
+	summaryKey = "tasks"
 
 	keySize               = 16
 	recordsPart, endsPart = 'r', 'e'
@@ -51,11 +52,17 @@ type Tasks struct {
 	mu      sync.Mutex // held while db is changed
 	summary Summary
 	loaded  bool
-	repairs int64  // of the file, when summary was loaded
-	want    uint64 // the index up to which the ledger has moved records
-	millis  int64  // ledger.Moved.Millis
+	want    uint64    // the index up to which the ledger has moved records
+	millis  int64     // ledger.Moved.Millis
+	partial []Summary // of the exports that Merge has found to lack records
 
-	searching sync.Mutex // held by Find
+	// Replay, if set, returns what the log on disk has moved up to an index. It is called when a
+	// repair has lost records.
+	Replay func(upTo uint64) (ledger.Moved, error)
+
+	expired   atomic.Int64 // the time of the last Expire
+	searching sync.Mutex   // held by Find
+	shrinking sync.Mutex   // held by Shrink
 }
 
 // Summary describes the stored records.
@@ -73,8 +80,18 @@ type Summary struct {
 	LostUntil int64
 	// Gone is the latest minting time, in Unix milliseconds, of a record that is no longer here.
 	Gone int64
-	// Have are the indexes whose moved records were stored.
-	Have spans
+	// Have are the indexes whose moved records were stored, as far as they could be got. No member
+	// had all of those in Lost. Some of those in Thinned were deleted early, and would all have
+	// expired by ThinnedUntil, in Unix nanoseconds.
+	Have          spans
+	Lost, Thinned spans `json:",omitempty"`
+	ThinnedUntil  int64 `json:",omitempty"`
+	// Abandoned are the indexes that restores have undone, and whose records were removed.
+	Abandoned spans `json:",omitempty"`
+	// LastDelete is the last index at which a task was deleted on request.
+	LastDelete uint64 `json:",omitempty"`
+	// Repairs are those of the file that the summary takes into account.
+	Repairs Repairs `json:",omitzero"`
 }
 
 // Status is a Summary, and whether records are missing that another member may have.
@@ -111,10 +128,15 @@ func (h *Tasks) Settle() error { return h.change(func() error { return nil }) }
 
 // Sync makes the added records durable.
 func (h *Tasks) Sync() error {
-	if err := h.Settle(); err != nil {
-		return err
+	for {
+		s, err := h.Summary()
+		if err == nil {
+			err = h.db.Flush()
+		}
+		if err != nil || s.Repairs == h.db.Repairs() { // or else the log may have what the repair has lost
+			return err
+		}
 	}
-	return h.db.Flush()
 }
 
 // change calls do with the lock held, after all that was added is stored.
@@ -132,6 +154,7 @@ func (h *Tasks) change(do func() error) error {
 		h.queueMu.Lock()
 		m := h.queue[0]
 		h.queueMu.Unlock()
+		h.want, h.millis = m.Index, m.Millis
 		if err := h.store(m); err != nil {
 			return err
 		}
@@ -139,31 +162,48 @@ func (h *Tasks) change(do func() error) error {
 		h.queue[0], h.queue = ledger.Moved{}, h.queue[1:]
 		h.queueMu.Unlock()
 	}
+	if err := h.load(); err != nil {
+		return err
+	}
 	return do()
 }
 
-// load reads the summary, or computes it after a repair.
+// load reads the summary, and brings it up to date after a repair.
 func (h *Tasks) load() error {
-	if h.loaded && h.repairs == h.db.repairs() {
-		return nil
+	if !h.loaded {
+		value, err := h.db.Get(derived, []byte(summaryKey))
+		if err != nil {
+			return err
+		}
+		if json.Unmarshal(value, &h.summary) != nil {
+			h.summary = Summary{}
+			if err := h.rebuild(); err != nil {
+				return err
+			}
+		}
+		h.summary.upgrade()
+		h.loaded = true
 	}
-	repaired := h.loaded
-	value, err := h.db.Get(derived, []byte(summaryKey))
-	if err != nil {
-		return err
-	}
-	h.summary, h.repairs = Summary{}, h.db.repairs()
-	if repaired || json.Unmarshal(value, &h.summary) != nil {
-		h.summary = Summary{}
+	for r := h.db.Repairs(); r != h.summary.Repairs; r = h.db.Repairs() {
+		lost := r.LostRecords > h.summary.Repairs.LostRecords
+		if h.summary.Records, h.summary.Bytes = 0, 0; lost {
+			h.summary, h.partial = Summary{}, nil
+		}
 		if err := h.rebuild(); err != nil {
-			h.repairs = -1
+			return err
+		}
+		if lost && h.want > 0 && h.Replay != nil {
+			if m, err := h.Replay(h.want); err == nil { // or else the next start applies the log again
+				if err := h.store(m); err != nil {
+					return err
+				}
+			}
+		}
+		h.summary.Repairs = r
+		if err := h.write(&Batch{}); err != nil {
 			return err
 		}
 	}
-	if repaired { // a change may have written the old summary since the repair
-		return h.write(&Batch{})
-	}
-	h.loaded = true
 	return nil
 }
 
@@ -200,8 +240,11 @@ func (h *Tasks) relieve() {
 
 // store writes what one step of the ledger has moved.
 func (h *Tasks) store(m ledger.Moved) error {
-	h.want, h.millis = m.Index, m.Millis
-	if m.After == m.Index && len(m.Records) == 0 || h.summary.Have.contains(span{m.After, m.Index}) && m.After < m.Index {
+	if err := h.abandon(m.Abandoned); err != nil {
+		return err
+	}
+	moved := span{m.After, m.Index}
+	if m.After == m.Index && len(m.Records) == 0 || m.After < m.Index && h.summary.Have.minus(h.summary.Lost).contains(moved) {
 		return nil // the log is applied again after each start
 	}
 	for _, r := range m.Records {
@@ -216,8 +259,9 @@ func (h *Tasks) store(m ledger.Moved) error {
 		if err := h.delete(id); err != nil {
 			return err
 		}
+		h.summary.LastDelete = max(h.summary.LastDelete, m.Index)
 	}
-	h.summary.Have = h.summary.Have.with(span{m.After, m.Index})
+	h.summary.complete(spans{}.with(moved))
 	return h.write(&Batch{})
 }
 

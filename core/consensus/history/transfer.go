@@ -30,76 +30,12 @@ const (
 	maxValue = 64 << 20
 )
 
-// A span is a range of log indexes that excludes its first number and includes its second.
-type span [2]uint64
-
-// spans are sorted, and do not touch. They are replaced, never changed.
-type spans []span
-
-func (ss spans) contains(s span) bool {
-	return s[0] >= s[1] || slices.ContainsFunc(ss, func(have span) bool { return have[0] <= s[0] && s[1] <= have[1] })
-}
-
-func (ss spans) with(s span) (all spans) {
-	if s[0] >= s[1] {
-		return ss
-	}
-	for _, have := range ss {
-		if have[1] < s[0] || s[1] < have[0] {
-			all = append(all, have)
-		} else {
-			s = span{min(s[0], have[0]), max(s[1], have[1])}
-		}
-	}
-	all = append(all, s)
-	slices.SortFunc(all, func(a, b span) int { return cmp.Compare(a[0], b[0]) })
-	return all
-}
-
-// gap returns the first span up to an index that is not among them.
-func (ss spans) gap(upTo uint64) span {
-	gap := span{0, upTo}
-	if len(ss) > 0 && ss[0][0] == 0 {
-		gap[0], ss = ss[0][1], ss[1:]
-	}
-	if len(ss) > 0 {
-		gap[1] = min(upTo, ss[0][0])
-	}
-	return gap
-}
-
-// Missing returns the first range of indexes in (after, upTo] whose records are not stored.
-func (h *Tasks) Missing() (after, upTo uint64, err error) {
-	var gap span
-	err = h.change(func() error {
-		gap = h.summary.Have.gap(h.want)
-		return nil
-	})
-	return min(gap[0], gap[1]), gap[1], err
-}
-
-// Fetching reports whether records are missing that another member may have.
-func (h *Tasks) Fetching() bool {
-	after, upTo, err := h.Missing()
-	return err != nil || after < upTo
-}
-
-// GiveUp notes that no member has the records of some indexes.
-func (h *Tasks) GiveUp(after, upTo uint64) error {
-	return h.change(func() error {
-		s := &h.summary
-		s.Have, s.Gone, s.LostUntil = s.Have.with(span{after, upTo}), max(s.Gone, h.millis), max(s.LostUntil, h.millis*1e6)
-		return h.write(&Batch{})
-	})
-}
-
 // Export writes the records that were archived at the log indexes in (after, upTo].
 func (h *Tasks) Export(w io.Writer, after, upTo uint64) error {
-	// This read finds a file that was truncated or deleted, so that the summary tells of the loss.
-	if _, err := h.db.Get(derived, []byte(summaryKey)); err != nil {
+	if err := h.db.Verify(); err != nil { // so that the summary tells of any loss
 		return err
 	}
-	repairs, out := h.db.repairs(), bufio.NewWriter(w)
+	repairs, out := h.db.Repairs(), bufio.NewWriter(w)
 	summary, err := h.Summary()
 	if err != nil {
 		return err
@@ -125,12 +61,13 @@ func (h *Tasks) Export(w io.Writer, after, upTo uint64) error {
 		return err
 	}
 	now, err := h.Summary()
-	if err != nil || h.db.repairs() != repairs {
+	if err != nil || h.db.Repairs().LostRecords != repairs.LostRecords {
 		return cmp.Or(err, errDamaged)
 	}
-	now.Have = nil
-	for _, s := range summary.Have {
-		now.Have = now.Have.with(span{max(s[0], after), min(s[1], upTo)})
+	asked := span{after, upTo}
+	now.Have, now.Lost, now.Thinned = summary.Have.within(asked), summary.Lost.within(asked), now.Thinned.within(asked)
+	if now.LostUntil = 0; len(now.Lost) > 0 {
+		now.LostUntil = summary.LostUntil
 	}
 	last, err := json.Marshal(now)
 	if err != nil {
@@ -169,6 +106,8 @@ type Contents struct {
 	Fetching bool
 	// LostUntil is as in Summary.
 	LostUntil int64
+	// Thinned says that its member had deleted some records early.
+	Thinned bool
 }
 
 // Inspect checks an export that should have all records archived up to a log index.
@@ -184,7 +123,7 @@ func Inspect(export io.Reader, upTo uint64) (c Contents, err error) {
 			}
 			var s Summary
 			err := json.Unmarshal(e.value, &s)
-			c.Fetching, c.LostUntil = !s.Have.contains(span{0, upTo}), s.LostUntil
+			c.Fetching, c.LostUntil, c.Thinned = !s.Have.contains(span{0, upTo}), s.LostUntil, len(s.Thinned) > 0
 			return c, err
 		case kind == headFrame && len(e.value) >= headSize:
 			t, err := head{e.key, e.value}.task()
@@ -196,44 +135,57 @@ func Inspect(export io.Reader, upTo uint64) (c Contents, err error) {
 	}
 }
 
-// Import stores the records of an export. After an error, what it has stored stays.
+// Import stores the records of an export, and takes over what its member lacked for good. After an
+// error, what it has stored stays.
 func (h *Tasks) Import(r io.Reader) error {
-	for in := bufio.NewReader(r); ; {
-		kind, e, err := readFrame(in)
-		switch {
+	if _, err := h.Merge(r); err != nil {
+		return err
+	}
+	return h.Accept()
+}
+
+// Merge is like Import, but the indexes at which the export lacks records stay missing until
+// Accept. It reports whether there are any.
+func (h *Tasks) Merge(r io.Reader) (partial bool, err error) {
+	began, err := h.Summary()
+	for in := bufio.NewReader(r); err == nil; {
+		var kind byte
+		var e entry
+		switch kind, e, err = readFrame(in); {
 		case err != nil:
-			return err
 		case kind == lastFrame:
-			return h.importSummary(e.value)
+			return h.mergeSummary(e.value, began.Repairs)
+		case h.db.failing.Load() && h.db.Pending() >= flushAt:
+			err = errors.New("the disk takes no more")
 		case kind == partFrame && len(e.key) > keySize:
 			h.putPart(e.key, e.value)
 		case kind == headFrame && len(e.value) >= headSize:
-			err = h.change(func() error { return h.insert(head{e.key, e.value}) })
+			if err = h.change(func() error { return h.insert(head{e.key, e.value}) }); errors.Is(err, errPartMissing) {
+				err = nil // it expired while it was exported
+			}
 		default:
-			return fmt.Errorf("%w: a frame of kind %d", wire.ErrMalformed, kind)
-		}
-		if err != nil && !errors.Is(err, errPartMissing) { // it expired while it was exported
-			return err
-		}
-		if h.db.failing.Load() && h.db.Pending() >= flushAt {
-			return errors.New("the disk takes no more")
+			err = fmt.Errorf("%w: a frame of kind %d", wire.ErrMalformed, kind)
 		}
 	}
+	return false, err
 }
 
-func (h *Tasks) importSummary(value []byte) error {
+func (h *Tasks) mergeSummary(value []byte, began Repairs) (partial bool, err error) {
 	var theirs Summary
 	if err := json.Unmarshal(value, &theirs); err != nil {
-		return err
+		return false, err
 	}
-	return h.change(func() error {
+	theirs.upgrade()
+	theirs.Thinned = theirs.Thinned.minus(theirs.Thinned.minus(theirs.Have)) // its member may still be fetching
+	lacking := theirs.Lost.plus(theirs.Thinned)
+	return len(lacking) > 0, h.change(func() error {
 		s := &h.summary
-		for _, have := range theirs.Have {
-			s.Have = s.Have.with(have)
+		if s.Repairs.LostRecords != began.LostRecords { // some of what came is gone again
+			return errDamaged
 		}
-		s.Gone, s.LostUntil = max(s.Gone, theirs.Gone), max(s.LostUntil, theirs.LostUntil)
-		if theirs.Dropped > s.Dropped { // what they dropped is missing here, too
-			s.Dropped, s.DroppedJob, s.DroppedAt = theirs.Dropped, theirs.DroppedJob, theirs.DroppedAt
+		s.complete(theirs.Have.minus(lacking))
+		if s.Gone = max(s.Gone, theirs.Gone); len(lacking) > 0 {
+			h.partial = append(h.partial, theirs)
 		}
 		return h.write(&Batch{})
 	})

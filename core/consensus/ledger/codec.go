@@ -52,7 +52,7 @@ func (s *State) Version() *Version {
 			Digest: s.digests.sum, Paused: s.paused,
 			Acts: s.acts, Health: s.health,
 			Archived: s.archive.index, ArchivedSubmit: s.archive.submit, ArchivedMillis: s.archive.millis,
-			HeldKeys: slices.Clone(s.archive.keys.list),
+			HeldKeys: slices.Clone(s.archive.keys.list), Abandoned: s.archive.abandoned,
 		},
 		tasks: s.View(),
 	}
@@ -286,6 +286,7 @@ func (s *State) load(l *wire.Ledger) error {
 		}
 	}
 	s.archive = archive{index: l.Archived, submit: l.ArchivedSubmit, millis: l.ArchivedMillis, after: l.Archived}
+	s.archive.abandoned = l.Abandoned[:len(l.Abandoned)&^1]
 	if err := s.archive.keys.load(l.HeldKeys); err != nil {
 		return err
 	}

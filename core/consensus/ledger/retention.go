@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"iter"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -74,6 +75,8 @@ type archive struct {
 	submit uint64 // none was submitted at a later index
 	millis int64  // none was minted later
 	keys   heldKeys
+	// abandoned is as in Moved. It is replaced, never changed.
+	abandoned []uint64
 
 	// These fields are not replicated.
 	moved   []Record      // since TakeMoved
@@ -89,6 +92,8 @@ type Moved struct {
 	Millis       int64 // no task that has ever moved was minted later (Unix time)
 	Records      []Record
 	Deleted      []core.TaskID // tasks that expire now, of these or of earlier ones
+	// Abandoned has pairs of indexes: a restore has undone the moves after the first, up to the second.
+	Abandoned []uint64
 }
 
 // Count returns the number of records, elements included.
@@ -102,12 +107,20 @@ func (m Moved) Count() (n int) {
 // TakeMoved returns what has moved since the last call, and whether there is anything to tell.
 func (s *State) TakeMoved() (Moved, bool) {
 	a := &s.archive
-	if len(a.moved)+len(a.deleted) == 0 && (a.told || a.index == 0) {
+	if len(a.moved)+len(a.deleted) == 0 && (a.told || a.index == 0 && len(a.abandoned) == 0) {
 		return Moved{}, false
 	}
-	m := Moved{a.after, a.index, a.millis, a.moved, a.deleted}
+	m := Moved{a.after, a.index, a.millis, a.moved, a.deleted, a.abandoned}
 	a.moved, a.deleted, a.after, a.told = nil, nil, a.index, true
 	return m, true
+}
+
+// Abandon has all histories drop the records that have moved since s was saved, so that a
+// restore leaves every member with the same. Call it after Begin.
+func Abandon(s *State) {
+	if a := &s.archive; s.features >= core.FeaturesUndoMoves {
+		a.abandoned, a.told = append(slices.Clip(a.abandoned), a.index, s.applied-1), false
+	}
 }
 
 // A Record is a task that has ended, with its elements. It never changes.

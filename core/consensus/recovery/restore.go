@@ -74,6 +74,9 @@ func (s *Snapshot) Lacks() string {
 	if s.Older.LostUntil != 0 {
 		parts = append(parts, "some records of ended tasks from before "+core.Stamp(s.Older.LostUntil)+", which the cluster has lost")
 	}
+	if s.Older.Thinned {
+		parts = append(parts, "some records of ended tasks, which the member that saved it had deleted early for lack of room")
+	}
 	return strings.Join(append(parts, s.Files.lacks()...), "; and ")
 }
 
@@ -84,7 +87,8 @@ func (s *Snapshot) Records() int { return s.Ledger.Records() + int(s.Older.Recor
 // than those that have expired.
 func (s *Snapshot) LacksMoreThan(earlier *Snapshot) bool {
 	stillToCome := s.Older.Fetching && (!earlier.Older.Fetching || s.Records() < earlier.Records())
-	return s.Files.lacksAnyOf(earlier.Files) || earlier.Records() > 0 && (stillToCome || s.Older.LostUntil > earlier.Older.LostUntil)
+	gone := s.Older.Thinned && !earlier.Older.Thinned || s.Older.LostUntil > earlier.Older.LostUntil
+	return s.Files.lacksAnyOf(earlier.Files) || earlier.Records() > 0 && (stillToCome || gone)
 }
 
 // Restored says what became of a restored snapshot.
@@ -149,6 +153,7 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 	id.Cluster, id.ClusterName, id.Raft, id.Epoch = cluster[:], s.Ledger.Name(), mint(r), uint64(out.Epoch)
 	out.Node = core.NodeID(id.Node)
 	s.Ledger.Begin(out.Epoch, out.Index, out.Node, core.RaftID(id.Raft))
+	ledger.Abandon(s.Ledger)
 	s.Ledger.EndMayHaveRun(now.UnixNano())
 	if err := s.restoreHistory(files.Path(""), out.Node); err != nil {
 		return nil, core.Faultf(core.CodeIO, "the older records of tasks cannot be stored: %v", err)
@@ -168,7 +173,11 @@ func (s *Snapshot) restoreHistory(dataDir string, self core.NodeID) error {
 	if len(s.export) == 0 {
 		return nil
 	}
-	return changeHistory(dataDir, s.Ledger.Cluster(), self, func(h *history.Tasks) error { return h.Import(bytes.NewReader(s.export)) })
+	return changeHistory(dataDir, s.Ledger.Cluster(), self, func(h *history.Tasks) error {
+		moved, _ := s.Ledger.TakeMoved()
+		h.Add(moved)
+		return h.Import(bytes.NewReader(s.export))
+	})
 }
 
 // KeepRecords adds to the history in a data directory the records that left the ledger while the

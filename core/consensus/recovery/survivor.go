@@ -75,6 +75,29 @@ func Look(files store.FS) (*Survivor, error) {
 	return s, nil
 }
 
+// Moved returns the records that the log of a data directory moves to the history, up to an entry
+// that is committed. A node may be running there.
+func Moved(files store.FS, upTo uint64) (ledger.Moved, error) {
+	copied, err := store.Copy(files)
+	if err != nil {
+		return ledger.Moved{}, err
+	}
+	st, found, err := store.Open(copied)
+	if err != nil {
+		return ledger.Moved{}, err
+	}
+	if err := st.Close(); err != nil || found.Snapshot == nil {
+		return ledger.Moved{}, err
+	}
+	found.Entries = slices.DeleteFunc(found.Entries, func(e *raftpb.Entry) bool { return e.GetIndex() > upTo })
+	s := &Survivor{Where: files.Path("")}
+	if err := s.replay(found); err != nil {
+		return ledger.Moved{}, err
+	}
+	moved, _ := s.Ledger.TakeMoved()
+	return moved, nil
+}
+
 // replay applies the log.
 func (s *Survivor) replay(found *store.Restored) error {
 	if found.Snapshot == nil { // it has just joined

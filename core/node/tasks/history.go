@@ -25,6 +25,8 @@ type History interface {
 	Ended(id core.TaskID, skip, limit int) ([]*wire.Task, error)
 	// Fetching reports whether records are still to come from other members.
 	Fetching() bool
+	// Lacks describes the records that have not expired and will not come, or returns "".
+	Lacks() string
 	// Export writes the records that were archived at the log indexes in (after, upTo].
 	Export(w io.Writer, after, upTo uint64) error
 }
@@ -66,6 +68,7 @@ type Recalled struct {
 	Tasks    []*wire.Task // a record, or nil, for each ID
 	Never    bool         // History.Never of the first ID
 	Fetching bool         // History.Fetching
+	Lacks    string       // History.Lacks
 	Err      error
 }
 

@@ -48,6 +48,8 @@ func (p *Part) findTask(client uint64, task core.TaskID, then func(*wire.Task)) 
 			p.clients.Reply(client, stillFetching(task))
 		case mayBeArchived && ev.Never:
 			p.clients.Reply(client, noSuchTask(task))
+		case mayBeArchived && ev.Lacks != "":
+			p.clients.Reply(client, missing.WithHint("%s", ev.Lacks))
 		default:
 			p.clients.Reply(client, missing)
 		}
@@ -155,6 +157,7 @@ type ListView struct {
 	More  bool          // there is a next page
 	// Incomplete reports that older records are still to come from other members.
 	Incomplete bool
+	Lacks      string // History.Lacks
 }
 
 func (p *Part) handleList(id uint64, q List) {
@@ -168,6 +171,7 @@ func mergeTasks(q ledger.Query, recent []*wire.Task, h History) (v ListView, err
 	if h != nil {
 		v.Incomplete = h.Fetching()
 		older, err = h.Find(q)
+		v.Incomplete, v.Lacks = v.Incomplete || h.Fetching(), h.Lacks() // the search may have found damage
 	}
 	v.Tasks, v.Next, v.More = q.Merge(recent, older)
 	return v, err

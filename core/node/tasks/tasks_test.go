@@ -29,6 +29,8 @@ type fakeHistory struct {
 
 func (h *fakeHistory) Fetching() bool { return h.fetching }
 
+func (h *fakeHistory) Lacks() string { return "" }
+
 func (h *fakeHistory) Find(ledger.Query) (found []*wire.Task, _ error) {
 	h.finds++
 	if t := h.records[taskID(1)]; t != nil {
