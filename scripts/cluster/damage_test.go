@@ -71,11 +71,15 @@ var noOlderCopy = map[string]string{
 // used returns the length of b without the zeros at its end.
 func used(b []byte) int { return len(bytes.TrimRight(b, "\x00")) }
 
-// flipBit changes the first byte that is not zero from the middle of the content on.
+// flipBit changes the first byte that is not zero from the middle of the content on. In a segment it
+// passes over the trailer of a frame, which is read only if the header is damaged.
 func flipBit(b, _ []byte) []byte {
-	b, middle := slices.Clone(b), used(b)/2
-	if i := slices.IndexFunc(b[middle:], func(c byte) bool { return c != 0 }); i >= 0 {
-		b[middle+i] ^= 4
+	b, segment := slices.Clone(b), bytes.Contains(b[:min(12, len(b))], []byte("hb-wal\n")) || bytes.Contains(b[:min(12, len(b))], []byte("hb-jour\n"))
+	for i := used(b) / 2; i < len(b); i++ {
+		if b[i] != 0 && !(segment && b[i&^63+24]&0x80 != 0) {
+			b[i] ^= 4
+			break
+		}
 	}
 	return b
 }
