@@ -95,9 +95,8 @@
 // Some tasks need more than a slot (--need): memory, pieces, or several processors, which
 // take as many slots as they are worth. They go where all of it is free, by what the ledger
 // has granted and what is planned: the log refuses none for want of room. Small tasks may
-// always leave too little for a big one. Once the big one has waited keepAfter while other jobs
-// began, or one of its own job has begun that came keepAfter later, a member is kept for it
-// (kept.go): it begins there at the latest when all has ended that ran there then.
+// always leave too little for a big one. Then a member is kept for it (kept.go): it begins there
+// at the latest when all has ended that ran there then.
 //
 // # Fair share
 //
@@ -106,10 +105,18 @@
 // elements of one task, the tasks of one schedule, or all other tasks of a user. A higher priority
 // goes first regardless, until the other task has waited PriorityWorth for each step.
 //
+// # Aging
+//
+// A task is overtaken when another takes a key or a member that it could have used, out of
+// the order of rank. After maxOvertaken times, and patience, it is overdue, and goes first
+// regardless of shares (aging.go). If it needs several things at once, a member and then its
+// keys are reserved for it.
+//
 // # Order
 //
 // Tasks of one job with the same placement (--on, --where), about the same needs and the same
-// demand stand in one lane: if the first of them fits nowhere no other does. So a step costs
+// demand stand in one lane: if the first of them fits nowhere no other does. A task whose key is
+// taken moves to a lane for that key. So a step costs
 // the number of lanes and of tasks it places times the members it weighs, however many
 // wait.
 //

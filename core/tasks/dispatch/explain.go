@@ -104,6 +104,9 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	if key, n := m.opt.Ledger().Crowded(t.Spec, nil); key != "" {
 		return fmt.Sprintf("--at-most %s: %d run already", key, n), core.CauseOther
 	}
+	if m.kept.task != core.TaskID(t.Id) && m.reservedFrom(t.Spec) {
+		return fmt.Sprintf("its key is reserved for task %s, which has waited longer", m.kept.task), core.CauseOther
+	}
 	for _, w := range m.queue.aside.items {
 		if w.id == core.TaskID(t.Id) {
 			again := fmt.Sprintf("it is tried again in %v", core.FormatDuration(max(time.Second, w.until.Sub(now).Round(time.Second))))

@@ -48,18 +48,17 @@ func (s share) compare(o share) int {
 
 type userShare struct {
 	share
-	jobs int
+	jobs     int
+	promoted []core.TaskID // its tasks that went first because they were overdue; some may have ended
 }
 
 // A jobShare exists while a job has a lane, a plan or a grant.
 type jobShare struct {
 	share
-	key      jobKey
-	user     *userShare
-	lanes    int
-	newest   int64         // when the last that came of its tasks that have begun did
-	priority int32         // of its task that began last
-	open     heaped[*lane] // during a fill: its lanes that may still get a slot
+	key   jobKey
+	user  *userShare
+	lanes int
+	open  heaped[*lane] // during a fill: its lanes that may still get a slot
 }
 
 // compare orders jobs by who is next: first by their users, then among one user's.
@@ -90,7 +89,7 @@ func (s *shares) job(key jobKey) *jobShare {
 		return s.job(singles)
 	}
 	user.jobs++
-	s.jobs[key] = &jobShare{share: newcomer, key: key, user: user, newest: math.MinInt64, open: heaped[*lane]{less: earlier}}
+	s.jobs[key] = &jobShare{share: newcomer, key: key, user: user, open: heaped[*lane]{less: earlier}}
 	return s.jobs[key]
 }
 

@@ -109,7 +109,7 @@ func TestPriorityGoesBeforeFairShareForWhatItIsWorth(t *testing.T) {
 }
 
 func TestAWideTaskGetsRoomByHowLongItHasWaited(t *testing.T) {
-	for priority, wait := range map[int32]time.Duration{0: keepAfter, 1: keepAfterHigh} {
+	for priority, wait := range map[int32]time.Duration{0: patience, 1: patienceHigh} {
 		d := sharedDesk(t, 4)
 		d.add(1, listBy("sam", 1000))
 		wide := by("sue", d.needing("cpus=4"))

@@ -150,7 +150,6 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 			g.need = had(open)
 			g.width = h.width(g.need)
 			g.job = m.queue.shares.job(jobOf(t))
-			g.job.newest, g.job.priority = max(g.job.newest, came(t)), t.Spec.Priority
 			m.queue.shares.add(g.job, g.width, 0)
 			h.wide += g.width - 1
 			h.runs = append(h.runs, g)

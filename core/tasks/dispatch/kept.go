@@ -1,20 +1,13 @@
 package dispatch
 
 import (
+	"cmp"
 	"math"
 	"slices"
-	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/wire"
-)
-
-// A member is kept for a task that waits for room after keepAfter, or after keepAfterHigh if its
-// priority is high. See deservesRoom.
-const (
-	keepAfter     = time.Minute
-	keepAfterHigh = 10 * time.Second
 )
 
 // kept is a member that is kept for the first task of a lane, for which small ones would else never
@@ -29,6 +22,9 @@ type kept struct {
 	since core.Instant
 	until core.Instant // when there should be room
 	left  float64      // how many seconds that is away
+	// Once there is room for a task with keys, they are reserved for it, too: ready is since when.
+	spec  *wire.Spec
+	ready core.Instant
 }
 
 // keepsFrom says whether a host is kept for others than a lane's tasks.
@@ -37,7 +33,8 @@ func (m *Machine) keepsFrom(h *host, p *placement) bool {
 }
 
 // besideKept says whether a task is in no way of the one that its host is kept for: it ends before
-// that, or fits beside it and all that has begun there since.
+// that, or fits beside it and all that has begun there since. Once there should have been room,
+// what ran before counts too, because it may never end.
 func (m *Machine) besideKept(spec *wire.Spec, need []*wire.Amount) bool {
 	h := m.kept.host
 	if takes := m.expected(h, spec); takes > 0 && takes <= m.kept.left {
@@ -46,7 +43,7 @@ func (m *Machine) besideKept(spec *wire.Spec, need []*wire.Amount) bool {
 	slots := h.width(need) + h.width(m.kept.need)
 	need = slices.Concat(need, m.kept.need)
 	for _, g := range h.runs {
-		if g.given >= m.kept.since {
+		if g.given >= m.kept.since || m.kept.left <= 0 {
 			slots, need = slots+g.width, append(need, g.need...)
 		}
 	}
@@ -65,8 +62,8 @@ func (m *Machine) besideKept(spec *wire.Spec, need []*wire.Amount) bool {
 	return true
 }
 
-// keepRoom keeps a member for the task that has waited longest of those that need more than a
-// slot and are the first of their lanes. It is one where there should be room soonest.
+// keepRoom keeps a member for the task that has waited longest of those that are the first of
+// their lanes and need several things at once. It is one where there should be room soonest.
 func (m *Machine) keepRoom(now core.Instant) {
 	if m.kept.place != nil {
 		return
@@ -74,7 +71,7 @@ func (m *Machine) keepRoom(now core.Instant) {
 	var longest *lane
 	least := int64(math.MaxInt64)
 	for _, l := range m.queue.order {
-		if l.tasks.len() > 0 && l.tasks.first().came <= least && m.needsRoom(l) && m.deservesRoom(now, l) && m.lacksRoom(l) {
+		if l.tasks.len() > 0 && l.tasks.first().came <= least && m.deservesRoom(now, l) {
 			longest, least = l, l.tasks.first().came
 		}
 	}
@@ -88,28 +85,28 @@ func (m *Machine) keepRoom(now core.Instant) {
 		}
 		need := ledger.NeedOn(first.spec, h.row.Offer)
 		if in := m.roomIn(now, h, need); m.kept.place == nil || in < soonest {
-			m.kept, soonest = kept{place: longest.place, task: first.id, host: h, need: need, since: now}, in
+			m.kept, soonest = kept{place: longest.place, task: first.id, host: h, need: need, since: now, spec: first.spec}, in
 		}
 	}
 	m.kept.until = now.Add(inTime(soonest))
 }
 
-// deservesRoom reports whether the first task of a lane has been passed over for long enough.
-// Within its job, a task that came keepAfter later must have begun: earlier ones were in line
-// before it. Other jobs and lower priorities may go first only for so long. No member is kept for
-// a user who has more slots than another who waits.
+// deservesRoom reports whether a member is to be kept for the first task of a lane. One that
+// needs more than a slot deserves that when it is overdue, or sooner if no other user who waits
+// has fewer slots. One with keys does when going first has not helped, because a key and a slot,
+// or two keys, were never free at once.
 func (m *Machine) deservesRoom(now core.Instant, l *lane) bool {
-	first, job, shares := l.tasks.first(), l.job, &m.queue.shares
-	patience := keepAfter
-	if first.spec.Priority > 0 {
-		patience = keepAfterHigh
-	}
-	others := job.served < shares.turn || job.slots > 0 && job.priority < first.spec.Priority
-	if job.newest < first.came+int64(keepAfter) && (!others || now.Sub(first.since) < patience) {
+	first := l.tasks.first()
+	switch {
+	case l.age.overtaken == 0 || now.Sub(first.since) < patienceOf(first.spec):
+		return false
+	case first.spec.Leased() && l.age.overtaken >= 2*maxOvertaken && m.overdue(now, l):
+		return true
+	case !m.needsRoom(l) || !m.lacksRoom(l):
 		return false
 	}
-	return !slices.ContainsFunc(m.queue.order, func(o *lane) bool {
-		return o.job.user.slots < job.user.slots && o.tasks.len() > 0 && m.mayRunSomewhere(o)
+	return m.overdue(now, l) || !slices.ContainsFunc(m.queue.order, func(o *lane) bool {
+		return o.job.user.slots < l.job.user.slots && o.tasks.len() > 0 && m.mayRunSomewhere(o)
 	})
 }
 
@@ -151,4 +148,28 @@ func (m *Machine) keepNoLonger(now core.Instant) {
 		return
 	}
 	m.kept.left = seconds(m.kept.until) - seconds(now)
+	if m.kept.spec.Leased() {
+		m.reserveKeys(now)
+	}
+}
+
+// reserveKeys keeps the keys of the kept task from others while its member has room. Their
+// holders may never end, so the reservation lapses, after twice as long each time.
+func (m *Machine) reserveKeys(now core.Instant) {
+	l := m.queue.lanes[m.kept.place.lane]
+	if l == nil || !m.fits(&placement{spec: m.kept.spec, lane: l.key}, m.kept.host) {
+		m.kept.ready = 0
+		return
+	}
+	m.kept.ready = cmp.Or(m.kept.ready, now)
+	if end := m.kept.ready.Add(patience << l.age.lapses); now < end {
+		m.again = core.Earlier(m.again, end)
+		return
+	}
+	m.kept, l.age = kept{}, age{since: now, lapses: min(l.age.lapses+1, 2*maxBackoff)}
+}
+
+// reservedFrom reports whether a key of a task is reserved for another.
+func (m *Machine) reservedFrom(spec *wire.Spec) bool {
+	return m.kept.ready != 0 && spec != m.kept.spec && shareKey(spec, m.kept.spec)
 }

@@ -112,12 +112,12 @@ func TestABigTaskBeginsOnceAllHasEndedThatRanWhenAMemberWasKeptForIt(t *testing.
 			overtaken := core.Instant(0)
 			for d.on(1) == 0 && d.now < core.Instant(10*time.Minute) {
 				small.second()
-				if overtaken == 0 && small.newest() >= d.task(1).SubmittedNanos+int64(keepAfter) {
+				if overtaken == 0 && small.newest() >= d.task(1).SubmittedNanos+int64(patience) {
 					overtaken = d.now
 				}
 			}
 			if waited := d.now.Sub(overtaken); overtaken == 0 || waited > small.lasts+3*time.Second {
-				t.Errorf("overtaken at %v by one that came %v later, it begins at %v", overtaken, keepAfter, d.now)
+				t.Errorf("overtaken at %v by one that came %v later, it begins at %v", overtaken, patience, d.now)
 			}
 		})
 	}

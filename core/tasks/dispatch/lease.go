@@ -90,6 +90,14 @@ func (m *Machine) blocked(spec *wire.Spec, parent core.TaskID) bool {
 			return true
 		}
 	}
+	return m.keyTaken(spec)
+}
+
+// keyTaken reports whether a key of a task is held, about to be, or reserved for another.
+func (m *Machine) keyTaken(spec *wire.Spec) bool {
+	if m.reservedFrom(spec) {
+		return true
+	}
 	if key, _ := m.opt.Ledger().Crowded(spec, func(key string) int { return m.sharing[key] }); key != "" {
 		return true
 	}

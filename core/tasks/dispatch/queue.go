@@ -66,13 +66,22 @@ func groupOf(w waiting) string {
 		input := len(spec.Args) > 0 || len(spec.Stdin) > 0 || len(spec.GetInput().GetId()) > 0
 		named = fmt.Sprintf("\x02%s\x00%t %t %t %q\x00", spec.Name, input, len(spec.GetFiles().GetId()) > 0, spec.Admin, spec.Groups)
 	}
-	for _, key := range spec.AtMost {
-		named += fmt.Sprintf("%s=%d\x06", key.Name, key.Amount)
+	if spec.Leased() {
+		named += "\x06"
 	}
-	if spec.On == "" && len(spec.Where) == 0 && spec.Prefer == "" && spec.Exclusive == "" {
+	if spec.On == "" && len(spec.Where) == 0 && spec.Prefer == "" {
 		return named
 	}
-	return named + spec.On + "\x00" + spec.Prefer + "\x00" + spec.Exclusive + "\x00" + strings.Join(spec.Where, "\x00")
+	return named + spec.On + "\x00" + spec.Prefer + "\x00" + strings.Join(spec.Where, "\x00")
+}
+
+// keysOf is the same for tasks with the same exclusive and at-most keys.
+func keysOf(spec *wire.Spec) string {
+	keys := spec.Exclusive
+	for _, key := range spec.AtMost {
+		keys += fmt.Sprintf("\x00%s=%d", key.Name, key.Amount)
+	}
+	return keys
 }
 
 // kindOf is the same for tasks of about the same demand: of weights that differ by
@@ -94,10 +103,11 @@ type laneKey struct {
 	kind  int
 	needs string
 	job   jobKey
+	keys  string // see waiting.keys
 }
 
 func (k laneKey) compare(o laneKey) int {
-	return cmp.Or(cmp.Compare(k.group, o.group), cmp.Compare(k.kind, o.kind), cmp.Compare(k.needs, o.needs), k.job.compare(o.job))
+	return cmp.Or(cmp.Compare(k.group, o.group), cmp.Compare(k.kind, o.kind), cmp.Compare(k.needs, o.needs), k.job.compare(o.job), cmp.Compare(k.keys, o.keys))
 }
 
 // waiting is a task in a lane or in its back-off.
@@ -112,6 +122,9 @@ type waiting struct {
 	needs    string        // see Machine.needClass
 	tried    []core.NodeID // see triedOf
 	schedule string        // that made it
+	// keys is set once the task has found one of its keys taken. Until then it shares a lane
+	// with tasks that have other keys, so that there are few lanes however many keys there are.
+	keys string
 
 	// Of an element: its number, its parent and its member.
 	n      uint32
@@ -127,6 +140,7 @@ type lane struct {
 	tasks  heaped[waiting]
 	weight float64 // of all its tasks that have one, together
 	bare   int     // how many have none
+	age    age
 
 	// Of the first task, at this look at the queue: what it should take, and its
 	// rank with that.
@@ -252,9 +266,10 @@ func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool
 	return w, true
 }
 
-func (q *queue) push(w waiting) {
+// push adds a task to its lane, which it returns.
+func (q *queue) push(w waiting) *lane {
 	job := q.shares.job(jobKey{w.spec.By, w.parent, w.schedule})
-	key := laneKey{groupOf(w), kindOf(w.spec), w.needs, job.key}
+	key := laneKey{groupOf(w), kindOf(w.spec), w.needs, job.key, w.keys}
 	l := q.lanes[key]
 	if l == nil {
 		q.shares.add(job, 0, 1)
@@ -265,6 +280,7 @@ func (q *queue) push(w waiting) {
 		q.order = slices.Insert(q.order, at, l)
 	}
 	l.add(w)
+	return l
 }
 
 func (l *lane) add(w waiting) {
@@ -310,6 +326,7 @@ func (m *Machine) fill(now core.Instant) {
 	}
 	m.keepNoLonger(now)
 	m.free = slices.DeleteFunc(append(m.free, m.hosts...), func(h *host) bool { return !h.ready() })
+	m.promoteOverdue(now)
 	var jobs contest
 	for _, l := range slices.Clone(m.queue.order) {
 		if m.worthALook(l) && m.open(now, l) {
@@ -320,20 +337,23 @@ func (m *Machine) fill(now core.Instant) {
 	var passed []waiting
 	for l := jobs.next(now); l != nil; l = jobs.next(now) {
 		open := &l.job.open
-		h, wait := m.pick(now, l.place, l.demand)
-		if h == nil && !wait {
+		h, wait := (*host)(nil), false
+		taken := m.keyTaken(l.tasks.first().spec) // by a task that was assigned just now
+		if !taken {
+			h, wait = m.pick(now, l.place, l.demand)
+		}
+		if h == nil && !wait && !taken {
 			if len(jobs) > 1 && !slices.ContainsFunc(m.free, (*host).ready) && !m.shortWaits() {
 				break // to ask each of many jobs in its turn would cost their number squared
 			}
 			open.pop()
 			continue
 		}
-		w := l.take()
 		if wait {
 			l.passed++
-			passed = append(passed, w)
-		} else {
-			m.assign(now, l, w, h)
+			passed = append(passed, l.take())
+		} else if h != nil {
+			m.assign(now, l, l.take(), h)
 		}
 		if l.passed < lookahead && m.open(now, l) {
 			open.sink()
@@ -353,7 +373,14 @@ func (m *Machine) fill(now core.Instant) {
 
 // open says whether a lane has a task that may start now, and looks at it.
 func (m *Machine) open(now core.Instant, l *lane) bool {
-	if !m.live(l) || m.blocked(l.tasks.first().spec, l.tasks.first().parent) || m.awaitsTurn(l.tasks.first()) {
+	for m.live(l) && l.key.keys == "" && m.keyTaken(l.tasks.first().spec) {
+		w := l.take()
+		w.keys = keysOf(w.spec)
+		if own := m.queue.push(w); m.kept.task == w.id {
+			m.kept.place = own.place
+		}
+	}
+	if l.tasks.len() == 0 || m.blocked(l.tasks.first().spec, l.tasks.first().parent) || m.awaitsTurn(l.tasks.first()) {
 		return false
 	}
 	l.look(now, m)
@@ -366,6 +393,7 @@ func (m *Machine) assign(now core.Instant, l *lane, w waiting, h *host) {
 	t, _ := m.opt.Ledger().Task(w.id)
 	why := m.reason(l.place, h, l.demand.seconds)
 	m.put(Propose{m.plan(now, t.Spec, w.id, ledger.NextAttempt(t), h, why)})
+	l.age = age{since: now}
 }
 
 // live drops tasks that wait no more from the head of a lane, and a lane
@@ -403,6 +431,15 @@ func (m *Machine) plan(now core.Instant, spec *wire.Spec, id core.TaskID, attemp
 	if !m.history.knows(spec) {
 		p.sampled = spec.GetName()
 	}
+	job, arrived := jobKey{user: spec.By}, m.opt.Wall()
+	if t, ok := m.opt.Ledger().Task(id); ok {
+		if job, arrived = jobOf(t), came(t); t.N > 0 {
+			p.parent = core.TaskID(t.Parent)
+			m.flying[p.parent]++
+		}
+	}
+	p.job = m.queue.shares.job(job)
+	m.countOvertaken(now, spec, p.job, arrived, h)
 	m.countSample(p, 1)
 	m.plans[id] = p
 	h.wide += p.width - 1
@@ -413,14 +450,6 @@ func (m *Machine) plan(now core.Instant, spec *wire.Spec, id core.TaskID, attemp
 	for _, key := range p.keys {
 		m.sharing[key.Name]++
 	}
-	job := jobKey{user: spec.By}
-	if t, ok := m.opt.Ledger().Task(id); ok {
-		if job = jobOf(t); t.N > 0 {
-			p.parent = core.TaskID(t.Parent)
-			m.flying[p.parent]++
-		}
-	}
-	p.job = m.queue.shares.job(job)
 	m.queue.shares.serve(p.job, p.width)
 	m.due = core.Earlier(m.due, p.until)
 	return &wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{

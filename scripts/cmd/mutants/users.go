@@ -19,9 +19,14 @@ var userBugs = []bug{
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user's wide task gets no member kept", []change{{
 		"core/tasks/dispatch/kept.go",
-		"(!others || now.Sub(first.since) < patience)",
-		"(!others || now.Sub(first.since) < 100*patience)",
+		"now.Sub(first.since) < patienceOf(first.spec):",
+		"now.Sub(first.since) < 100*patienceOf(first.spec):",
 	}}}, "TestNothingStarvesBehindALongList"},
+	{mutant{"a user with more slots never gets a key", []change{{
+		"core/tasks/dispatch/aging.go",
+		"l.age.overtaken < maxOvertaken ||",
+		"l.age.overtaken < 100*maxOvertaken ||",
+	}}}, "core/tasks/dispatch.TestWaitingIsBoundedWhateverATaskWaitsFor"},
 	{mutant{"a user takes the reserves of all", []change{{
 		"core/consensus/ledger/reserve.go",
 		"total <= t.ceiling(limit) && own <= share\n",
