@@ -43,10 +43,15 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 	if n.stopped {
 		return n.effects
 	}
-	if due := min(n.membership.Next(), n.discovery.Next(), n.replog.Next()); due > n.now && due <= now {
+	due := min(n.membership.Next(), n.discovery.Next(), n.replog.Next())
+	late := due > n.now && due <= now
+	if n.now = max(n.now, now); late {
 		n.opts.Overload.Observe(now, due)
 	}
-	n.now = max(n.now, now)
+	// No leader calls a member down sooner than that.
+	if late && now.Sub(due) > max(2*n.self.Period, time.Second) {
+		n.work.Resumed()
+	}
 	n.outer(ev)
 	n.settle()
 	return n.effects

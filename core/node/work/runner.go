@@ -2,6 +2,7 @@ package work
 
 import (
 	"fmt"
+	"time"
 
 	"hb/core"
 	"hb/core/node/cluster"
@@ -57,10 +58,21 @@ func (p *Part) AdvanceRunner() {
 	}
 }
 
+// staleFor is how long after a pause a grant may be one that has waited in a socket.
+const staleFor = time.Second
+
+// Resumed tells the part that the node has stood still for so long that the leader may have
+// closed its grants, and told a user that a task is cancelled. The node starts none of them.
+func (p *Part) Resumed() {
+	p.staleUntil = p.view.Now().Add(staleFor)
+	p.StepRunner(runner.Resumed{})
+}
+
 // HandleGrant passes a grant to the runner. A node that is leaving or stopping ignores it:
-// the leader places the task elsewhere once the node is down.
+// the leader places the task elsewhere once the node is down. So does one that has just
+// resumed: the leader repeats the grants that are still open.
 func (p *Part) HandleGrant(g *wire.Grant) {
-	if p.host.Leaving() || p.host.Stopping() {
+	if p.host.Leaving() || p.host.Stopping() || p.view.Now() < p.staleUntil {
 		return
 	}
 	p.StepRunner(runner.Granted{Grant: g, Uptime: p.view.Now().Sub(p.view.Self().Started)})

@@ -56,6 +56,8 @@ type Part struct {
 	commit  *commit.Pipeline
 	host    Host
 
+	staleUntil core.Instant // see Resumed
+
 	dispatcher        *dispatch.Machine
 	dispatcherStepper part.Stepper[dispatch.Event, dispatch.Effect]
 	finishing         map[core.Fence]bool // attempts with an open proposal of their result

@@ -410,6 +410,15 @@ func (m *Machine) parting() {
 	}
 }
 
+// resumed gives back what has not started. It may have been cancelled meanwhile.
+func (m *Machine) resumed() {
+	for _, a := range slices.Clone(m.live) {
+		if a.phase <= handed && a.cause == byItself {
+			m.giveBack(a, "its member stood still before it began")
+		}
+	}
+}
+
 // stopping begins to end every attempt.
 func (m *Machine) stopping(now core.Instant) {
 	m.noteBegun()

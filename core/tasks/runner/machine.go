@@ -88,6 +88,9 @@ type (
 	// Parting says that this run of the node ends, and another will follow.
 	Parting struct{}
 
+	// Resumed says that the node stood still for so long that its grants may have been closed.
+	Resumed struct{}
+
 	// Leased answers AskLease: these attempts may run for core.Lease from the
 	// moment of the question.
 	Leased struct {
@@ -127,6 +130,7 @@ func (Answer) event()    {}
 func (Orphaned) event()  {}
 func (Stopping) event()  {}
 func (Parting) event()   {}
+func (Resumed) event()   {}
 func (Leased) event()    {}
 func (Acked) event()     {}
 func (NewLeader) event() {}
@@ -289,6 +293,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.stopping(now)
 	case Parting:
 		m.parting()
+	case Resumed:
+		m.resumed()
 	case Acked:
 		m.acked(now, ev.Fence)
 	case NewLeader:

@@ -27,6 +27,11 @@ var userBugs = []bug{
 		"l.age.overtaken < maxOvertaken ||",
 		"l.age.overtaken < 100*maxOvertaken ||",
 	}}}, "core/tasks/dispatch.TestWaitingIsBoundedWhateverATaskWaitsFor"},
+	{mutant{"a cancelled task starts after a pause", []change{{
+		"core/node/work/runner.go",
+		" || p.view.Now() < p.staleUntil {",
+		" {",
+	}}}, "TestAMemberThatHungDoesNotStartACancelledTask"},
 	{mutant{"a user takes the reserves of all", []change{{
 		"core/consensus/ledger/reserve.go",
 		"total <= t.ceiling(limit) && own <= share\n",
