@@ -123,11 +123,13 @@ func (f *fitness) look() string {
 	if u, err := space.Of(f.dir); err == nil && noRoom(f.dir, u) != "" {
 		return noRoom(f.dir, u)
 	}
-	if why := f.absent.Load(); why != nil && *why != "" {
-		return *why
-	}
 	if pid := int(f.runner.Load()); pid != 0 {
-		return frozen(pid)
+		if why := frozen(pid); why != "" {
+			return why
+		}
+	}
+	if why := f.absent.Load(); why != nil {
+		return *why
 	}
 	return ""
 }

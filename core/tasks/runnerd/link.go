@@ -140,6 +140,7 @@ func listen(dir, name string) (l *net.UnixListener, err error) {
 
 // Dial connects a daemon to the runner process of a data directory, if there is
 // one, and gives what that says of itself.
+// If the process does not answer, hello has only its PID, beside the error.
 func Dial(dataDir, build string) (*Link, *wire.RunnerHello, error) {
 	return dial(dataDir, socketName, build)
 }
@@ -162,8 +163,9 @@ func dial(dataDir, name, build string) (l *Link, hello *wire.RunnerHello, err er
 		err = fmt.Errorf("it begins with %T", first.Body)
 	}
 	if err != nil {
+		peer, _ := netutil.PeerOf(l.conn.(*net.UnixConn)) // without it the PID is 0
 		l.Abort()
-		return nil, nil, fmt.Errorf("what listens on %s is no runner process: %w", filepath.Join(dataDir, name), err)
+		return nil, &wire.RunnerHello{Pid: int64(peer.PID)}, fmt.Errorf("what listens on %s is no runner process: %w", filepath.Join(dataDir, name), err)
 	}
 	l.conn.SetReadDeadline(time.Time{})
 	return l, first.GetHello(), nil
