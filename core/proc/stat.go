@@ -69,8 +69,8 @@ func Carries(pid int, variables ...string) bool {
 // may be a zombie then.
 func AwaitEnd(pid int, limit time.Duration) bool {
 	fd, err := unix.PidfdOpen(pid, 0)
-	if err != nil {
-		return true
+	if err != nil { // there is no such process, or no such system call
+		return pollEnd(pid, limit)
 	}
 	defer closeFD(fd)
 	ended := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
@@ -79,6 +79,20 @@ func AwaitEnd(pid int, limit time.Duration) bool {
 		if !errors.Is(err, unix.EINTR) {
 			return n == 1
 		}
+	}
+}
+
+// pollEnd is AwaitEnd without a pidfd.
+func pollEnd(pid int, limit time.Duration) bool {
+	deadline := time.Now().Add(limit)
+	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+		if s, ok := StatOf(pid); !ok || !s.Alive() {
+			return true
+		}
+		if time.Until(deadline) <= 0 {
+			return false
+		}
+		time.Sleep(min(pause, time.Until(deadline)))
 	}
 }
 

@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"errors"
 	"os"
 	"runtime"
 	"syscall"
@@ -98,11 +99,15 @@ func (p *process) watched() error {
 	if err != nil {
 		return err
 	}
-	return raw.Read(func(fd uintptr) bool {
+	var waitErr error // Linux 5.3 has pidfds, but cannot wait for them
+	err = raw.Read(func(fd uintptr) bool {
 		var info unix.Siginfo
-		err := unix.Waitid(unix.P_PIDFD, int(fd), &info, unix.WEXITED|unix.WNOWAIT|unix.WNOHANG, nil)
-		return err != nil && err != unix.EINTR || info.Signo != 0
+		for waitErr = unix.EINTR; waitErr == unix.EINTR; {
+			waitErr = unix.Waitid(unix.P_PIDFD, int(fd), &info, unix.WEXITED|unix.WNOWAIT|unix.WNOHANG, nil)
+		}
+		return waitErr != nil || info.Signo != 0
 	})
+	return errors.Join(err, waitErr)
 }
 
 // reap waits for the process and lets its number go.
