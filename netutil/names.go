@@ -94,17 +94,23 @@ func FindGroup(word string) (*user.Group, error) {
 	return &user.Group{Name: f[0], Gid: f[2]}, nil
 }
 
-// GroupsOf gives the numbers of the groups that a user is in, the user's own included.
+// GroupsOf returns the numbers of the groups that a user is in, by /etc/group and by a directory
+// service, the user's own included. For a user of /etc/passwd the service gets a second to answer.
 func GroupsOf(u *user.User) ([]string, error) {
+	groups, limit := []string{u.Gid}, getentLimit
 	if _, err := user.Lookup(u.Username); err == nil {
-		return u.GroupIds()
+		if groups, err = u.GroupIds(); err != nil {
+			return nil, err
+		}
+		limit = time.Second
 	}
-	groups := []string{u.Gid}
-	lines, err := getent(context.Background(), "initgroups", u.Username)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	lines, err := getent(ctx, "initgroups", u.Username)
 	if err != nil {
-		return groups, nil // a C library that does not tell
+		return groups, nil // a login would have no more either
 	}
-	for _, word := range strings.Fields(lines[0])[1:] {
+	for _, word := range strings.Fields(strings.TrimPrefix(lines[0], u.Username)) {
 		if _, err := strconv.ParseUint(word, 10, 32); err == nil && !slices.Contains(groups, word) {
 			groups = append(groups, word)
 		}

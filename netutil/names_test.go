@@ -78,3 +78,14 @@ func TestWhatNobodyKnowsIsNotFoundInTime(t *testing.T) {
 		}
 	}
 }
+
+func TestALocalUserHasTheGroupsOfADirectoryServer(t *testing.T) {
+	directory(t, `echo "root 2600"`)
+	u, err := FindUser("root")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if groups, err := GroupsOf(u); err != nil || !slices.Contains(groups, "0") || !slices.Contains(groups, "2600") {
+		t.Errorf("groups %v, %v; want 0 and 2600 among them", groups, err)
+	}
+}

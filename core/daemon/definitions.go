@@ -98,10 +98,12 @@ func (d *definitions) lookedUp() definitions {
 	if d.submitters != nil {
 		now.unknown = d.submitters.unknown()
 	}
+	accounts := map[string]account{"": now.usual}
 	for name, def := range d.byName { // each on its own
-		as := now.usual
-		if def.User != "" {
+		as, found := accounts[def.User]
+		if !found {
 			as = accountOf(def.User)
+			accounts[def.User] = as
 		}
 		now.byName[name] = &definition{Task: def.Task, as: as}
 	}

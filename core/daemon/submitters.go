@@ -20,7 +20,7 @@ const (
 	firstUserID = 1000
 	// accountLasts is how long an account is used before it is looked up again.
 	accountLasts = 10 * time.Second
-	// lookUpWait is how long the loop waits for a directory server, once for each user.
+	// lookUpWait is how long the loop waits for a lookup; for a user of a directory server, only once.
 	lookUpWait = 100 * time.Millisecond
 	// offerWait is how long an attempt of a missing user is kept, so that the leader learns why
 	// before it gets the attempt back.
@@ -33,8 +33,8 @@ const (
 var errNoSubmitter = errors.New(`runs commands as their submitter (run_as = "submitter")`)
 
 // submitters finds the accounts that commands run as under run_as = "submitter". The loop calls
-// it, so it waits only for /etc/passwd, and briefly for a directory server, which may take
-// seconds.
+// it, so it waits only briefly: a directory server, which may also supply the groups of a user of
+// /etc/passwd, may take seconds.
 type submitters struct {
 	isLocal func(name string) bool
 	lookUp  func(name string) (as account, system bool)
@@ -85,10 +85,7 @@ func (s *submitters) account(name string, shared account) account {
 	last := s.last(name)
 	if time.Since(last.at) > accountLasts {
 		done := s.refresh(name)
-		switch {
-		case s.isLocal(name):
-			<-done
-		case last.at.IsZero() && time.Since(last.asked) < lookUpWait:
+		if s.isLocal(name) || last.at.IsZero() && time.Since(last.asked) < lookUpWait {
 			select {
 			case <-done:
 			case <-time.After(lookUpWait):
