@@ -2,6 +2,7 @@ package commands
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -93,7 +94,10 @@ func (c *call) loadConfig() (*config.Config, error) {
 // readConfig reads a file; every finding is told.
 func (c *call) readConfig(path string) (*config.Config, error) {
 	conf, findings := config.Load(path)
-	if len(findings) == 0 {
+	if !slices.ContainsFunc(findings, func(f config.Finding) bool { return !f.Tolerated }) {
+		for _, f := range findings {
+			c.warn(f.String(), "until then the cluster knows none of these tasks")
+		}
 		return conf, nil
 	}
 	for _, f := range findings[:len(findings)-1] {

@@ -140,6 +140,8 @@ type Finding struct {
 	File               string
 	Line, Col          int
 	Key, Problem, Want string
+	// Tolerated means that a node starts all the same.
+	Tolerated bool
 }
 
 // String gives `FILE:LINE:COL: key: what is wrong: what would be right`.

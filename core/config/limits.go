@@ -13,10 +13,14 @@ import (
 // would then know none of them. Earlier is how many the files before this one define.
 func (r *reader) tooMany(tree map[string]any, earlier int) {
 	tasks, _ := tree[tasksSection].(map[string]any)
+	before := len(r.findings)
 	if n := earlier + len(tasks); len(tasks) > 0 && n > wire.MaxDefinitions {
 		r.report(tasksSection, fmt.Sprintf("defines %d tasks", n), fmt.Sprintf("expected at most %d; one task that takes arguments (args = true) can replace many", wire.MaxDefinitions))
 	} else if size := r.config.publishedSize(); len(tasks) > 0 && size > ledger.MaxOfferBytes {
 		r.report(tasksSection, fmt.Sprintf("has %d bytes of names, needs, secrets and users", size), fmt.Sprintf("expected at most %d; define fewer tasks, or shorten those", ledger.MaxOfferBytes))
+	}
+	if len(r.findings) > before {
+		r.findings[before].Tolerated = true // the node still votes, and runs commands
 	}
 }
 

@@ -18,7 +18,7 @@ func TestAThousandTasksAreTheMost(t *testing.T) {
 	}
 	text.WriteString("[tasks.one-more]\ncommand = [\"true\"]\n")
 	_, findings := Parse("f", []byte(text.String()))
-	if len(findings) != 1 || !strings.HasPrefix(findings[0].String(), "f:1:1: tasks: defines 1001 tasks: expected at most 1000") {
+	if len(findings) != 1 || !findings[0].Tolerated || !strings.HasPrefix(findings[0].String(), "f:1:1: tasks: defines 1001 tasks: expected at most 1000") {
 		t.Errorf("one more: %v", findings)
 	}
 }

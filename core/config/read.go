@@ -63,7 +63,7 @@ func (r *reader) rows(section string, rows []key, values map[string]any) {
 
 func (r *reader) report(path, problem, want string) {
 	at := r.places[path]
-	r.findings = append(r.findings, Finding{r.file, at.line, at.col, path, problem, want})
+	r.findings = append(r.findings, Finding{File: r.file, Line: at.line, Col: at.col, Key: path, Problem: problem, Want: want})
 }
 
 func sectionNames() []string {
