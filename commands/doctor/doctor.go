@@ -68,6 +68,7 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	if g.diskHangs(canaryLimit) {
 		g.facts.Data = hanging(g.Data)
 	} else {
+		g.lookAtPlatform()
 		g.lookAtData()
 		g.lookAtCredentials()
 	}

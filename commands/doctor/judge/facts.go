@@ -20,6 +20,9 @@ type Facts struct {
 	Owner string
 	// NoUnit reports that the node cannot be run as hb.service, so remedies must not name it.
 	NoUnit bool
+	// Kernel is the release of Linux, and Systemd the version of systemd; empty and 0 if unknown.
+	Kernel  string
+	Systemd int
 
 	Config      *Config
 	Data        *Data

@@ -78,7 +78,7 @@ func Cluster(f *Facts) (wrong []Finding) {
 // first, then its network, then the cluster.
 func Judge(f *Facts) (all []Finding) {
 	for _, check := range []func(*Facts) []Finding{
-		(*Facts).config, (*Facts).data, (*Facts).disk, (*Facts).credentials, (*Facts).orphans, (*Facts).socket, (*Facts).limits, (*Facts).cgroups, (*Facts).controllers, (*Facts).memory,
+		(*Facts).config, (*Facts).data, (*Facts).disk, (*Facts).credentials, (*Facts).orphans, (*Facts).socket, (*Facts).limits, (*Facts).platform, (*Facts).cgroups, (*Facts).controllers, (*Facts).memory,
 		(*Facts).links, (*Facts).ports, (*Facts).advertise, (*Facts).inbound, (*Facts).lost, (*Facts).conntrack,
 		(*Facts).unable, (*Facts).risks, (*Facts).sentFiles, (*Facts).owners, (*Facts).queue, (*Facts).lan, (*Facts).seeds, (*Facts).token, (*Facts).clock,
 		(*Facts).health, (*Facts).members, (*Facts).duplicates, (*Facts).reach, (*Facts).versions, (*Facts).schedules,

@@ -152,6 +152,8 @@ var wrong = []row{
 		f.Node.Status.Unconfined = new("the whole of cgroup v2 is not to be seen here")
 	}, false},
 	{"damage", Warn, "wal was deleted", "dmesg", func(f *Facts) { f.Node.Status.Damage = "wal was deleted" }, false},
+	{"old-kernel", Warn, "3.10.0-1160", "upgrade", func(f *Facts) { f.Kernel = "3.10.0-1160.el7.x86_64" }, false},
+	{"old-systemd", Warn, "239", "USR1", func(f *Facts) { f.Kernel, f.Systemd = "4.18.0-553.el8", 239 }, false},
 	{"no-limits", Warn, "cpu and memory", "hb.service", func(f *Facts) { f.Node.Status.Unlimited = []string{"cpu", "memory"} }, false},
 	{"no-limits", Warn, "memory", "unified_cgroup_hierarchy", func(f *Facts) { f.Node.Status.Unlimited, f.Process.Service = []string{"memory"}, true }, false},
 	{"file-limit", Warn, "65000 of 65536", "/proc/7/fd", func(f *Facts) { f.Process.Files = 65000 }, false},
