@@ -220,6 +220,17 @@ func (c *call) askingWithin(limit time.Duration) (ctx context.Context, cl *clien
 	return ctx, cl, done, err
 }
 
+// asked asks the node once, for as long as an answer may take.
+func asked[T any](c *call, ask func(context.Context) (T, error)) (T, error) {
+	ctx, done, err := c.answerContext()
+	if err != nil {
+		var none T
+		return none, err
+	}
+	defer done()
+	return ask(ctx)
+}
+
 // withNode asks the node once for what has no answer to print.
 func (c *call) withNode(ask func(context.Context, *client.Client) error) error {
 	ctx, cl, done, err := c.asking()

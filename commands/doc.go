@@ -18,8 +18,8 @@
 //	chart       plots
 //	sshrelay    the transport of --via
 //
-// The subpackages check, doctor, probe, simulate, top and web do the work of the commands
-// with those names.
+// The subpackages check, doctor, probe, schedule, simulate, top and web do the work of the
+// commands with those names.
 //
 // # The library's traps
 //

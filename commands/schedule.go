@@ -2,25 +2,22 @@ package commands
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/follow"
 	"hb/commands/render"
-	"hb/core"
+	"hb/commands/schedule"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/cron"
 )
 
 func scheduleCommand() *cli.Command {
-	name := func(word, usage, description string, run func(*call, context.Context, *client.Client, string) error) *cli.Command {
+	name := func(word, usage, description string, run func(*call, *schedule.Command) error) *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: plainWords(1, ofSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
@@ -36,7 +33,7 @@ hb schedule is the same as hb schedule list.
 Examples:
 
     hb schedule add disks '0 7 * * 1-5' -- df -h /`,
-		Action: plainWords(0, runScheduleList),
+		Action: plainWords(0, withSchedules(runScheduleList)),
 		Subcommands: []*cli.Command{
 			scheduleAddCommand(),
 			scheduleApplyCommand(),
@@ -45,7 +42,7 @@ Examples:
 
 Examples:
 
-    hb schedule list`, Flags: tomlFlag(), Action: plainWords(0, runScheduleList)},
+    hb schedule list`, Flags: tomlFlag(), Action: plainWords(0, withSchedules(runScheduleList))},
 			show,
 			name("run", "submit the task of a schedule now",
 				"Submits the task of a schedule now, even if the schedule is paused, and prints the\ntask's ID. If the last task still runs and the schedule has --overlap skip, it exits 1.\n\nExamples:\n\n    hb schedule run disks", runScheduleRun),
@@ -168,43 +165,6 @@ hb refuses another one (exit code 65) unless you give --replace.`,
 	}
 }
 
-func runScheduleAdd(c *call) error {
-	made, err := wantedSchedule(c)
-	if err != nil {
-		return err
-	}
-	want := made.NewSchedule
-	cl, err := c.client()
-	if err != nil {
-		return err
-	}
-	c.warnOfUnrunnableHook(cl, want.Spec.OnFailure)
-	if err := made.upload(c, cl); err != nil {
-		return err
-	}
-	change := c.previewReplacement(cl, want)
-	ctx, done, err := c.answerContext()
-	if err != nil {
-		return err
-	}
-	defer done()
-	sc, err := cl.AddSchedule(ctx, *want)
-	var fault *core.Fault
-	if errors.As(err, &fault) && fault.Code == core.CodeUnheard && want.Spec.Name != "" {
-		return core.Faultf(fault.Code, "%s", fault.Message).WithHint("hb tasks defined lists them; %s", scheduleHint(want, c.words))
-	}
-	if err != nil {
-		return err
-	}
-	c.warnOfNewOwner(change)
-	if c.isJSON() {
-		return render.JSON(c.stdout, sc)
-	}
-	c.tellNext(sc)
-	c.tellUnknown(cl, want)
-	return nil
-}
-
 // inFront refuses a cron line that stands where the name does, as it would in a crontab.
 func inFront(want *api.NewSchedule, c *call) error {
 	if _, err := cron.Parse(want.Name, "", cron.Cronie); want.Event != "" || err != nil {
@@ -246,170 +206,60 @@ func scheduleHint(want *api.NewSchedule, command []string) string {
 	return fmt.Sprintf("a command stands behind --: hb schedule add %s -- %s", render.CommandLine(when), follow.AsCommand(command))
 }
 
-// ofSchedule makes an action of what is done with the schedule that is named.
-func ofSchedule(run func(*call, context.Context, *client.Client, string) error) func(*call) error {
+// withSchedules makes an action that works on the cluster's schedules.
+func withSchedules(run func(*call, *schedule.Command) error) func(*call) error {
+	return func(c *call) error {
+		cl, err := c.client()
+		if err != nil {
+			return err
+		}
+		return run(c, &schedule.Command{
+			Console: c.console(), Client: cl, Deadline: c.answerContext, Flags: scheduleAddCommand().Flags,
+			Upload: func(job *client.Job) error { return c.upload(cl, job, false) },
+			Define: func(e *schedule.Entry) (*schedule.Definition, error) { return defineEntry(c.console(), e) },
+		})
+	}
+}
+
+// ofSchedule is withSchedules for a command whose argument names a schedule.
+func ofSchedule(run func(*call, *schedule.Command) error) func(*call) error {
 	return func(c *call) error {
 		if len(c.words) == 0 {
 			return usage("%s needs the name of a schedule", c.name()).WithHint("hb schedule list lists them")
 		}
-		ctx, cl, done, err := c.asking()
-		if err != nil {
-			return err
-		}
-		defer done()
-		return run(c, ctx, cl, c.words[0])
+		return withSchedules(run)(c)
 	}
 }
 
-func changing(word string) func(*call, context.Context, *client.Client, string) error {
-	return func(_ *call, ctx context.Context, cl *client.Client, name string) error {
-		return cl.ChangeSchedule(ctx, name, word)
-	}
-}
-
-func runScheduleRun(c *call, ctx context.Context, cl *client.Client, name string) error {
-	got, err := cl.RunSchedule(ctx, name)
+func runScheduleAdd(c *call) error {
+	d, err := wantedSchedule(c)
 	if err != nil {
 		return err
 	}
-	return c.printMade(got)
+	return withSchedules(func(c *call, s *schedule.Command) error {
+		c.warnOfUnrunnableHook(s.Client, d.Spec.OnFailure)
+		return s.Add(d, "hb tasks defined lists them; "+scheduleHint(d.NewSchedule, c.words))
+	})(c)
 }
 
-func runScheduleList(c *call) error {
-	ctx, cl, done, err := c.asking()
+func runScheduleList(c *call, s *schedule.Command) error { return s.List(c.Bool("toml")) }
+
+func runScheduleShow(c *call, s *schedule.Command) error { return s.Show(c.words[0], c.Bool("toml")) }
+
+func runScheduleRun(c *call, s *schedule.Command) error {
+	made, err := asked(c, func(ctx context.Context) (*api.Submitted, error) { return s.Client.RunSchedule(ctx, c.words[0]) })
 	if err != nil {
 		return err
 	}
-	defer done()
-	list, err := cl.Schedules(ctx)
-	if err != nil {
-		return err
-	}
-	if c.Bool("toml") {
-		return c.printExported(list.Schedules)
-	}
-	t := &render.Table{
-		Header: []string{"NAME", "WHEN", "NEXT", "LAST", "FIRED", "SKIPPED", "TASK", "COMMAND"},
-		Shrink: []int{0, 7}, Drop: []int{6, 5, 4},
-	}
-	const ended = 4 // where people see how the last one ended; scripts know the columns without it
-	people := c.form == "table"
-	if people {
-		t.Header, t.Shrink, t.Drop = slices.Insert(t.Header, ended, "ENDED"), []int{0, 8}, []int{7, 6, 5}
-	}
-	var records []any
-	for i := range list.Schedules {
-		sc := &list.Schedules[i]
-		row := []string{
-			sc.Name, whenOf(sc), nextOf(c, sc), c.when(sc.Last), strconv.FormatUint(sc.Fired, 10), strconv.FormatUint(sc.Skipped, 10),
-			orEmpty(sc.Task), render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
-		}
-		if people {
-			row = slices.Insert(row, ended, stateOf(sc))
-		}
-		t.Rows = append(t.Rows, row)
-		records = append(records, sc)
-	}
-	return c.print(list, records, t)
+	return c.printMade(made)
 }
 
-// whenOf says what makes a schedule due.
-func whenOf(sc *api.Schedule) string {
-	if sc.Event != nil {
-		return "at " + *sc.Event
-	}
-	if sc.Zone != "UTC" {
-		return orEmpty(sc.Cron) + " " + sc.Zone
-	}
-	return orEmpty(sc.Cron)
+// changing returns the action of pause, resume or remove.
+func changing(word string) func(*call, *schedule.Command) error {
+	return func(c *call, s *schedule.Command) error { return s.Change(c.words[0], word) }
 }
 
-// endOf says how the last task of a schedule that has ended did.
-func endOf(sc *api.Schedule) string {
-	switch {
-	case sc.Ended == nil:
-		return ""
-	case sc.Ended.Exit != 0:
-		return fmt.Sprintf("%s (%d)", sc.Ended.Status, sc.Ended.Exit)
-	}
-	return sc.Ended.Status
-}
-
-func nextOf(c *call, sc *api.Schedule) string {
-	switch {
-	case sc.Paused:
-		return "paused"
-	case len(sc.Next) == 0:
-		return ""
-	}
-	return c.when(&sc.Next[0])
-}
-
-// length shows a duration: to people as they write it, to programs as every version did.
-func (c *call) length(seconds float64) string {
-	d := time.Duration(seconds * float64(time.Second))
-	if c.form == "plain" {
-		return d.String()
-	}
-	return core.FormatDuration(d)
-}
-
-// factsOf lists what a task is to be, for people.
-func (c *call) factsOf(s *api.Spec) (facts [][2]string) {
-	add := func(name, value string) {
-		if value != "" {
-			facts = append(facts, [2]string{name, value})
-		}
-	}
-	flag := func(name string, on bool) {
-		if on {
-			add(name, "yes")
-		}
-	}
-	count := func(name string, n uint32) {
-		if n > 0 {
-			add(name, strconv.Itoa(int(n)))
-		}
-	}
-	seconds := func(name string, s float64) {
-		if s > 0 {
-			add(name, c.length(s))
-		}
-	}
-	add("name", s.Name)
-	add("command", render.Command(s.Name, s.Argv, s.Args))
-	add("on", s.On)
-	for _, w := range s.Where {
-		add("where", w)
-	}
-	flag("all", s.All)
-	if s.Items != nil {
-		count("lines", s.Array)
-	} else {
-		count("array", s.Array)
-	}
-	count("parallel", s.Parallel)
-	flag("skip down", s.SkipDown)
-	flag("once", s.Once)
-	flag("rerun", s.Rerun)
-	count("retries", s.Retries)
-	seconds("time limit", s.TimeLimit)
-	if s.Priority != "normal" {
-		add("priority", s.Priority)
-	}
-	seconds("weight", s.Weight)
-	seconds("keep", s.Keep)
-	add("prefer", s.Prefer)
-	add("exclusive", s.Exclusive)
-	add("need", strings.Join(s.Need, ","))
-	add("at most", strings.Join(s.AtMost, ","))
-	flag("no queue", s.NoQueue)
-	add("on failure", s.OnFailure)
-	for _, kv := range s.Env {
-		add("environment", kv)
-	}
-	add("directory", s.Cwd)
-	add("files", amountOf(s.Files))
-	add("input", amountOf(s.Input))
-	return facts
+// tomlFlag is on the commands that show schedules.
+func tomlFlag() []cli.Flag {
+	return []cli.Flag{&cli.BoolFlag{Name: "toml", Usage: "print a file for hb schedule apply"}}
 }

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"errors"
+	"io"
 	"os"
 	"reflect"
 	"strings"
@@ -10,19 +11,25 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/console"
-	"hb/core/config"
+	"hb/commands/schedule"
 	"hb/core/control"
 )
 
-// fileOf reads a file of schedules.
-func fileOf(t *testing.T, text string) *scheduleFile {
+// fileOf writes a file of schedules to path and reads it.
+func fileOf(t *testing.T, path, text string) *schedule.File {
 	t.Helper()
-	tree, line, findings := config.Tree("test.toml", []byte(text), maxScheduleFile)
-	if len(findings) > 0 {
-		t.Fatalf("%v in:\n%s", findings, text)
+	con := &console.Console{Quiet: true, Stdin: strings.NewReader(text), Stderr: io.Discard}
+	if path != "-" {
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
-	schedules, _ := tree["schedules"].(map[string]any)
-	return &scheduleFile{console: &console.Console{Quiet: true}, name: "test.toml", dir: ".", schedules: schedules, line: line}
+	define := func(e *schedule.Entry) (*schedule.Definition, error) { return defineEntry(con, e) }
+	file, err := (&schedule.Command{Console: con, Flags: scheduleAddCommand().Flags, Define: define}).ReadFile(path)
+	if err != nil {
+		t.Fatalf("%v in:\n%s", err, text)
+	}
+	return file
 }
 
 // asShown is a schedule that was asked for, as the cluster shows it.
@@ -50,9 +57,9 @@ func asShown(want *control.NewSchedule) control.Schedule {
 // it back from the file that is printed of what that makes.
 func TestEachFlagOfAScheduleIsInItsFile(t *testing.T) {
 	also := map[string]string{ // what a flag does not go without, or stands for
-		"rerun": "on = \"a\"\n", "null": "each = \"schedule_file.go\"\n", "parallel": "all = true\n", "max-failures": "all = true\n", "skip-down": "all = true\n",
+		"rerun": "on = \"a\"\n", "null": "each = \"schedule.go\"\n", "parallel": "all = true\n", "max-failures": "all = true\n", "skip-down": "all = true\n",
 	}
-	other := map[string]string{"send": "[\"schedule_file.go\"]", "each": `"schedule_file.go"`, "array": `"1-10"`, "where": `["a=b"]`, "env": `["A=b"]`, "cwd": `"/tmp"`, "stdin": `"text"`, "need": `["gpu=1"]`, "at-most": `["db=2"]`}
+	other := map[string]string{"send": "[\"schedule.go\"]", "each": `"schedule.go"`, "array": `"1-10"`, "where": `["a=b"]`, "env": `["A=b"]`, "cwd": `"/tmp"`, "stdin": `"text"`, "need": `["gpu=1"]`, "at-most": `["db=2"]`}
 	for _, f := range scheduleAddCommand().Flags {
 		key, value := f.Names()[0], other[f.Names()[0]]
 		if key == "replace" {
@@ -79,7 +86,7 @@ func TestEachFlagOfAScheduleIsInItsFile(t *testing.T) {
 		case "script":
 			value, command = `"schedule_file_test.go"`, ""
 		}
-		made, err := fileOf(t, "[schedules.x]\n"+when+command+also[key]+key+" = "+value+"\n").define("x")
+		made, err := fileOf(t, "-", "[schedules.x]\n"+when+command+also[key]+key+" = "+value+"\n").Define("x")
 		if err != nil {
 			t.Errorf("%s = %s: %v", key, value, err)
 			continue
@@ -92,25 +99,12 @@ func TestEachFlagOfAScheduleIsInItsFile(t *testing.T) {
 		case "script":
 			key = "command"
 		}
-		text := exported([]control.Schedule{asShown(made.NewSchedule)})
+		text := schedule.Format([]control.Schedule{asShown(made.NewSchedule)})
 		if !strings.Contains(text, "\n"+key+" = ") {
-			t.Errorf("--%s is not in the file that is printed (settings in schedule_export.go):\n%s", key, text)
+			t.Errorf("--%s is not in the file that is printed (settings in schedule/export.go):\n%s", key, text)
 		}
-		if again, err := fileOf(t, text).define("x"); key != "send" && key != "each" && (err != nil || !reflect.DeepEqual(asShown(again.NewSchedule), asShown(made.NewSchedule))) {
+		if again, err := fileOf(t, "-", text).Define("x"); key != "send" && key != "each" && (err != nil || !reflect.DeepEqual(asShown(again.NewSchedule), asShown(made.NewSchedule))) {
 			t.Errorf("--%s: of the file that is printed comes another schedule (%v):\n%s", key, err, text)
-		}
-	}
-}
-
-func TestATextIsTheSameBehindTOML(t *testing.T) {
-	odd := strings.Split("aé\"'\\\n\t\r\x00\x1b\x7f\u202e# =", "")
-	for _, first := range odd {
-		for _, second := range odd { // each beside each, and at both ends
-			text := first + second + first
-			tree, _, findings := config.Tree("x", []byte("a = "+quoted(text)+"\nb = "+quotedList([]string{text, "b"})+"\n"), maxScheduleFile)
-			if len(findings) > 0 || tree["a"] != text || !reflect.DeepEqual(tree["b"], []any{text, "b"}) {
-				t.Fatalf("%q became %q: %v", text, tree, findings)
-			}
 		}
 	}
 }
@@ -123,7 +117,8 @@ func TestTheFilesOfAScheduleAreNamedAsSeenFromItsFile(t *testing.T) {
 		}
 	}
 	for _, from := range []string{".", dir} { // where hb schedule apply is typed
-		file := fileOf(t, `
+		t.Chdir(dir)
+		file := fileOf(t, from+"/jobs.toml", `
 [schedules.common]
 cron = "@daily"
 command = "true"
@@ -134,17 +129,15 @@ command = "true"
 each = "list"
 send = ["data/{}"]
 `)
-		t.Chdir(dir)
-		file.dir = from
 		var names []string
 		for _, name := range []string{"common", "lines"} {
-			made, err := file.define(name)
+			made, err := file.Define(name)
 			if err != nil {
 				t.Fatal(err)
 			}
-			all := made.job.Send
-			if made.job.Lines != nil {
-				all = made.job.LineFiles[0]
+			all := made.Job.Send
+			if made.Job.Lines != nil {
+				all = made.Job.LineFiles[0]
 			}
 			for _, i := range all {
 				names = append(names, i.Name)
@@ -153,11 +146,5 @@ send = ["data/{}"]
 		if got := strings.Join(names, ", "); got != "data/x, data/at 12:30, as/y, ., data/x" {
 			t.Errorf("from %s: %s", from, got)
 		}
-	}
-}
-
-func TestExportedTextEscapesWhatATerminalObeys(t *testing.T) {
-	if got, want := quoted("ä\u009b\u202e\U000e0001\n"), `"ä\u009B\u202E\U000E0001\n"`; got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -3,12 +3,13 @@ package commands
 import (
 	"io"
 	"maps"
+	"strings"
 	"time"
 
 	"hb/commands/console"
+	"hb/commands/schedule"
 	"hb/core"
 	"hb/core/api"
-	"hb/core/client"
 )
 
 // scheduleOptions describe a schedule, from the flags of hb schedule add or from a file.
@@ -32,14 +33,8 @@ func (o *scheduleOptions) fields() map[string]any {
 	return fields
 }
 
-// defined is a schedule with the job that it submits.
-type defined struct {
-	*api.NewSchedule
-	job *client.Job
-}
-
 // define checks the options, and reads the local files that they name.
-func (o *scheduleOptions) define(c *console.Console) (*defined, error) {
+func (o *scheduleOptions) define(c *console.Console) (*schedule.Definition, error) {
 	job, err := o.job(c)
 	if err != nil {
 		return nil, err
@@ -48,19 +43,12 @@ func (o *scheduleOptions) define(c *console.Console) (*defined, error) {
 		return nil, core.Faultf(core.CodeBadInput, "--each %s: there are no lines, so the schedule would never run anything", o.Each)
 	}
 	o.want.Within, o.want.OverdueAfter, o.want.Spec = o.within.Seconds(), o.overdueAfter.Seconds(), job.Spec
-	return &defined{&o.want, job}, nil
-}
-
-// upload sends the files of the schedule, and completes its spec.
-func (d *defined) upload(c *call, cl *client.Client) error {
-	err := c.upload(cl, d.job, false)
-	d.Spec = d.job.Spec
-	return err
+	return &schedule.Definition{NewSchedule: &o.want, Job: job}, nil
 }
 
 // wantedSchedule reads the flags and words of hb schedule add, and what its tasks bring
 // along. Of the words those stay that say what is run.
-func wantedSchedule(c *call) (_ *defined, err error) {
+func wantedSchedule(c *call) (_ *schedule.Definition, err error) {
 	o := newScheduleOptions(c.App.Reader)
 	if o.given, err = c.readFlags(o.fields()); err != nil {
 		return nil, err
@@ -93,4 +81,20 @@ func wantedSchedule(c *call) (_ *defined, err error) {
 		o.Defined = c.words[0]
 	}
 	return o.define(c.console())
+}
+
+// defineEntry checks a schedule of a file as if its keys were flags of hb schedule add.
+func defineEntry(c *console.Console, e *schedule.Entry) (*schedule.Definition, error) {
+	o := newScheduleOptions(strings.NewReader(e.Stdin))
+	o.want.Name, o.want.Cron, o.Defined, o.Command, o.Stdin = e.Name, e.Cron, e.Task, e.Command, e.Stdin != ""
+	fields := o.fields()
+	for _, flag := range e.Flags {
+		if _, isBool := fields[flag.Name].(*bool); !isBool {
+			o.given[flag.Name] = true
+		}
+		if err := setField(fields[flag.Name], flag.Value); err != nil {
+			return nil, err
+		}
+	}
+	return o.define(c)
 }

@@ -180,8 +180,8 @@ func printTask(c *call, t *api.Task) error {
 	}
 	add("environment", strings.Join(t.Env, " "))
 	add("directory", orEmpty(t.Cwd))
-	add("files", amountOf(t.Files))
-	add("input", amountOf(t.Input))
+	add("files", render.BlobSize(t.Files))
+	add("input", render.BlobSize(t.Input))
 	add("index", t.Index)
 	add("submitted", c.when(t.Submitted))
 	add("by", orEmpty(t.By))

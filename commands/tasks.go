@@ -236,13 +236,5 @@ func printTasks(c *call, list *api.Tasks, goesOn bool) error {
 	return c.print(list, records, t)
 }
 
-// when shows a time: to people in their zone, to programs in UTC.
-func (c *call) when(t *time.Time) string {
-	switch {
-	case t == nil:
-		return ""
-	case c.form == "plain":
-		return t.UTC().Format(time.RFC3339)
-	}
-	return t.Local().Format("2006-01-02 15:04:05")
-}
+// when formats a time for the form of the output.
+func (c *call) when(t *time.Time) string { return c.console().Time(t) }

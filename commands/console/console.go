@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"golang.org/x/term"
 
@@ -105,4 +106,15 @@ func (c *Console) Print(doc any, records []any, t *render.Table) error {
 // Warn prints a warning and a hint on the standard error, unless the user asked for quiet.
 func (c *Console) Warn(message, hint string) {
 	c.Notef("hb: %s\nhint: %s", render.Safe(message), render.Safe(hint))
+}
+
+// Time formats t in the local zone, or for the plain form in UTC. It returns "" for nil.
+func (c *Console) Time(t *time.Time) string {
+	switch {
+	case t == nil:
+		return ""
+	case c.Form == "plain":
+		return t.UTC().Format(time.RFC3339)
+	}
+	return t.Local().Format("2006-01-02 15:04:05")
 }

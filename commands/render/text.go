@@ -165,3 +165,11 @@ func ValidUTF8(line []byte) string {
 	}
 	return string(bytes.ToValidUTF8(line, []byte("\uFFFD")))
 }
+
+// BlobSize formats the size of a task's files or input. It returns "" for nil.
+func BlobSize(b *api.Blob) string {
+	if b == nil {
+		return ""
+	}
+	return Size(b.Size)
+}

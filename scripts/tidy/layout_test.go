@@ -67,6 +67,7 @@ func allowedSideways() []sideways {
 		{"commands/console commands/cmdline commands/sshrelay", "commands/render", "they print tables or quote command lines"},
 		{"commands/live", output, "it prints"},
 		{"commands/follow", output + " commands/holdd", "it prints, and asks for the terminal"},
+		{"commands/schedule", output + " commands/cmdline commands/follow", "its files have the flags of tasks"},
 		{"commands/simulate", output + " commands/chart", "it prints and plots"},
 		{"commands/check", "commands/render commands/doctor/judge", "it shares limits with hb doctor"},
 		{"commands/probe", output + " commands/doctor", "it samples members as hb doctor does"},

@@ -1,4 +1,4 @@
-package commands
+package schedule
 
 import (
 	"fmt"
@@ -8,25 +8,18 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/urfave/cli/v2"
-
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 )
 
-// tomlFlag is on the commands that show schedules.
-func tomlFlag() []cli.Flag {
-	return []cli.Flag{&cli.BoolFlag{Name: "toml", Usage: "print a file for hb schedule apply"}}
-}
-
-// exported writes schedules as a file that hb schedule apply reads to the same. The group
+// Format writes schedules as a file that hb schedule apply reads to the same. The group
 // stands in it if all are of the same one.
-func exported(schedules []api.Schedule) string {
+func Format(schedules []api.Schedule) string {
 	var b strings.Builder
 	if len(schedules) > 0 && schedules[0].Group != nil {
 		group := *schedules[0].Group
-		if !slices.ContainsFunc(schedules, func(sc api.Schedule) bool { return orEmpty(sc.Group) != group }) {
+		if !slices.ContainsFunc(schedules, func(sc api.Schedule) bool { return render.Text(sc.Group) != group }) {
 			fmt.Fprintf(&b, "group = %s\n", quoted(group))
 		}
 	}
@@ -46,11 +39,11 @@ func exported(schedules []api.Schedule) string {
 // settings are the keys of a schedule, a line each.
 func settings(sc *api.Schedule) []string {
 	s := &settingList{}
-	s.text("cron", orEmpty(sc.Cron))
+	s.text("cron", render.Text(sc.Cron))
 	if sc.Zone != "UTC" {
 		s.text("tz", sc.Zone)
 	}
-	s.text("event", orEmpty(sc.Event))
+	s.text("event", render.Text(sc.Event))
 	s.command(sc)
 	usual := "skip"
 	if sc.Event != nil {
@@ -131,7 +124,7 @@ func (s *settingList) command(sc *api.Schedule) {
 	}
 	s.text("name", name)
 	if t.Files != nil {
-		s.lines = append(s.lines, "# it brings along "+amountOf(t.Files)+", which only the cluster has: name the files here")
+		s.lines = append(s.lines, "# it brings along "+render.BlobSize(t.Files)+", which only the cluster has: name the files here")
 		s.add("send", `["FILE"]`)
 	}
 	switch {
@@ -169,7 +162,7 @@ func (s *settingList) task(t *api.Spec) {
 	s.flag("all", t.All)
 	switch {
 	case t.Items != nil:
-		s.lines = append(s.lines, fmt.Sprintf("# its %d lines (%s) only the cluster has: name a file with them here", t.Array, amountOf(t.Items)))
+		s.lines = append(s.lines, fmt.Sprintf("# its %d lines (%s) only the cluster has: name a file with them here", t.Array, render.BlobSize(t.Items)))
 		s.text("each", "FILE")
 	case t.Array > 0:
 		s.text("array", fmt.Sprintf("1-%d", t.Array))
@@ -222,21 +215,13 @@ func quotedList(words []string) string {
 }
 
 // printExported prints schedules as a file.
-func (c *call) printExported(schedules []api.Schedule) error {
-	if c.isJSON() || c.form == "plain" {
+func (c *Command) printExported(schedules []api.Schedule) error {
+	if c.IsJSON() || c.Form == "plain" {
 		return usage("--toml is a form of its own: without -o and --json").WithHint("--json alone prints the same for programs")
 	}
 	if len(schedules) == 0 {
 		return core.Faultf(core.CodeNo, "there is no schedule")
 	}
-	_, err := io.WriteString(c.stdout, exported(schedules))
+	_, err := io.WriteString(c.Stdout, Format(schedules))
 	return err
-}
-
-// amountOf is that of what a task brings along; empty: nothing.
-func amountOf(b *api.Blob) string {
-	if b == nil {
-		return ""
-	}
-	return render.Size(b.Size)
 }

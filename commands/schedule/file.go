@@ -1,4 +1,4 @@
-package commands
+package schedule
 
 import (
 	"cmp"
@@ -27,26 +27,26 @@ import (
 // what they say.
 const maxScheduleFile = 16 << 20
 
-// scheduleFile is a file of schedules in TOML. The keys of each are the flags of hb schedule
+// File is a file of schedules in TOML. The keys of each are the flags of hb schedule
 // add, which reads them: whatever that takes, or refuses, so does the file.
-type scheduleFile struct {
+type File struct {
 	name      string
 	dir       string // in which the files lie that it names
 	group     string
 	schedules map[string]any
 	line      func(path string) int
-	console   *console.Console // for warnings
+	command   *Command
 }
 
-// readScheduleFile reads a file as people save it, or the standard input for "-". All that
+// ReadFile reads a file as people save it, or the standard input for "-". All that
 // is no TOML is told.
-func readScheduleFile(c *call, name string) (*scheduleFile, error) {
-	f := &scheduleFile{name: name, dir: filepath.Dir(name), console: c.console()}
+func (c *Command) ReadFile(name string) (*File, error) {
+	f := &File{name: name, dir: filepath.Dir(name), command: c}
 	var data []byte
 	var err error
 	if name == "-" {
 		f.name, f.dir = "standard input", "."
-		data, err = textfile.ReadFrom(c.App.Reader, maxScheduleFile)
+		data, err = textfile.ReadFrom(c.Stdin, maxScheduleFile)
 	} else {
 		data, err = textfile.Read(name, maxScheduleFile)
 	}
@@ -81,7 +81,7 @@ func readScheduleFile(c *call, name string) (*scheduleFile, error) {
 }
 
 // fault says what is wrong with a key.
-func (f *scheduleFile) fault(path, problem string) *core.Fault {
+func (f *File) fault(path, problem string) *core.Fault {
 	place := f.name
 	if line := f.line(path); line > 0 {
 		place = fmt.Sprintf("%s:%d", f.name, line)
@@ -90,19 +90,19 @@ func (f *scheduleFile) fault(path, problem string) *core.Fault {
 }
 
 // tellAll says all faults but the last, and gives that.
-func (c *call) tellAll(faults []error) error {
+func (c *Command) tellAll(faults []error) error {
 	if len(faults) == 0 {
 		return nil
 	}
 	last := len(faults) - 1
 	for _, fault := range faults[:last] {
-		console.Report(c.stderr, fault, c.quiet)
+		console.Report(c.Stderr, fault, c.Quiet)
 	}
 	return faults[last]
 }
 
-// define reads one schedule.
-func (f *scheduleFile) define(name string) (*defined, error) {
+// Define reads one schedule.
+func (f *File) Define(name string) (*Definition, error) {
 	path := "schedules." + name
 	keys, is := f.schedules[name].(map[string]any)
 	if !is {
@@ -130,29 +130,27 @@ func (f *scheduleFile) define(name string) (*defined, error) {
 
 // scheduleEntry fills the options of a schedule from its keys in a file.
 type scheduleEntry struct {
-	file *scheduleFile
-	name string
-	keys map[string]any
-	at   string // the path of the key that is wrong
-	o    *scheduleOptions
+	file  *File
+	name  string
+	keys  map[string]any
+	at    string // the path of the key that is wrong
+	o     Entry
+	label string // the key name
 }
 
 // read returns the schedule.
-func (l *scheduleEntry) read() (*defined, error) {
-	l.o = newScheduleOptions(strings.NewReader(""))
-	l.o.want.Name = l.name
-	if err := l.fill(scheduleAddCommand().Flags); err != nil {
+func (l *scheduleEntry) read() (*Definition, error) {
+	l.o.Name = l.name
+	if err := l.fill(l.file.command.Flags); err != nil {
 		return nil, err
 	}
-	label := l.o.Label
-	l.o.Label = "" // unlike --name, the key is also allowed for a defined task
-	made, err := l.o.define(l.file.console)
+	made, err := l.file.command.Define(&l.o)
 	if err != nil {
 		return nil, err
 	}
-	made.job.Checkout = true // so that the same files in any checkout are the same schedule
-	made.job.Spec.Name = cmp.Or(label, made.Spec.Name)
-	made.Spec = made.job.Spec
+	made.Job.Checkout = true // so that the same files in any checkout are the same schedule
+	made.Job.Spec.Name = cmp.Or(l.label, made.Spec.Name)
+	made.Spec = made.Job.Spec
 	return made, nil
 }
 
@@ -168,17 +166,15 @@ func (l *scheduleEntry) fill(flags []cli.Flag) error {
 		}
 		return text
 	}
-	if l.o.want.Cron = take("cron"); l.o.want.Cron != "" && l.keys["event"] != nil {
+	if l.o.Cron = take("cron"); l.o.Cron != "" && l.keys["event"] != nil {
 		return usage("it has cron and event; only one of them is possible")
-	} else if l.o.want.Cron == "" && l.keys["event"] == nil && err == nil {
+	} else if l.o.Cron == "" && l.keys["event"] == nil && err == nil {
 		return usage("it needs a time: cron = \"30 2 * * *\", or event = \"agreed-down\"")
 	}
-	l.o.Defined = take("task")
-	l.o.Label = take("name")
-	if _, there := l.keys["stdin"]; there {
-		l.o.Stdin, l.o.stdin = true, strings.NewReader(take("stdin"))
-	}
-	if err := cmp.Or(err, l.command(l.o.Defined != "")); err != nil {
+	l.o.Task = take("task")
+	l.label = take("name")
+	l.o.Stdin = take("stdin")
+	if err := cmp.Or(err, l.command(l.o.Task != "")); err != nil {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.keys)) {
@@ -220,7 +216,7 @@ func (l *scheduleEntry) command(named bool) error {
 			code, marks := items.ShellArguments(line)
 			l.o.Command = append([]string{"/bin/sh", "-c", code, l.name}, marks...)
 		}
-		l.o.Label = cmp.Or(l.o.Label, l.name)
+		l.label = cmp.Or(l.label, l.name)
 		return nil
 	}
 	key, words := "command", command
@@ -262,7 +258,8 @@ func (l *scheduleEntry) flag(flags []cli.Flag, key string, value any) error {
 		if !is {
 			return l.fault(key, "must be true or false")
 		}
-		return setField(l.o.fields()[key], strconv.FormatBool(on))
+		l.o.Flags = append(l.o.Flags, Flag{key, strconv.FormatBool(on)})
+		return nil
 	}
 	list, ok := wordsOf(value)
 	if _, many := f.(*cli.StringSliceFlag); !ok || !many && len(list) != 1 {
@@ -282,10 +279,7 @@ func (l *scheduleEntry) flag(flags []cli.Flag, key string, value any) error {
 		case key == "send" || key == "script" || key == "each":
 			word = near
 		}
-		l.o.given[key] = true
-		if err := setField(l.o.fields()[key], word); err != nil {
-			return err
-		}
+		l.o.Flags = append(l.o.Flags, Flag{key, word})
 	}
 	return nil
 }
@@ -305,7 +299,7 @@ func (l *scheduleEntry) arrival(word string) string {
 }
 
 // near is where a file lies that the file names: beside it.
-func (f *scheduleFile) near(path string) string {
+func (f *File) near(path string) string {
 	if filepath.IsAbs(path) || f.dir == "." {
 		return path
 	}

@@ -1,4 +1,4 @@
-package commands
+package schedule
 
 import (
 	"context"
@@ -18,19 +18,19 @@ import (
 
 // tellNext says when a schedule that was just set is due, by the clocks that its line
 // means: so that a wrong zone or a day too many shows at once.
-func (c *call) tellNext(sc *api.Schedule) {
-	if c.quiet || sc.Cron == nil {
+func (c *Command) tellNext(sc *api.Schedule) {
+	if c.Quiet || sc.Cron == nil {
 		return
 	}
 	if word := cron.Advice(*sc.Cron); word != "" {
-		fmt.Fprintf(c.stderr, "hb: %s\n", word)
+		fmt.Fprintf(c.Stderr, "hb: %s\n", word)
 	}
 	if zone, err := time.LoadLocation(sc.Zone); err == nil && len(sc.Next) > 0 {
-		c.console().Tipf("hb: %s is due next on %s (%s)", sc.Name, sc.Next[0].In(zone).Format("Mon 2006-01-02 15:04:05 -07:00"), sc.Zone)
+		c.Tipf("hb: %s is due next on %s (%s)", sc.Name, sc.Next[0].In(zone).Format("Mon 2006-01-02 15:04:05 -07:00"), sc.Zone)
 	}
 	for i := 1; i < len(sc.Next) && sc.OverdueAfter != nil; i++ {
 		if pause := sc.Next[i].Sub(sc.Next[i-1]); pause.Seconds() >= *sc.OverdueAfter {
-			fmt.Fprintf(c.stderr, "hb: %s will be overdue even if every run succeeds: up to %s pass between two runs\n", sc.Name, core.FormatDuration(pause))
+			fmt.Fprintf(c.Stderr, "hb: %s will be overdue even if every run succeeds: up to %s pass between two runs\n", sc.Name, core.FormatDuration(pause))
 			break
 		}
 	}
@@ -38,8 +38,8 @@ func (c *call) tellNext(sc *api.Schedule) {
 
 // tellUnknown warns of schedules that wait for the end of something that nobody knows: its name
 // may be misspelt, and then they never run. It may also come later, so it is no fault.
-func (c *call) tellUnknown(cl *client.Client, wanted ...*api.NewSchedule) {
-	c.warnOfForeignJobs(cl, wanted)
+func (c *Command) tellUnknown(wanted ...*api.NewSchedule) {
+	c.warnOfForeignJobs(wanted)
 	var known []string
 	for _, want := range wanted {
 		for _, name := range awaitedNames(want.Event) {
@@ -47,25 +47,25 @@ func (c *call) tellUnknown(cl *client.Client, wanted ...*api.NewSchedule) {
 				continue
 			}
 			if known == nil {
-				known = c.knownNames(cl, wanted)
+				known = c.knownNames(wanted)
 			}
-			if c.quiet || len(known) == 0 || slices.Contains(known, name) || c.hasRun(cl, name) {
+			if c.Quiet || len(known) == 0 || slices.Contains(known, name) || c.hasRun(name) {
 				continue
 			}
-			fmt.Fprintf(c.stderr, "hb: %s waits for %s, but no task or schedule has that name yet\n", render.Safe(want.Name), render.Safe(name))
+			fmt.Fprintf(c.Stderr, "hb: %s waits for %s, but no task or schedule has that name yet\n", render.Safe(want.Name), render.Safe(name))
 			if near := core.Nearest(name, known); near != "" {
-				fmt.Fprintf(c.stderr, "hint: did you mean %s?\n", render.Safe(near))
+				fmt.Fprintf(c.Stderr, "hint: did you mean %s?\n", render.Safe(near))
 			}
 		}
 	}
 }
 
 // warnOfForeignJobs warns of schedules that wait for events which owners_only keeps from them.
-func (c *call) warnOfForeignJobs(cl *client.Client, wanted []*api.NewSchedule) {
-	if c.quiet || !slices.ContainsFunc(wanted, func(want *api.NewSchedule) bool { return len(awaitedNames(want.Event)) > 0 }) {
+func (c *Command) warnOfForeignJobs(wanted []*api.NewSchedule) {
+	if c.Quiet || !slices.ContainsFunc(wanted, func(want *api.NewSchedule) bool { return len(awaitedNames(want.Event)) > 0 }) {
 		return
 	}
-	there, err := asked(c, cl.Schedules)
+	there, err := ask(c, c.Client.Schedules)
 	if err != nil {
 		return // the schedule itself is not affected
 	}
@@ -85,7 +85,7 @@ func (c *call) warnOfForeignJobs(cl *client.Client, wanted []*api.NewSchedule) {
 		if len(foreign) > 1 {
 			which += fmt.Sprintf(" and %d more", len(foreign)-1)
 		}
-		c.warn(fmt.Sprintf("%s does not hear of other users' schedules, because of owners_only: %s", want.Name, which),
+		c.Warn(fmt.Sprintf("%s does not hear of other users' schedules, because of owners_only: %s", want.Name, which),
 			"hb check and hb events --kind schedule-failed,schedule-overdue cover all users")
 	}
 }
@@ -101,18 +101,18 @@ func awaitedNames(event string) []string {
 
 // knownNames are those of the wanted schedules, of all that the cluster has, of what they run,
 // and of the tasks that members define; none if the cluster does not answer.
-func (c *call) knownNames(cl *client.Client, wanted []*api.NewSchedule) (names []string) {
+func (c *Command) knownNames(wanted []*api.NewSchedule) (names []string) {
 	add := func(schedule string, spec *api.Spec) {
 		names = append(names, schedule, spec.Name)
 		if spec.Name == "" && len(spec.Argv) > 0 {
 			names = append(names, path.Base(spec.Argv[0]))
 		}
 	}
-	there, err := asked(c, cl.Schedules)
+	there, err := ask(c, c.Client.Schedules)
 	if err != nil {
 		return nil
 	}
-	defined, err := asked(c, cl.Defined)
+	defined, err := ask(c, c.Client.Defined)
 	if err != nil {
 		return nil
 	}
@@ -129,9 +129,30 @@ func (c *call) knownNames(cl *client.Client, wanted []*api.NewSchedule) (names [
 }
 
 // hasRun reports whether there is a task of a name; true also if nobody can tell.
-func (c *call) hasRun(cl *client.Client, name string) bool {
-	page, err := asked(c, func(ctx context.Context) (*api.Tasks, error) {
-		return cl.TaskPage(ctx, client.TaskQuery{Name: name, Newest: 1})
+func (c *Command) hasRun(name string) bool {
+	page, err := ask(c, func(ctx context.Context) (*api.Tasks, error) {
+		return c.Client.TaskPage(ctx, client.TaskQuery{Name: name, Newest: 1})
 	})
 	return err != nil || len(page.Tasks) > 0
+}
+
+// previewReplacement returns what --replace would change, or nil if that is not asked or not known.
+func (c *Command) previewReplacement(want *api.NewSchedule) *api.ScheduleChange {
+	if !want.Replace || c.Quiet {
+		return nil
+	}
+	change, err := ask(c, func(ctx context.Context) (*api.ScheduleChange, error) { return c.Client.CheckSchedule(ctx, *want) })
+	if err != nil {
+		return nil // the request that follows reports it
+	}
+	return change
+}
+
+// warnOfNewOwner warns if a change, which may be nil, takes a schedule from another user.
+func (c *Command) warnOfNewOwner(change *api.ScheduleChange) {
+	if change == nil || change.FormerOwner == "" {
+		return
+	}
+	c.Warn(fmt.Sprintf("replacing schedule %s takes it from %s: its tasks then run in your name, with your rights", change.Schedule.Name, change.FormerOwner),
+		"to keep its owner, make the change as "+change.FormerOwner)
 }

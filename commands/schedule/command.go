@@ -1,0 +1,103 @@
+package schedule
+
+import (
+	"context"
+	"errors"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// A Command is one run of a subcommand that needs a node.
+type Command struct {
+	*console.Console
+	Client *client.Client
+	// Deadline returns the context for one request.
+	Deadline func() (context.Context, context.CancelFunc, error)
+	// Upload sends the files and input of a job.
+	Upload func(*client.Job) error
+	// Flags are those of hb schedule add, and so the keys of a schedule in a file.
+	Flags []cli.Flag
+	// Define checks an entry as hb schedule add would, and reads the local files that it names.
+	Define func(*Entry) (*Definition, error)
+}
+
+// An Entry is a schedule of a file, in the terms of hb schedule add.
+type Entry struct {
+	Name, Cron string
+	Task       string   // a task that hb.toml defines
+	Command    []string // the words after "--"
+	Stdin      string
+	Flags      []Flag
+}
+
+// A Flag is one value of a flag.
+type Flag struct{ Name, Value string }
+
+// A Definition is a schedule with the job that it submits.
+type Definition struct {
+	*api.NewSchedule
+	Job *client.Job
+}
+
+// Add adds a schedule. unknownTask is the hint if no member defines its task.
+func (c *Command) Add(d *Definition, unknownTask string) error {
+	if err := c.upload(d); err != nil {
+		return err
+	}
+	change := c.previewReplacement(d.NewSchedule)
+	sc, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.AddSchedule(ctx, *d.NewSchedule) })
+	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeUnheard && d.Spec.Name != "" {
+		return core.Faultf(fault.Code, "%s", fault.Message).WithHint("%s", unknownTask)
+	}
+	if err != nil {
+		return err
+	}
+	c.warnOfNewOwner(change)
+	if c.IsJSON() {
+		return render.JSON(c.Stdout, sc)
+	}
+	c.tellNext(sc)
+	c.tellUnknown(d.NewSchedule)
+	return nil
+}
+
+// Change pauses, resumes or removes a schedule, as verb says.
+func (c *Command) Change(name, verb string) error {
+	return c.do(func(ctx context.Context) error { return c.Client.ChangeSchedule(ctx, name, verb) })
+}
+
+// upload sends the files of a schedule, and completes its spec.
+func (c *Command) upload(d *Definition) error {
+	err := c.Upload(d.Job)
+	d.Spec = d.Job.Spec
+	return err
+}
+
+// do runs one request within its deadline.
+func (c *Command) do(request func(context.Context) error) error {
+	ctx, cancel, err := c.Deadline()
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	return request(ctx)
+}
+
+// ask is do for a request that has an answer.
+func ask[T any](c *Command, request func(context.Context) (T, error)) (answer T, err error) {
+	err = c.do(func(ctx context.Context) (err error) {
+		answer, err = request(ctx)
+		return err
+	})
+	return answer, err
+}
+
+func usage(format string, args ...any) *core.Fault {
+	return core.Faultf(core.CodeUsage, format, args...)
+}

@@ -1,0 +1,9 @@
+// Package schedule does the work of hb schedule and its subcommands.
+//
+//	command.go   what a run needs from the command line; add, pause, resume and remove
+//	list.go, show.go   schedules for people and scripts
+//	file.go, export.go   reading and writing files of schedules
+//	apply.go     making the cluster match such a file
+//	import.go, convert.go   turning a crontab into such a file
+//	warn.go      warnings about schedules that may not do what was meant
+package schedule

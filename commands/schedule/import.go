@@ -1,0 +1,178 @@
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/text/cron"
+	"hb/core/text/textfile"
+	"hb/netutil"
+)
+
+// maxCrontab is the size of the largest crontab that is read.
+const maxCrontab = 1 << 20
+
+// ImportOptions are the flags of hb schedule import.
+type ImportOptions struct {
+	System, SystemSet     bool // SystemSet: the flag was given, as true or false
+	User, Tasks, Zone, On string
+	All                   bool
+}
+
+// Import prints the crontab at path, or the standard input for "-", as a file for Apply.
+func Import(c *console.Console, path string, o ImportOptions) error {
+	text, err := readCrontab(c, path)
+	if err != nil {
+		return err
+	}
+	conv, err := newConversion(o, path, text)
+	if err != nil {
+		return err
+	}
+	entries, comments := cron.ParseTable(text, conv.system)
+	if len(entries) == 0 {
+		return core.Faultf(core.CodeNo, "%s has no jobs", conv.source)
+	}
+	for i := range entries {
+		conv.add(&entries[i])
+	}
+	conv.comment(comments...)
+	if err := conv.placeTasks(o.Tasks); err != nil {
+		return err
+	}
+	if _, err := io.WriteString(c.Stdout, conv.schedules.String()); err != nil {
+		return err
+	}
+	if c.Quiet {
+		conv.notes = nil
+	}
+	for _, line := range slices.Concat(conv.notes, conv.failures) {
+		fmt.Fprintf(c.Stderr, "hb: %s\n", render.Safe(line))
+	}
+	if len(conv.failures) > 0 {
+		return console.Exit(core.CodeNo)
+	}
+	return nil
+}
+
+func readCrontab(c *console.Console, path string) (string, error) {
+	var data []byte
+	var err error
+	if path == "-" {
+		data, err = textfile.ReadFrom(c.Stdin, maxCrontab)
+	} else {
+		data, err = textfile.Read(path, maxCrontab)
+	}
+	if err != nil {
+		return "", core.Faultf(core.CodeIO, "cannot read %s: %v", path, netutil.Reason(err))
+	}
+	return strings.TrimPrefix(string(textfile.UnixLines(data)), "\ufeff"), nil
+}
+
+// newConversion reads the flags, and decides what they leave open.
+func newConversion(o ImportOptions, path, text string) (*conversion, error) {
+	conv := &conversion{source: path, user: o.User, zone: o.Zone, on: o.On, all: o.All, names: map[string]bool{}}
+	stdin := path == "-"
+	if stdin {
+		conv.source, path = "standard input", "crontab"
+	} else if abs, err := filepath.Abs(path); err == nil {
+		path = abs
+	}
+	dir := filepath.Dir(path)
+	if conv.user == "" && (dir == "/var/spool/cron" || dir == "/var/spool/cron/crontabs") {
+		conv.user = filepath.Base(path)
+	}
+	switch {
+	case conv.on != "" && conv.all:
+		return nil, usage("--on and --all exclude each other")
+	case o.User != "" && o.System:
+		return nil, usage("--user is for a crontab whose lines name no user, so not with --system")
+	case o.SystemSet, conv.user != "":
+		conv.system = o.System
+	case filepath.Base(dir) == "cron.d" || strings.HasSuffix(path, "/etc/crontab"):
+		conv.system = true
+	case namesUsers(text):
+		conv.system = true
+		conv.note("%s names users, so it is read like a file of /etc/cron.d; --system=false prevents that", conv.source)
+	}
+	if conv.zone == "" {
+		if conv.zone = localZone(); conv.zone == "" {
+			return nil, usage("cannot tell the name of this machine's time zone").WithHint("name it, like --tz Europe/Berlin")
+		}
+	}
+	if _, err := cron.Parse("@daily", conv.zone, cron.Cronie); err != nil {
+		return nil, err
+	}
+	if conv.system && !stdin {
+		conv.prefix = plainName(filepath.Base(path))
+		if conv.on != "" {
+			conv.prefix = shortName(conv.prefix + " " + conv.on)
+		}
+		fmt.Fprintf(&conv.schedules, "group = %s\n", quoted(conv.prefix))
+	}
+	return conv, nil
+}
+
+// namesUsers reports whether more jobs begin with a user of this machine than with a program. One
+// job is not enough: mail, backup and news are users as well as commands.
+func namesUsers(text string) bool {
+	entries, _ := cron.ParseTable(text, true)
+	lead := 0
+	for _, e := range entries {
+		_, unknown := netutil.FindUser(e.User)
+		_, missing := exec.LookPath(e.User)
+		program := missing == nil || strings.Contains(e.User, "/") || slices.Contains(shellWords, e.User)
+		switch {
+		case unknown == nil && !program && e.Err == nil:
+			lead++
+		case unknown != nil && program:
+			lead--
+		}
+	}
+	return lead > 0
+}
+
+// localZone returns the name of the time zone in which this machine's cron runs, or "".
+func localZone() string {
+	target, err := os.Readlink("/etc/localtime")
+	if _, zone, found := strings.Cut(target, "zoneinfo/"); found {
+		return zone
+	}
+	if os.IsNotExist(err) {
+		return "UTC"
+	}
+	name, _ := os.ReadFile("/etc/timezone") // the caller asks for --tz
+	return strings.TrimSpace(string(name))
+}
+
+// placeTasks writes the definitions of tasks to a file, or after the schedules if none is given.
+func (conv *conversion) placeTasks(file string) error {
+	text := strings.TrimPrefix(conv.tasks.String(), "\n")
+	switch {
+	case text == "" && file != "":
+		conv.note("no job names a user, so %s is not written", file)
+	case text == "":
+	case file != "":
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			return core.Faultf(core.CodeIO, "cannot write %s: %v", file, netutil.Reason(err))
+		}
+		conv.note("put %s into /etc/hb/hb.d on the members that shall run these jobs, and reload hb there", file)
+	default:
+		conv.schedules.WriteString("\n")
+		conv.comment(" For /etc/hb/hb.d/" + cmp.Or(conv.prefix, "crontab") + ".toml on the members that shall run these jobs:")
+		for line := range strings.Lines(text) {
+			conv.schedules.WriteString(strings.TrimSpace("# "+line) + "\n")
+		}
+		conv.note("the members must define the tasks at the end of the output; --tasks FILE writes them to a file")
+	}
+	return nil
+}

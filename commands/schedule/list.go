@@ -1,0 +1,76 @@
+package schedule
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"hb/commands/render"
+	"hb/core/api"
+)
+
+// List prints all schedules; with toml, as a file for Apply.
+func (c *Command) List(toml bool) error {
+	list, err := ask(c, c.Client.Schedules)
+	if err != nil {
+		return err
+	}
+	if toml {
+		return c.printExported(list.Schedules)
+	}
+	t := &render.Table{
+		Header: []string{"NAME", "WHEN", "NEXT", "LAST", "FIRED", "SKIPPED", "TASK", "COMMAND"},
+		Shrink: []int{0, 7}, Drop: []int{6, 5, 4},
+	}
+	const ended = 4 // where people see how the last one ended; scripts know the columns without it
+	people := c.Form == "table"
+	if people {
+		t.Header, t.Shrink, t.Drop = slices.Insert(t.Header, ended, "ENDED"), []int{0, 8}, []int{7, 6, 5}
+	}
+	var records []any
+	for i := range list.Schedules {
+		sc := &list.Schedules[i]
+		row := []string{
+			sc.Name, whenOf(sc), nextOf(c, sc), c.Time(sc.Last), strconv.FormatUint(sc.Fired, 10), strconv.FormatUint(sc.Skipped, 10),
+			render.Text(sc.Task), render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
+		}
+		if people {
+			row = slices.Insert(row, ended, stateOf(sc))
+		}
+		t.Rows = append(t.Rows, row)
+		records = append(records, sc)
+	}
+	return c.Print(list, records, t)
+}
+
+// whenOf says what makes a schedule due.
+func whenOf(sc *api.Schedule) string {
+	if sc.Event != nil {
+		return "at " + *sc.Event
+	}
+	if sc.Zone != "UTC" {
+		return render.Text(sc.Cron) + " " + sc.Zone
+	}
+	return render.Text(sc.Cron)
+}
+
+// endOf says how the last task of a schedule that has ended did.
+func endOf(sc *api.Schedule) string {
+	switch {
+	case sc.Ended == nil:
+		return ""
+	case sc.Ended.Exit != 0:
+		return fmt.Sprintf("%s (%d)", sc.Ended.Status, sc.Ended.Exit)
+	}
+	return sc.Ended.Status
+}
+
+func nextOf(c *Command, sc *api.Schedule) string {
+	switch {
+	case sc.Paused:
+		return "paused"
+	case len(sc.Next) == 0:
+		return ""
+	}
+	return c.Time(&sc.Next[0])
+}

@@ -1,0 +1,188 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+)
+
+// Show prints one schedule and its last runs; with toml, as a file for Apply.
+func (c *Command) Show(name string, toml bool) error {
+	sc, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.Schedule(ctx, name) })
+	if err != nil {
+		return err
+	}
+	if toml {
+		return c.printExported([]api.Schedule{*sc})
+	}
+	if c.IsJSON() {
+		return render.JSON(c.Stdout, sc)
+	}
+	facts := c.scheduleFacts(sc)
+	if c.Form == "plain" { // scripts of 0.1 count the columns: what it did not print comes behind them
+		newer := []string{"within", "group", "by", "last end", "days", "need", "at most", "files", "input", "overdue after", "overdue"}
+		// Scripts of 0.2 take the last column for the last end.
+		facts = slices.DeleteFunc(facts, func(f [2]string) bool { return f[0] == "last success" })
+		slices.SortStableFunc(facts, func(a, b [2]string) int { return cmp.Compare(slices.Index(newer, a[0]), slices.Index(newer, b[0])) })
+		var row []string
+		for _, f := range facts {
+			row = append(row, f[1])
+		}
+		return (&render.Table{Rows: [][]string{row}}).Plain(c.Stdout)
+	}
+	if err := render.Pairs(c.Stdout, facts, c.Width(), c.Color()); err != nil {
+		return err
+	}
+	return c.printRuns(sc.Runs)
+}
+
+// scheduleFacts lists the definition and the state of a schedule, for people.
+func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
+	facts := [][2]string{{"schedule", sc.Name}, {"when", whenOf(sc)}}
+	add := func(name, value string) {
+		if value != "" {
+			facts = append(facts, [2]string{name, value})
+		}
+	}
+	if sc.Paused {
+		add("paused", "yes")
+	}
+	for i := range sc.Next {
+		add("next", c.Time(&sc.Next[i]))
+	}
+	add("overlap", sc.Overlap)
+	if sc.Event == nil {
+		add("catch up", sc.CatchUp)
+	}
+	if sc.Within != nil {
+		add("within", c.length(*sc.Within))
+	}
+	add("group", render.Text(sc.Group))
+	add("set", c.Time(sc.Set))
+	add("by", render.Text(sc.By))
+	add("fired", strconv.FormatUint(sc.Fired, 10))
+	add("skipped", strconv.FormatUint(sc.Skipped, 10))
+	add("last", c.Time(sc.Last))
+	add("last task", render.Text(sc.Task))
+	if end := sc.Ended; end != nil {
+		add("last end", fmt.Sprintf("%s at %s", endOf(sc), c.Time(end.At)))
+	}
+	add("last success", c.Time(sc.Succeeded))
+	if sc.OverdueAfter != nil {
+		add("overdue after", c.length(*sc.OverdueAfter))
+	}
+	if sc.Overdue {
+		add("overdue", "yes")
+	}
+	if !sc.Cronie {
+		add("days", "read as before hb 0.2, not as cron does; to add it again has them read anew")
+	}
+	return append(facts, c.factsOf(&sc.Spec)...)
+}
+
+// printRuns prints the last runs of a schedule, newest first.
+func (c *Command) printRuns(runs []api.ScheduleRun) error {
+	if len(runs) == 0 {
+		return nil
+	}
+	t := &render.Table{Header: []string{"TASK", "ENDED", "STATUS", "EXIT", "NODE", "TOOK"}, Shrink: []int{4}, Paint: 3}
+	for _, r := range slices.Backward(runs) {
+		exit, took := "", time.Duration(r.Took*float64(time.Second))
+		if r.Exit != 0 || r.Status == api.Succeeded {
+			exit = strconv.Itoa(r.Exit)
+		}
+		if took = took.Round(time.Millisecond); took >= time.Minute {
+			took = took.Round(time.Second)
+		}
+		t.Rows = append(t.Rows, []string{r.Task, c.Time(r.At), r.Status, exit, render.Text(r.Node), core.FormatDuration(took)})
+	}
+	if _, err := fmt.Fprintln(c.Stdout); err != nil {
+		return err
+	}
+	return c.Print(nil, nil, t)
+}
+
+// stateOf returns how a schedule's last task has ended, and whether the schedule is overdue.
+func stateOf(sc *api.Schedule) string {
+	if sc.Overdue {
+		return strings.TrimPrefix(endOf(sc)+", overdue", ", ")
+	}
+	return endOf(sc)
+}
+
+// length shows a duration: to people as they write it, to programs as every version did.
+func (c *Command) length(seconds float64) string {
+	d := time.Duration(seconds * float64(time.Second))
+	if c.Form == "plain" {
+		return d.String()
+	}
+	return core.FormatDuration(d)
+}
+
+// factsOf lists what a task is to be, for people.
+func (c *Command) factsOf(s *api.Spec) (facts [][2]string) {
+	add := func(name, value string) {
+		if value != "" {
+			facts = append(facts, [2]string{name, value})
+		}
+	}
+	flag := func(name string, on bool) {
+		if on {
+			add(name, "yes")
+		}
+	}
+	count := func(name string, n uint32) {
+		if n > 0 {
+			add(name, strconv.Itoa(int(n)))
+		}
+	}
+	seconds := func(name string, s float64) {
+		if s > 0 {
+			add(name, c.length(s))
+		}
+	}
+	add("name", s.Name)
+	add("command", render.Command(s.Name, s.Argv, s.Args))
+	add("on", s.On)
+	for _, w := range s.Where {
+		add("where", w)
+	}
+	flag("all", s.All)
+	if s.Items != nil {
+		count("lines", s.Array)
+	} else {
+		count("array", s.Array)
+	}
+	count("parallel", s.Parallel)
+	flag("skip down", s.SkipDown)
+	flag("once", s.Once)
+	flag("rerun", s.Rerun)
+	count("retries", s.Retries)
+	seconds("time limit", s.TimeLimit)
+	if s.Priority != "normal" {
+		add("priority", s.Priority)
+	}
+	seconds("weight", s.Weight)
+	seconds("keep", s.Keep)
+	add("prefer", s.Prefer)
+	add("exclusive", s.Exclusive)
+	add("need", strings.Join(s.Need, ","))
+	add("at most", strings.Join(s.AtMost, ","))
+	flag("no queue", s.NoQueue)
+	add("on failure", s.OnFailure)
+	for _, kv := range s.Env {
+		add("environment", kv)
+	}
+	add("directory", s.Cwd)
+	add("files", render.BlobSize(s.Files))
+	add("input", render.BlobSize(s.Input))
+	return facts
+}
