@@ -94,16 +94,25 @@ func (c *call) loadConfig() (*config.Config, error) {
 // readConfig reads a file; every finding is told.
 func (c *call) readConfig(path string) (*config.Config, error) {
 	conf, findings := config.Load(path)
-	if !slices.ContainsFunc(findings, func(f config.Finding) bool { return !f.Tolerated }) {
-		for _, f := range findings {
-			c.warn(f.String(), "until then the cluster knows none of these tasks")
-		}
+	if len(findings) == 0 {
 		return conf, nil
 	}
 	for _, f := range findings[:len(findings)-1] {
 		fmt.Fprintf(c.stderr, "hb: %v\n", f)
 	}
 	return nil, core.Faultf(core.CodeConfig, "%v", findings[len(findings)-1])
+}
+
+// readNodeConfig is like readConfig, but only warns of the faults with which a node can run.
+func (c *call) readNodeConfig(path string) (*config.Config, error) {
+	conf, findings := config.Load(path)
+	if slices.ContainsFunc(findings, func(f config.Finding) bool { return !f.Tolerated }) {
+		return c.readConfig(path)
+	}
+	for _, f := range findings {
+		c.warn(f.String(), "until then the cluster knows none of these tasks")
+	}
+	return conf, nil
 }
 
 func runConfigShow(c *call) error {

@@ -251,7 +251,7 @@ func untilSignal(from context.Context, ends []os.Signal) (context.Context, func(
 func nodeConfig(c *call) (*config.Config, error) {
 	conf, dev := config.New(), c.Bool("dev")
 	if path, explicit := c.configPath(); explicit || !dev && path != "" {
-		loaded, err := c.readConfig(path)
+		loaded, err := c.readNodeConfig(path)
 		if err != nil {
 			return nil, err
 		}
