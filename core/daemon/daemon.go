@@ -116,6 +116,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	l := &loop{
 		machine: d.machine, now: now, at: now(), queue: d.queue, clients: clients{}, longest: d.herald.longest(),
 		carry: d.carry, flush: d.network.pool.Flush, seen: d.tasks.seen, late: d.figures.woke, turned: d.herald.turn,
+		explain: d.tasks.fit.explain,
 		stepped: func(now core.Instant) { p.step(now); d.slack.publish() },
 	}
 	l.step(node.Clock{Offset: wallOffset()}) // before anything has a time

@@ -78,7 +78,7 @@ func (g *group) add(seq uint64, records []*wire.Record) {
 // run writes until the box is closed and empty, or the disk fails.
 func (w *diskWriter) run() {
 	defer w.disk.Close()
-	defer w.disk.Audit() // for the checkpoint
+	defer func() { _ = w.disk.Audit() }() // for the checkpoint
 	for {
 		effects, ok := w.box.take(nil)
 		if !ok {

@@ -58,7 +58,7 @@ func (f *fitness) run(quit <-chan struct{}, tell func(node.Event) bool) {
 			return
 		}
 		if held != nil && replaced(held, lock) {
-			tell(node.DiskFailed{Err: fmt.Errorf("%s was deleted, moved or covered by a mount while the node ran", f.dir)})
+			tell(node.DiskFailed{Err: f.errGone()})
 			return
 		}
 		f.continueRunner()
@@ -69,6 +69,19 @@ func (f *fitness) run(quit <-chan struct{}, tell func(node.Event) bool) {
 		}
 		last = why
 	}
+}
+
+func (f *fitness) errGone() error {
+	return fmt.Errorf("%s was deleted, moved or covered by a mount while the node ran", f.dir)
+}
+
+// explain returns the cause of a disk error: if the whole data directory is gone, it does not
+// matter which file was missed first.
+func (f *fitness) explain(err error) error {
+	if _, lock := os.Stat(filepath.Join(f.dir, store.LockName)); errors.Is(lock, os.ErrNotExist) {
+		return f.errGone()
+	}
+	return err
 }
 
 // continueRunner sends SIGCONT to a runner process that has been stopped for too
@@ -139,7 +152,7 @@ func noRoom(dir string, u space.Usage) string {
 	switch {
 	case u.ReadOnly:
 		return fmt.Sprintf("the file system of %s is read-only", dir)
-	case u.Free.Bytes+u.Privileged < leastRoom:
+	case u.Free.Bytes+u.Privileged+u.Held < leastRoom:
 		return fmt.Sprintf("the disk of %s is full", dir)
 	case u.Free.Inodes == 0:
 		return fmt.Sprintf("the file system of %s has room for no more files", dir)

@@ -51,6 +51,8 @@ type loop struct {
 	// every longest, or sooner.
 	turned  func(now core.Instant)
 	longest time.Duration
+	// explain, if not nil, replaces an error of the disk by its cause.
+	explain func(error) error
 
 	at      core.Instant // the time of what is being taken
 	next    core.Instant // when the machine wanted to be woken, as the loop went to sleep
@@ -182,6 +184,9 @@ func (l *loop) take(i input) {
 
 // step runs the machine and carries out what it wants, then what came of that.
 func (l *loop) step(ev node.Event) {
+	if failed, is := ev.(node.DiskFailed); is && l.explain != nil {
+		ev = node.DiskFailed{Err: l.explain(failed.Err)}
+	}
 	l.seen(ev)
 	l.stepped(l.at)
 	for _, f := range l.machine.Step(l.at, ev) {

@@ -42,7 +42,9 @@ type Usage struct {
 	Total, Free Amount
 	// Privileged is how many bytes beyond Free this process may use because it is root.
 	Privileged int64
-	ReadOnly   bool
+	// Held is how many more are free for root, although ext4 may keep them for itself.
+	Held     int64
+	ReadOnly bool
 }
 
 // Of returns the usage of the file system that holds dir.
@@ -62,6 +64,7 @@ func usageOf(st *unix.Statfs_t, root bool) Usage {
 		u.Total.Bytes, u.Free.Bytes = bytes(st.Blocks), bytes(st.Bavail)
 		if root { // ext4 counts as free up to 4096 blocks that it keeps from root too
 			u.Privileged = max(0, bytes(st.Bfree-min(st.Bfree, 4096))-u.Free.Bytes)
+			u.Held = max(0, bytes(st.Bfree)-u.Free.Bytes-u.Privileged)
 		}
 	}
 	// Without a limit on inodes, btrfs reports 0 of 0 free, CephFS -1, and others any number.
