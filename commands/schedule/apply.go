@@ -162,7 +162,7 @@ func (c *Command) printChanges(changes []api.ScheduleChange, before []api.Schedu
 		}{{"-", old, now}, {"+", now, old}} {
 			for _, line := range side.here {
 				if !slices.Contains(side.there, line) {
-					fmt.Fprintf(c.Stdout, "  %s %s\n", side.sign, render.Safe(line))
+					_, _ = fmt.Fprintf(c.Stdout, "  %s %s\n", side.sign, render.Safe(line))
 				}
 			}
 		}

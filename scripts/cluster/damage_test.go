@@ -219,7 +219,9 @@ func (c *cell) work() {
 	c.check(os.WriteFile(filepath.Join(c.victim.Dir, "round"), fmt.Append(nil, len(c.tasks)), 0o600)) // for a new blob
 	untilTrue(c.t, "a task runs before the damage", func() bool { id, r = c.runTask(); return r.code == 0 })
 	c.tasks = append(c.tasks, id)
-	untilTrue(c.t, "keys are written before the damage", func() bool { return c.write() && c.write() && c.write() })
+	for range 3 {
+		untilTrue(c.t, "a key is written before the damage", c.write)
+	}
 }
 
 // damage harms every file of the cell's kind.

@@ -10,10 +10,9 @@ import (
 )
 
 // ownerBucket has the ID of the cluster under the bucket's own name, and the manifest.
-const (
-	ownerBucket Bucket = "cluster"
-	manifestKey        = "manifest"
-)
+const ownerBucket Bucket = "cluster"
+
+const manifestKey = "manifest"
 
 // A manifest says what the file must hold. Every transaction writes it.
 type manifest struct {

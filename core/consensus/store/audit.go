@@ -151,7 +151,7 @@ func (s *Store) Rewrite(meta *raftpb.SnapshotMetadata, body wire.Body) error {
 
 // restart makes the next frame begin a new segment. All others are removed once it is synced.
 func (c *chain) restart() error {
-	c.close()
+	_ = c.close() // nothing in that file counts any more
 	names, err := c.fs.List(c.dir)
 	c.segs, c.voids, c.heir, c.altered = nil, nil, heir{}, nil
 	c.broken, c.dirty, c.again = true, false, false

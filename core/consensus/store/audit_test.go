@@ -33,7 +33,7 @@ func openAt(t *testing.T, dir string) (*Store, *Restored) {
 	files, err := OS(dir)
 	must(t, err)
 	s, r := mustOpen(t, files)
-	t.Cleanup(func() { s.Close() })
+	t.Cleanup(func() { _ = s.Close() })
 	return s, r
 }
 

@@ -61,14 +61,14 @@ func (s *Store) writeCheckpoint() {
 	}
 	if f, err := open(checkpointName); err == nil { // or else the next audit tries again
 		_, _ = f.WriteAt(want, 0)
-		f.Close()
+		_ = f.Close()
 	}
 }
 
 // dropCheckpoint removes the checkpoint durably.
 func dropCheckpoint(fs FS) error {
 	if f, err := fs.Open(checkpointName); err == nil {
-		f.Close()
+		_ = f.Close()
 	} else if missing(err) {
 		return nil
 	}
