@@ -1,7 +1,9 @@
 package commands
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -12,6 +14,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 )
 
 // maxEntry bounds an entry of the user's own.
@@ -27,6 +30,10 @@ schedules, locks, values and notes, in the order on which the members agree.
 Each line has the index, the term, the time and the change. It starts at the
 oldest entry that this node still has, or at --from, and ends at the last one
 that the node has applied. A terminal shows at most three lines of an entry.
+
+A node deletes old entries. If one that is due is gone, hb log says so on the
+standard error and goes on; with --json the next entry has missing_from. A note
+that is not UTF-8 has its bytes in base64 there.
 
 Examples:
 
@@ -70,19 +77,36 @@ func runLog(c *call) error {
 	if err != nil {
 		return err
 	}
-	from, first := c.Uint64("from"), true
 	return c.runStream(s, func(ctx context.Context) error {
-		return s.client.Log(ctx, from, c.Bool("follow"), func(e *api.Entry) error {
-			if index, err := strconv.ParseUint(e.Index, 10, 64); err == nil && first && from > 1 && index > from && !c.quiet {
-				fmt.Fprintf(c.stderr, "hb: this node's log begins at entry %d: it has deleted the earlier ones and keeps only their result\n", index)
+		warn := func(gap *client.GapError) {
+			if !c.quiet {
+				fmt.Fprintf(c.stderr, "hb: this node's log begins at entry %d: it has deleted the earlier ones and keeps only their result\n", gap.Next)
 			}
-			first = false
+		}
+		return readLog(ctx, s.client, c.Uint64("from"), c.Bool("follow"), warn, func(e *api.Entry) error {
 			if err := printEntry(c, e); err != nil {
 				return err
 			}
 			return s.counted()
 		})
 	})
+}
+
+// readLog is like Client.Log, but goes on after a gap, which it passes to warn and marks in the next entry.
+func readLog(ctx context.Context, cl *client.Client, from uint64, follow bool, warn func(*client.GapError), each func(*api.Entry) error) error {
+	var missing *string
+	for {
+		err := cl.Log(ctx, from, follow, func(e *api.Entry) error {
+			e.MissingFrom, missing = missing, nil
+			return each(e)
+		})
+		gap, is := errors.AsType[*client.GapError](err)
+		if !is {
+			return err
+		}
+		warn(gap)
+		from, missing = gap.Next, cmp.Or(missing, new(strconv.FormatUint(gap.From, 10)))
+	}
 }
 
 // entryLines is how many lines of a terminal an entry may take: one may be about thousands of

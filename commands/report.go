@@ -175,12 +175,12 @@ func bareLog(ctx context.Context, cl *client.Client) (any, error) {
 	commit, _ := strconv.ParseUint(render.Index(s.Commit), 10, 64) // 0 reports the whole log
 	from := commit - min(commit, reportEntries)
 	entries := []*api.Entry{}
-	err = cl.Log(ctx, from, false, func(e *api.Entry) error {
+	err = readLog(ctx, cl, from, false, func(*client.GapError) {}, func(e *api.Entry) error {
 		if e.Kind == "commands" { // the others' text is of hb's own making
 			e.Text = ""
 		}
 		for i := range e.Commands {
-			e.Commands[i].Text = nil
+			e.Commands[i].Text, e.Commands[i].Base64 = nil, nil
 		}
 		entries = append(entries, e)
 		return nil

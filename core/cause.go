@@ -23,3 +23,12 @@ const (
 
 // CauseNoSuchFile is the cause of an error about a file that a task has not written.
 const CauseNoSuchFile Cause = "no-such-file"
+
+// CauseConflict is the cause of a change that was refused because its condition does not hold.
+const CauseConflict Cause = "conflict"
+
+// CauseError is a Cause as the target of errors.Is: it matches every Fault with that cause.
+type CauseError Cause
+
+// Error names the cause.
+func (c CauseError) Error() string { return "hb error with the cause " + string(c) }

@@ -65,12 +65,11 @@ type CodeError Code
 // Error names the code.
 func (c CodeError) Error() string { return fmt.Sprintf("hb error with exit code %d", int(c)) }
 
-// Is reports whether target is the CodeError of f's code. Like the timeouts of package net, a
+// Is reports whether target is f's CodeError or CauseError. Like the timeouts of package net, a
 // timeout also matches context.DeadlineExceeded.
 func (f *Fault) Is(target error) bool {
 	if target == context.DeadlineExceeded {
 		target = CodeError(CodeTimeout)
 	}
-	code, ok := target.(CodeError)
-	return ok && f != nil && Code(code) == f.Code
+	return f != nil && (target == CodeError(f.Code) || target == CauseError(f.Cause))
 }

@@ -66,6 +66,13 @@ func New(sockets ...string) *Client {
 	return c
 }
 
+// Close closes the client's idle connections. Calls that are under way go on, and a later
+// call connects again.
+func (c *Client) Close() error {
+	c.transport.CloseIdleConnections()
+	return nil
+}
+
 // lost is the fault of a node that went away before it had answered.
 type lost struct{ *core.Fault }
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"fmt"
 
 	"hb/core"
 )
@@ -19,8 +20,21 @@ const (
 	ErrDenied   = core.CodeError(core.CodeDenied)   // this user may not do that
 	ErrNotFound = core.CodeError(core.CodeUnheard)  // there is no such task, member or schedule
 	ErrInvalid  = core.CodeError(core.CodeUsage)    // the request makes no sense
-	ErrBadInput = core.CodeError(core.CodeBadInput) // the data is too large, or conflicts with what is stored
+	ErrBadInput = core.CodeError(core.CodeBadInput) // the data is too large, or contradicts what is stored
+
+	ErrConflict = core.CauseError(core.CauseConflict) // a condition does not hold, such as IfAbsent or IfIndex
 )
+
+// A GapError reports that a node has deleted entries of the log that a reader has not seen,
+// and keeps only their result. The reader may go on at Next.
+type GapError struct {
+	From, Next uint64 // the first entry that is gone, and the first that is not
+}
+
+// Error names the entries that are gone.
+func (e *GapError) Error() string {
+	return fmt.Sprintf("the node has deleted entries %d to %d of the log", e.From, e.Next-1)
+}
 
 // IsTemporary reports whether err may pass by itself: it is ErrNoNode, ErrNoQuorum or ErrBusy.
 func IsTemporary(err error) bool {

@@ -111,7 +111,8 @@ func (q EventQuery) words() url.Values {
 }
 
 // Log hands every entry from an index on to each; 0 is the oldest there is.
-// Without follow it ends with what the node has.
+// Without follow it ends with what the node has. If the node has deleted the next
+// entry, the error is a [*GapError].
 func (c *Client) Log(ctx context.Context, from uint64, follow bool, each func(*api.Entry) error) error {
 	path := func() string {
 		return "/v1/log?follow=" + strconv.FormatBool(follow) + "&from=" + strconv.FormatUint(from, 10)
@@ -124,6 +125,14 @@ func (c *Client) Log(ctx context.Context, from uint64, follow bool, each func(*a
 		index, err := strconv.ParseUint(entry.Index, 10, 64)
 		if err != nil {
 			return err
+		}
+		if entry.Kind == "gap" {
+			if index++; from == 0 { // the reader wants whatever is left
+				return nil
+			}
+		}
+		if api.SkipsEntries(from, index) {
+			return &GapError{From: from, Next: index}
 		}
 		from = index + 1
 		return each(&entry)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/url"
 
+	"hb/core"
 	"hb/core/api"
 )
 
@@ -20,11 +21,16 @@ func (c *Client) Values(ctx context.Context, keys []string, agreed bool) (*api.V
 	return get[api.Values](ctx, c, "/v1/values?"+keyWords(keys, agreed))
 }
 
-// SetValue sets a value, or with unset takes it away.
+// SetValue sets a value, or with unset takes it away. If its condition does not hold, the
+// error is ErrConflict.
 func (c *Client) SetValue(ctx context.Context, v api.NewValue, unset bool) (*api.Values, error) {
 	path := "/v1/values"
 	if unset {
 		path += "/unset"
 	}
-	return post[api.Values](ctx, c, path, v)
+	got, err := post[api.Values](ctx, c, path, v)
+	if f, ok := err.(*core.Fault); ok && f.Code == core.CodeNo {
+		f.Cause = core.CauseConflict // nodes before hb 0.4 do not say so
+	}
+	return got, err
 }

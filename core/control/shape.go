@@ -1,10 +1,12 @@
 package control
 
 import (
+	"encoding/base64"
 	"maps"
 	"net/netip"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"hb/core"
 	"hb/core/api"
@@ -296,6 +298,9 @@ func commandOf(c *wire.Command, who names) Command {
 	}
 	if n := c.GetNote(); n != nil {
 		out.Text = known(string(n.Text), true)
+		if !utf8.Valid(n.Text) {
+			out.Base64 = new(base64.StdEncoding.EncodeToString(n.Text))
+		}
 	}
 	return out
 }

@@ -240,11 +240,18 @@ func (s server) log(r *http.Request) (node.Request, func(any) any, error) {
 		return nil, nil, err
 	}
 	who := s.names(r.Context())
+	next := from
 	line := func(body any) any {
-		if v, is := body.(status.LogRecord); is {
-			return entryOf(logRecordFor(r.Context(), v), who)
+		v, is := body.(status.LogRecord)
+		if !is {
+			return nil
 		}
-		return nil
+		entry := entryOf(logRecordFor(r.Context(), v), who)
+		if api.SkipsEntries(next, v.Index) || v.Kind == "gap" {
+			entry.MissingFrom = new(number(next))
+		}
+		next = v.Index + 1
+		return entry
 	}
 	return status.FollowLog{From: from, Follow: follow, Paced: Frugal(r.Context())}, line, nil
 }

@@ -24,7 +24,7 @@ type FollowLog struct {
 type LogRecord struct {
 	Index, Term uint64
 	Wall        int64
-	Kind        string // conf, empty or commands
+	Kind        string // conf, empty or commands; or gap, if entries are gone and no later one shows that
 	Commands    []*wire.Command
 	Text        string // a description for people
 	Weight      int    // its approximate size in bytes; 0 unless the request is Paced
@@ -59,7 +59,11 @@ func (r *logReader) Serve() core.Instant {
 	if r.follow || !r.behind {
 		r.end = p.host.Log().Applied()
 	}
-	for r.next = max(r.next, p.host.Log().FirstIndex()); r.next <= r.end; r.next++ {
+	first := p.host.Log().FirstIndex()
+	if r.next != 0 && r.next < first && r.next <= r.end && first > r.end {
+		p.clients.Stream(r.ID, LogRecord{Index: first - 1, Kind: "gap", Text: "this node has deleted the entries up to this one"})
+	}
+	for r.next = max(r.next, first); r.next <= r.end; r.next++ {
 		if r.behind = r.unread >= maxUnread; r.behind {
 			return core.Never
 		}

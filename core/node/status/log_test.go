@@ -48,3 +48,14 @@ func TestAPacedReaderIsHeldBackAndToldOfCompaction(t *testing.T) {
 		t.Errorf("fault %v", fault)
 	}
 }
+
+func TestAReaderIsToldOfAGapThatNoEntryFollows(t *testing.T) {
+	f := newFixture(t)
+	f.log.first, f.log.last = 101, 100
+	for from, want := range map[uint64][]uint64{0: nil, 5: {100}, 100: {100}, 101: nil} {
+		id := f.ask(FollowLog{From: from, Follow: true})
+		if f.Settle(); !slices.Equal(f.indexes(id), want) {
+			t.Errorf("from %d: got %v, want %v", from, f.indexes(id), want)
+		}
+	}
+}
