@@ -59,7 +59,7 @@ Examples:
 const scheduleWords = `A schedule submits a task each time it is due. The leader does this, and the
 replicated log records it, so a change of leader neither repeats nor loses a
 task. Without a majority no schedule runs; afterwards --catch-up and --within
-decide about the missed times, and the leader logs one that is too late.
+decide about the missed times, and one that is too late counts as a failure.
 Tasks that are more than a minute late start a few seconds apart; those that
 are due every minute start together, as always.
 
@@ -123,8 +123,9 @@ Events: with --event the schedule submits a task at each event instead:
 
 These events are in the replicated log, so without a majority there are none.
 succeeded:NAME and failed:NAME stand for the end of any task called NAME or made
-by the schedule NAME. A task that timed out or whose result is unknown has
-failed; a cancelled one has not. hb warns if nothing has that NAME yet.
+by the schedule NAME. A task has also failed if it timed out, its result is
+unknown or a shutdown ended it, but not if a person cancelled it. So has a run
+that cannot start: see hb-jobs(7). hb warns if nothing has that NAME yet.
 overdue:NAME comes once when the schedule NAME has not succeeded within its
 --overdue-after, also if it is paused; recovered:NAME at its first success after
 that or after a failure. The NAME * stands for all other schedules, and all tasks

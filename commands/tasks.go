@@ -88,7 +88,8 @@ const retryWords = `Submits an ended task once more, as a new task with the same
 the new ID. The new task has no --key and waits for no other tasks. hb refuses a
 task that has not ended (exit code 1). The files that --send sent with a task
 are kept until it expires, if there is room on disk; without them, hb tasks
-retry exits 66.
+retry exits 66. The retry of a schedule's task counts as a run of that schedule,
+except with --only alone.
 
 With --failed, hb runs only those elements of a task (--each, --array, --all)
 again that did not succeed or never started, with the same numbers and lines. It

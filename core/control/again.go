@@ -18,11 +18,8 @@ import (
 // of a task for all members those where it failed, and those that it did not reach. What may
 // run still is left out. The elements that want names count as failed; without want.Failed no
 // others do.
-func (s server) onlyFailed(ctx context.Context, id core.TaskID, want api.RetryBody) (*wire.Spec, error) {
-	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id})
-	if err != nil {
-		return nil, err
-	}
+func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody) (*wire.Spec, error) {
+	id := core.TaskID(t.Id)
 	spec, fault := tasks.RetrySpec(t)
 	if fault != nil {
 		return nil, fault

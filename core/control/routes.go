@@ -216,7 +216,11 @@ func (s server) retry(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if want.Failed || len(want.Elements) > 0 {
-		spec, err := s.onlyFailed(r.Context(), id, want)
+		t, err := one[*wire.Task](r.Context(), s, tasks.Get{Task: id})
+		if err != nil {
+			return nil, err
+		}
+		spec, err := s.onlyFailed(r.Context(), t, want)
 		if err != nil {
 			return nil, err
 		}
@@ -224,7 +228,11 @@ func (s server) retry(r *http.Request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: as, Spec: spec})
+		again := tasks.Submit{Task: as, Spec: spec}
+		if want.Failed { // chosen elements alone say nothing about the run
+			again.Schedule = t.Schedule
+		}
+		v, err := one[tasks.Submitted](r.Context(), s, again)
 		return shared.submitted(v), err
 	}
 	v, err := one[tasks.Submitted](r.Context(), s, tasks.Retry{Task: id, As: as})

@@ -2869,6 +2869,7 @@ type Grant struct {
 	Instance      uint32                 `protobuf:"varint,5,opt,name=instance,proto3" json:"instance,omitempty"`                   // of the member, when the log granted it
 	Has           []*Share               `protobuf:"bytes,6,rep,name=has,proto3" json:"has,omitempty"`                              // as in Attempt
 	AgeNanos      int64                  `protobuf:"varint,810,opt,name=age_nanos,json=ageNanos,proto3" json:"age_nanos,omitempty"` // for how long the sender has known of it
+	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"`                  // as in Attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2950,6 +2951,13 @@ func (x *Grant) GetAgeNanos() int64 {
 		return x.AgeNanos
 	}
 	return 0
+}
+
+func (x *Grant) GetReserve() bool {
+	if x != nil {
+		return x.Reserve
+	}
+	return false
 }
 
 // Kill tells a runner to end an attempt.
@@ -6240,6 +6248,7 @@ type Fire struct {
 	Task          []byte                 `protobuf:"bytes,5,opt,name=task,proto3" json:"task,omitempty"`                       // a user asks for it now: the task's ID, minted by the client
 	Rewind        bool                   `protobuf:"varint,800,opt,name=rewind,proto3" json:"rewind,omitempty"`                // makes no task: the schedule's last time lies in the future; since feature level 6
 	Overdue       bool                   `protobuf:"varint,900,opt,name=overdue,proto3" json:"overdue,omitempty"`              // makes no task of this schedule: it has not succeeded in time; since feature level 6
+	Missed        bool                   `protobuf:"varint,1100,opt,name=missed,proto3" json:"missed,omitempty"`               // makes no task of this schedule: it is too late for at_nanos; since feature level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6319,6 +6328,13 @@ func (x *Fire) GetRewind() bool {
 func (x *Fire) GetOverdue() bool {
 	if x != nil {
 		return x.Overdue
+	}
+	return false
+}
+
+func (x *Fire) GetMissed() bool {
+	if x != nil {
+		return x.Missed
 	}
 	return false
 }
@@ -6430,6 +6446,7 @@ type Schedule struct {
 	Failing           bool       `protobuf:"varint,904,opt,name=failing,proto3" json:"failing,omitempty"`                                                // a task has failed, and none has succeeded since
 	SkippedSince      uint64     `protobuf:"varint,905,opt,name=skipped_since,json=skippedSince,proto3" json:"skipped_since,omitempty"`                  // times that were skipped since the last task was made
 	Runs              []*LastEnd `protobuf:"bytes,906,rep,name=runs,proto3" json:"runs,omitempty"`                                                       // its last tasks that ended, oldest first
+	MissedNanos       int64      `protobuf:"varint,1100,opt,name=missed_nanos,json=missedNanos,proto3" json:"missed_nanos,omitempty"`                    // the last time for which no run could start; since feature level 7
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -6658,6 +6675,13 @@ func (x *Schedule) GetRuns() []*LastEnd {
 		return x.Runs
 	}
 	return nil
+}
+
+func (x *Schedule) GetMissedNanos() int64 {
+	if x != nil {
+		return x.MissedNanos
+	}
+	return 0
 }
 
 // LastEnd is how a task of a schedule ended. It outlives the task's record.
@@ -7982,6 +8006,7 @@ type Submit struct {
 	// What the proposer has found in its history, since feature level 6:
 	AbsentAt      uint64   `protobuf:"varint,950,opt,name=absent_at,json=absentAt,proto3" json:"absent_at,omitempty"` // up to this index there was no task with this ID; 0: not looked up
 	Met           [][]byte `protobuf:"bytes,951,rep,name=met,proto3" json:"met,omitempty"`                            // of after and after_ended, those that have ended as they should
+	Schedule      string   `protobuf:"bytes,1100,opt,name=schedule,proto3" json:"schedule,omitempty"`                 // of a retry: the schedule of the task that it repeats; since feature level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8042,6 +8067,13 @@ func (x *Submit) GetMet() [][]byte {
 		return x.Met
 	}
 	return nil
+}
+
+func (x *Submit) GetSchedule() string {
+	if x != nil {
+		return x.Schedule
+	}
+	return ""
 }
 
 // Spec is what to run.
@@ -8825,6 +8857,7 @@ type Assign struct {
 	Node          uint64                 `protobuf:"fixed64,3,opt,name=node,proto3" json:"node,omitempty"`
 	Instance      uint32                 `protobuf:"varint,4,opt,name=instance,proto3" json:"instance,omitempty"`
 	Why           string                 `protobuf:"bytes,40,opt,name=why,proto3" json:"why,omitempty"`
+	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"` // as in Attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8892,6 +8925,13 @@ func (x *Assign) GetWhy() string {
 		return x.Why
 	}
 	return ""
+}
+
+func (x *Assign) GetReserve() bool {
+	if x != nil {
+		return x.Reserve
+	}
+	return false
 }
 
 // Finish ends an attempt with a result.
@@ -11119,10 +11159,11 @@ type Attempt struct {
 	Node          uint64                 `protobuf:"fixed64,3,opt,name=node,proto3" json:"node,omitempty"`
 	Instance      uint32                 `protobuf:"varint,4,opt,name=instance,proto3" json:"instance,omitempty"`
 	GrantedNanos  int64                  `protobuf:"varint,5,opt,name=granted_nanos,json=grantedNanos,proto3" json:"granted_nanos,omitempty"`
-	Result        *Result                `protobuf:"bytes,6,opt,name=result,proto3" json:"result,omitempty"`   // absent while open
-	Outcome       string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"` // "", ended, requeued, superseded
-	Why           string                 `protobuf:"bytes,40,opt,name=why,proto3" json:"why,omitempty"`        // the leader's reason for choosing this member
-	Has           []*Share               `protobuf:"bytes,41,rep,name=has,proto3" json:"has,omitempty"`        // of what it needs, by name; since feature level 5
+	Result        *Result                `protobuf:"bytes,6,opt,name=result,proto3" json:"result,omitempty"`       // absent while open
+	Outcome       string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"`     // "", ended, requeued, superseded
+	Why           string                 `protobuf:"bytes,40,opt,name=why,proto3" json:"why,omitempty"`            // the leader's reason for choosing this member
+	Has           []*Share               `protobuf:"bytes,41,rep,name=has,proto3" json:"has,omitempty"`            // of what it needs, by name; since feature level 5
+	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"` // an alarm that runs in addition to the member's slots; since feature level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11218,6 +11259,13 @@ func (x *Attempt) GetHas() []*Share {
 		return x.Has
 	}
 	return nil
+}
+
+func (x *Attempt) GetReserve() bool {
+	if x != nil {
+		return x.Reserve
+	}
+	return false
 }
 
 // ToRunner is an order of a node to its runner process, the process that runs its
@@ -12568,7 +12616,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x06passed\x18\x03 \x01(\rR\x06passed\x12\x18\n" +
 	"\adropped\x18\x04 \x01(\rR\adropped\"\x1a\n" +
 	"\bTransfer\x12\x0e\n" +
-	"\x02to\x18\x01 \x01(\x06R\x02to\"\xc0\x01\n" +
+	"\x02to\x18\x01 \x01(\x06R\x02to\"\xdb\x01\n" +
 	"\x05Grant\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x14\n" +
@@ -12576,7 +12624,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x04 \x01(\v2\b.hb.SpecR\x04spec\x12\x1a\n" +
 	"\binstance\x18\x05 \x01(\rR\binstance\x12\x1b\n" +
 	"\x03has\x18\x06 \x03(\v2\t.hb.ShareR\x03has\x12\x1c\n" +
-	"\tage_nanos\x18\xaa\x06 \x01(\x03R\bageNanos\"\xa5\x01\n" +
+	"\tage_nanos\x18\xaa\x06 \x01(\x03R\bageNanos\x12\x19\n" +
+	"\areserve\x18\xcc\b \x01(\bR\areserve\"\xa5\x01\n" +
 	"\x04Kill\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
@@ -12850,7 +12899,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"3\n" +
 	"\rPauseSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02on\x18\x02 \x01(\bR\x02on\"\xab\x01\n" +
+	"\x02on\x18\x02 \x01(\bR\x02on\"\xc4\x01\n" +
 	"\x04Fire\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x19\n" +
@@ -12858,9 +12907,10 @@ const file_hb_proto_rawDesc = "" +
 	"\x06passed\x18\x04 \x01(\x04R\x06passed\x12\x12\n" +
 	"\x04task\x18\x05 \x01(\fR\x04task\x12\x17\n" +
 	"\x06rewind\x18\xa0\x06 \x01(\bR\x06rewind\x12\x19\n" +
-	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\"\t\n" +
+	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
+	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\xaf\x06\n" +
+	"\aRelease\"\xd3\x06\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -12892,7 +12942,8 @@ const file_hb_proto_rawDesc = "" +
 	"\aoverdue\x18\x87\a \x01(\bR\aoverdue\x12\x19\n" +
 	"\afailing\x18\x88\a \x01(\bR\afailing\x12$\n" +
 	"\rskipped_since\x18\x89\a \x01(\x04R\fskippedSince\x12 \n" +
-	"\x04runs\x18\x8a\a \x03(\v2\v.hb.LastEndR\x04runsJ\x04\b(\x10/\"\x98\x01\n" +
+	"\x04runs\x18\x8a\a \x03(\v2\v.hb.LastEndR\x04runs\x12\"\n" +
+	"\fmissed_nanos\x18\xcc\b \x01(\x03R\vmissedNanosJ\x04\b(\x10/\"\x98\x01\n" +
 	"\aLastEnd\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x12\n" +
@@ -13017,12 +13068,13 @@ const file_hb_proto_rawDesc = "" +
 	"\faccept_files\x18\xec\x04 \x01(\bR\vacceptFiles\x12 \n" +
 	"\vadmin_files\x18\xed\x04 \x01(\bR\n" +
 	"adminFiles\x12\x11\n" +
-	"\x03who\x18\xee\x04 \x03(\tR\x03who\"k\n" +
+	"\x03who\x18\xee\x04 \x03(\tR\x03who\"\x88\x01\n" +
 	"\x06Submit\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
-	"\x03met\x18\xb7\a \x03(\fR\x03met\"\x97\t\n" +
+	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\x97\t\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -13101,13 +13153,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x05admin\x18\x05 \x01(\bR\x05admin\"*\n" +
 	"\x04Blob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x04R\x04size\"x\n" +
+	"\x04size\x18\x02 \x01(\x04R\x04size\"\x93\x01\n" +
 	"\x06Assign\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\x06R\x04node\x12\x1a\n" +
 	"\binstance\x18\x04 \x01(\rR\binstance\x12\x10\n" +
-	"\x03why\x18( \x01(\tR\x03why\"V\n" +
+	"\x03why\x18( \x01(\tR\x03why\x12\x19\n" +
+	"\areserve\x18\xcc\b \x01(\bR\areserve\"V\n" +
 	"\x06Finish\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\"\n" +
@@ -13329,7 +13382,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
-	"sinceNanos\"\xef\x01\n" +
+	"sinceNanos\"\x8a\x02\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
@@ -13340,7 +13393,8 @@ const file_hb_proto_rawDesc = "" +
 	".hb.ResultR\x06result\x12\x18\n" +
 	"\aoutcome\x18\a \x01(\tR\aoutcome\x12\x10\n" +
 	"\x03why\x18( \x01(\tR\x03why\x12\x1b\n" +
-	"\x03has\x18) \x03(\v2\t.hb.ShareR\x03has\"\x95\x03\n" +
+	"\x03has\x18) \x03(\v2\t.hb.ShareR\x03has\x12\x19\n" +
+	"\areserve\x18\xcc\b \x01(\bR\areserve\"\x95\x03\n" +
 	"\bToRunner\x12(\n" +
 	"\x05hello\x18\x82\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
 	"\x05adopt\x18\x83\x01 \x01(\v2\x0f.hb.RunnerAdoptH\x00R\x05adopt\x12%\n" +

@@ -52,6 +52,9 @@ func (s *State) apply(o *Outcome) {
 	if fire := o.Command.GetFire(); fire.GetRewind() && len(fire.Task) == 0 {
 		s.rewind(o, fire)
 		return
+	} else if fire.GetMissed() && len(fire.Task) == 0 {
+		s.markMissed(o, fire)
+		return
 	}
 	switch b := o.Command.GetBody().(type) {
 	case *wire.Command_MemberUp:

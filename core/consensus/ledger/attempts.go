@@ -40,7 +40,7 @@ func (s *State) settle(o *Outcome, e *entry, r *wire.Result) {
 	case r.Lost && once:
 		s.end(o, e, closeAttempt(e.task, Ended, r), Unknown, "its member restarted and does not know how it ended", r)
 	case r.Cancelled && once:
-		s.end(o, e, closeAttempt(e.task, Ended, r), Cancelled, "ended by its member", r)
+		s.end(o, e, closeAttempt(e.task, Ended, r), Cancelled, reasonInterrupted, r)
 	case r.Lost || r.Cancelled:
 		s.queueAgain(o, e, closeAttempt(e.task, Requeued, r), "cut short on "+s.nameOf(core.NodeID(OpenAttempt(e.task).Node)))
 	case r.Good():
@@ -135,7 +135,7 @@ func closeAttempt(t *wire.Task, outcome string, r *wire.Result) *wire.Task {
 func closed(a *wire.Attempt, outcome string, r *wire.Result) *wire.Attempt {
 	return &wire.Attempt{
 		N: a.N, Fence: a.Fence, Node: a.Node, Instance: a.Instance, GrantedNanos: a.GrantedNanos,
-		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has,
+		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has, Reserve: a.Reserve,
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 // The ends of tasks that a schedule can wait for, as succeeded:NAME and failed:NAME.
 const (
 	EndSucceeded = "succeeded"
-	EndFailed    = "failed" // also timed-out, and unknown; not cancelled
+	EndFailed    = "failed" // see isFailure and miss
 )
 
 // The events of a member that gets no new tasks from now on, and of one that does again.
@@ -125,14 +125,16 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 	if t.N > 0 || len(s.schedules) == 0 || s.features < core.FeaturesTaskEvents {
 		return
 	}
-	if s.noteRun(o, t); t.Status == Cancelled {
-		return
-	}
-	kind := EndFailed
+	s.noteRun(o, t)
 	if t.Status == Succeeded {
-		kind = EndSucceeded
+		s.answerJob(o, endEvent(EndSucceeded, t))
+	} else if isFailure(t, s.features) {
+		s.answerJob(o, endEvent(EndFailed, t))
 	}
-	s.answerJob(o, jobEvent{Event{kind, core.TaskID(t.Id).String(), endDetail(t)}, t.Schedule, t.Spec.Name, t.Spec, t.Chain})
+}
+
+func endEvent(kind string, t *wire.Task) jobEvent {
+	return jobEvent{Event{kind, core.TaskID(t.Id).String(), endDetail(t)}, t.Schedule, t.Spec.Name, t.Spec, t.Chain}
 }
 
 // answerJob makes the tasks of the schedules that wait for an event of a task or a schedule.
@@ -169,12 +171,14 @@ const madeByEvent = 1 << 63
 func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []string, env ...string) {
 	o.made++
 	targets, missing := s.split(sc.Spec)
-	why := s.objection(sc)
+	why, missed := s.objection(sc)
 	if v := s.room(sc.Spec, true, len(targets)); v != nil {
-		why = v.Message
+		why, missed = v.Message, true
 	}
 	if why != "" {
-		s.skip(o, sc, why)
+		if s.skip(o, sc, why); missed {
+			s.miss(o, sc.Name, s.wall, chain, why)
+		}
 		return
 	}
 	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00%d\x00%d\x00%d", sc.Name, sc.Order, o.Fence, o.made))

@@ -37,7 +37,7 @@ func oneLine(name string) string {
 // end of what that has printed, as cron would have mailed it.
 func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 	command := t.Spec.OnFailure
-	if command == "" || t.N > 0 || t.Status == Succeeded || t.Status == Cancelled {
+	if command == "" || t.N > 0 || !isFailure(t, s.features) {
 		return
 	}
 	id := FollowUpID(core.TaskID(t.Id))

@@ -100,7 +100,7 @@ func (s *State) markOverdue(o *Outcome, c *wire.Fire) {
 	sc.Overdue = true
 	s.keepSchedule(sc)
 	detail := "no success for " + core.FormatDuration(time.Duration(sc.OverdueAfterNanos))
-	if why := s.overdueReason(sc); why != "" {
+	if why := overdueReason(sc, s.lookup(sc.Task)); why != "" {
 		detail += ": " + why
 	}
 	o.Events = append(o.Events, Event{ScheduleOverdue, sc.Name, detail})
@@ -108,8 +108,8 @@ func (s *State) markOverdue(o *Outcome, c *wire.Fire) {
 }
 
 // overdueReason returns why a schedule has not succeeded, as far as the ledger shows it.
-func (s *State) overdueReason(sc *wire.Schedule) string {
-	switch last := s.lookup(sc.Task); {
+func overdueReason(sc *wire.Schedule, last *entry) string {
+	switch {
 	case sc.Paused:
 		return "it is paused"
 	case last != nil && !IsFinal(last.status()):
@@ -128,11 +128,10 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 	}
 	sc := proto.CloneOf(old)
 	sc.Runs = append(sc.Runs[max(0, len(sc.Runs)+1-KeepRuns):], s.runOf(t))
-	switch t.Status {
-	case Cancelled:
-	case Succeeded:
+	switch {
+	case t.Status == Succeeded:
 		sc.SucceededNanos, sc.Failing, sc.Overdue = s.wall, false, false
-	default:
+	case isFailure(t, s.features):
 		sc.Failing = true
 	}
 	s.keepSchedule(sc)

@@ -39,7 +39,10 @@ func (s *State) takeRestoreLock(node core.NodeID) {
 	s.keepLock(o, &wire.Lock{Name: RestoreLock, Sessions: []*wire.LockSession{{Session: id[:], Node: uint64(node)}}})
 }
 
-const reasonMayHaveRun = "it may have run after the state that the cluster was restored from"
+const (
+	reasonMayHaveRun         = "it may have run after the state that the cluster was restored from"
+	reasonCancelledByRestore = Cancelled + ": " + reasonMayHaveRun
+)
 
 // MayHaveRun returns the open --once tasks that a lost part of the log may have started
 // before the Unix time now, in nanoseconds, in the order of their submits. Elements
@@ -114,7 +117,7 @@ func (s *State) endUnknown(o *Outcome, e *entry) {
 	case t.Status == Cancelling:
 	case t.Spec.Exclusive != "" || len(t.Spec.AtMost) > 0:
 		t = revise(t)
-		t.Status, t.Reason = Cancelling, Cancelled+": "+reasonMayHaveRun
+		t.Status, t.Reason = Cancelling, reasonCancelledByRestore
 		s.replace(o, e, t)
 	default:
 		s.end(o, e, closeAttempt(t, Requeued, nil), Unknown, reasonMayHaveRun, nil)

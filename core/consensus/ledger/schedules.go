@@ -278,7 +278,8 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	switch {
 	case sc == nil:
 		return
-	case byHand && s.repeated(o, c.Task):
+	case s.lookup(c.Task) != nil: // the request is in the log already
+		o.Task = s.lookup(c.Task).record()
 		return
 	case byHand && len(c.Task) != len(core.TaskID{}):
 		o.Verdict = refuse(core.CodeBadInput, "a task ID of %d bytes", len(c.Task))
@@ -287,7 +288,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		o.Verdict = refuse(core.CodeNo, "schedule %q has nothing due at %d any more", sc.Name, c.AtNanos)
 		return
 	}
-	why := s.objection(sc)
+	why, missed := s.objection(sc)
 	if why != "" && byHand {
 		o.Verdict = refuse(core.CodeNo, "schedule %q: %s", sc.Name, why)
 		return
@@ -295,6 +296,10 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	targets, missing := s.split(sc.Spec)
 	if o.Verdict = s.room(sc.Spec, true, len(targets)); o.Verdict != nil {
 		return // the leader tries again
+	}
+	if !byHand && (missed || stillWaits(sc, s.lookup(sc.Task), s.wall) && !s.reachable(sc.Spec)) {
+		s.miss(o, sc.Name, c.AtNanos, nil, "no member that may run it is up")
+		sc, _ = s.Schedule(sc.Name)
 	}
 	id := c.Task
 	sc = proto.CloneOf(sc)
@@ -327,15 +332,6 @@ func (s *State) skip(o *Outcome, sc *wire.Schedule, why string) {
 	o.Events = append(o.Events, Event{"schedule-skipped", sc.Name, why})
 }
 
-// repeated says that a user's wish is in the log already.
-func (s *State) repeated(o *Outcome, task []byte) bool {
-	e := s.lookup(task)
-	if e != nil {
-		o.Task = e.record()
-	}
-	return e != nil
-}
-
 // fired notes the last task of a schedule.
 func (s *State) fired(o *Outcome, sc *wire.Schedule, t *wire.Task) {
 	sc.Task, sc.FiredNanos, sc.SkippedSince = t.Id, s.wall, 0
@@ -359,15 +355,15 @@ func (s *State) keepLastEnd(t *wire.Task) {
 	s.keepSchedule(sc)
 }
 
-// objection is what keeps a schedule from making a task now.
-func (s *State) objection(sc *wire.Schedule) string {
+// objection returns what keeps a schedule from making a task now, and whether that is a failure.
+func (s *State) objection(sc *wire.Schedule) (why string, missed bool) {
 	if last := s.lookup(sc.Task); last != nil && !IsFinal(last.status()) && sc.Overlap == OverlapSkip {
-		return fmt.Sprintf("its last task, %v, is %s", core.TaskID(sc.Task), last.status())
+		return fmt.Sprintf("its last task, %v, is %s", core.TaskID(sc.Task), last.status()), false
 	}
 	if sc.Spec.NoQueue && !s.reachable(sc.Spec) {
-		return "no member that may run it is up, and it is not to wait for one"
+		return "no member that may run it is up, and it is not to wait for one", true
 	}
-	return ""
+	return "", false
 }
 
 // scheduledSpec is the content of a task that a schedule makes, which is told by

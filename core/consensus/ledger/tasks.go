@@ -30,8 +30,12 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 	if s.judgeKey(o, c.Spec) {
 		return
 	}
+	t := &wire.Task{Id: c.Task, Spec: c.Spec, By: o.By}
+	if sc, known := s.Schedule(c.Schedule); known && SameOwner(sc.Spec, c.Spec) { // its name may have passed to another user
+		t.Schedule, t.Chain = sc.Name, s.chain(nil, sc)
+	}
 	targets, missing := s.split(c.Spec)
-	if o.Verdict = s.room(c.Spec, false, len(targets)); o.Verdict != nil {
+	if o.Verdict = s.room(c.Spec, t.Schedule != "", len(targets)); o.Verdict != nil {
 		return
 	}
 	if o.Verdict = s.InVain(c.Spec, c.Met...); o.Verdict != nil {
@@ -41,7 +45,7 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 		o.Verdict = refuse(core.CodeBusy, "no member that may run it is up, and it is not to wait for one")
 		return
 	}
-	s.create(o, &wire.Task{Id: c.Task, Spec: c.Spec, By: o.By}, targets, missing)
+	s.create(o, t, targets, missing)
 }
 
 // JudgeRepeat refuses a submit under the ID of an earlier task, unless it wants the same.
@@ -140,7 +144,7 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	t.Status, t.Reason = Assigned, ""
 	t.Attempts = append(t.Attempts, &wire.Attempt{
 		N: c.Attempt, Fence: uint64(o.Fence), Node: c.Node, Instance: c.Instance, GrantedNanos: s.wall, Why: shortened(c.Why),
-		Has: s.shares(old.Spec, m),
+		Has: s.shares(old.Spec, m), Reserve: c.Reserve,
 	})
 	if len(t.Attempts) > KeepAttempts {
 		t.Attempts = t.Attempts[len(t.Attempts)-KeepAttempts:]

@@ -18,6 +18,8 @@ type Submit struct {
 	request
 	Task core.TaskID
 	Spec *wire.Spec
+	// Schedule is the schedule for which the result counts, if the task repeats one of its runs.
+	Schedule string
 }
 
 // Submitted identifies a task that is in the log.
@@ -33,14 +35,18 @@ func (p *Part) handleSubmit(id uint64, q Submit) {
 		p.clients.Reply(id, core.Faultf(core.CodeBadInput, "task: %v", err))
 		return
 	}
+	if p.view.Ledger().Features() < core.FeaturesAlarms {
+		q.Schedule = ""
+	}
 	p.ifRunnable(id, q.Spec, func(spec *wire.Spec) {
-		p.proposeSubmit(id, Submit{Task: q.Task, Spec: p.view.Ledger().AtMostOnce(spec)})
+		q.Spec = p.view.Ledger().AtMostOnce(spec)
+		p.proposeSubmit(id, q)
 	})
 }
 
 // proposeSubmit proposes a task whose spec has been checked.
 func (p *Part) proposeSubmit(id uint64, q Submit) {
-	c := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: q.Task[:], Spec: q.Spec}}}
+	c := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: q.Task[:], Spec: q.Spec, Schedule: q.Schedule}}}
 	p.commit.ProposeAs(id, c, func(r commit.Result) {
 		switch refusal := r.Err(); {
 		case refusal == nil:
@@ -76,7 +82,7 @@ func (p *Part) resubmit(client uint64, q Submit, refusal *core.Fault) {
 		p.clients.Reply(client, refusal)
 		return
 	}
-	c := &wire.Submit{Task: q.Task[:], Spec: q.Spec}
+	c := &wire.Submit{Task: q.Task[:], Spec: q.Spec, Schedule: q.Schedule}
 	p.addHistory(client, c, func(earlier *wire.Task) {
 		switch {
 		case earlier == nil && c.AbsentAt == 0 && len(c.Met) == 0:
@@ -151,7 +157,7 @@ func (p *Part) handleRetry(id uint64, q Retry, t *wire.Task) {
 		p.clients.Reply(id, f.WithHint("hb task retry --failed %s continues with the remaining members", ledger.Name(t)))
 		return
 	}
-	p.handleSubmit(id, Submit{Task: q.As, Spec: spec})
+	p.handleSubmit(id, Submit{Task: q.As, Spec: spec, Schedule: t.Schedule})
 }
 
 // RetrySpec returns the spec with which t is submitted again. It has no key, which would

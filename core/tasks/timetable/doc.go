@@ -19,7 +19,8 @@
 // says "once" makes a single task for the last of them; one that says "all" makes
 // them one after the other, each when the log has the one before; one that says
 // "skip" makes none that is later than OnTime, which is longer than any change of
-// leader takes. A schedule may bound how late one is made good (WithinNanos).
+// leader takes. A schedule may bound how late one is made good (WithinNanos). A time that
+// is too late is reported to the ledger, which raises the alarms (missed.go).
 //
 // After an outage many are late at once. They begin one after the other, about one every
 // spreadEach: each waits for a part of the time that they take together, which is a hash

@@ -110,3 +110,29 @@ func TestWhatWaitsForOthersIsNotTooLateForThat(t *testing.T) {
 		t.Fatalf("%d of 100 were made good in time", len(c.made))
 	}
 }
+
+func TestTheLedgerLearnsOfATimeThatIsTooLate(t *testing.T) {
+	for _, x := range []struct {
+		catchUp      string
+		within, away time.Duration
+		missed       bool
+	}{
+		{ledger.CatchUpOnce, 0, 195 * time.Minute, false},
+		{ledger.CatchUpOnce, 20 * time.Minute, 195 * time.Minute, false},
+		{ledger.CatchUpOnce, time.Minute, 195 * time.Minute, true},
+		{ledger.CatchUpAll, 80 * time.Minute, 195 * time.Minute, true},
+		{ledger.CatchUpSkip, 0, 195 * time.Minute, true},
+		{ledger.CatchUpSkip, 0, 2*time.Hour + time.Second, true}, // only the last is in time
+		{ledger.CatchUpSkip, 0, time.Hour + time.Second, false},
+	} {
+		c := newClerk(t)
+		c.hourly("x", x.catchUp, x.within)
+		c.deaf = true // the first proposal is lost
+		c.away(x.away)
+		c.deaf = false
+		c.pass(fireAgain)
+		if sc, _ := c.state.Schedule("x"); sc.Failing != x.missed {
+			t.Errorf("%+v: failing = %t", x, sc.Failing)
+		}
+	}
+}

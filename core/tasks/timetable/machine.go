@@ -100,7 +100,7 @@ type line struct {
 	order uint64
 	cron  cron.Line
 	bad   bool
-	told  int64 // the last time that was reported as missed
+	told  flight // the last time that was reported as missed
 }
 
 // New makes a machine that does not lead.
@@ -160,11 +160,7 @@ func (m *Machine) look(now core.Instant) {
 			continue
 		}
 		d := m.due(sc, l.cron, int64(now)+int64(m.clock))
-		if d.missed > l.told {
-			l.told = d.missed
-			m.lines[sc.Name] = l
-			m.effects = append(m.effects, Effect{Note: fmt.Sprintf("schedule %s has missed its run of %s, and it is too late to catch up", sc.Name, core.Stamp(d.missed))})
-		}
+		m.next = core.Earlier(m.next, m.reportMissed(now, sc, d.missed))
 		switch {
 		case d.late && !waits:
 			late = append(late, d)
@@ -297,6 +293,10 @@ func (m *Machine) due(sc *wire.Schedule, l cron.Line, wall int64) dueTime {
 	}
 	if d.any && within > 0 && behind > within {
 		d.any, d.missed = false, d.at
+	} else if sc.CatchUp == ledger.CatchUpSkip && d.passed > 0 {
+		if last, _, any := l.Last(since, wall-int64(within)-1, passedMost); any {
+			d.missed = last
+		}
 	}
 	d.late = d.any && behind > OnTime
 	return d
