@@ -30,14 +30,14 @@ func (m *Machine) mayBeAhead(spec *wire.Spec, seconds float64) bool {
 }
 
 // begin counts as running, of the grants of a host, as many as it has slots, the
-// oldest first: so its runner starts them.
+// oldest first: so its runner starts them. Those of the reserve need no slot.
 func (h *host) begin(now core.Instant) {
 	free := h.slots()
 	for _, g := range h.runs {
-		if free--; free < 0 {
-			return
+		if !g.reserve {
+			free--
 		}
-		if !g.begun {
+		if !g.begun && (free >= 0 || g.reserve) {
 			g.begun, g.since = true, now
 			h.countEnd(g, 1)
 		}

@@ -112,6 +112,11 @@
 // regardless of shares (aging.go). If it needs several things at once, a member and then its
 // keys are reserved for it.
 //
+// # Alarms
+//
+// A failure hook or an alarm that finds no free slot takes one of a small reserve that each
+// member has in addition (alarms.go), since the jobs that it reports may hold all others.
+//
 // # Order
 //
 // Tasks of one job with the same placement (--on, --where), about the same needs and the same

@@ -28,6 +28,7 @@ type grant struct {
 	given     core.Instant // when this leader first saw it
 	begun     bool         // it should run by now; else it waits there for a slot
 	since     core.Instant // since when it should
+	reserve   bool         // it has a slot of the reserve for alarms
 	once      bool         // it may not run again
 	renewed   core.Instant // when its lease was last renewed
 	started   bool         // its runner has said that it runs, or how it ended
@@ -142,7 +143,7 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 	id := core.TaskID(t.Id)
 	g := m.grants[id]
 	if g == nil {
-		g = &grant{task: id, fence: core.Fence(open.Fence), node: core.NodeID(open.Node), due: core.Never, given: now, since: now, spec: t.Spec, once: t.Spec.Once}
+		g = &grant{task: id, fence: core.Fence(open.Fence), node: core.NodeID(open.Node), due: core.Never, given: now, since: now, spec: t.Spec, once: t.Spec.Once, reserve: open.Reserve}
 		m.grants[id] = g
 		if h := m.byID[g.node]; h != nil {
 			g.expected = m.expected(h, t.Spec)
@@ -201,7 +202,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 	open := ledger.OpenAttempt(t)
 	m.put(Grant{g.node, &wire.Grant{
 		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: specOf(t), Instance: open.Instance, Has: open.Has,
-		AgeNanos: int64(now.Sub(g.given)),
+		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve,
 	}})
 }
 

@@ -207,6 +207,7 @@ type plan struct {
 	width   int            // how many slots
 	parent  core.TaskID    // of an element
 	job     *jobShare
+	reserve bool // it takes a slot of the reserve for alarms
 	// sampled is its name if nothing was known of that; see Machine.sampled.
 	sampled string
 	// expected is how many seconds it should take there, infinite if nobody knows.
@@ -281,6 +282,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	m.refit(now)
 	m.queue.wake(now)
 	m.fill(now)
+	m.fillReserve(now)
 	return m.effects
 }
 

@@ -69,6 +69,9 @@ func groupOf(w waiting) string {
 	if spec.Leased() {
 		named += "\x06"
 	}
+	if w.alarm {
+		named += "\x07"
+	}
 	if spec.On == "" && len(spec.Where) == 0 && spec.Prefer == "" {
 		return named
 	}
@@ -122,6 +125,7 @@ type waiting struct {
 	needs    string        // see Machine.needClass
 	tried    []core.NodeID // see triedOf
 	schedule string        // that made it
+	alarm    bool          // it may take a slot of the reserve
 	// keys is set once the task has found one of its keys taken. Until then it shares a lane
 	// with tasks that have other keys, so that there are few lanes however many keys there are.
 	keys string
@@ -262,6 +266,7 @@ func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool
 	m.queue.in[id] = true
 	w = waiting{id: id, since: since, rank: m.rank(t), order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), tried: triedOf(t)}
 	w.came, w.needs, w.schedule = came(t), m.needClass(t.Spec), t.Schedule
+	w.alarm = m.opt.Ledger().Features() >= core.FeaturesAlarms && isAlarm(m.opt.Ledger(), t)
 	copy(w.parent[:], t.Parent)
 	return w, true
 }

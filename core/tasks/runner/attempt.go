@@ -53,6 +53,8 @@ type attempt struct {
 	spec  *wire.Spec
 	has   []*wire.Share // of what this node has
 	phase phase
+	// reserve is set for an alarm that needs no slot.
+	reserve bool
 	// seq is the journal's write that intending and ending wait for; 0: none, of
 	// ending because it is not written yet.
 	seq uint64
@@ -112,7 +114,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 		return
 	}
 	m.killOlder(now, task, g.Attempt)
-	a := &attempt{fence: f, task: task, n: g.Attempt, spec: g.Spec, has: g.Has, phase: waiting, process: &wire.Started{Fence: g.Fence}}
+	a := &attempt{fence: f, task: task, n: g.Attempt, spec: g.Spec, has: g.Has, reserve: g.Reserve, phase: waiting, process: &wire.Started{Fence: g.Fence}}
 	if a.reboots() {
 		a.boot = m.opt.Boot
 	}
@@ -168,14 +170,14 @@ func (m *Machine) intendWaiting(now core.Instant) {
 	if c[waiting] == 0 || c[adopting] > 0 {
 		return
 	}
-	free := m.opt.Slots - c.occupied()
+	free := m.freeSlots()
 	for _, a := range m.live {
 		switch {
 		case a.phase == intending:
-			free--
+			free -= a.slots()
 		case a.phase != waiting || m.olderRuns(a) || !a.mayBegin(now) || m.crowded(a):
-		case free > 0 || a.revocable():
-			free--
+		case free > 0 || a.revocable() || a.reserve:
+			free -= a.slots()
 			m.move(a, intending)
 			if !a.early || m.diskStuck(now) {
 				a.seq = m.note(a)
@@ -192,17 +194,20 @@ func (m *Machine) startReady(now core.Instant) {
 	if c[intending] == 0 || c[adopting] > 0 {
 		return
 	}
-	free := m.opt.Slots - c.occupied()
+	free, blocked := m.freeSlots(), false
 	for _, a := range m.live {
 		ready := a.phase == intending && a.seq == 0 && a.mayBegin(now) && !m.olderRuns(a) && !m.crowded(a)
 		switch {
+		case ready && a.reserve:
+			m.start(a, starting)
+		case blocked, a.reserve:
 		case ready && free > 0:
 			free--
 			m.start(a, starting)
 		case ready && a.revocable() && a.cause == byItself:
 			m.start(a, handed)
 		case a.phase < handed && !a.revocable() && a.mayBegin(now) && !m.crowded(a):
-			return
+			blocked = true
 		}
 	}
 }
@@ -224,7 +229,7 @@ func (m *Machine) start(a *attempt, to phase) {
 }
 
 func (a *attempt) grant(spec *wire.Spec) *wire.Grant {
-	return &wire.Grant{Task: a.task[:], Attempt: a.n, Fence: uint64(a.fence), Spec: spec, Has: a.has}
+	return &wire.Grant{Task: a.task[:], Attempt: a.n, Fence: uint64(a.fence), Spec: spec, Has: a.has, Reserve: a.reserve}
 }
 
 // intent is the record of an attempt that is about to start. Of the spec it

@@ -73,7 +73,8 @@
 // the attempts (RunnerExec.abreast), which begins the next as soon as another has ended.
 // That is not done with an attempt that must not run again or holds a key, for an
 // intent without an end is one that nobody can know of. Such a one waits here for a
-// slot, and what came after it is not handed on before.
+// slot, and what came after it is not handed on before. An alarm that the leader has given
+// a slot of the reserve (Grant.reserve) waits for none of them.
 //
 // What has not started is given back, by Refuse, when the leader asks for it
 // (Kill.Unstarted), at the end of this run of the node (Parting), and instead of a

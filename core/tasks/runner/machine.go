@@ -250,7 +250,7 @@ func (m *Machine) recall(r *wire.Record) {
 		g := b.Intent.GetGrant()
 		if _, known := m.find(core.Fence(g.GetFence())); !known && wellFormed(g) {
 			m.insert(&attempt{
-				fence: core.Fence(g.Fence), task: core.TaskID(g.Task), n: g.Attempt, spec: g.Spec, has: g.Has, phase: adopting,
+				fence: core.Fence(g.Fence), task: core.TaskID(g.Task), n: g.Attempt, spec: g.Spec, has: g.Has, reserve: g.Reserve, phase: adopting,
 				process: &wire.Started{Fence: g.Fence}, boot: b.Intent.Boot, noted: true,
 			})
 		}

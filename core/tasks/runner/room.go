@@ -46,3 +46,22 @@ func (m *Machine) amountOf(name string) uint64 {
 	}
 	return 0
 }
+
+// slots returns how many slots an attempt takes.
+func (a *attempt) slots() int {
+	if a.reserve {
+		return 0
+	}
+	return 1
+}
+
+// freeSlots returns how many slots are free, or below 0 how many attempts were handed on to wait.
+func (m *Machine) freeSlots() int {
+	free := m.opt.Slots
+	for _, a := range m.live {
+		if a.phase >= handed && a.phase <= adopting {
+			free -= a.slots()
+		}
+	}
+	return free
+}

@@ -73,3 +73,19 @@ func TestWhoHasLessThanAnAttemptWasGrantedRunsItAlone(t *testing.T) {
 	b.sync()
 	b.want("exec 1;")
 }
+
+func TestAnAlarmOfTheReserveNeedsNoSlotAndTakesNone(t *testing.T) {
+	b := newBench(t, 1)
+	b.running(1)
+	b.once(2) // waits, and nothing else may overtake it
+	alarm := grant(3, 1, 3)
+	alarm.Reserve, alarm.Spec.Once = true, true
+	b.do(Granted{Grant: alarm})
+	b.sync()
+	b.want("exec 3;")
+	b.do(started(3, 103))
+	b.do(ended(1, &wire.Result{}))
+	if got := shape(b.sync()); !strings.Contains(got, "exec 2;") {
+		t.Errorf("with a free slot it did %q", got)
+	}
+}

@@ -1,0 +1,98 @@
+package dispatch
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+const (
+	// reserveSlots is how many alarms a member runs in addition to its slots.
+	reserveSlots = 4
+	// reservePerUser is how many of them one user may have, each for another job. An alarm that
+	// hangs thus blocks neither other users nor its owner's other alarm.
+	reservePerUser = 2
+)
+
+// isAlarm reports whether a task is a failure hook, or belongs to a schedule that waits for a
+// failure or a recovery.
+func isAlarm(l *ledger.State, t *wire.Task) bool {
+	if t.N > 0 {
+		t, _ = l.Task(core.TaskID(t.Parent))
+	}
+	if t.GetSchedule() == "" {
+		return t.GetCause() != 0
+	}
+	sc, _ := l.Schedule(t.Schedule)
+	kind, _, _ := strings.Cut(sc.GetEvent(), ":")
+	return slices.Contains([]string{ledger.EndFailed, ledger.JobOverdue, ledger.JobRecovered, "agreed-down"}, kind)
+}
+
+// fillReserve assigns the alarms for which no slot was free. Users take turns, however many slots
+// they hold: the one whose jobs hang has the most.
+func (m *Machine) fillReserve(now core.Instant) {
+	var lanes []*lane
+	for _, l := range m.queue.order {
+		if l.tasks.len() > 0 && l.tasks.first().alarm {
+			lanes = append(lanes, l)
+		}
+	}
+	for len(lanes) > 0 {
+		slices.SortStableFunc(lanes, func(a, b *lane) int {
+			return cmp.Or(cmp.Compare(a.job.user.served, b.job.user.served), cmp.Compare(a.job.served, b.job.served))
+		})
+		for len(lanes) > 0 && !m.assignReserve(now, lanes[0]) {
+			lanes = lanes[1:]
+		}
+	}
+}
+
+// assignReserve gives the first task of a lane a slot of the reserve, and reports whether it could.
+func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
+	if !m.open(now, l) {
+		return false
+	}
+	p, only := l.place, m.only(l.place)
+	p.passed = nil
+	h := m.draw(func(h *host) bool {
+		return h.reserveAdmits(l.job) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(p.spec, h.row.Offer), nil)
+	}, func(h *host) float64 {
+		if slices.Contains(p.tried, h.id) {
+			return 2 // it has failed there
+		}
+		return 1
+	})
+	if h == nil {
+		return false
+	}
+	w := l.take()
+	delete(m.queue.in, w.id)
+	t, _ := m.opt.Ledger().Task(w.id)
+	c := m.plan(now, t.Spec, w.id, ledger.NextAttempt(t), h, "a slot of the reserve for alarms")
+	c.GetAssign().Reserve, m.plans[w.id].reserve = true, true
+	m.put(Propose{c})
+	return true
+}
+
+// reserveAdmits reports whether a job may take a slot of the host's reserve.
+func (h *host) reserveAdmits(job *jobShare) bool {
+	var holders []*jobShare
+	for _, g := range h.runs {
+		if g.reserve {
+			holders = append(holders, g.job)
+		}
+	}
+	for _, p := range h.plans {
+		if p.reserve {
+			holders = append(holders, p.job)
+		}
+	}
+	if len(holders) >= reserveSlots || slices.Contains(holders, job) {
+		return false
+	}
+	return len(slices.DeleteFunc(holders, func(j *jobShare) bool { return j.user != job.user })) < reservePerUser
+}
