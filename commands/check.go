@@ -49,8 +49,9 @@ warns or is critical:
     queued          tasks that wait
     unplaced        tasks that have waited for a minute, and no member may run
     unable          tasks in hb.toml that this node cannot run: their user does
-                    not exist
-    failed          schedules whose last task failed
+                    not exist, or the cluster refuses so many definitions
+    failed          schedules whose last run failed, was cut short or did not start
+    late            schedules with a run that has waited a minute for a slot
     overdue         schedules that have not succeeded within their --overdue-after
     overlapping     schedules that are skipped because their last task still runs
     drained         members that get no new tasks

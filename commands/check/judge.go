@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -39,7 +40,9 @@ type Facts struct {
 	disk    float64
 	now     time.Time
 	// unplaced are tasks that no member may run.
-	unplaced  []string
+	unplaced []string
+	// late are the schedules with a run that waits for a slot.
+	late      []string
 	schedules []api.Schedule
 	clocks    []api.WrongClock
 }
@@ -168,7 +171,7 @@ func (v *Facts) describe() string {
 // figureNames returns the names of all figures, in the order of the output.
 func figureNames() []string {
 	return []string{"alive", "dead", "suspect", "unreachable", "spare", "stress", "lag", "queued", "unable", "certificate", "disk",
-		"drained", "unplaced", "failed", "overdue", "overlapping", "unfit", "links", "impaired", "rtt"}
+		"drained", "unplaced", "failed", "overdue", "overlapping", "unfit", "links", "impaired", "rtt", "late"}
 }
 
 // figures returns the figures that are known.
@@ -212,7 +215,7 @@ func (v *Facts) figures() []figure {
 		r.unit, r.base, r.factor = "MB", "disk_bytes", 1<<20
 		list = append(list, r)
 	}
-	return append(append(list, v.workFigures()...), networkFigures(s, v.members.Members)...)
+	return slices.Concat(list, v.workFigures(), networkFigures(s, v.members.Members), []figure{v.lateFigure()})
 }
 
 // workFigures returns the figures about tasks and schedules.
@@ -233,10 +236,12 @@ func (v *Facts) workFigures() []figure {
 		}
 		switch {
 		case s.Paused:
-		case skipped > 0 && s.Task != nil && (e == nil || e.Task != *s.Task):
+		case skipped > 0 && lastTaskIsOpen(&s):
 			overlapping = append(overlapping, fmt.Sprintf("%s (%d times skipped, task %s has not ended)", s.Name, skipped, *s.Task))
 		case e != nil && e.Status != api.Succeeded && e.Status != api.Cancelled:
 			failed = append(failed, fmt.Sprintf("%s (task %s: %s)", s.Name, e.Task, e.Status))
+		case s.Failing:
+			failed = append(failed, s.Name+" (no success since a run failed or did not start)")
 		}
 	}
 	var unfit []string

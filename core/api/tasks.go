@@ -67,6 +67,9 @@ func (u Unable) Text() string {
 	if u.Free {
 		words = append([]string{"any command"}, words...)
 	}
+	if most := 20; len(words) > most {
+		words = append(words[:most:most], fmt.Sprintf("and %d more", len(words)-most))
+	}
 	return fmt.Sprintf("%s %s, and so cannot run %s", u.Member, u.Why, strings.Join(words, ", "))
 }
 

@@ -24,7 +24,7 @@ func (s *State) offer(o *Outcome, c *wire.Offer) {
 	case o.Command.Proposer != c.Node:
 		o.Verdict = refuse(core.CodeDenied, "what %s runs, only %s can say", old.Row.Name, old.Row.Name)
 		return
-	case len(c.Tasks) > wire.MaxDefinitions || proto.Size(c) > MaxOfferBytes:
+	case oversized(c):
 		o.Verdict = refuse(core.CodeBadInput, "%d definitions of %d bytes: at most %d of %d are taken", len(c.Tasks), proto.Size(c), wire.MaxDefinitions, MaxOfferBytes)
 		return
 	case slices.ContainsFunc(c.Tasks, nameless):
@@ -41,6 +41,29 @@ func (s *State) offer(o *Outcome, c *wire.Offer) {
 	m.Offer.Node = 0
 	s.setMember(m)
 	o.Members = append(o.Members, m)
+}
+
+func oversized(o *wire.Offer) bool {
+	return len(o.Tasks) > wire.MaxDefinitions || proto.Size(o) > MaxOfferBytes
+}
+
+// Refused returns the tasks of a member's offer that the cluster does not know because the offer
+// is too large, or nil if it fits. The member's earlier offer stays in force.
+func Refused(o, earlier *wire.Offer) *wire.Unable {
+	if !oversized(o) {
+		return nil
+	}
+	known := map[string]uint64{}
+	for _, d := range earlier.GetTasks() {
+		known[d.Name] = d.Digest
+	}
+	u := &wire.Unable{Why: "defines more tasks than the cluster accepts: hb config check"}
+	for _, d := range o.Tasks {
+		if digest, ok := known[d.Name]; !ok || digest != d.Digest {
+			u.Tasks = append(u.Tasks, d.Name)
+		}
+	}
+	return u
 }
 
 // Offerable is what the log takes of an offer: what a member cannot run only once

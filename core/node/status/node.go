@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/wire"
 )
@@ -95,6 +96,12 @@ func (p *Part) statusView() View {
 	v.Features, v.Faults, v.RoundTrip = p.featuresView(), p.faultsView(), p.view.RoundTrip()
 	v.Work = WorkView{Queued: p.view.Ledger().Waiting(), Held: p.view.Ledger().Held(), Granted: p.view.Ledger().Granted(), Ended: maps.Clone(p.counters.ended)}
 	v.Unable, v.Unconfined, v.Unlimited = p.view.Self().Offer.GetUnable(), p.opts.Unconfined, p.opts.Unlimited
+	own := p.view.Ledger().Offerable(p.view.Self().Offer)
+	own.Node = uint64(p.view.ID())
+	logged, _ := p.view.Ledger().Member(p.view.ID())
+	if u := ledger.Refused(own, logged.GetOffer()); u != nil {
+		v.Unable = append([]*wire.Unable{u}, v.Unable...)
+	}
 	v.NoLeaderReason, v.NoLeaderHint = p.noLeaderReason()
 	v.OnceBy, v.Paused = p.view.Ledger().OnceBy(nil), p.view.Ledger().Paused()
 	v.CertifiedUntil, _, _ = p.host.Certificate()

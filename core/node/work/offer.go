@@ -12,6 +12,10 @@ import (
 // offerRetry is the time between two proposals of an offer that the log did not take.
 const offerRetry = time.Second
 
+// badOfferRetry replaces offerRetry if the offer itself is at fault. Each proposal is a log entry,
+// and this one may be very large.
+const badOfferRetry = time.Hour
+
 // offerState tracks this node's offer on its way into the log.
 type offerState struct {
 	inFlight bool
@@ -43,6 +47,8 @@ func (p *Part) AdvanceOffer() {
 		p.offer.inFlight = false
 		if !ledger.SameOffer(offer, p.ownOffer()) {
 			p.offer.retry = p.view.Now() // reconfigured meanwhile
+		} else if f := r.Err(); f != nil && f.Code == core.CodeBadInput {
+			p.offer.retry = p.view.Now().Add(badOfferRetry)
 		}
 		if f := r.Err(); f != nil && f.Code != core.CodeNoQuorum && f.Code != core.CodeTimeout {
 			p.out.Log(true, "the cluster refuses the tasks that this node's hb.toml defines: "+f.Message)
