@@ -49,6 +49,9 @@ func (c *Command) Apply(path string, dryRun bool) error {
 	}
 	c.tellUnknown(all...)
 	for _, change := range changes {
+		if change.Change != removed {
+			c.warnOfShortLimit(&change.Schedule)
+		}
 		c.warnOfNewOwner(&change)
 	}
 	if dryRun {

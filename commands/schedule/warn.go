@@ -28,12 +28,38 @@ func (c *Command) tellNext(sc *api.Schedule) {
 	if zone, err := time.LoadLocation(sc.Zone); err == nil && len(sc.Next) > 0 {
 		c.Tipf("hb: %s is due next on %s (%s)", sc.Name, sc.Next[0].In(zone).Format("Mon 2006-01-02 15:04:05 -07:00"), sc.Zone)
 	}
-	for i := 1; i < len(sc.Next) && sc.OverdueAfter != nil; i++ {
-		if pause := sc.Next[i].Sub(sc.Next[i-1]); pause.Seconds() >= *sc.OverdueAfter {
-			fmt.Fprintf(c.Stderr, "hb: %s will be overdue even if every run succeeds: up to %s pass between two runs\n", sc.Name, core.FormatDuration(pause))
+	c.warnOfShortLimit(sc)
+}
+
+// warnOfShortLimit warns if more time can pass between two runs than --overdue-after allows.
+func (c *Command) warnOfShortLimit(sc *api.Schedule) {
+	if c.Quiet || sc.Cron == nil || sc.OverdueAfter == nil {
+		return
+	}
+	if pause := longestPause(*sc.Cron, time.Now()); pause.Seconds() >= *sc.OverdueAfter {
+		fmt.Fprintf(c.Stderr, "hb: %s will be overdue even if every run succeeds: up to %s pass between two runs\n", sc.Name, core.FormatDuration(pause))
+	}
+}
+
+// longestPause returns the longest time between two runs of a cron line, without regard to
+// daylight saving time. It looks two years ahead, or two weeks if a run is due every minute.
+func longestPause(text string, now time.Time) (longest time.Duration) {
+	line, err := cron.Parse(text, "UTC", cron.Cronie)
+	if err != nil {
+		return 0
+	}
+	end := now.AddDate(2, 0, 0).UnixNano()
+	at, _ := line.Next(now.UnixNano())
+	for range 20_000 {
+		next, ok := line.Next(at)
+		if !ok {
+			break
+		}
+		if longest, at = max(longest, time.Duration(next-at)), next; at > end {
 			break
 		}
 	}
+	return longest
 }
 
 // tellUnknown warns of schedules that wait for the end of something that nobody knows: its name
