@@ -67,7 +67,7 @@ func (r *referee) follow(h *host) {
 	w.calls++
 	c := &Call{world: w, Host: h.i, Body: status.FollowLog{Follow: true}, id: w.calls}
 	c.each = func(body any) {
-		if rec, ok := body.(status.LogRecord); ok {
+		if rec, ok := body.(status.LogRecord); ok && rec.Kind != "gap" {
 			r.told(h, rec)
 		}
 	}
