@@ -231,6 +231,10 @@ func (b *evidence) addConfig(c *call) {
 	}
 	for _, t := range conf.Tasks {
 		redactArguments(t.Command)
+		for i, kv := range t.Env {
+			name, _, _ := strings.Cut(kv, "=")
+			t.Env[i] = name + "=" + redacted
+		}
 	}
 	redactArguments(conf.Node.Reboot)
 	for i, seed := range conf.Cluster.Seeds {

@@ -38,6 +38,8 @@ type Task struct {
 	KeepChildren bool
 	// AllowSetuid lets its programs gain rights from their files.
 	AllowSetuid bool
+	// Env are its variables, as NAME=VALUE. They never leave this machine.
+	Env []string
 	// Secrets are the keys of the shared secrets that it gets.
 	Secrets []string
 	// AcceptFiles is the key accept_files, and AcceptFilesSet whether the file has it. See
@@ -107,10 +109,21 @@ func taskKeys(name string) []key {
 		{section, "allow_setuid", flag, `false`, "true or false", nil,
 			"If true, this task may run setuid programs such as sendmail and sudo, also where allow_setuid under [node] is false.",
 			func(c *Config) any { return &at(c).AllowSetuid }},
+		{section, "env", list, `[]`, `variables like ["LEVEL=3"]`, checkVariable,
+			"Environment variables of the task. They are not sent to other members, and are not in the list of processes. If they are secret, put the task in a file of hb.d that only root can read.",
+			func(c *Config) any { return &at(c).Env }},
 		{section, "secrets", list, `[]`, `keys that hb set --secret has set, like ["db-password"]`, checkSecret,
 			"Secrets that the task gets. Each is a file of that name in the directory $CREDENTIALS_DIRECTORY, kept in memory, readable only by the task's user, and gone when the task ends.",
 			func(c *Config) any { return &at(c).Secrets }},
 	}
+}
+
+// checkVariable returns what is wrong with a word of env, without its value, or "".
+func checkVariable(word string) string {
+	if name, _, ok := strings.Cut(word, "="); !ok || name == "" || strings.ContainsRune(word, 0) {
+		return "is not NAME=VALUE"
+	}
+	return ""
 }
 
 // taskSections holds every [tasks.NAME] against the table.
@@ -211,6 +224,9 @@ func (c *Config) taskTOML() string {
 		for _, k := range taskKeys(name) {
 			if t := c.Tasks[name]; k.name == "idempotent" && c.Node.RunOnce && t.Idempotent && !t.CalledIdempotent {
 				continue // to say it would be more than the default
+			}
+			if k.name == "env" && len(c.Tasks[name].Env) == 0 {
+				continue // hb 0.3 does not know the key
 			}
 			if k.name == "accept_files" && !c.Tasks[name].AcceptFilesSet {
 				continue // neither value means the same as none

@@ -200,7 +200,13 @@ func (d *definitions) complete(e *wire.RunnerExec, spec *wire.Spec) (account, er
 	if limits.MemoryBytes > 0 || limits.CpuPercent > 0 || limits.Processes > 0 || limits.Files > 0 {
 		e.Limits = limits
 	}
-	return def.as, def.as.trouble()
+	as := def.as
+	as.env = slices.Clone(as.env)
+	for _, kv := range def.Env {
+		name, _, _ := strings.Cut(kv, "=")
+		as.env = set(as.env, name, kv)
+	}
+	return as, as.trouble()
 }
 
 // secretsOf are the keys of the secrets that the task of a spec asks for.
@@ -311,6 +317,10 @@ func (d *definition) digest() uint64 {
 	}
 	if len(d.Secrets) > 0 {
 		said = fmt.Appendf(said, " secrets %q", d.Secrets)
+	}
+	for _, kv := range d.Env { // not the values, which could be guessed from the digest
+		name, _, _ := strings.Cut(kv, "=")
+		said = fmt.Appendf(said, " env %q", name)
 	}
 	if d.AcceptFilesSet || len(d.Who) > 0 {
 		said = fmt.Appendf(said, " files %v who %q", d.OpenToFiles(), d.Who)

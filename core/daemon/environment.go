@@ -33,8 +33,8 @@ func variablesOf(u *user.User) []string {
 // environment is what an attempt finds in its environment: whose it is, its own
 // variables, and what it is.
 func environment(g *wire.Grant, own, user []string, name string, id core.NodeID) []string {
-	env := append([]string{"PATH=" + cleanPath, "LANG=C.UTF-8", "SHELL=/bin/sh"}, user...)
-	for _, kv := range own {
+	env := []string{"PATH=" + cleanPath, "LANG=C.UTF-8", "SHELL=/bin/sh"}
+	for _, kv := range slices.Concat(user, own) {
 		key, _, _ := strings.Cut(kv, "=")
 		env = set(env, key, kv)
 	}
