@@ -38,6 +38,12 @@ func (f *fake) changeSchedule(q tasks.ChangeSchedule) any {
 		return core.Faultf(core.CodeUnheard, "no member defines a task named %q", spec.Name)
 	}
 	f.keepBook()
+	if q.Dry && q.Command.GetChangeSchedules() != nil {
+		if refused := f.book.JudgeChanges(q.Command); refused != nil {
+			return refused.Fault()
+		}
+		return tasks.ScheduleChange{Atomic: true}
+	}
 	if q.Dry {
 		set := q.Command.GetSetSchedule()
 		what, refused := f.book.Changes(set)

@@ -81,6 +81,7 @@ const (
 	FeaturesPending     Features = 7 // a machine that was let in but has not started can be forgotten
 	FeaturesClockDoubt  Features = 7 // an Expire says how far its time may be ahead
 	FeaturesUndoMoves   Features = 7 // the ledger says which moves to the history a restore has undone
+	FeaturesManyChanges Features = 7 // one command drops and sets many schedules
 	FeaturesOutages     Features = 7 // the directory counts the recent outages of each member
 	FeaturesAlarms      Features = 7 // missed and interrupted runs are failures, retries count for their schedule, alarms have reserve slots
 )

@@ -96,3 +96,21 @@ type ScheduleChange struct {
 	// FormerOwner is the user who would lose the schedule to the caller, if it is another's.
 	FormerOwner string `json:"former_owner,omitempty"`
 }
+
+// MaxScheduleBatch is the size of the largest ScheduleBatch, in bytes of JSON.
+const MaxScheduleBatch = 768 << 10
+
+// ScheduleBatch is the body of POST /v1/schedules/apply: changes of which all are made, or none.
+type ScheduleBatch struct {
+	Remove []string      `json:"remove"` // names; those that no schedule has are ignored
+	Set    []NewSchedule `json:"set"`    // added or replaced after the removals
+	DryRun bool          `json:"dry_run"`
+}
+
+// ScheduleBatchResult is the shape hb.schedule-batch/1.
+type ScheduleBatchResult struct {
+	Schema string `json:"schema"`
+	// Atomic is false if a dry run finds the changes valid, but the cluster can make them only
+	// one by one: a member is older than hb 0.4, or they are too large for one entry of the log.
+	Atomic bool `json:"atomic"`
+}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 
 	"hb/core/api"
 )
@@ -17,6 +18,27 @@ func (c *Client) AddSchedule(ctx context.Context, s api.NewSchedule) (*api.Sched
 func (c *Client) CheckSchedule(ctx context.Context, s api.NewSchedule) (*api.ScheduleChange, error) {
 	return persist(ctx, c, func() (*api.ScheduleChange, error) {
 		return post[api.ScheduleChange](ctx, c, "/v1/schedules/check", s)
+	})
+}
+
+// CheckScheduleOfBatch is like CheckSchedule, but leaves the limit on the number of schedules to
+// ApplySchedules.
+func (c *Client) CheckScheduleOfBatch(ctx context.Context, s api.NewSchedule) (*api.ScheduleChange, error) {
+	return persist(ctx, c, func() (*api.ScheduleChange, error) {
+		return post[api.ScheduleChange](ctx, c, "/v1/schedules/check?ignore_limit=true", s)
+	})
+}
+
+// ErrBatchTooLarge means that a batch exceeds api.MaxScheduleBatch.
+var ErrBatchTooLarge = errors.New("the changes are too large for one request")
+
+// ApplySchedules makes all changes of a batch, or none.
+func (c *Client) ApplySchedules(ctx context.Context, b api.ScheduleBatch) (*api.ScheduleBatchResult, error) {
+	if body, _ := encode(b); len(body) > api.MaxScheduleBatch { // post reports other errors
+		return nil, ErrBatchTooLarge
+	}
+	return persist(ctx, c, func() (*api.ScheduleBatchResult, error) {
+		return post[api.ScheduleBatchResult](ctx, c, "/v1/schedules/apply", b)
 	})
 }
 

@@ -32,10 +32,13 @@ const (
 // With the body it takes up to nine times maxBody: twice that for the bytes, because the
 // decoder's memory doubles, as much for text with escapes, and the rest for lists of
 // short words, which double, too. Four times is not to be had with this decoder.
-func decode(r *http.Request, into any) error {
+func decode(r *http.Request, into any) error { return decodeFrom(r.Body, into, maxValues) }
+
+// decodeFrom is decode for a body with up to the given number of values.
+func decodeFrom(from io.Reader, into any, values int) error {
 	// Text in another encoding is refused: the decoder would change it.
-	body := transform.NewReader(r.Body, unicode.BOMOverride(encoding.UTF8Validator))
-	d := json.NewDecoder(&lists{from: body, values: maxValues})
+	body := transform.NewReader(from, unicode.BOMOverride(encoding.UTF8Validator))
+	d := json.NewDecoder(&lists{from: body, values: values})
 	d.DisallowUnknownFields()
 	switch err := d.Decode(into); {
 	case err == io.EOF: // nothing is {}

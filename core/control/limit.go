@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 )
 
 const (
@@ -157,10 +158,14 @@ func whole(inner http.Handler) http.Handler {
 		if r.ContentLength != 0 && r.URL.Path != filesPath && r.URL.Path != deltaPath {
 			_ = control.SetReadDeadline(time.Now().Add(bodyLimit)) // without one it is only not hurried
 			var b bytes.Buffer
-			if n := r.ContentLength; n > 0 && n <= maxBody {
+			limit := int64(maxBody)
+			if r.URL.Path == batchPath {
+				limit = api.MaxScheduleBatch
+			}
+			if n := r.ContentLength; n > 0 && n <= limit {
 				b.Grow(int(n) + bytes.MinRead) // or it would be copied as it grows
 			}
-			_, err := b.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody))
+			_, err := b.ReadFrom(http.MaxBytesReader(w, r.Body, limit))
 			if err != nil { // the deadline stays, since net/http reads the rest of the body
 				if !errors.As(err, new(*http.MaxBytesError)) {
 					err = core.Faultf(core.CodeUsage, "the connection broke before the request was complete: %v", err)

@@ -74,10 +74,17 @@ func (s server) owned(find finder, verb string, inner handler) handler {
 			return nil, err
 		}
 		out, err := inner(r)
-		if err == nil && verb != unaudited && res != nil && (res.kind == kindSecret || res.owner != c.name()) {
-			c.audit("%s the %s %s of %s", verb, res.kind, res.name, cmp.Or(res.owner, "an unknown user"))
+		if err == nil && verb != unaudited && res != nil {
+			c.auditChange(verb, res)
 		}
 		return out, err
+	}
+}
+
+// auditChange writes a change to the journal if the resource is a secret or another user's.
+func (c Caller) auditChange(verb string, res *resource) {
+	if res.kind == kindSecret || res.owner != c.name() {
+		c.audit("%s the %s %s of %s", verb, res.kind, res.name, cmp.Or(res.owner, "an unknown user"))
 	}
 }
 

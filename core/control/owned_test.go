@@ -65,6 +65,7 @@ var access = map[string]struct {
 
 	"GET /v1/schedules": {Read, anybodys}, "GET /v1/schedules/{name}": {Read, anybodys},
 	"POST /v1/schedules":               {Submit, withOwnersOnly},
+	"POST /v1/schedules/apply":         {Submit, withOwnersOnly},
 	"POST /v1/schedules/check":         {Submit, withOwnersOnly},
 	"POST /v1/schedules/{name}/run":    {Submit, withOwnersOnly},
 	"POST /v1/schedules/{name}/pause":  {Submit, withOwnersOnly},
@@ -128,6 +129,7 @@ func callRoute(b Backend, c Caller, pattern string) *httptest.ResponseRecorder {
 		"/v1/locks/renew": `{` + session + `}`, "/v1/locks/move": `{"name":"x","to":"a"}`,
 		"/v1/values": `{"key":"x","secret":true}`, "/v1/values/unset": `{"key":"x"}`,
 		"/v1/schedules":       `{"name":"x","cron":"@daily","spec":{"argv":["true"]}}`,
+		"/v1/schedules/apply": `{"remove":["x"]}`,
 		"/v1/schedules/check": `{"name":"x","cron":"@daily","spec":{"argv":["true"]}}`,
 	}[path]
 	r := httptest.NewRequest(method, strings.NewReplacer("{id}", taskID(exampleTask().Id), "{name}", "x").Replace(path), strings.NewReader(body))
@@ -171,6 +173,7 @@ func TestChangesOfSecretsAndOfOthersThingsAreAudited(t *testing.T) {
 		{"alice", "POST /v1/values", "user alice set the secret x"},
 		{"alice", "POST /v1/values/unset", "user alice deleted the secret x of alice"},
 		{"bob", "POST /v1/locks/release", "user bob released the lock x of alice"},
+		{"bob", "POST /v1/schedules/apply", "user bob removed the schedule x of alice"},
 		{"bob", "POST /v1/schedules/{name}/remove", "user bob removed the schedule x of alice"},
 	} {
 		got := ""

@@ -160,7 +160,7 @@ func (s server) checkSchedule(r *http.Request) (any, error) {
 	if err := s.sign(r.Context(), c.GetSetSchedule().Schedule.Spec); err != nil {
 		return nil, err
 	}
-	v, err := one[tasks.ScheduleChange](r.Context(), s, tasks.ChangeSchedule{Command: c, Dry: true})
+	v, err := one[tasks.ScheduleChange](r.Context(), s, tasks.ChangeSchedule{Command: c, Dry: true, IgnoreLimit: r.URL.Query().Get("ignore_limit") == "true"})
 	if err != nil {
 		return nil, err
 	}

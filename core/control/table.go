@@ -73,6 +73,7 @@ func (s server) routes() map[string]route {
 		"POST /v1/turns/explain":           {Read, handler(s.explainTurns)},
 		"POST /v1/schedules":               {Submit, s.owned(scheduleInBody, "replaced", s.addSchedule)},
 		"POST /v1/schedules/check":         {Submit, s.owned(scheduleInBody, unaudited, s.checkSchedule)},
+		"POST /v1/schedules/apply":         {Submit, handler(s.applySchedules)},
 		"GET /v1/schedules/{name}":         {Read, handler(s.schedule)},
 		"POST /v1/schedules/{name}/run":    {Submit, s.owned(scheduleInPath, "ran", s.runSchedule)},
 		"POST /v1/schedules/{name}/pause":  {Submit, s.owned(scheduleInPath, "paused", noFields(s.pauseSchedule))},

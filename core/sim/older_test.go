@@ -128,6 +128,7 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 		"a schedule for some events":    scheduled(&wire.Schedule{Event: "agreed-down:overdue"}),
 		"a schedule for a value":        scheduled(&wire.Schedule{Event: "set:a"}),
 		"a schedule made good for long": scheduled(&wire.Schedule{Cron: "@daily", WithinNanos: int64(time.Hour)}),
+		"many schedules at once":        tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_ChangeSchedules{ChangeSchedules: &wire.ChangeSchedules{Drop: []string{"a"}}}}},
 		"a schedule of a group":         scheduled(&wire.Schedule{Cron: "@daily", Group: "g"}),
 	}
 	for _, name := range slices.Sorted(maps.Keys(specs)) {

@@ -4392,6 +4392,7 @@ type Command struct {
 	//	*Command_Unpause
 	//	*Command_SetHealth
 	//	*Command_DeleteTask
+	//	*Command_ChangeSchedules
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4802,6 +4803,15 @@ func (x *Command) GetDeleteTask() *DeleteTask {
 	return nil
 }
 
+func (x *Command) GetChangeSchedules() *ChangeSchedules {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ChangeSchedules); ok {
+			return x.ChangeSchedules
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -4954,6 +4964,10 @@ type Command_DeleteTask struct {
 	DeleteTask *DeleteTask `protobuf:"bytes,950,opt,name=delete_task,json=deleteTask,proto3,oneof"`
 }
 
+type Command_ChangeSchedules struct {
+	ChangeSchedules *ChangeSchedules `protobuf:"bytes,1460,opt,name=change_schedules,json=changeSchedules,proto3,oneof"`
+}
+
 func (*Command_MemberUp) isCommand_Body() {}
 
 func (*Command_MemberDown) isCommand_Body() {}
@@ -5027,6 +5041,8 @@ func (*Command_Unpause) isCommand_Body() {}
 func (*Command_SetHealth) isCommand_Body() {}
 
 func (*Command_DeleteTask) isCommand_Body() {}
+
+func (*Command_ChangeSchedules) isCommand_Body() {}
 
 // Deed says what an administrator did that no other command tells: to the proposer itself, or
 // by way of it.
@@ -6185,6 +6201,59 @@ func (x *DropSchedule) GetName() string {
 	return ""
 }
 
+// ChangeSchedules drops and then sets schedules: all of them, or none; since feature level 7.
+type ChangeSchedules struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Drop          []string               `protobuf:"bytes,1,rep,name=drop,proto3" json:"drop,omitempty"` // names that no schedule has are ignored
+	Set           []*SetSchedule         `protobuf:"bytes,2,rep,name=set,proto3" json:"set,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeSchedules) Reset() {
+	*x = ChangeSchedules{}
+	mi := &file_hb_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeSchedules) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeSchedules) ProtoMessage() {}
+
+func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeSchedules.ProtoReflect.Descriptor instead.
+func (*ChangeSchedules) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *ChangeSchedules) GetDrop() []string {
+	if x != nil {
+		return x.Drop
+	}
+	return nil
+}
+
+func (x *ChangeSchedules) GetSet() []*SetSchedule {
+	if x != nil {
+		return x.Set
+	}
+	return nil
+}
+
 // PauseSchedule keeps a schedule from making tasks, or lets it again.
 type PauseSchedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6196,7 +6265,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6208,7 +6277,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6221,7 +6290,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -6255,7 +6324,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6267,7 +6336,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6280,7 +6349,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Fire) GetName() string {
@@ -6348,7 +6417,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6360,7 +6429,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6373,7 +6442,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -6385,7 +6454,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6397,7 +6466,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6410,7 +6479,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -6453,7 +6522,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6465,7 +6534,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6478,7 +6547,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Schedule) GetName() string {
@@ -6699,7 +6768,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6711,7 +6780,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6724,7 +6793,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -6783,7 +6852,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6795,7 +6864,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6808,7 +6877,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -6856,7 +6925,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6868,7 +6937,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6881,7 +6950,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -6908,7 +6977,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6920,7 +6989,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6933,7 +7002,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -6998,7 +7067,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7010,7 +7079,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7023,7 +7092,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -7066,7 +7135,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7078,7 +7147,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7091,7 +7160,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -7120,7 +7189,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7132,7 +7201,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7145,7 +7214,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -7183,7 +7252,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7195,7 +7264,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7208,7 +7277,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -7250,7 +7319,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7262,7 +7331,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7275,7 +7344,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -7304,7 +7373,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7316,7 +7385,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7329,7 +7398,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -7368,7 +7437,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7380,7 +7449,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7393,7 +7462,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -7455,7 +7524,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7467,7 +7536,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7480,7 +7549,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -7558,7 +7627,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7570,7 +7639,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7583,7 +7652,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -7666,7 +7735,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7678,7 +7747,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7691,7 +7760,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Note) GetText() []byte {
@@ -7721,7 +7790,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7733,7 +7802,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7746,7 +7815,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -7831,7 +7900,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7843,7 +7912,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7856,7 +7925,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Unable) GetWhy() string {
@@ -7900,7 +7969,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7912,7 +7981,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7925,7 +7994,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Definition) GetName() string {
@@ -8013,7 +8082,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8025,7 +8094,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8038,7 +8107,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -8134,7 +8203,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8146,7 +8215,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8159,7 +8228,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Spec) GetName() string {
@@ -8476,7 +8545,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8488,7 +8557,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8501,7 +8570,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -8546,7 +8615,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8558,7 +8627,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8571,7 +8640,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Turns) GetBare() bool {
@@ -8614,7 +8683,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8626,7 +8695,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8639,7 +8708,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Amount) GetName() string {
@@ -8669,7 +8738,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8681,7 +8750,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8694,7 +8763,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Share) GetName() string {
@@ -8732,7 +8801,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8744,7 +8813,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8757,7 +8826,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Place) GetTo() string {
@@ -8807,7 +8876,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8819,7 +8888,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8832,7 +8901,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Blob) GetId() []byte {
@@ -8864,7 +8933,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8876,7 +8945,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8889,7 +8958,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -8946,7 +9015,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8958,7 +9027,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8971,7 +9040,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -9010,7 +9079,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9022,7 +9091,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9035,7 +9104,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -9086,7 +9155,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9098,7 +9167,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9111,7 +9180,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -9153,7 +9222,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9165,7 +9234,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9178,7 +9247,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -9207,7 +9276,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9219,7 +9288,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9232,7 +9301,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -9259,7 +9328,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9271,7 +9340,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9284,7 +9353,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -9320,7 +9389,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9332,7 +9401,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9345,7 +9414,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Result) GetExit() int32 {
@@ -9487,7 +9556,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9499,7 +9568,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9512,7 +9581,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -9642,7 +9711,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9654,7 +9723,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9667,7 +9736,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -9695,7 +9764,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9707,7 +9776,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9720,7 +9789,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -9751,7 +9820,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9763,7 +9832,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9776,7 +9845,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -9833,7 +9902,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9845,7 +9914,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9858,7 +9927,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -9972,7 +10041,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9984,7 +10053,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9997,7 +10066,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -10226,7 +10295,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10238,7 +10307,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10251,7 +10320,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -10318,7 +10387,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10330,7 +10399,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10343,7 +10412,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Lock) GetName() string {
@@ -10399,7 +10468,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10411,7 +10480,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10424,7 +10493,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -10459,7 +10528,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10471,7 +10540,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10484,7 +10553,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -10563,7 +10632,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10575,7 +10644,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10588,7 +10657,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -10640,7 +10709,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10652,7 +10721,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10665,7 +10734,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -10765,7 +10834,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10777,7 +10846,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10790,7 +10859,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -10858,7 +10927,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10870,7 +10939,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10883,7 +10952,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Task) GetId() []byte {
@@ -11095,7 +11164,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11107,7 +11176,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11120,7 +11189,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -11170,7 +11239,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11182,7 +11251,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11195,7 +11264,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -11294,7 +11363,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11306,7 +11375,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11319,7 +11388,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -11519,7 +11588,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11531,7 +11600,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11544,7 +11613,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -11675,7 +11744,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11687,7 +11756,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11700,7 +11769,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -11743,7 +11812,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11755,7 +11824,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11768,7 +11837,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -11807,7 +11876,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11819,7 +11888,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11832,7 +11901,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -11945,7 +12014,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11957,7 +12026,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11970,7 +12039,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -12007,7 +12076,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12019,7 +12088,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12032,7 +12101,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -12073,7 +12142,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12085,7 +12154,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12098,7 +12167,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -12126,7 +12195,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12138,7 +12207,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12151,7 +12220,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -12181,7 +12250,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12193,7 +12262,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12206,7 +12275,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -12258,7 +12327,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12270,7 +12339,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12283,7 +12352,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -12338,7 +12407,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12350,7 +12419,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12363,7 +12432,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -12752,7 +12821,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\x98\x0e\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xdb\x0e\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -12809,7 +12878,8 @@ const file_hb_proto_rawDesc = "" +
 	"set_health\x18\xbc\x05 \x01(\v2\n" +
 	".hb.HealthH\x00R\tsetHealth\x122\n" +
 	"\vdelete_task\x18\xb6\a \x01(\v2\x0e.hb.DeleteTaskH\x00R\n" +
-	"deleteTaskB\x06\n" +
+	"deleteTask\x12A\n" +
+	"\x10change_schedules\x18\xb4\v \x01(\v2\x13.hb.ChangeSchedulesH\x00R\x0fchangeSchedulesB\x06\n" +
 	"\x04bodyJ\x04\b)\x10-\"4\n" +
 	"\x04Deed\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
@@ -12896,7 +12966,10 @@ const file_hb_proto_rawDesc = "" +
 	"\bschedule\x18\x01 \x01(\v2\f.hb.ScheduleR\bschedule\x12\x18\n" +
 	"\areplace\x18\x02 \x01(\bR\areplace\"\"\n" +
 	"\fDropSchedule\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"3\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"H\n" +
+	"\x0fChangeSchedules\x12\x12\n" +
+	"\x04drop\x18\x01 \x03(\tR\x04drop\x12!\n" +
+	"\x03set\x18\x02 \x03(\v2\x0f.hb.SetScheduleR\x03set\"3\n" +
 	"\rPauseSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\"\xc4\x01\n" +
@@ -13493,7 +13566,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 135)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 136)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),        // 0: hb.Envelope
 	(*KeyAsk)(nil),          // 1: hb.KeyAsk
@@ -13562,74 +13635,75 @@ var file_hb_proto_goTypes = []any{
 	(*ReleaseLock)(nil),     // 64: hb.ReleaseLock
 	(*SetSchedule)(nil),     // 65: hb.SetSchedule
 	(*DropSchedule)(nil),    // 66: hb.DropSchedule
-	(*PauseSchedule)(nil),   // 67: hb.PauseSchedule
-	(*Fire)(nil),            // 68: hb.Fire
-	(*Unpause)(nil),         // 69: hb.Unpause
-	(*Release)(nil),         // 70: hb.Release
-	(*Schedule)(nil),        // 71: hb.Schedule
-	(*LastEnd)(nil),         // 72: hb.LastEnd
-	(*CreateToken)(nil),     // 73: hb.CreateToken
-	(*RevokeToken)(nil),     // 74: hb.RevokeToken
-	(*Admit)(nil),           // 75: hb.Admit
-	(*Certify)(nil),         // 76: hb.Certify
-	(*Recertify)(nil),       // 77: hb.Recertify
-	(*Entrust)(nil),         // 78: hb.Entrust
-	(*RotateKey)(nil),       // 79: hb.RotateKey
-	(*WrapKey)(nil),         // 80: hb.WrapKey
-	(*WrappedKey)(nil),      // 81: hb.WrappedKey
-	(*DatagramKey)(nil),     // 82: hb.DatagramKey
-	(*JoinToken)(nil),       // 83: hb.JoinToken
-	(*Credential)(nil),      // 84: hb.Credential
-	(*Note)(nil),            // 85: hb.Note
-	(*Offer)(nil),           // 86: hb.Offer
-	(*Unable)(nil),          // 87: hb.Unable
-	(*Definition)(nil),      // 88: hb.Definition
-	(*Submit)(nil),          // 89: hb.Submit
-	(*Spec)(nil),            // 90: hb.Spec
-	(*FetchPlan)(nil),       // 91: hb.FetchPlan
-	(*Turns)(nil),           // 92: hb.Turns
-	(*Amount)(nil),          // 93: hb.Amount
-	(*Share)(nil),           // 94: hb.Share
-	(*Place)(nil),           // 95: hb.Place
-	(*Blob)(nil),            // 96: hb.Blob
-	(*Assign)(nil),          // 97: hb.Assign
-	(*Finish)(nil),          // 98: hb.Finish
-	(*Requeue)(nil),         // 99: hb.Requeue
-	(*Drain)(nil),           // 100: hb.Drain
-	(*Cancel)(nil),          // 101: hb.Cancel
-	(*Expire)(nil),          // 102: hb.Expire
-	(*DeleteTask)(nil),      // 103: hb.DeleteTask
-	(*Result)(nil),          // 104: hb.Result
-	(*Record)(nil),          // 105: hb.Record
-	(*Mark)(nil),            // 106: hb.Mark
-	(*Intent)(nil),          // 107: hb.Intent
-	(*Started)(nil),         // 108: hb.Started
-	(*Identity)(nil),        // 109: hb.Identity
-	(*Ledger)(nil),          // 110: hb.Ledger
-	(*HeldKey)(nil),         // 111: hb.HeldKey
-	(*Lock)(nil),            // 112: hb.Lock
-	(*Succession)(nil),      // 113: hb.Succession
-	(*LockSession)(nil),     // 114: hb.LockSession
-	(*Tombstone)(nil),       // 115: hb.Tombstone
-	(*Agreed)(nil),          // 116: hb.Agreed
-	(*TurnState)(nil),       // 117: hb.TurnState
-	(*Task)(nil),            // 118: hb.Task
-	(*Missing)(nil),         // 119: hb.Missing
-	(*Attempt)(nil),         // 120: hb.Attempt
-	(*ToRunner)(nil),        // 121: hb.ToRunner
-	(*FromRunner)(nil),      // 122: hb.FromRunner
-	(*RunnerHello)(nil),     // 123: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 124: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 125: hb.RunnerExec
-	(*RunnerUser)(nil),      // 126: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 127: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 128: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 129: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 130: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 131: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 132: hb.RunnerNote
-	nil,                     // 133: hb.Row.TagsEntry
-	nil,                     // 134: hb.Identity.TagsEntry
+	(*ChangeSchedules)(nil), // 67: hb.ChangeSchedules
+	(*PauseSchedule)(nil),   // 68: hb.PauseSchedule
+	(*Fire)(nil),            // 69: hb.Fire
+	(*Unpause)(nil),         // 70: hb.Unpause
+	(*Release)(nil),         // 71: hb.Release
+	(*Schedule)(nil),        // 72: hb.Schedule
+	(*LastEnd)(nil),         // 73: hb.LastEnd
+	(*CreateToken)(nil),     // 74: hb.CreateToken
+	(*RevokeToken)(nil),     // 75: hb.RevokeToken
+	(*Admit)(nil),           // 76: hb.Admit
+	(*Certify)(nil),         // 77: hb.Certify
+	(*Recertify)(nil),       // 78: hb.Recertify
+	(*Entrust)(nil),         // 79: hb.Entrust
+	(*RotateKey)(nil),       // 80: hb.RotateKey
+	(*WrapKey)(nil),         // 81: hb.WrapKey
+	(*WrappedKey)(nil),      // 82: hb.WrappedKey
+	(*DatagramKey)(nil),     // 83: hb.DatagramKey
+	(*JoinToken)(nil),       // 84: hb.JoinToken
+	(*Credential)(nil),      // 85: hb.Credential
+	(*Note)(nil),            // 86: hb.Note
+	(*Offer)(nil),           // 87: hb.Offer
+	(*Unable)(nil),          // 88: hb.Unable
+	(*Definition)(nil),      // 89: hb.Definition
+	(*Submit)(nil),          // 90: hb.Submit
+	(*Spec)(nil),            // 91: hb.Spec
+	(*FetchPlan)(nil),       // 92: hb.FetchPlan
+	(*Turns)(nil),           // 93: hb.Turns
+	(*Amount)(nil),          // 94: hb.Amount
+	(*Share)(nil),           // 95: hb.Share
+	(*Place)(nil),           // 96: hb.Place
+	(*Blob)(nil),            // 97: hb.Blob
+	(*Assign)(nil),          // 98: hb.Assign
+	(*Finish)(nil),          // 99: hb.Finish
+	(*Requeue)(nil),         // 100: hb.Requeue
+	(*Drain)(nil),           // 101: hb.Drain
+	(*Cancel)(nil),          // 102: hb.Cancel
+	(*Expire)(nil),          // 103: hb.Expire
+	(*DeleteTask)(nil),      // 104: hb.DeleteTask
+	(*Result)(nil),          // 105: hb.Result
+	(*Record)(nil),          // 106: hb.Record
+	(*Mark)(nil),            // 107: hb.Mark
+	(*Intent)(nil),          // 108: hb.Intent
+	(*Started)(nil),         // 109: hb.Started
+	(*Identity)(nil),        // 110: hb.Identity
+	(*Ledger)(nil),          // 111: hb.Ledger
+	(*HeldKey)(nil),         // 112: hb.HeldKey
+	(*Lock)(nil),            // 113: hb.Lock
+	(*Succession)(nil),      // 114: hb.Succession
+	(*LockSession)(nil),     // 115: hb.LockSession
+	(*Tombstone)(nil),       // 116: hb.Tombstone
+	(*Agreed)(nil),          // 117: hb.Agreed
+	(*TurnState)(nil),       // 118: hb.TurnState
+	(*Task)(nil),            // 119: hb.Task
+	(*Missing)(nil),         // 120: hb.Missing
+	(*Attempt)(nil),         // 121: hb.Attempt
+	(*ToRunner)(nil),        // 122: hb.ToRunner
+	(*FromRunner)(nil),      // 123: hb.FromRunner
+	(*RunnerHello)(nil),     // 124: hb.RunnerHello
+	(*RunnerAdopt)(nil),     // 125: hb.RunnerAdopt
+	(*RunnerExec)(nil),      // 126: hb.RunnerExec
+	(*RunnerUser)(nil),      // 127: hb.RunnerUser
+	(*RunnerLimits)(nil),    // 128: hb.RunnerLimits
+	(*RunnerRenew)(nil),     // 129: hb.RunnerRenew
+	(*RunnerTerminate)(nil), // 130: hb.RunnerTerminate
+	(*RunnerRead)(nil),      // 131: hb.RunnerRead
+	(*RunnerOutput)(nil),    // 132: hb.RunnerOutput
+	(*RunnerNote)(nil),      // 133: hb.RunnerNote
+	nil,                     // 134: hb.Row.TagsEntry
+	nil,                     // 135: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -13674,7 +13748,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	133, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	134, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 43: hb.Page.digest:type_name -> hb.Digest
 	48,  // 44: hb.Propose.command:type_name -> hb.Command
 	53,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -13684,123 +13758,125 @@ var file_hb_proto_depIdxs = []int32{
 	27,  // 49: hb.MeshView.counts:type_name -> hb.LinkCounts
 	28,  // 50: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 51: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	90,  // 52: hb.Grant.spec:type_name -> hb.Spec
-	94,  // 53: hb.Grant.has:type_name -> hb.Share
-	90,  // 54: hb.Explain.spec:type_name -> hb.Spec
+	91,  // 52: hb.Grant.spec:type_name -> hb.Spec
+	95,  // 53: hb.Grant.has:type_name -> hb.Share
+	91,  // 54: hb.Explain.spec:type_name -> hb.Spec
 	37,  // 55: hb.Explained.candidates:type_name -> hb.Candidate
-	104, // 56: hb.Done.result:type_name -> hb.Result
+	105, // 56: hb.Done.result:type_name -> hb.Result
 	53,  // 57: hb.Enrolled.refused:type_name -> hb.Verdict
 	48,  // 58: hb.Entry.commands:type_name -> hb.Command
 	54,  // 59: hb.Command.member_up:type_name -> hb.MemberUp
 	55,  // 60: hb.Command.member_down:type_name -> hb.MemberDown
-	89,  // 61: hb.Command.submit:type_name -> hb.Submit
-	97,  // 62: hb.Command.assign:type_name -> hb.Assign
-	98,  // 63: hb.Command.finish:type_name -> hb.Finish
-	101, // 64: hb.Command.cancel:type_name -> hb.Cancel
-	85,  // 65: hb.Command.note:type_name -> hb.Note
-	99,  // 66: hb.Command.requeue:type_name -> hb.Requeue
-	102, // 67: hb.Command.expire:type_name -> hb.Expire
-	100, // 68: hb.Command.drain:type_name -> hb.Drain
+	90,  // 61: hb.Command.submit:type_name -> hb.Submit
+	98,  // 62: hb.Command.assign:type_name -> hb.Assign
+	99,  // 63: hb.Command.finish:type_name -> hb.Finish
+	102, // 64: hb.Command.cancel:type_name -> hb.Cancel
+	86,  // 65: hb.Command.note:type_name -> hb.Note
+	100, // 66: hb.Command.requeue:type_name -> hb.Requeue
+	103, // 67: hb.Command.expire:type_name -> hb.Expire
+	101, // 68: hb.Command.drain:type_name -> hb.Drain
 	56,  // 69: hb.Command.set_voters:type_name -> hb.SetVoters
 	57,  // 70: hb.Command.set_vote:type_name -> hb.SetVote
 	59,  // 71: hb.Command.forget:type_name -> hb.Forget
 	58,  // 72: hb.Command.raise_features:type_name -> hb.RaiseFeatures
 	65,  // 73: hb.Command.set_schedule:type_name -> hb.SetSchedule
 	66,  // 74: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	67,  // 75: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	68,  // 76: hb.Command.fire:type_name -> hb.Fire
-	70,  // 77: hb.Command.release:type_name -> hb.Release
-	86,  // 78: hb.Command.offer:type_name -> hb.Offer
-	73,  // 79: hb.Command.create_token:type_name -> hb.CreateToken
-	74,  // 80: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	75,  // 81: hb.Command.admit:type_name -> hb.Admit
-	76,  // 82: hb.Command.certify:type_name -> hb.Certify
-	77,  // 83: hb.Command.recertify:type_name -> hb.Recertify
-	78,  // 84: hb.Command.entrust:type_name -> hb.Entrust
-	79,  // 85: hb.Command.rotate_key:type_name -> hb.RotateKey
-	80,  // 86: hb.Command.wrap_key:type_name -> hb.WrapKey
+	68,  // 75: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	69,  // 76: hb.Command.fire:type_name -> hb.Fire
+	71,  // 77: hb.Command.release:type_name -> hb.Release
+	87,  // 78: hb.Command.offer:type_name -> hb.Offer
+	74,  // 79: hb.Command.create_token:type_name -> hb.CreateToken
+	75,  // 80: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	76,  // 81: hb.Command.admit:type_name -> hb.Admit
+	77,  // 82: hb.Command.certify:type_name -> hb.Certify
+	78,  // 83: hb.Command.recertify:type_name -> hb.Recertify
+	79,  // 84: hb.Command.entrust:type_name -> hb.Entrust
+	80,  // 85: hb.Command.rotate_key:type_name -> hb.RotateKey
+	81,  // 86: hb.Command.wrap_key:type_name -> hb.WrapKey
 	60,  // 87: hb.Command.acquire_lock:type_name -> hb.AcquireLock
 	64,  // 88: hb.Command.release_lock:type_name -> hb.ReleaseLock
 	62,  // 89: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
 	63,  // 90: hb.Command.move_lock:type_name -> hb.MoveLock
 	52,  // 91: hb.Command.set_value:type_name -> hb.SetValue
 	49,  // 92: hb.Command.deed:type_name -> hb.Deed
-	69,  // 93: hb.Command.unpause:type_name -> hb.Unpause
+	70,  // 93: hb.Command.unpause:type_name -> hb.Unpause
 	7,   // 94: hb.Command.set_health:type_name -> hb.Health
-	103, // 95: hb.Command.delete_task:type_name -> hb.DeleteTask
-	12,  // 96: hb.MemberUp.rows:type_name -> hb.Row
-	61,  // 97: hb.AcquireLock.service:type_name -> hb.LockService
-	71,  // 98: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	90,  // 99: hb.Schedule.spec:type_name -> hb.Spec
-	72,  // 100: hb.Schedule.ended:type_name -> hb.LastEnd
-	72,  // 101: hb.Schedule.runs:type_name -> hb.LastEnd
-	81,  // 102: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	81,  // 103: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	81,  // 104: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	88,  // 105: hb.Offer.tasks:type_name -> hb.Definition
-	87,  // 106: hb.Offer.unable:type_name -> hb.Unable
-	93,  // 107: hb.Offer.has:type_name -> hb.Amount
-	93,  // 108: hb.Definition.need:type_name -> hb.Amount
-	90,  // 109: hb.Submit.spec:type_name -> hb.Spec
-	96,  // 110: hb.Spec.files:type_name -> hb.Blob
-	96,  // 111: hb.Spec.input:type_name -> hb.Blob
-	95,  // 112: hb.Spec.place:type_name -> hb.Place
-	93,  // 113: hb.Spec.need:type_name -> hb.Amount
-	93,  // 114: hb.Spec.at_most:type_name -> hb.Amount
-	96,  // 115: hb.Spec.items:type_name -> hb.Blob
-	92,  // 116: hb.Spec.turns:type_name -> hb.Turns
-	91,  // 117: hb.Spec.fetch:type_name -> hb.FetchPlan
-	104, // 118: hb.Finish.result:type_name -> hb.Result
-	107, // 119: hb.Record.intent:type_name -> hb.Intent
-	108, // 120: hb.Record.started:type_name -> hb.Started
-	41,  // 121: hb.Record.ended:type_name -> hb.Done
-	106, // 122: hb.Record.mark:type_name -> hb.Mark
-	30,  // 123: hb.Intent.grant:type_name -> hb.Grant
-	134, // 124: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	116, // 125: hb.Ledger.members:type_name -> hb.Agreed
-	118, // 126: hb.Ledger.tasks:type_name -> hb.Task
-	115, // 127: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	71,  // 128: hb.Ledger.schedules:type_name -> hb.Schedule
-	83,  // 129: hb.Ledger.tokens:type_name -> hb.JoinToken
-	84,  // 130: hb.Ledger.credentials:type_name -> hb.Credential
-	82,  // 131: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	112, // 132: hb.Ledger.locks:type_name -> hb.Lock
-	51,  // 133: hb.Ledger.values:type_name -> hb.Value
-	50,  // 134: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 135: hb.Ledger.health:type_name -> hb.Health
-	111, // 136: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	114, // 137: hb.Lock.sessions:type_name -> hb.LockSession
-	113, // 138: hb.Lock.succession:type_name -> hb.Succession
-	63,  // 139: hb.Lock.move:type_name -> hb.MoveLock
-	61,  // 140: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 141: hb.Agreed.row:type_name -> hb.Row
-	86,  // 142: hb.Agreed.offer:type_name -> hb.Offer
-	117, // 143: hb.Agreed.turn_state:type_name -> hb.TurnState
-	90,  // 144: hb.Task.spec:type_name -> hb.Spec
-	120, // 145: hb.Task.attempts:type_name -> hb.Attempt
-	104, // 146: hb.Task.result:type_name -> hb.Result
-	119, // 147: hb.Task.missing:type_name -> hb.Missing
-	104, // 148: hb.Attempt.result:type_name -> hb.Result
-	94,  // 149: hb.Attempt.has:type_name -> hb.Share
-	123, // 150: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	124, // 151: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	125, // 152: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	128, // 153: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	129, // 154: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	130, // 155: hb.ToRunner.read:type_name -> hb.RunnerRead
-	123, // 156: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	108, // 157: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 158: hb.FromRunner.ended:type_name -> hb.Done
-	131, // 159: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	132, // 160: hb.FromRunner.note:type_name -> hb.RunnerNote
-	108, // 161: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	126, // 162: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	127, // 163: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	164, // [164:164] is the sub-list for method output_type
-	164, // [164:164] is the sub-list for method input_type
-	164, // [164:164] is the sub-list for extension type_name
-	164, // [164:164] is the sub-list for extension extendee
-	0,   // [0:164] is the sub-list for field type_name
+	104, // 95: hb.Command.delete_task:type_name -> hb.DeleteTask
+	67,  // 96: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	12,  // 97: hb.MemberUp.rows:type_name -> hb.Row
+	61,  // 98: hb.AcquireLock.service:type_name -> hb.LockService
+	72,  // 99: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	65,  // 100: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	91,  // 101: hb.Schedule.spec:type_name -> hb.Spec
+	73,  // 102: hb.Schedule.ended:type_name -> hb.LastEnd
+	73,  // 103: hb.Schedule.runs:type_name -> hb.LastEnd
+	82,  // 104: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	82,  // 105: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	82,  // 106: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	89,  // 107: hb.Offer.tasks:type_name -> hb.Definition
+	88,  // 108: hb.Offer.unable:type_name -> hb.Unable
+	94,  // 109: hb.Offer.has:type_name -> hb.Amount
+	94,  // 110: hb.Definition.need:type_name -> hb.Amount
+	91,  // 111: hb.Submit.spec:type_name -> hb.Spec
+	97,  // 112: hb.Spec.files:type_name -> hb.Blob
+	97,  // 113: hb.Spec.input:type_name -> hb.Blob
+	96,  // 114: hb.Spec.place:type_name -> hb.Place
+	94,  // 115: hb.Spec.need:type_name -> hb.Amount
+	94,  // 116: hb.Spec.at_most:type_name -> hb.Amount
+	97,  // 117: hb.Spec.items:type_name -> hb.Blob
+	93,  // 118: hb.Spec.turns:type_name -> hb.Turns
+	92,  // 119: hb.Spec.fetch:type_name -> hb.FetchPlan
+	105, // 120: hb.Finish.result:type_name -> hb.Result
+	108, // 121: hb.Record.intent:type_name -> hb.Intent
+	109, // 122: hb.Record.started:type_name -> hb.Started
+	41,  // 123: hb.Record.ended:type_name -> hb.Done
+	107, // 124: hb.Record.mark:type_name -> hb.Mark
+	30,  // 125: hb.Intent.grant:type_name -> hb.Grant
+	135, // 126: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	117, // 127: hb.Ledger.members:type_name -> hb.Agreed
+	119, // 128: hb.Ledger.tasks:type_name -> hb.Task
+	116, // 129: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	72,  // 130: hb.Ledger.schedules:type_name -> hb.Schedule
+	84,  // 131: hb.Ledger.tokens:type_name -> hb.JoinToken
+	85,  // 132: hb.Ledger.credentials:type_name -> hb.Credential
+	83,  // 133: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	113, // 134: hb.Ledger.locks:type_name -> hb.Lock
+	51,  // 135: hb.Ledger.values:type_name -> hb.Value
+	50,  // 136: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 137: hb.Ledger.health:type_name -> hb.Health
+	112, // 138: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	115, // 139: hb.Lock.sessions:type_name -> hb.LockSession
+	114, // 140: hb.Lock.succession:type_name -> hb.Succession
+	63,  // 141: hb.Lock.move:type_name -> hb.MoveLock
+	61,  // 142: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 143: hb.Agreed.row:type_name -> hb.Row
+	87,  // 144: hb.Agreed.offer:type_name -> hb.Offer
+	118, // 145: hb.Agreed.turn_state:type_name -> hb.TurnState
+	91,  // 146: hb.Task.spec:type_name -> hb.Spec
+	121, // 147: hb.Task.attempts:type_name -> hb.Attempt
+	105, // 148: hb.Task.result:type_name -> hb.Result
+	120, // 149: hb.Task.missing:type_name -> hb.Missing
+	105, // 150: hb.Attempt.result:type_name -> hb.Result
+	95,  // 151: hb.Attempt.has:type_name -> hb.Share
+	124, // 152: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	125, // 153: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	126, // 154: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	129, // 155: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	130, // 156: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	131, // 157: hb.ToRunner.read:type_name -> hb.RunnerRead
+	124, // 158: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	109, // 159: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 160: hb.FromRunner.ended:type_name -> hb.Done
+	132, // 161: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	133, // 162: hb.FromRunner.note:type_name -> hb.RunnerNote
+	109, // 163: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	127, // 164: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	128, // 165: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	166, // [166:166] is the sub-list for method output_type
+	166, // [166:166] is the sub-list for method input_type
+	166, // [166:166] is the sub-list for extension type_name
+	166, // [166:166] is the sub-list for extension extendee
+	0,   // [0:166] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -13883,8 +13959,9 @@ func file_hb_proto_init() {
 		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
 		(*Command_DeleteTask)(nil),
+		(*Command_ChangeSchedules)(nil),
 	}
-	file_hb_proto_msgTypes[105].OneofWrappers = []any{
+	file_hb_proto_msgTypes[106].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -13893,7 +13970,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[121].OneofWrappers = []any{
+	file_hb_proto_msgTypes[122].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -13906,7 +13983,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[122].OneofWrappers = []any{
+	file_hb_proto_msgTypes[123].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -13921,7 +13998,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   135,
+			NumMessages:   136,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

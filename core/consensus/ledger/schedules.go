@@ -66,6 +66,8 @@ func (s *State) applyToSchedule(o *Outcome) {
 			i, _ := s.findSchedule(b.DropSchedule.Name)
 			s.schedules = slices.Delete(s.schedules, i, i+1)
 		}
+	case *wire.Command_ChangeSchedules:
+		s.changeSchedules(o)
 	case *wire.Command_PauseSchedule:
 		s.pauseSchedule(o, b.PauseSchedule)
 	case *wire.Command_Fire:
@@ -98,7 +100,8 @@ const (
 
 // Changes says what a definition would change, or why it is refused. The same one again
 // changes nothing, unless its line was set when lines were read otherwise: then it is
-// read anew from now on.
+// read anew from now on. If only the limit on schedules is in the way, it returns ScheduleAdded
+// with the refusal.
 func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 	want := definition(c.GetSchedule())
 	if v := s.judgeSchedule(want); v != nil {
@@ -127,7 +130,7 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 		v.Hint = "hb schedule show " + want.Name + " shows it; --replace takes the new one"
 		return "", v
 	case !known && !s.roomForSchedule(want.Spec):
-		return "", refuse(core.CodeBusy, "there are already %d schedules, and the limit is %d", len(s.schedules), MaxSchedules)
+		return ScheduleAdded, refuse(core.CodeBusy, "there are already %d schedules, and the limit is %d", len(s.schedules), MaxSchedules)
 	case known:
 		return ScheduleReplaced, nil
 	}

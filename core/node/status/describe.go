@@ -147,6 +147,8 @@ func scheduleText(c *wire.Command) string {
 	case *wire.Command_SetSchedule:
 		sc := b.SetSchedule.GetSchedule()
 		return fmt.Sprintf("schedule %s: %s%s", sc.GetName(), sc.GetCron(), sc.GetEvent())
+	case *wire.Command_ChangeSchedules:
+		return fmt.Sprintf("schedules: set %d, remove %d", len(b.ChangeSchedules.GetSet()), len(b.ChangeSchedules.GetDrop()))
 	case *wire.Command_DropSchedule:
 		return fmt.Sprintf("schedule %s: remove", b.DropSchedule.Name)
 	case *wire.Command_PauseSchedule:

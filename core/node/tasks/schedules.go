@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
@@ -41,14 +43,16 @@ func (p *Part) handleListSchedules(id uint64, q ListSchedules) {
 // command is committed, the answer is a [Submitted] if it made a task, and otherwise nil.
 type ChangeSchedule struct {
 	request
-	Command *wire.Command
-	Dry     bool // only check a SetSchedule, and answer with a ScheduleChange
+	Command     *wire.Command
+	Dry         bool // only check a SetSchedule or ChangeSchedules, and answer with a ScheduleChange
+	IgnoreLimit bool // with Dry: accept a SetSchedule although there are too many schedules
 }
 
 // A ScheduleChange describes what a SetSchedule would do.
 type ScheduleChange struct {
 	What     string         // such as ledger.ScheduleAdded
 	Schedule *wire.Schedule // as it would be proposed
+	Atomic   bool           // of a ChangeSchedules, which has only this field: the log can take it
 }
 
 func (p *Part) handleChangeSchedule(id uint64, q ChangeSchedule) {
@@ -56,15 +60,12 @@ func (p *Part) handleChangeSchedule(id uint64, q ChangeSchedule) {
 		p.clients.Reply(id, core.Faultf(core.CodeBadInput, "the schedule's %v", err))
 		return
 	}
-	if sc := q.Command.GetSetSchedule().GetSchedule(); sc.GetSpec() != nil {
-		if f := cmp.Or(p.checkScheduleFeatures(sc), p.pinCronReading(sc)); f != nil {
-			p.clients.Reply(id, f)
-			return
-		}
-		p.ifRunnable(id, sc.Spec, func(spec *wire.Spec) {
-			sc.Spec = spec
-			p.proposeSchedule(id, q)
-		})
+	if changes := q.Command.GetChangeSchedules(); changes != nil {
+		p.ifSettable(id, changes.Set, func() { p.proposeChanges(id, q) })
+		return
+	}
+	if set := q.Command.GetSetSchedule(); set.GetSchedule().GetSpec() != nil {
+		p.ifSettable(id, []*wire.SetSchedule{set}, func() { p.proposeSchedule(id, q) })
 		return
 	}
 	if sc, known := p.view.Ledger().Schedule(q.Command.GetFire().GetName()); known { // a user fires it now
@@ -72,6 +73,51 @@ func (p *Part) handleChangeSchedule(id uint64, q ChangeSchedule) {
 		return
 	}
 	p.proposeSchedule(id, q)
+}
+
+// ifSettable calls then if the members can run all schedules of sets, and otherwise answers why not.
+func (p *Part) ifSettable(id uint64, sets []*wire.SetSchedule, then func()) {
+	if len(sets) == 0 {
+		then()
+		return
+	}
+	sc := sets[0].Schedule
+	if f := cmp.Or(p.checkScheduleFeatures(sc), p.pinCronReading(sc)); f != nil {
+		p.clients.Reply(id, f)
+		return
+	}
+	p.ifRunnable(id, sc.Spec, func(spec *wire.Spec) {
+		sc.Spec = spec
+		p.ifSettable(id, sets[1:], then)
+	})
+}
+
+// maxChangesBytes bounds a ChangeSchedules, so that it fits into an entry of the log.
+const maxChangesBytes = 900 << 10
+
+// proposeChanges is proposeSchedule for a ChangeSchedules.
+func (p *Part) proposeChanges(id uint64, q ChangeSchedule) {
+	var unfit *core.Fault
+	if p.view.Ledger().Features() < core.FeaturesManyChanges {
+		unfit = cluster.Unsupported("how to change many schedules at once")
+	} else if size := proto.Size(q.Command); size > maxChangesBytes {
+		unfit = core.Faultf(core.CodeBadInput, "the changes take %d bytes, and the limit is %d", size, maxChangesBytes)
+	}
+	switch {
+	case q.Dry:
+		q.Command.User = p.clients.User(id)
+		p.commit.ReadFor(id, func() {
+			if refusal := p.view.Ledger().JudgeChanges(q.Command); refusal != nil {
+				p.clients.Reply(id, refusal.Fault())
+				return
+			}
+			p.clients.Reply(id, ScheduleChange{Atomic: unfit == nil})
+		})
+	case unfit != nil:
+		p.clients.Reply(id, unfit)
+	default:
+		p.proposeSchedule(id, q)
+	}
 }
 
 // checkScheduleFeatures returns an error if sc has a field that older members would ignore.
@@ -106,7 +152,7 @@ func (p *Part) pinCronReading(sc *wire.Schedule) *core.Fault {
 // proposeSchedule proposes a command that has been checked, unless q is a dry run.
 func (p *Part) proposeSchedule(id uint64, q ChangeSchedule) {
 	if q.Dry {
-		p.commit.ReadFor(id, func() { p.replyScheduleChange(id, q.Command.GetSetSchedule()) })
+		p.commit.ReadFor(id, func() { p.replyScheduleChange(id, q) })
 		return
 	}
 	p.commit.ProposeFor(id, q.Command, func(r commit.Result) {
@@ -118,10 +164,11 @@ func (p *Part) proposeSchedule(id uint64, q ChangeSchedule) {
 	})
 }
 
-// replyScheduleChange answers with what set would change, or why the ledger would refuse it.
-func (p *Part) replyScheduleChange(id uint64, set *wire.SetSchedule) {
+// replyScheduleChange answers with what a SetSchedule would change, or why the ledger would refuse it.
+func (p *Part) replyScheduleChange(id uint64, q ChangeSchedule) {
+	set := q.Command.GetSetSchedule()
 	what, refusal := p.view.Ledger().Changes(set)
-	if refusal != nil {
+	if refusal != nil && (!q.IgnoreLimit || what != ledger.ScheduleAdded) {
 		p.clients.Reply(id, refusal.Fault())
 		return
 	}

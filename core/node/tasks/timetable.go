@@ -34,7 +34,8 @@ func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 
 // isScheduleCommand reports whether c sets, drops, pauses or fires a schedule.
 func isScheduleCommand(c *wire.Command) bool {
-	return c.GetSetSchedule() != nil || c.GetDropSchedule() != nil || c.GetPauseSchedule() != nil || c.GetFire() != nil
+	return c.GetSetSchedule() != nil || c.GetDropSchedule() != nil || c.GetPauseSchedule() != nil || c.GetFire() != nil ||
+		c.GetChangeSchedules() != nil
 }
 
 // Advance fires the schedules that are due, and releases the tasks whose start time has come.

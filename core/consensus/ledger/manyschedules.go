@@ -1,0 +1,74 @@
+package ledger
+
+import (
+	"slices"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// JudgeChanges returns why a ChangeSchedules command would be refused now, or nil.
+func (s *State) JudgeChanges(c *wire.Command) *wire.Verdict {
+	_, _, v := s.tryChanges(&Outcome{Command: c})
+	return v
+}
+
+// changeSchedules carries out a ChangeSchedules command. Each change is recorded as if it had
+// been a command of its own.
+func (s *State) changeSchedules(o *Outcome) {
+	schedules, steps, v := s.tryChanges(o)
+	if o.Verdict = v; v != nil {
+		return
+	}
+	s.schedules = schedules
+	for i := range steps {
+		s.note(&steps[i])
+		o.Events = append(o.Events, steps[i].Events...)
+	}
+}
+
+// tryChanges returns the schedules that a ChangeSchedules command would leave, and the outcome of
+// each step, or the first refusal. It leaves s as it is.
+func (s *State) tryChanges(o *Outcome) ([]*wire.Schedule, []Outcome, *wire.Verdict) {
+	before := s.schedules
+	s.schedules = slices.Clone(before)
+	defer func() { s.schedules = before }()
+
+	var steps []Outcome
+	step := func(c *wire.Command) *wire.Verdict {
+		c.Proposer, c.User, c.Admin, c.OwnersOnly = o.Command.Proposer, o.Command.User, o.Command.Admin, o.Command.OwnersOnly
+		one := Outcome{Fence: o.Fence, By: o.By, Command: c}
+		s.applyToSchedule(&one)
+		steps = append(steps, one)
+		return one.Verdict
+	}
+	changes := o.Command.GetChangeSchedules()
+	for _, name := range changes.GetDrop() {
+		if _, known := s.Schedule(name); !known {
+			continue
+		}
+		if v := step(&wire.Command{Body: &wire.Command_DropSchedule{DropSchedule: &wire.DropSchedule{Name: name}}}); v != nil {
+			return nil, nil, v
+		}
+	}
+	total := len(s.schedules)
+	for _, set := range changes.GetSet() {
+		if _, known := s.Schedule(set.GetSchedule().GetName()); !known {
+			total++
+		}
+	}
+	for _, set := range changes.GetSet() {
+		if v := step(&wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: set}}); v != nil {
+			if what, _ := s.Changes(set); what == ScheduleAdded {
+				v = wire.VerdictOf(TooManySchedules(total))
+			}
+			return nil, nil, v
+		}
+	}
+	return s.schedules, steps, nil
+}
+
+// TooManySchedules returns the refusal of changes that would leave total schedules.
+func TooManySchedules(total int) *core.Fault {
+	return core.Faultf(core.CodeBusy, "this would make %d schedules, and the limit is %d; nothing was changed", total, MaxSchedules)
+}
