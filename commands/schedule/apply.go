@@ -12,6 +12,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 	"hb/core/consensus/ledger"
 )
 
@@ -38,10 +39,19 @@ func (c *Command) Apply(path string, dryRun bool) error {
 	if err != nil {
 		return err
 	}
+	var staying []api.Schedule
 	for _, sc := range there.Schedules {
-		if _, stays := wanted[sc.Name]; !stays && file.has(sc) {
+		switch {
+		case wanted[sc.Name] != nil:
+		case file.has(sc):
 			changes = append(changes, api.ScheduleChange{Schema: "hb.schedule-change/1", Change: removed, Schedule: sc})
+		default:
+			staying = append(staying, sc)
 		}
+	}
+	atomic, err := c.checkBatch(batchOf(changes, wanted), len(there.Schedules), len(staying)+len(wanted))
+	if err != nil {
+		return err
 	}
 	var all []*api.NewSchedule
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
@@ -53,6 +63,7 @@ func (c *Command) Apply(path string, dryRun bool) error {
 			c.warnOfShortLimit(&change.Schedule)
 		}
 		c.warnOfNewOwner(&change)
+		c.warnOfDuplicates(&change, staying)
 	}
 	if dryRun {
 		if err := c.printChanges(changes, there.Schedules); err != nil || len(changes) == 0 {
@@ -60,17 +71,65 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		}
 		return console.Exit(1)
 	}
-	for i, change := range changes {
-		if err := carryOut(c, change, wanted); err != nil {
-			return errors.Join(c.printChanges(changes[:i], nil), err)
-		}
+	done, err := c.carryOut(changes, wanted, atomic)
+	if err == nil {
+		err = c.keepPaused(file, changes)
 	}
-	return c.printChanges(changes, nil)
+	return errors.Join(c.printChanges(done, nil), err)
 }
 
-// has reports whether a schedule belongs to the file.
+// batchOf returns the request for changes.
+func batchOf(changes []api.ScheduleChange, wanted map[string]*api.NewSchedule) (b api.ScheduleBatch) {
+	for _, change := range changes {
+		if name := change.Schedule.Name; change.Change == removed {
+			b.Remove = append(b.Remove, name)
+		} else {
+			b.Set = append(b.Set, *wanted[name])
+		}
+	}
+	return b
+}
+
+// checkBatch returns an error if the cluster would refuse a batch that takes it from before to
+// after schedules, and reports whether it can make the changes in one step.
+func (c *Command) checkBatch(b api.ScheduleBatch, before, after int) (atomic bool, err error) {
+	if len(b.Set)+len(b.Remove) == 0 {
+		return false, nil
+	}
+	b.DryRun = true
+	result, err := ask(c, func(ctx context.Context) (*api.ScheduleBatchResult, error) { return c.Client.ApplySchedules(ctx, b) })
+	switch {
+	case err == nil && result.Atomic:
+		return true, nil
+	case err == nil:
+	case !client.IsOlder(err) && !errors.Is(err, client.ErrBatchTooLarge):
+		return false, err
+	case after > max(before, ledger.MaxSchedules):
+		return false, ledger.TooManySchedules(after)
+	}
+	if len(b.Set)+len(b.Remove) > 1 {
+		c.Warn("the changes are made one by one, because they are very large or a member runs an hb older than 0.4", "if this is interrupted, apply the file again")
+	}
+	return false, nil
+}
+
+// has reports whether a schedule belongs to the file: it is of its group, or is of none and one of
+// the file's schedules replaces it.
 func (f *File) has(sc api.Schedule) bool {
-	return f.group != "" && render.Text(sc.Group) == f.group && !sc.Foreign
+	if sc.Group == nil {
+		return f.successors[sc.Name] != "" && !sc.Foreign
+	}
+	return *sc.Group == f.group && !sc.Foreign
+}
+
+// keepPaused pauses the schedules that have replaced paused ones of other names.
+func (c *Command) keepPaused(f *File, changes []api.ScheduleChange) (err error) {
+	for _, change := range changes {
+		if successor := f.successors[change.Schedule.Name]; change.Change == removed && change.Schedule.Paused && successor != "" {
+			err = errors.Join(err, c.Change(successor, "pause"))
+		}
+	}
+	return err
 }
 
 // compare reads all schedules of a file, and has the cluster say what each would change. All
@@ -105,7 +164,7 @@ func (f *File) compareOne(c *Command, name string) (*api.NewSchedule, *api.Sched
 		return nil, nil, err
 	}
 	change, err := ask(c, func(ctx context.Context) (*api.ScheduleChange, error) {
-		return c.Client.CheckSchedule(ctx, *made.NewSchedule)
+		return c.Client.CheckScheduleOfBatch(ctx, *made.NewSchedule)
 	})
 	var fault *core.Fault
 	if errors.As(err, &fault) && fault.Code != core.CodeNoNode && fault.Code != core.CodeNoQuorum && fault.Code != core.CodeTimeout {
@@ -118,21 +177,28 @@ func (f *File) compareOne(c *Command, name string) (*api.NewSchedule, *api.Sched
 	return made.NewSchedule, change, err
 }
 
-// carryOut has the cluster take one change.
-func carryOut(c *Command, change api.ScheduleChange, wanted map[string]*api.NewSchedule) error {
-	name := change.Schedule.Name
-	_, err := ask(c, func(ctx context.Context) (*api.Schedule, error) {
-		if change.Change != removed {
-			return c.Client.AddSchedule(ctx, *wanted[name])
+// carryOut makes the changes, and returns those that it has made. One by one, it begins with the
+// removals, so that there is room and no job runs twice.
+func (c *Command) carryOut(changes []api.ScheduleChange, wanted map[string]*api.NewSchedule, atomic bool) (done []api.ScheduleChange, err error) {
+	b := batchOf(changes, wanted)
+	if atomic {
+		if _, err := ask(c, func(ctx context.Context) (*api.ScheduleBatchResult, error) { return c.Client.ApplySchedules(ctx, b) }); err != nil {
+			return nil, err
 		}
-		err := c.Client.ChangeSchedule(ctx, name, "remove")
-		var fault *core.Fault
-		if errors.As(err, &fault) && fault.Code == core.CodeUnheard {
-			err = nil // somebody else was faster
+		return changes, nil
+	}
+	for _, change := range slices.Concat(changes[len(b.Set):], changes[:len(b.Set)]) {
+		if name := change.Schedule.Name; change.Change != removed {
+			_, err = ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.AddSchedule(ctx, *wanted[name]) })
+		} else if err = c.Change(name, "remove"); errors.Is(err, client.ErrNotFound) {
+			err = nil // another user was faster
 		}
-		return nil, err
-	})
-	return err
+		if err != nil {
+			return done, err
+		}
+		done = append(done, change)
+	}
+	return changes, nil
 }
 
 // printChanges prints a line for each change, and for people below it, if the schedules of

@@ -214,7 +214,8 @@ func quotedList(words []string) string {
 	return "[" + strings.Join(out, ", ") + "]"
 }
 
-// printExported prints schedules as a file.
+// printExported prints schedules as a file. It fails, after printing, if Apply would not accept
+// the file as it is.
 func (c *Command) printExported(schedules []api.Schedule) error {
 	if c.IsJSON() || c.Form == "plain" {
 		return usage("--toml is a form of its own: without -o and --json").WithHint("--json alone prints the same for programs")
@@ -222,6 +223,53 @@ func (c *Command) printExported(schedules []api.Schedule) error {
 	if len(schedules) == 0 {
 		return core.Faultf(core.CodeNo, "there is no schedule")
 	}
-	_, err := io.WriteString(c.Stdout, Format(schedules))
-	return err
+	text := Format(schedules)
+	if _, err := io.WriteString(c.Stdout, text); err != nil {
+		return err
+	}
+	file := &File{name: "the output", dir: ".", command: c}
+	if err := file.parse([]byte(text)); err != nil {
+		return err
+	}
+	var faults []error
+	var paused, grouped []string
+	for i := range schedules {
+		sc := &schedules[i]
+		if what := unexportable(sc); what != "" {
+			faults = append(faults, core.Faultf(core.CodeNo, "schedule %s is incomplete in the output: fill in %s", sc.Name, what))
+		} else if _, err := file.Define(sc.Name); err != nil {
+			faults = append(faults, core.Faultf(core.CodeNo, "hb schedule apply would refuse %v", err))
+		}
+		if sc.Paused {
+			paused = append(paused, sc.Name)
+		}
+		if render.Text(sc.Group) != file.group {
+			grouped = append(grouped, sc.Name)
+		}
+	}
+	if len(paused) > 0 {
+		c.Notef("hb: the output does not say that these are paused: %s", strings.Join(paused, ", "))
+	}
+	if len(grouped) > 0 {
+		c.Notef("hb: a file has at most one group, so the output lacks the groups of %s", strings.Join(grouped, ", "))
+	}
+	return c.tellAll(faults)
+}
+
+// unexportable returns the parts of a schedule that Format cannot write, or "".
+func unexportable(sc *api.Schedule) string {
+	var parts []string
+	add := func(lacks bool, part string) {
+		if lacks {
+			parts = append(parts, part)
+		}
+	}
+	t := &sc.Spec
+	isHidden := func(word string) bool { return strings.HasSuffix(word, "[hidden]") }
+	add(t.Escaped, "its command, which is not UTF-8")
+	add(t.Files != nil, "its files")
+	add(t.Input != nil || !utf8.Valid(t.Stdin), "its standard input")
+	add(t.Items != nil, "its lines")
+	add(sc.Foreign && slices.ContainsFunc(slices.Concat(t.Env, t.Argv), isHidden), "what only its owner may see")
+	return strings.Join(parts, " and ")
 }

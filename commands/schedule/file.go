@@ -30,18 +30,19 @@ const maxScheduleFile = 16 << 20
 // File is a file of schedules in TOML. The keys of each are the flags of hb schedule
 // add, which reads them: whatever that takes, or refuses, so does the file.
 type File struct {
-	name      string
-	dir       string // in which the files lie that it names
-	group     string
-	schedules map[string]any
-	line      func(path string) int
-	command   *Command
+	name       string
+	dir        string // in which the files lie that it names
+	group      string
+	schedules  map[string]any
+	successors map[string]string // by each name under the key replaces: the schedule that has the key
+	line       func(path string) int
+	command    *Command
 }
 
 // ReadFile reads a file as people save it, or the standard input for "-". All that
 // is no TOML is told.
 func (c *Command) ReadFile(name string) (*File, error) {
-	f := &File{name: name, dir: filepath.Dir(name), command: c}
+	f := &File{name: name, dir: filepath.Dir(name), command: c, successors: map[string]string{}}
 	var data []byte
 	var err error
 	if name == "-" {
@@ -53,6 +54,11 @@ func (c *Command) ReadFile(name string) (*File, error) {
 	if err != nil {
 		return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", f.name, netutil.Reason(err))
 	}
+	return f, f.parse(data)
+}
+
+// parse reads the text of the file. It prints all errors but the last, which it returns.
+func (f *File) parse(data []byte) error {
 	tree, line, findings := config.Tree(f.name, data, maxScheduleFile)
 	f.line = line
 	var faults []error
@@ -75,9 +81,9 @@ func (c *Command) ReadFile(name string) (*File, error) {
 		}
 	}
 	if len(faults)+len(f.schedules) == 0 { // as a failed export leaves it
-		return nil, core.Faultf(core.CodeBadInput, "%s has no schedules", f.name).WithHint("each has a heading, like [schedules.backup]; hb schedule remove NAME removes one from the cluster")
+		return core.Faultf(core.CodeBadInput, "%s has no schedules", f.name).WithHint("each has a heading, like [schedules.backup]; hb schedule remove NAME removes one from the cluster")
 	}
-	return f, c.tellAll(faults)
+	return f.command.tellAll(faults)
 }
 
 // fault says what is wrong with a key.
@@ -173,7 +179,20 @@ func (l *scheduleEntry) fill(flags []cli.Flag) error {
 	}
 	l.o.Task = take("task")
 	l.label = take("name")
+	if l.keys["stdin"] == "" {
+		return l.fault("stdin", "is empty; fill it in, or leave it out")
+	}
 	l.o.Stdin = take("stdin")
+	if value, there := l.keys["replaces"]; there {
+		names, ok := wordsOf(value)
+		if !ok {
+			return l.fault("replaces", "must be a list of names of schedules")
+		}
+		for _, name := range names {
+			l.file.successors[name] = l.name
+		}
+		delete(l.keys, "replaces")
+	}
 	if err := cmp.Or(err, l.command(l.o.Task != "")); err != nil {
 		return err
 	}
@@ -247,7 +266,7 @@ func (l *scheduleEntry) flag(flags []cli.Flag, key string, value any) error {
 		}
 	}
 	if f == nil {
-		names = append(names, "cron", "command", "task", "args", "name")
+		names = append(names, "cron", "command", "task", "args", "name", "replaces")
 		if near := core.Nearest(key, names); near != "" {
 			return l.fault(key, "there is no such key; did you mean %s?", near)
 		}
