@@ -5,5 +5,6 @@
 //	file.go, export.go   reading and writing files of schedules
 //	apply.go     making the cluster match such a file
 //	import.go, convert.go   turning a crontab into such a file
+//	names.go, script.go, differences.go   an imported job's name, its script, and how it differs from cron
 //	warn.go      warnings about schedules that may not do what was meant
 package schedule

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"hb/commands/console"
 	"hb/commands/render"
@@ -23,9 +24,9 @@ const maxCrontab = 1 << 20
 
 // ImportOptions are the flags of hb schedule import.
 type ImportOptions struct {
-	System, SystemSet     bool // SystemSet: the flag was given, as true or false
-	User, Tasks, Zone, On string
-	All                   bool
+	System, SystemSet            bool // SystemSet: the flag was given, as true or false
+	User, Tasks, Zone, On, Group string
+	All                          bool
 }
 
 // Import prints the crontab at path, or the standard input for "-", as a file for Apply.
@@ -42,8 +43,18 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	if len(entries) == 0 {
 		return core.Faultf(core.CodeNo, "%s has no jobs", conv.source)
 	}
+	if conv.prefix != "" && o.Tasks != "" {
+		if info, err := os.Stat(o.Tasks); err == nil && info.Mode().IsRegular() {
+			earlier, _ := textfile.Read(o.Tasks, maxScheduleFile) // without it, the jobs are numbered anew
+			conv.keepNames(string(earlier), entries)
+		}
+	}
 	for i := range entries {
 		conv.add(&entries[i])
+	}
+	conv.remarkOnSlots(entries, time.Now())
+	if conv.prefix+conv.group == "" {
+		conv.note("a later import replaces only jobs with the same line, of whichever crontab; --group NAME keeps this crontab apart, and removes its old schedules")
 	}
 	conv.comment(comments...)
 	if err := conv.placeTasks(o.Tasks); err != nil {
@@ -52,10 +63,13 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	if _, err := io.WriteString(c.Stdout, conv.schedules.String()); err != nil {
 		return err
 	}
-	if c.Quiet {
-		conv.notes = nil
+	for _, n := range conv.notes {
+		if len(n.lines) > 0 {
+			n.text = fmt.Sprintf("%s:%s: %s", conv.source, strings.Join(n.lines, ","), n.text)
+		}
+		c.Notef("hb: %s", render.Safe(n.text))
 	}
-	for _, line := range slices.Concat(conv.notes, conv.failures) {
+	for _, line := range conv.failures {
 		fmt.Fprintf(c.Stderr, "hb: %s\n", render.Safe(line))
 	}
 	if len(conv.failures) > 0 {
@@ -80,7 +94,9 @@ func readCrontab(c *console.Console, path string) (string, error) {
 
 // newConversion reads the flags, and decides what they leave open.
 func newConversion(o ImportOptions, path, text string) (*conversion, error) {
-	conv := &conversion{source: path, user: o.User, zone: o.Zone, on: o.On, all: o.All, names: map[string]bool{}}
+	conv := &conversion{source: path, user: o.User, zone: o.Zone, on: o.On, all: o.All, group: o.Group}
+	conv.names = namer{given: nameSet{}, former: nameSet{}, kept: map[string][]string{}}
+	conv.machineEnv = machineEnvironment()
 	stdin := path == "-"
 	if stdin {
 		conv.source, path = "standard input", "crontab"
@@ -112,14 +128,30 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 	if _, err := cron.Parse("@daily", conv.zone, cron.Cronie); err != nil {
 		return nil, err
 	}
-	if conv.system && !stdin {
+	conv.remarkOnFile(path, text)
+	if info, err := os.Stat(path); !stdin && err == nil && info.Mode().IsRegular() {
+		conv.private = info.Mode()&0o004 == 0
+	}
+	if conv.system && !stdin && conv.group == "" {
 		conv.prefix = plainName(filepath.Base(path))
 		if conv.on != "" {
 			conv.prefix = shortName(conv.prefix + " " + conv.on)
 		}
-		fmt.Fprintf(&conv.schedules, "group = %s\n", quoted(conv.prefix))
+	}
+	if group := conv.prefix + conv.group; group != "" {
+		fmt.Fprintf(&conv.schedules, "group = %s\n", quoted(group))
 	}
 	return conv, nil
+}
+
+// machineEnvironment returns the variables that Debian's cron gets from PAM for each job.
+func machineEnvironment() []string {
+	var text []byte
+	for _, path := range []string{"/etc/environment", "/etc/default/locale"} {
+		data, _ := textfile.Read(path, maxCrontab) // both are optional
+		text = append(append(text, data...), '\n')
+	}
+	return cron.ParseEnvironment(string(text))
 }
 
 // namesUsers reports whether more jobs begin with a user of this machine than with a program. One
@@ -162,10 +194,13 @@ func (conv *conversion) placeTasks(file string) error {
 		conv.note("no job names a user, so %s is not written", file)
 	case text == "":
 	case file != "":
-		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+		if err := writeTasks(file, text, conv.private); err != nil {
 			return core.Faultf(core.CodeIO, "cannot write %s: %v", file, netutil.Reason(err))
 		}
 		conv.note("put %s into /etc/hb/hb.d on the members that shall run these jobs, and reload hb there", file)
+		if conv.private {
+			conv.note("keep the mode of %s, 0600; members older than hb 0.4 refuse it if it has the key env", file)
+		}
 	default:
 		conv.schedules.WriteString("\n")
 		conv.comment(" For /etc/hb/hb.d/" + cmp.Or(conv.prefix, "crontab") + ".toml on the members that shall run these jobs:")
@@ -175,4 +210,19 @@ func (conv *conversion) placeTasks(file string) error {
 		conv.note("the members must define the tasks at the end of the output; --tasks FILE writes them to a file")
 	}
 	return nil
+}
+
+// writeTasks writes a file of tasks. If it is private, only its owner can read it, also if it
+// existed before.
+func writeTasks(path, text string, private bool) error {
+	mode := os.FileMode(0o644)
+	if private {
+		mode = 0o600
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			if err := os.Chmod(path, mode); err != nil {
+				return err
+			}
+		}
+	}
+	return os.WriteFile(path, []byte(text), mode)
 }

@@ -182,3 +182,25 @@ func (c *Command) warnOfNewOwner(change *api.ScheduleChange) {
 	c.Warn(fmt.Sprintf("replacing schedule %s takes it from %s: its tasks then run in your name, with your rights", change.Schedule.Name, change.FormerOwner),
 		"to keep its owner, make the change as "+change.FormerOwner)
 }
+
+// warnOfDuplicates warns if an added schedule looks like an edited import of one that stays.
+func (c *Command) warnOfDuplicates(change *api.ScheduleChange, staying []api.Schedule) {
+	added := &change.Schedule
+	program := importedProgram(added.Name)
+	if change.Change != ledger.ScheduleAdded || program == "" {
+		return
+	}
+	script := func(sc *api.Schedule) []string { return sc.Spec.Argv[:min(3, len(sc.Spec.Argv))] } // empty for a task
+	var names []string
+	for i := range staying {
+		old := &staying[i]
+		alike := slices.Equal(script(old), script(added)) || render.Text(old.Cron) == render.Text(added.Cron)
+		if importedProgram(old.Name) == program && old.Spec.On == added.Spec.On && !old.Foreign && alike {
+			names = append(names, old.Name)
+		}
+	}
+	if len(names) > 0 {
+		c.Warn(fmt.Sprintf("%s resembles %s of an earlier import, so a job may run twice", added.Name, strings.Join(names, ", ")),
+			"if it is the same job: hb schedule remove "+names[0])
+	}
+}

@@ -53,8 +53,7 @@ func ParseTable(text string, system bool) (entries []Entry, trailing []string) {
 		} else if joined {
 			e.Err = errors.New("it has a carriage return inside; lines must end with a newline")
 		} else if is {
-			same := func(kv string) bool { return strings.HasPrefix(kv, name+"=") }
-			env = append(slices.DeleteFunc(slices.Clone(env), same), name+"="+value)
+			env = setVariable(env, name, value)
 			continue
 		} else {
 			e.Err = e.parse(system)
@@ -62,6 +61,25 @@ func ParseTable(text string, system bool) (entries []Entry, trailing []string) {
 		entries, trailing = append(entries, e), nil
 	}
 	return entries, trailing
+}
+
+// ParseEnvironment reads a file like /etc/environment as pam_env does, and returns its variables
+// as NAME=VALUE. It leaves out those that cron sets itself.
+func ParseEnvironment(text string) (env []string) {
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, "#")
+		name, value, ok := cutVariable(strings.TrimPrefix(strings.TrimSpace(line), "export "))
+		if ok && utf8.ValidString(value) && !slices.Contains([]string{"HOME", "LOGNAME", "SHELL"}, name) {
+			env = setVariable(env, name, value)
+		}
+	}
+	return env
+}
+
+// setVariable returns a copy of env in which name has value.
+func setVariable(env []string, name, value string) []string {
+	same := func(kv string) bool { return strings.HasPrefix(kv, name+"=") }
+	return append(slices.DeleteFunc(slices.Clone(env), same), name+"="+value)
 }
 
 // cutVariable reads a line like NAME = "VALUE". Cron expands nothing in the value.
@@ -102,6 +120,9 @@ func (e *Entry) parse(system bool) error {
 	zone, _ := e.Getenv("CRON_TZ")
 	if _, err := Parse(e.When, zone, Cronie); err != nil {
 		return err
+	}
+	if word, _, _ := strings.Cut(strings.ReplaceAll(rest, "\t", " "), " "); strings.ContainsAny(word, "*?") && strings.Trim(word, "0123456789*?/,-") == "" {
+		return fmt.Errorf("%s is a sixth time field; a crontab has five, and no seconds or years", word)
 	}
 	if system {
 		e.User = next()

@@ -17,6 +17,8 @@ func TestACrontabIsReadAsCronReadsIt(t *testing.T) {
 		{"A = ' x '\nB=$A\nA=\"y\"\nC=\n@daily a", false, `@daily||a|""|["B=$A" "A=y" "C="]`},
 		{`@hourly date +\%d \! \\%one%\%two`, false, `@hourly||date +%d \! \\|"one\n%two\n"|[]`},
 		{"-0 0 * * * root quiet", true, `0 0 * * *|root|quiet|""|[]`},
+		{"0 0 12 * * ? a", false, "? is a sixth time field"},
+		{"* * * * * */2\troot a", true, "*/2 is a sixth time field"},
 		{"@reboot a", false, "a cluster does not boot"},
 		{"0 0 * * * root", true, "it has no command"},
 		{"0 0 * * * -n a", false, "hb knows no options of a job, such as -n"},
@@ -67,5 +69,12 @@ func TestCarriageReturnsReachNoJob(t *testing.T) {
 	}
 	if entries[2].Err == nil {
 		t.Error("a job behind a carriage return is dropped without a word")
+	}
+}
+
+func TestEnvironmentIsReadAsPAMReadsIt(t *testing.T) {
+	got := fmt.Sprintf("%q", ParseEnvironment("A=1\n# B=2\n export C=\"x y\"\nHOME=/\nnonsense\nA=$C#rest\n"))
+	if want := `["C=x y" "A=$C"]`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

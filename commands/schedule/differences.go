@@ -1,0 +1,123 @@
+package schedule
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"hb/core/config"
+	"hb/core/consensus/ledger"
+	"hb/core/text/cron"
+)
+
+// remark notes where a job will not behave as it did under cron.
+func (conv *conversion) remark(e *cron.Entry, user string) {
+	conv.remarkOnMail(e, user)
+	if _, set := e.Getenv("RANDOM_DELAY"); set {
+		conv.noteAt(e, "RANDOM_DELAY has no effect: the job starts on time")
+	}
+	if _, set := e.Getenv("CRON_TZ"); set {
+		conv.noteAt(e, "CRON_TZ sets the time zone, as in cronie, and is not in the environment; Debian's cron ignores it")
+	}
+	if strings.Contains(e.Command, `\\`) {
+		conv.noteAt(e, `the shell gets \\ as it stands, as from cronie; Debian's cron passes one \`)
+	}
+	words := strings.Fields(e.Command)
+	if _, err := cron.Parse("* * * * "+words[0], "", cron.Cronie); err == nil || strings.Trim(words[0], "0123456789,-/") == "" {
+		conv.noteAt(e, "%s is taken for the command; if it is a sixth time field, write the time in five", words[0])
+	}
+	var own []string
+	for _, name := range []string{"PATH", "LANG", "USER"} {
+		if _, set := e.Getenv(name); !set {
+			own = append(own, name)
+		}
+	}
+	if len(own) > 0 {
+		conv.noteAt(e, "hb sets %s, which may differ from cron's; limits.conf of PAM does not apply", strings.Join(own, ", "))
+	}
+	if user != "" {
+		return
+	}
+	conv.noteAt(e, "runs as the user hb, on members with allow_exec = true, and what it leaves running is ended; with --user NAME it becomes a task of that user")
+	if startsBackground(e) {
+		conv.noteAt(e, "the run lasts, and keeps its slot, until its background processes have ended; with --user they go on by themselves")
+	}
+	if _, private := splitVariables(e.Env); len(private) > 0 || e.Input != "" {
+		conv.noteAt(e, "other users of hb can read its variables and input; --user NAME --tasks FILE keeps them private")
+	}
+	if _, err := exec.LookPath(words[0]); err != nil && len(words) > 1 && config.ValidAccount(words[0]) && !slices.Contains(shellWords, words[0]) {
+		conv.noteAt(e, "this machine has no program %s; if that is a user, give --system", words[0])
+	}
+}
+
+func (conv *conversion) remarkOnMail(e *cron.Entry, user string) {
+	to, set := e.Getenv("MAILTO")
+	if !set {
+		conv.noteAt(e, "without MAILTO nobody is mailed what the job prints; hb logs shows it, and hb-jobs(7) tells how to hear of failures")
+	}
+	if to == "" {
+		return
+	}
+	if _, err := os.Stat("/usr/sbin/sendmail"); err != nil {
+		conv.noteAt(e, "MAILTO: this machine has no /usr/sbin/sendmail; on members without it, only hb logs has the output")
+	}
+	if user == "" {
+		conv.noteAt(e, "MAILTO: sendmail needs allow_setuid = true under [node] in the members' hb.toml")
+	}
+}
+
+// remarkOnSlots notes the largest set of jobs that it finds due at one time. It tries the next
+// time of each.
+func (conv *conversion) remarkOnSlots(entries []cron.Entry, now time.Time) {
+	var jobs, most []*cron.Entry
+	var lines []cron.Line
+	var times []int64
+	for i := range entries[:min(len(entries), ledger.MaxSchedules)] {
+		e := &entries[i]
+		if line, err := cron.Parse(e.When, conv.zoneOf(e), cron.Cronie); err == nil && e.Err == nil {
+			next, _ := line.Next(now.UnixNano())
+			jobs, lines, times = append(jobs, e), append(lines, line), append(times, next)
+		}
+	}
+	for _, at := range slices.Compact(slices.Sorted(slices.Values(times))) {
+		var due []*cron.Entry
+		for i, line := range lines {
+			if next, _ := line.Next(at - 1); next == at {
+				due = append(due, jobs[i])
+			}
+		}
+		if len(due) > max(1, len(most)) {
+			most = due
+		}
+	}
+	for _, e := range most {
+		conv.noteAt(e, "cron starts these %d jobs together; in hb each waits for a free slot (slots under [node] in hb.toml)", len(most))
+	}
+}
+
+// remarkOnFile notes why cron may not run the crontab at path at all.
+func (conv *conversion) remarkOnFile(path, text string) {
+	ignored := func(who, why string) {
+		conv.note("%s ignores %s, because %s; hb will run its jobs", who, conv.source, why)
+	}
+	if last := strings.TrimSpace(text[strings.LastIndexByte(text, '\n')+1:]); last != "" && last[0] != '#' {
+		ignored("Debian's cron", "its last line has no newline")
+	}
+	name, inCronD := filepath.Base(path), filepath.Base(filepath.Dir(path)) == "cron.d"
+	switch {
+	case conv.system && regexp.MustCompile(`^[.#]|(~|\.rpm(save|orig|new))$`).MatchString(name):
+		ignored("cron", "its name is that of a hidden file or a leftover")
+	case inCronD && !regexp.MustCompile(`^[\w-]+$`).MatchString(name):
+		ignored("Debian's cron", "its name has other characters than letters, digits, - and _")
+	}
+	if info, err := os.Stat(path); err == nil && (inCronD || path == "/etc/crontab") {
+		if info.Mode()&0o022 != 0 || info.Sys().(*syscall.Stat_t).Uid != 0 {
+			ignored("cron", "others than root may write to it")
+		}
+	}
+}

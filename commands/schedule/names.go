@@ -1,0 +1,126 @@
+package schedule
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hb/core/config"
+	"hb/core/text/cron"
+)
+
+// lineMarker begins the comment before a task that says which line of the crontab it is.
+const lineMarker = "# imported job "
+
+// A namer holds the names of a crontab's jobs.
+type namer struct {
+	given, former nameSet
+	kept          map[string][]string // by lineSum: the names that an earlier import gave
+}
+
+// A nameSet holds names that are taken.
+type nameSet map[string]bool
+
+// take returns base, with a number if that is needed to make it new.
+func (taken nameSet) take(base string) string {
+	name := base
+	for n := 2; taken[name]; n++ {
+		name = fmt.Sprintf("%s-%d", base, n)
+	}
+	taken[name] = true
+	return name
+}
+
+// lineSum identifies a job by its own line, regardless of variables and other lines.
+func (conv *conversion) lineSum(e *cron.Entry, more ...string) string {
+	return checksum(append([]string{e.When, e.User, conv.user, e.Command, e.Input, conv.on}, more...)...)
+}
+
+// keepNames reserves for unchanged lines the names that they have in tasks, the file that an
+// earlier import wrote. Numbered names would otherwise shift when a line is added or removed.
+func (conv *conversion) keepNames(tasks string, entries []cron.Entry) {
+	lines := map[string]int{}
+	for i := range entries {
+		lines[conv.lineSum(&entries[i])]++
+	}
+	heading := regexp.MustCompile(`(?m)^` + lineMarker + `(\w+)\n\[tasks\.(` + conv.prefix + `(?:-\d+)?)\]$`)
+	for _, m := range heading.FindAllStringSubmatch(tasks, -1) {
+		if sum, name := m[1], m[2]; len(conv.names.kept[sum]) < lines[sum] && !conv.names.given[name] {
+			conv.names.kept[sum] = append(conv.names.kept[sum], name)
+			conv.names.given[name] = true
+		}
+	}
+}
+
+// nameFor returns the name of a job: that of its system crontab, or that of its program with a
+// checksum, because other crontabs run the same programs. former are the other names that an
+// import of the same line may have given: without --group, or with the variables in the checksum,
+// as hb 0.3 has them.
+func (conv *conversion) nameFor(e *cron.Entry) (name string, former []string) {
+	sum := conv.lineSum(e)
+	if kept := conv.names.kept[sum]; len(kept) > 0 {
+		conv.names.kept[sum] = kept[1:]
+		return kept[0], nil
+	}
+	if conv.prefix != "" {
+		return conv.names.given.take(conv.prefix), nil
+	}
+	words := strings.Fields(e.Command)
+	if i := slices.Index(words, "&&"); i >= 0 && i+1 < len(words) && slices.Contains([]string{"cd", "test", "["}, words[0]) {
+		words = words[i+1:]
+	}
+	program := plainName(cmp.Or(e.User, conv.user)+" "+path.Base(words[0])) + "-"
+	if len(e.Env) > 0 {
+		former = append(former, conv.names.former.take(program+conv.lineSum(e, e.Env...)))
+	}
+	if conv.group != "" {
+		former = append(former, conv.names.former.take(program+sum))
+		sum = checksum(sum, conv.group)
+	}
+	return conv.names.given.take(program + sum), former
+}
+
+// importedProgram returns what stands before the checksum in a name that nameFor gave, or "".
+func importedProgram(name string) string {
+	parts := strings.Split(name, "-")
+	for i := len(parts) - 1; i >= max(1, len(parts)-2); i-- {
+		if sum, err := hex.DecodeString(parts[i]); err == nil && len(sum) == 3 {
+			return strings.Join(parts[:i], "-")
+		}
+	}
+	return ""
+}
+
+// checksum returns six hex digits that depend on all words.
+func checksum(words ...string) string {
+	sum := sha256.Sum256([]byte(strings.Join(words, "\x00")))
+	return hex.EncodeToString(sum[:3])
+}
+
+// longestName is the length of a plain name, which leaves room for a checksum and a number.
+const longestName = 50
+
+// shortName is plainName, but a name that had to be cut ends with a checksum of the text.
+func shortName(text string) string {
+	if name := plainName(text); len(name) == longestName {
+		return name + "-" + checksum(text)
+	}
+	return plainName(text)
+}
+
+// plainName makes of any text a name that schedules, tasks and bare keys of TOML can have.
+func plainName(text string) string {
+	other := func(r rune) bool {
+		return r != '_' && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9')
+	}
+	name := strings.TrimLeft(strings.Join(strings.FieldsFunc(text, other), "-"), "_-")
+	if name = name[:min(len(name), longestName)]; !config.ValidName(name) {
+		return "job"
+	}
+	return name
+}
