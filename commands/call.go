@@ -264,7 +264,8 @@ func (c *call) sockets() ([]string, error) {
 	}
 	path, explicit := c.configPath()
 	if explicit {
-		if _, findings := config.Load(path); len(findings) > 0 {
+		_, findings := config.Load(path)
+		if findings = slices.DeleteFunc(findings, func(f config.Finding) bool { return f.Private }); len(findings) > 0 {
 			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors in the file")
 		}
 	}

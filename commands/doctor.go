@@ -148,6 +148,10 @@ func (c *call) doctorFiles(p *doctor.Plan) {
 	p.Path = path
 	loaded, faults := config.Load(path)
 	for _, f := range faults {
+		if f.Private && os.Geteuid() != 0 {
+			p.Path, p.Closed, p.Faults = f.File, true, nil
+			return
+		}
 		p.Faults = append(p.Faults, f.String())
 	}
 	if len(faults) > 0 {

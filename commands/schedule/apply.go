@@ -182,7 +182,10 @@ func (f *File) compareOne(c *Command, name string) (*api.NewSchedule, *api.Sched
 func (c *Command) carryOut(changes []api.ScheduleChange, wanted map[string]*api.NewSchedule, atomic bool) (done []api.ScheduleChange, err error) {
 	b := batchOf(changes, wanted)
 	if atomic {
-		if _, err := ask(c, func(ctx context.Context) (*api.ScheduleBatchResult, error) { return c.Client.ApplySchedules(ctx, b) }); err != nil {
+		_, err := ask(c, func(ctx context.Context) (*api.ScheduleBatchResult, error) { return c.Client.ApplySchedules(ctx, b) })
+		if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeTimeout {
+			return nil, fault.WithHint("either all changes were made or none; apply the file again")
+		} else if err != nil {
 			return nil, err
 		}
 		return changes, nil

@@ -27,6 +27,11 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 	if strings.Contains(e.Command, `\\`) {
 		conv.noteAt(e, `the shell gets \\ as it stands, as from cronie; Debian's cron passes one \`)
 	}
+	for _, kv := range e.Env {
+		if name, value, _ := strings.Cut(kv, "="); strings.TrimRight(value, " \t") != value {
+			conv.noteAt(e, "%s keeps the blanks at its end, as in cronie; Debian's cron drops them", name)
+		}
+	}
 	words := strings.Fields(e.Command)
 	if _, err := cron.Parse("* * * * "+words[0], "", cron.Cronie); err == nil || strings.Trim(words[0], "0123456789,-/") == "" {
 		conv.noteAt(e, "%s is taken for the command; if it is a sixth time field, write the time in five", words[0])
@@ -62,6 +67,9 @@ func (conv *conversion) remarkOnMail(e *cron.Entry, user string) {
 	}
 	if to == "" {
 		return
+	}
+	if startsBackground(e) {
+		conv.noteAt(e, "MAILTO: the mail waits for the background processes and has their output, as in cronie; Debian's cron leaves it out")
 	}
 	if _, err := os.Stat("/usr/sbin/sendmail"); err != nil {
 		conv.noteAt(e, "MAILTO: this machine has no /usr/sbin/sendmail; on members without it, only hb logs has the output")

@@ -77,7 +77,7 @@ func jobScript(e *cron.Entry, env []string, isTask bool) string {
 		return strings.Join(append(lines, job), "\n") + "\n"
 	}
 
-	// Like cron, tee reads until all processes have closed the output. The status comes by
+	// Like cronie, tee reads until all processes have closed the output. The status comes by
 	// descriptor 9: processes that inherit it are waited for, because hb would end them otherwise.
 	if job += " 2>&1 8>&-"; isTask || !background {
 		job += " 9>&-"

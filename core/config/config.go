@@ -142,6 +142,8 @@ type Finding struct {
 	Key, Problem, Want string
 	// Tolerated means that a node starts all the same.
 	Tolerated bool
+	// Private means that the file is a drop-in that this user may not read.
+	Private bool
 }
 
 // String gives `FILE:LINE:COL: key: what is wrong: what would be right`.

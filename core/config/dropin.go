@@ -82,7 +82,7 @@ func (c *Config) AddDropIns(path string) (findings []Finding) {
 	for _, file := range files {
 		data, err := textfile.Read(file, maxFile)
 		if err != nil {
-			findings = append(findings, Finding{File: file, Problem: "cannot be read: " + err.Error(), Want: wantFile})
+			findings = append(findings, Finding{File: file, Problem: "cannot be read: " + err.Error(), Want: wantFile, Private: errors.Is(err, fs.ErrPermission)})
 			continue
 		}
 		r := &reader{file: file, config: c, definedIn: definedIn}
