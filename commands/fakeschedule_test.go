@@ -39,7 +39,7 @@ func (f *fake) changeSchedule(q tasks.ChangeSchedule) any {
 	}
 	f.keepBook()
 	if q.Dry && q.Command.GetChangeSchedules() != nil {
-		if refused := f.book.JudgeChanges(q.Command); refused != nil {
+		if refused := ledger.JudgeChanges(f.book, q.Command); refused != nil {
 			return refused.Fault()
 		}
 		return tasks.ScheduleChange{Atomic: true}

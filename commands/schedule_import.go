@@ -57,7 +57,8 @@ other users can read; see owners_only in hb.toml(5).
 
 Examples:
 
-    echo '30 2 * * * backup --all' | hb schedule import -`,
+    echo '30 2 * * * backup --all' >jobs
+    hb schedule import jobs`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "system", Usage: "each line names a user, as in /etc/cron.d"},
 			&cli.StringFlag{Name: "user", Usage: "the jobs of a user's crontab run as the user `NAME`"},

@@ -86,7 +86,7 @@ func TestEveryFaultIsNamedWithItsPlaceAndWhatWouldBeRight(t *testing.T) {
 				`f:2:1: tasks.x: stands outside any task: a heading for each task, like [tasks.backup]`,
 				`f:5:1: tasks.backup.user: "a b" cannot name a user or a group: expected the name or number of a user, like "backup"`,
 				`f:6:1: tasks.backup.memory: "512" is less than 1M: expected a number of bytes with K, M, G or T, like "512M"`,
-				`f:7:1: tasks.backup.slot: no such key: known: command, args, accept_files, who, user, idempotent, time_limit, memory, cpu, need, processes, files, keep_children, allow_setuid, secrets`,
+				`f:7:1: tasks.backup.slot: no such key: known: command, args, accept_files, who, user, idempotent, time_limit, memory, cpu, need, processes, files, keep_children, allow_setuid, env, secrets`,
 				`f:8:1: tasks.-f: "-f" begins with "-": a name of letters, digits, "." "_" "-", at most 63`,
 				`f:9:1: tasks.none: says nothing to run: command = ["/path/to/program", "argument"]`,
 				`f:11:1: tasks.empty.command: is empty: a program and its arguments, like ["/usr/local/bin/backup", "--all"]`,

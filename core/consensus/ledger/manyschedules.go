@@ -8,15 +8,15 @@ import (
 )
 
 // JudgeChanges returns why a ChangeSchedules command would be refused now, or nil.
-func (s *State) JudgeChanges(c *wire.Command) *wire.Verdict {
-	_, _, v := s.tryChanges(&Outcome{Command: c})
+func JudgeChanges(s *State, c *wire.Command) *wire.Verdict {
+	_, _, v := tryChanges(s, &Outcome{Command: c})
 	return v
 }
 
 // changeSchedules carries out a ChangeSchedules command. Each change is recorded as if it had
 // been a command of its own.
-func (s *State) changeSchedules(o *Outcome) {
-	schedules, steps, v := s.tryChanges(o)
+func changeSchedules(s *State, o *Outcome) {
+	schedules, steps, v := tryChanges(s, o)
 	if o.Verdict = v; v != nil {
 		return
 	}
@@ -29,7 +29,7 @@ func (s *State) changeSchedules(o *Outcome) {
 
 // tryChanges returns the schedules that a ChangeSchedules command would leave, and the outcome of
 // each step, or the first refusal. It leaves s as it is.
-func (s *State) tryChanges(o *Outcome) ([]*wire.Schedule, []Outcome, *wire.Verdict) {
+func tryChanges(s *State, o *Outcome) ([]*wire.Schedule, []Outcome, *wire.Verdict) {
 	before := s.schedules
 	s.schedules = slices.Clone(before)
 	defer func() { s.schedules = before }()

@@ -33,7 +33,7 @@ func TestSchedulesChangeAllOrNotAtAll(t *testing.T) {
 	for want, c := range map[string]*wire.Command{
 		"this would make 1400 schedules": renaming("old", 200, "new", 600), "sometimes": invalid, "belongs to": foreign,
 	} {
-		judged := b.JudgeChanges(c)
+		judged := JudgeChanges(b.State, c)
 		o := b.Apply(b.Applied()+1, &wire.Entry{WallNanos: b.now, Commands: []*wire.Command{c}})[0]
 		if !strings.Contains(judged.GetMessage(), want) || o.Verdict.GetMessage() != judged.GetMessage() {
 			t.Errorf("judged %v, applied %v, want %q", judged, o.Verdict, want)
@@ -44,7 +44,7 @@ func TestSchedulesChangeAllOrNotAtAll(t *testing.T) {
 	}
 
 	all := renaming("old", MaxSchedules, "new", MaxSchedules)
-	if v := b.JudgeChanges(all); v != nil || !slices.Equal(b.Schedules(), before) {
+	if v := JudgeChanges(b.State, all); v != nil || !slices.Equal(b.Schedules(), before) {
 		t.Fatalf("judging a valid command: %v, or it has changed schedules", v)
 	}
 	o := b.yes(all)

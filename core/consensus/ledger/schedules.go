@@ -67,7 +67,7 @@ func (s *State) applyToSchedule(o *Outcome) {
 			s.schedules = slices.Delete(s.schedules, i, i+1)
 		}
 	case *wire.Command_ChangeSchedules:
-		s.changeSchedules(o)
+		changeSchedules(s, o)
 	case *wire.Command_PauseSchedule:
 		s.pauseSchedule(o, b.PauseSchedule)
 	case *wire.Command_Fire:

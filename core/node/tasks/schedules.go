@@ -107,7 +107,7 @@ func (p *Part) proposeChanges(id uint64, q ChangeSchedule) {
 	case q.Dry:
 		q.Command.User = p.clients.User(id)
 		p.commit.ReadFor(id, func() {
-			if refusal := p.view.Ledger().JudgeChanges(q.Command); refusal != nil {
+			if refusal := ledger.JudgeChanges(p.view.Ledger(), q.Command); refusal != nil {
 				p.clients.Reply(id, refusal.Fault())
 				return
 			}
