@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -100,6 +102,18 @@ hb/core/client** is the reference. A program cannot embed a node; for your tests
 **hb/core/client/clienttest** starts one. Only these two packages and **hb/core/api** keep
 their names in later releases.
 
+# REPLICATED STATE MACHINES
+A program replicates its own state by giving **Replicate** a name and three methods: Apply, Snapshot
+and Restore. **Propose** has every replica apply a command, and returns the result. **Read** is
+linearizable. The cluster keeps the last checkpoint and the commands after it, in memory on every
+member; replicas store checkpoints by themselves. hb-guarantees(7) has the guarantees, and
+hb-limits(7) the sizes. Rights are those of values: every reader sees the commands, and every
+submitter may propose or delete, unless **owners_only** is set. Programs in other languages use the
+routes below /v1/state-machines.
+
+This is a complete key-value store:
+
+{{kv}}
 # ERRORS
 An error is {"error":{"code","message","hint"}}. The code is the exit status of the command
 line in the same case (hb(1)). The HTTP status follows from it: 400 for 64, 403 for 77, 404
@@ -166,7 +180,12 @@ func apiPage() string {
 		return "nothing"
 	}
 	var b strings.Builder
-	b.WriteString(apiHead + "# ROUTES\n")
+	kv, err := os.ReadFile("../scripts/cmd/kv/main.go")
+	if err != nil {
+		panic(err)
+	}
+	code := regexp.MustCompile(`(?m)^(.)`).ReplaceAllString(strings.ReplaceAll(string(kv), "\t", "    "), "    $1")
+	b.WriteString(strings.Replace(apiHead, "{{kv}}", code, 1) + "# ROUTES\n")
 	for _, path := range slices.Sorted(maps.Keys(doc.Paths)) {
 		for _, method := range slices.Sorted(maps.Keys(doc.Paths[path])) {
 			r := doc.Paths[path][method]

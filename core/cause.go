@@ -27,6 +27,9 @@ const CauseNoSuchFile Cause = "no-such-file"
 // CauseConflict is the cause of a change that was refused because its condition does not hold.
 const CauseConflict Cause = "conflict"
 
+// CauseUnknownOutcome is the cause of an error after which a change may or may not take effect.
+const CauseUnknownOutcome Cause = "unknown-outcome"
+
 // CauseError is a Cause as the target of errors.Is: it matches every Fault with that cause.
 type CauseError Cause
 

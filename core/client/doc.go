@@ -1,5 +1,6 @@
 // Package client gives Go programs what the hb command has: the members of a cluster, locks,
-// leadership, tasks and shared values. The command line is built on it.
+// leadership, tasks and shared values. It also replicates a program's own [StateMachine].
+// The command line is built on it.
 //
 // A Client talks to the node on this machine over a Unix socket, with the rights of the
 // program's user. A program cannot embed a node, because a node runs tasks by starting its
@@ -12,6 +13,7 @@
 //	for event, err := range task.Follow(ctx) { ... }
 //	for value, err := range c.Watch(ctx, "config") { ... }
 //	for members, err := range c.WatchMembers(ctx) { ... }
+//	replica, err := c.Replicate(ctx, "counter", &counter)
 //
 // The other methods correspond to the routes in hb-api(7), and use the types of hb/core/api.
 //

@@ -23,6 +23,8 @@ const (
 	ErrBadInput = core.CodeError(core.CodeBadInput) // the data is too large, or contradicts what is stored
 
 	ErrConflict = core.CauseError(core.CauseConflict) // a condition does not hold, such as IfAbsent or IfIndex
+	// ErrUnknownOutcome accompanies another kind if a command or a task may or may not have been stored.
+	ErrUnknownOutcome = core.CauseError(core.CauseUnknownOutcome)
 )
 
 // A GapError reports that a node has deleted entries of the log that a reader has not seen,

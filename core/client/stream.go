@@ -127,7 +127,7 @@ func (c *Client) Log(ctx context.Context, from uint64, follow bool, each func(*a
 			return err
 		}
 		if entry.Kind == "gap" {
-			if index++; from == 0 { // the reader wants whatever is left
+			if index++; !api.SkipsEntries(from, index) { // the reader wants whatever is left
 				return nil
 			}
 		}

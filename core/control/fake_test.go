@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/fsm"
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/keys"
 	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/replicas"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
@@ -137,6 +139,12 @@ func example(r node.Request) []node.Reply {
 		return last(leader)
 	case tasks.ListSchedules:
 		return last(tasks.SchedulesView{})
+	case replicas.List:
+		return last([]fsm.Summary{{Name: "x"}})
+	case replicas.Next:
+		return last(fsm.Page{})
+	case replicas.Change:
+		return last(replicas.Changed{})
 	case values.Get:
 		return last(values.View{})
 	case locks.List:

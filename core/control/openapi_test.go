@@ -97,6 +97,12 @@ var operations = map[string]operation{
 	"GET /v1/tokens":             {id: "tokens", summary: "list the join tokens", answer: Tokens{}},
 	"POST /v1/tokens":            {id: "addToken", summary: "create a join token; the caller makes up its secret and sends only the hash", body: NewToken{}, answer: Tokens{}},
 
+	"GET /v1/state-machines":                    {id: "stateMachines", summary: "list the replicated state machines of programs, confirmed by a quorum", query: []string{"name string*: only this one, even if it is empty"}, answer: api.StateMachines{}},
+	"GET /v1/state-machines/{name}/batches":     {id: "nextBatches", summary: "wait until there is something for a replica to apply, and show that", query: []string{"history string: the history of the previous answer", "after string: the last position in the previous answers"}, answer: api.Batches{}},
+	"POST /v1/state-machines/{name}/batches":    {id: "addBatch", summary: "store a batch of commands; the first one creates the state machine", body: api.NewBatch{}, answer: api.StateMachine{}},
+	"POST /v1/state-machines/{name}/checkpoint": {id: "addCheckpoint", summary: "store a part of a checkpoint; the last part drops the batches that the checkpoint includes", body: api.CheckpointPart{}, answer: api.StateMachine{}},
+	"POST /v1/state-machines/{name}/delete":     {id: "deleteStateMachine", summary: "delete a state machine; its running replicas return to their initial state", answer: api.StateMachine{}},
+
 	"POST /v1/tokens/{id}/revoke":      {id: "revokeToken", summary: "revoke a join token, so that no more machines can join with it", answer: Tokens{}},
 	"GET /v1/schedules":                {id: "schedules", summary: "list the schedules", answer: Schedules{}},
 	"POST /v1/schedules":               {id: "addSchedule", summary: "add a schedule; adding the same one again changes nothing", body: NewSchedule{}, answer: Schedule{}},
@@ -282,11 +288,14 @@ func (d *sketch) structure(t reflect.Type) object {
 	properties, required := object{}, []string{}
 	for i := range t.NumField() {
 		f := t.Field(i)
-		key, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		key, option, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if key == "-" {
 			continue // of the client alone
 		}
 		p := d.schema(f.Type)
+		if option == "string" {
+			p = object{"type": "string", "format": "uint64"}
+		}
 		if doc := d.docs[t.Name()+"."+f.Name]; doc != "" {
 			if p["$ref"] != nil {
 				p = object{"allOf": []any{p}}
@@ -294,7 +303,9 @@ func (d *sketch) structure(t reflect.Type) object {
 			p["description"] = doc
 		}
 		properties[key] = p
-		required = append(required, key)
+		if !strings.Contains(option, "omit") {
+			required = append(required, key)
+		}
 	}
 	o["properties"] = properties
 	if slices.Sort(required); !d.asked[t.Name()] && len(required) > 0 {

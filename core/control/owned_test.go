@@ -13,8 +13,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"hb/core/consensus/fsm"
 	"hb/core/node"
 	"hb/core/node/locks"
+	"hb/core/node/replicas"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
@@ -63,6 +65,11 @@ var access = map[string]struct {
 	"POST /v1/values":       {Submit, withOwnersOnly},
 	"POST /v1/values/unset": {Submit, withOwnersOnly},
 
+	"GET /v1/state-machines": {Read, anybodys}, "GET /v1/state-machines/{name}/batches": {Read, anybodys},
+	"POST /v1/state-machines/{name}/batches":    {Submit, withOwnersOnly},
+	"POST /v1/state-machines/{name}/checkpoint": {Submit, withOwnersOnly},
+	"POST /v1/state-machines/{name}/delete":     {Submit, withOwnersOnly},
+
 	"GET /v1/schedules": {Read, anybodys}, "GET /v1/schedules/{name}": {Read, anybodys},
 	"POST /v1/schedules":               {Submit, withOwnersOnly},
 	"POST /v1/schedules/apply":         {Submit, withOwnersOnly},
@@ -97,6 +104,10 @@ func alices(spec *wire.Spec, changed *int) Backend {
 			return last(tasks.SchedulesView{Schedules: []*wire.Schedule{{Name: "x", Spec: spec}}})
 		case values.Get:
 			return last(values.View{Values: []*wire.Value{{Key: "x", By: "alice@a", Generation: 1}}})
+		case replicas.List:
+			return last([]fsm.Summary{{Name: "x", By: "alice@a", History: 1}})
+		case replicas.Change:
+			*changed++
 		case values.Watch:
 			return last(values.View{})
 		case locks.List:

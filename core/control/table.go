@@ -11,6 +11,7 @@ type route struct {
 // routes is all that the API has. Nothing is served that is not in it. A route that changes
 // what a user owns says so with owned.
 func (s server) routes() map[string]route {
+	machines := fsmServer{s}
 	return map[string]route{
 		"GET /v1/members":            {Read, handler(s.members)},
 		"GET /v1/status":             {Read, handler(s.status)},
@@ -63,6 +64,12 @@ func (s server) routes() map[string]route {
 		"GET /v1/values/watch":  {Read, s.stream(s.watchValues)},
 		"POST /v1/values":       {Submit, s.owned(valueInBody, unaudited, s.setValue)},
 		"POST /v1/values/unset": {Submit, s.owned(valueInBody, "deleted", s.unsetValue)},
+
+		"GET /v1/state-machines":                    {Read, handler(machines.stateMachines)},
+		"GET /v1/state-machines/{name}/batches":     {Read, handler(machines.batches)},
+		"POST /v1/state-machines/{name}/batches":    {Submit, s.owned(stateMachineInPath, unaudited, machines.addBatch)},
+		"POST /v1/state-machines/{name}/checkpoint": {Submit, s.owned(stateMachineInPath, unaudited, machines.addCheckpoint)},
+		"POST /v1/state-machines/{name}/delete":     {Submit, s.owned(stateMachineInPath, "deleted", noFields(machines.deleteStateMachine))},
 
 		"GET /v1/tokens":              {Admin, handler(s.tokens)},
 		"POST /v1/tokens":             {Admin, handler(s.addToken)},

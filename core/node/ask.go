@@ -9,6 +9,7 @@ import (
 	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/replicas"
 	"hb/core/node/requests"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -47,6 +48,8 @@ func (n *Node) handle(ev Asked) {
 		n.locks.Handle(ev.ID, q)
 	case values.Request:
 		n.values.Handle(ev.ID, q)
+	case replicas.Request:
+		n.replicas.Handle(ev.ID, q)
 	case probe.Request:
 		n.probe.Handle(ev.ID, q)
 	case admission.Request:

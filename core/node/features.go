@@ -4,6 +4,7 @@ import (
 	"hb/core"
 	"hb/core/node/admission"
 	"hb/core/node/locks"
+	"hb/core/node/replicas"
 	"hb/core/node/requests"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
@@ -31,7 +32,7 @@ func (n *Node) raiseFeatures(coming []*wire.Row) {
 // ledger, which may be stale. Requests that begin with a quorum read do not.
 func (n *Node) dependsOnLevel(q Request) bool {
 	switch q := q.(type) {
-	case tasks.Submit, tasks.Explain, tasks.ChangeSchedule, values.Set, admission.ChangeToken:
+	case tasks.Submit, tasks.Explain, tasks.ChangeSchedule, values.Set, replicas.Change, admission.ChangeToken:
 		return true
 	case Forget:
 		return n.view.IsPending(q.Node)

@@ -22,6 +22,7 @@
 //	admission   join tokens and certificates
 //	probe       tests of links, for hb probe
 //	values      shared values and secrets
+//	replicas    the state machines of other programs
 //	locks       the clients of locks, and their leases
 //	tasks       requests about tasks, their output, and schedules
 //	work        the dispatcher and the runner
@@ -63,6 +64,7 @@ import (
 	"hb/core/node/part"
 	"hb/core/node/paths"
 	"hb/core/node/probe"
+	"hb/core/node/replicas"
 	"hb/core/node/requests"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -122,6 +124,7 @@ type Node struct {
 	admission *admission.Part
 	probe     *probe.Part
 	values    *values.Part
+	replicas  *replicas.Part
 	locks     *locks.Part
 	tasks     *tasks.Part
 	work      *work.Part
@@ -249,6 +252,7 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 	n.tasks = tasks.New(env, tasksHost{n}, n.opts.History)
 	n.locks = locks.New(env, locksHost{n})
 	n.values = values.New(env, valuesHost{n})
+	n.replicas = replicas.New(env)
 	n.keys = keys.New(env, keysHost{n}, n.opts.Vault)
 	n.admission = admission.New(env, admissionHost{n}, admission.Options{Notary: n.opts.Notary, CertifiedUntil: n.opts.CertifiedUntil, RenewBefore: n.opts.RenewBefore})
 	n.probe = probe.New(env, probeHost{n}, n.opts.Vault != nil)

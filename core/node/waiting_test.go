@@ -23,6 +23,7 @@ import (
 	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/replicas"
 	"hb/core/node/requests"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -51,12 +52,13 @@ func allRequests(self core.NodeID) []Request {
 		locks.End{Session: ledger.LockSession{2}}, locks.List{}, locks.Renew{}, locks.Move{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, lifecycle.Leave{},
 		admitOf(42, "n2"), admission.TryEnroll{Admit: admitOf(43, "n3").Admit}, admission.GetTokens{},
 		admission.Readmit{Admit: admitOf(44, "n4").Admit}, admission.Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, values.Get{Agreed: true}, values.Set{Command: &wire.SetValue{Key: "a"}}, values.Watch{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")}, GetFound{},
+		replicas.List{}, replicas.Next{Name: "a"}, replicas.Change{Command: &wire.ChangeStateMachine{Name: "a"}},
 		admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("token")}}}},
 	}
 }
 
 // patient are those that wait as long as their client does.
-var patient = []Request{tasks.Wait{}, tasks.ListEnded{}, lifecycle.Drain{}, tasks.FollowOutput{}, status.FollowLog{}, status.FollowEvents{}, status.Await{}, locks.Hold{}, lifecycle.Leave{}, values.Watch{}}
+var patient = []Request{tasks.Wait{}, tasks.ListEnded{}, lifecycle.Drain{}, tasks.FollowOutput{}, status.FollowLog{}, status.FollowEvents{}, status.Await{}, locks.Hold{}, lifecycle.Leave{}, values.Watch{}, replicas.Next{}}
 
 // worlds are a node that leads alone and runs a task, one whose disk hangs, one that hears
 // nobody of a cluster, and one whose leader falls silent.

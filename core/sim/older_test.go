@@ -19,6 +19,7 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/locks"
+	"hb/core/node/replicas"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
@@ -124,6 +125,7 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 		}
 	}
 	requests := map[string]node.Request{
+		"a state machine":               replicas.Change{Command: &wire.ChangeStateMachine{Name: "a"}},
 		"a value":                       values.Set{Command: &wire.SetValue{Key: "a", Value: []byte("b")}},
 		"a schedule for some events":    scheduled(&wire.Schedule{Event: "agreed-down:overdue"}),
 		"a schedule for a value":        scheduled(&wire.Schedule{Event: "set:a"}),

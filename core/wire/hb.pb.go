@@ -4393,6 +4393,7 @@ type Command struct {
 	//	*Command_SetHealth
 	//	*Command_DeleteTask
 	//	*Command_ChangeSchedules
+	//	*Command_ChangeStateMachine
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4812,6 +4813,15 @@ func (x *Command) GetChangeSchedules() *ChangeSchedules {
 	return nil
 }
 
+func (x *Command) GetChangeStateMachine() *ChangeStateMachine {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ChangeStateMachine); ok {
+			return x.ChangeStateMachine
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -4968,6 +4978,10 @@ type Command_ChangeSchedules struct {
 	ChangeSchedules *ChangeSchedules `protobuf:"bytes,1460,opt,name=change_schedules,json=changeSchedules,proto3,oneof"`
 }
 
+type Command_ChangeStateMachine struct {
+	ChangeStateMachine *ChangeStateMachine `protobuf:"bytes,1100,opt,name=change_state_machine,json=changeStateMachine,proto3,oneof"`
+}
+
 func (*Command_MemberUp) isCommand_Body() {}
 
 func (*Command_MemberDown) isCommand_Body() {}
@@ -5043,6 +5057,8 @@ func (*Command_SetHealth) isCommand_Body() {}
 func (*Command_DeleteTask) isCommand_Body() {}
 
 func (*Command_ChangeSchedules) isCommand_Body() {}
+
+func (*Command_ChangeStateMachine) isCommand_Body() {}
 
 // Deed says what an administrator did that no other command tells: to the proposer itself, or
 // by way of it.
@@ -7770,6 +7786,376 @@ func (x *Note) GetText() []byte {
 	return nil
 }
 
+// StateMachine is what the cluster keeps for the replicas of a program (core/consensus/fsm).
+type StateMachine struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	By            string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`             // who created it: USER@MEMBER
+	History       uint64                 `protobuf:"fixed64,3,opt,name=history,proto3" json:"history,omitempty"` // positions compare only within one history; never 0
+	Checkpoint    *Checkpoint            `protobuf:"bytes,4,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
+	Batches       []*Batch               `protobuf:"bytes,5,rep,name=batches,proto3" json:"batches,omitempty"`                             // those after the checkpoint, in order
+	Writers       []*Batch               `protobuf:"bytes,6,rep,name=writers,proto3" json:"writers,omitempty"`                             // the last batch of each recent writer, without data, in order
+	Forgotten     uint64                 `protobuf:"varint,7,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                        // the position of the last batch that was dropped from writers
+	Upload        *Checkpoint            `protobuf:"bytes,8,opt,name=upload,proto3" json:"upload,omitempty"`                               // the next checkpoint, while parts of it are missing
+	UploadNanos   int64                  `protobuf:"varint,9,opt,name=upload_nanos,json=uploadNanos,proto3" json:"upload_nanos,omitempty"` // when its last part came
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StateMachine) Reset() {
+	*x = StateMachine{}
+	mi := &file_hb_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StateMachine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StateMachine) ProtoMessage() {}
+
+func (x *StateMachine) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
+func (*StateMachine) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *StateMachine) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StateMachine) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *StateMachine) GetHistory() uint64 {
+	if x != nil {
+		return x.History
+	}
+	return 0
+}
+
+func (x *StateMachine) GetCheckpoint() *Checkpoint {
+	if x != nil {
+		return x.Checkpoint
+	}
+	return nil
+}
+
+func (x *StateMachine) GetBatches() []*Batch {
+	if x != nil {
+		return x.Batches
+	}
+	return nil
+}
+
+func (x *StateMachine) GetWriters() []*Batch {
+	if x != nil {
+		return x.Writers
+	}
+	return nil
+}
+
+func (x *StateMachine) GetForgotten() uint64 {
+	if x != nil {
+		return x.Forgotten
+	}
+	return 0
+}
+
+func (x *StateMachine) GetUpload() *Checkpoint {
+	if x != nil {
+		return x.Upload
+	}
+	return nil
+}
+
+func (x *StateMachine) GetUploadNanos() int64 {
+	if x != nil {
+		return x.UploadNanos
+	}
+	return 0
+}
+
+// Batch is one or more commands of a program.
+type Batch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Writer        uint64                 `protobuf:"fixed64,1,opt,name=writer,proto3" json:"writer,omitempty"`
+	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`     // rises with each batch of that writer
+	Position      uint64                 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"` // its fence; in a command, a position that the writer saw before it first sent the batch
+	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Batch) Reset() {
+	*x = Batch{}
+	mi := &file_hb_proto_msgTypes[88]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Batch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Batch) ProtoMessage() {}
+
+func (x *Batch) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[88]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Batch.ProtoReflect.Descriptor instead.
+func (*Batch) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{88}
+}
+
+func (x *Batch) GetWriter() uint64 {
+	if x != nil {
+		return x.Writer
+	}
+	return 0
+}
+
+func (x *Batch) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Batch) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *Batch) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+// Checkpoint is a program's state after the batch at a position, or a part of that.
+type Checkpoint struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Writer        uint64                 `protobuf:"fixed64,1,opt,name=writer,proto3" json:"writer,omitempty"`
+	History       uint64                 `protobuf:"fixed64,2,opt,name=history,proto3" json:"history,omitempty"`
+	Position      uint64                 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"`
+	Size          uint64                 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`     // of the whole
+	Offset        uint64                 `protobuf:"varint,5,opt,name=offset,proto3" json:"offset,omitempty"` // of data
+	Data          []byte                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Checkpoint) Reset() {
+	*x = Checkpoint{}
+	mi := &file_hb_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Checkpoint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Checkpoint) ProtoMessage() {}
+
+func (x *Checkpoint) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
+func (*Checkpoint) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *Checkpoint) GetWriter() uint64 {
+	if x != nil {
+		return x.Writer
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetHistory() uint64 {
+	if x != nil {
+		return x.History
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+// ChangeStateMachine is a command since feature level 7.
+type ChangeStateMachine struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Types that are valid to be assigned to Change:
+	//
+	//	*ChangeStateMachine_Batch
+	//	*ChangeStateMachine_Checkpoint
+	//	*ChangeStateMachine_Delete
+	Change        isChangeStateMachine_Change `protobuf_oneof:"change"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeStateMachine) Reset() {
+	*x = ChangeStateMachine{}
+	mi := &file_hb_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeStateMachine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeStateMachine) ProtoMessage() {}
+
+func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
+func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *ChangeStateMachine) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ChangeStateMachine) GetChange() isChangeStateMachine_Change {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *ChangeStateMachine) GetBatch() *Batch {
+	if x != nil {
+		if x, ok := x.Change.(*ChangeStateMachine_Batch); ok {
+			return x.Batch
+		}
+	}
+	return nil
+}
+
+func (x *ChangeStateMachine) GetCheckpoint() *Checkpoint {
+	if x != nil {
+		if x, ok := x.Change.(*ChangeStateMachine_Checkpoint); ok {
+			return x.Checkpoint
+		}
+	}
+	return nil
+}
+
+func (x *ChangeStateMachine) GetDelete() bool {
+	if x != nil {
+		if x, ok := x.Change.(*ChangeStateMachine_Delete); ok {
+			return x.Delete
+		}
+	}
+	return false
+}
+
+type isChangeStateMachine_Change interface {
+	isChangeStateMachine_Change()
+}
+
+type ChangeStateMachine_Batch struct {
+	Batch *Batch `protobuf:"bytes,2,opt,name=batch,proto3,oneof"`
+}
+
+type ChangeStateMachine_Checkpoint struct {
+	Checkpoint *Checkpoint `protobuf:"bytes,3,opt,name=checkpoint,proto3,oneof"`
+}
+
+type ChangeStateMachine_Delete struct {
+	Delete bool `protobuf:"varint,4,opt,name=delete,proto3,oneof"`
+}
+
+func (*ChangeStateMachine_Batch) isChangeStateMachine_Change() {}
+
+func (*ChangeStateMachine_Checkpoint) isChangeStateMachine_Change() {}
+
+func (*ChangeStateMachine_Delete) isChangeStateMachine_Change() {}
+
 // Offer is what a member runs. One that has never said so runs every command,
 // and defines none.
 type Offer struct {
@@ -7790,7 +8176,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7802,7 +8188,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7815,7 +8201,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -7900,7 +8286,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7912,7 +8298,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7925,7 +8311,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Unable) GetWhy() string {
@@ -7969,7 +8355,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7981,7 +8367,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7994,7 +8380,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Definition) GetName() string {
@@ -8082,7 +8468,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8094,7 +8480,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8107,7 +8493,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -8203,7 +8589,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8215,7 +8601,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8228,7 +8614,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Spec) GetName() string {
@@ -8545,7 +8931,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8557,7 +8943,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8570,7 +8956,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -8615,7 +9001,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8627,7 +9013,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8640,7 +9026,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Turns) GetBare() bool {
@@ -8683,7 +9069,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8695,7 +9081,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8708,7 +9094,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Amount) GetName() string {
@@ -8738,7 +9124,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8750,7 +9136,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8763,7 +9149,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Share) GetName() string {
@@ -8801,7 +9187,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8813,7 +9199,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8826,7 +9212,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Place) GetTo() string {
@@ -8876,7 +9262,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8888,7 +9274,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8901,7 +9287,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Blob) GetId() []byte {
@@ -8933,7 +9319,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8945,7 +9331,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8958,7 +9344,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -9015,7 +9401,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9027,7 +9413,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9040,7 +9426,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -9079,7 +9465,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9091,7 +9477,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9104,7 +9490,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -9155,7 +9541,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9167,7 +9553,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9180,7 +9566,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -9222,7 +9608,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9234,7 +9620,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9247,7 +9633,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -9276,7 +9662,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9288,7 +9674,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9301,7 +9687,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -9328,7 +9714,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9340,7 +9726,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9353,7 +9739,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -9389,7 +9775,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9401,7 +9787,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9414,7 +9800,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Result) GetExit() int32 {
@@ -9556,7 +9942,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9568,7 +9954,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9581,7 +9967,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -9711,7 +10097,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9723,7 +10109,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9736,7 +10122,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -9764,7 +10150,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9776,7 +10162,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9789,7 +10175,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -9820,7 +10206,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9832,7 +10218,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9845,7 +10231,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -9902,7 +10288,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9914,7 +10300,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9927,7 +10313,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -10034,14 +10420,15 @@ type Ledger struct {
 	ArchivedMillis int64      `protobuf:"varint,952,opt,name=archived_millis,json=archivedMillis,proto3" json:"archived_millis,omitempty"` // none was minted later (Unix time)
 	HeldKeys       []*HeldKey `protobuf:"bytes,953,rep,name=held_keys,json=heldKeys,proto3" json:"held_keys,omitempty"`                    // their keys, by until_nanos and name
 	// Pairs of indexes: a restore has undone the moves after the first, up to the second. Since level 7.
-	Abandoned     []uint64 `protobuf:"varint,954,rep,packed,name=abandoned,proto3" json:"abandoned,omitempty"`
+	Abandoned     []uint64        `protobuf:"varint,954,rep,packed,name=abandoned,proto3" json:"abandoned,omitempty"`
+	StateMachines []*StateMachine `protobuf:"bytes,1100,rep,name=state_machines,json=stateMachines,proto3" json:"state_machines,omitempty"` // by name; since level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10053,7 +10440,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10066,7 +10453,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -10279,6 +10666,13 @@ func (x *Ledger) GetAbandoned() []uint64 {
 	return nil
 }
 
+func (x *Ledger) GetStateMachines() []*StateMachine {
+	if x != nil {
+		return x.StateMachines
+	}
+	return nil
+}
+
 // HeldKey is the --key of a task whose record has left the ledger.
 type HeldKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10295,7 +10689,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10307,7 +10701,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10320,7 +10714,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -10387,7 +10781,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10399,7 +10793,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10412,7 +10806,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Lock) GetName() string {
@@ -10468,7 +10862,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10480,7 +10874,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10493,7 +10887,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -10528,7 +10922,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10540,7 +10934,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10553,7 +10947,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -10632,7 +11026,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10644,7 +11038,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10657,7 +11051,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -10709,7 +11103,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10721,7 +11115,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10734,7 +11128,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -10834,7 +11228,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10846,7 +11240,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10859,7 +11253,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -10927,7 +11321,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10939,7 +11333,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10952,7 +11346,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Task) GetId() []byte {
@@ -11164,7 +11558,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11176,7 +11570,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11189,7 +11583,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -11239,7 +11633,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11251,7 +11645,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11264,7 +11658,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -11363,7 +11757,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11375,7 +11769,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11388,7 +11782,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -11588,7 +11982,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11600,7 +11994,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11613,7 +12007,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -11744,7 +12138,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11756,7 +12150,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11769,7 +12163,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -11812,7 +12206,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11824,7 +12218,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11837,7 +12231,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -11876,7 +12270,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11888,7 +12282,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11901,7 +12295,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -12014,7 +12408,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12026,7 +12420,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12039,7 +12433,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -12076,7 +12470,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12088,7 +12482,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12101,7 +12495,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -12142,7 +12536,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12154,7 +12548,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12167,7 +12561,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -12195,7 +12589,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12207,7 +12601,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12220,7 +12614,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -12250,7 +12644,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12262,7 +12656,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12275,7 +12669,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -12327,7 +12721,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12339,7 +12733,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12352,7 +12746,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -12407,7 +12801,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12419,7 +12813,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12432,7 +12826,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -12821,7 +13215,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xdb\x0e\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xa8\x0f\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -12879,7 +13273,8 @@ const file_hb_proto_rawDesc = "" +
 	".hb.HealthH\x00R\tsetHealth\x122\n" +
 	"\vdelete_task\x18\xb6\a \x01(\v2\x0e.hb.DeleteTaskH\x00R\n" +
 	"deleteTask\x12A\n" +
-	"\x10change_schedules\x18\xb4\v \x01(\v2\x13.hb.ChangeSchedulesH\x00R\x0fchangeSchedulesB\x06\n" +
+	"\x10change_schedules\x18\xb4\v \x01(\v2\x13.hb.ChangeSchedulesH\x00R\x0fchangeSchedules\x12K\n" +
+	"\x14change_state_machine\x18\xcc\b \x01(\v2\x16.hb.ChangeStateMachineH\x00R\x12changeStateMachineB\x06\n" +
 	"\x04bodyJ\x04\b)\x10-\"4\n" +
 	"\x04Deed\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
@@ -13106,7 +13501,40 @@ const file_hb_proto_rawDesc = "" +
 	"\x12forget_after_nanos\x18\n" +
 	" \x01(\x03R\x10forgetAfterNanos\"\x1a\n" +
 	"\x04Note\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\fR\x04text\"\xb8\x02\n" +
+	"\x04text\x18\x01 \x01(\fR\x04text\"\xaf\x02\n" +
+	"\fStateMachine\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\x12\x18\n" +
+	"\ahistory\x18\x03 \x01(\x06R\ahistory\x12.\n" +
+	"\n" +
+	"checkpoint\x18\x04 \x01(\v2\x0e.hb.CheckpointR\n" +
+	"checkpoint\x12#\n" +
+	"\abatches\x18\x05 \x03(\v2\t.hb.BatchR\abatches\x12#\n" +
+	"\awriters\x18\x06 \x03(\v2\t.hb.BatchR\awriters\x12\x1c\n" +
+	"\tforgotten\x18\a \x01(\x04R\tforgotten\x12&\n" +
+	"\x06upload\x18\b \x01(\v2\x0e.hb.CheckpointR\x06upload\x12!\n" +
+	"\fupload_nanos\x18\t \x01(\x03R\vuploadNanos\"g\n" +
+	"\x05Batch\x12\x16\n" +
+	"\x06writer\x18\x01 \x01(\x06R\x06writer\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
+	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\"\x9a\x01\n" +
+	"\n" +
+	"Checkpoint\x12\x16\n" +
+	"\x06writer\x18\x01 \x01(\x06R\x06writer\x12\x18\n" +
+	"\ahistory\x18\x02 \x01(\x06R\ahistory\x12\x1a\n" +
+	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x12\n" +
+	"\x04size\x18\x04 \x01(\x04R\x04size\x12\x16\n" +
+	"\x06offset\x18\x05 \x01(\x04R\x06offset\x12\x12\n" +
+	"\x04data\x18\x06 \x01(\fR\x04data\"\xa1\x01\n" +
+	"\x12ChangeStateMachine\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
+	"\x05batch\x18\x02 \x01(\v2\t.hb.BatchH\x00R\x05batch\x120\n" +
+	"\n" +
+	"checkpoint\x18\x03 \x01(\v2\x0e.hb.CheckpointH\x00R\n" +
+	"checkpoint\x12\x18\n" +
+	"\x06delete\x18\x04 \x01(\bH\x00R\x06deleteB\b\n" +
+	"\x06change\"\xb8\x02\n" +
 	"\x05Offer\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12$\n" +
@@ -13320,7 +13748,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fdropped_tags\x18\xee\x02 \x03(\tR\vdroppedTags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\b\n" +
 	"\x06Ledger\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -13356,7 +13784,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x0farchived_submit\x18\xb7\a \x01(\x04R\x0earchivedSubmit\x12(\n" +
 	"\x0farchived_millis\x18\xb8\a \x01(\x03R\x0earchivedMillis\x12)\n" +
 	"\theld_keys\x18\xb9\a \x03(\v2\v.hb.HeldKeyR\bheldKeys\x12\x1d\n" +
-	"\tabandoned\x18\xba\a \x03(\x04R\tabandonedJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\xa2\x01\n" +
+	"\tabandoned\x18\xba\a \x03(\x04R\tabandoned\x128\n" +
+	"\x0estate_machines\x18\xcc\b \x03(\v2\x10.hb.StateMachineR\rstateMachinesJ\x04\b(\x10)J\x06\b\x84\x02\x10\x85\x02\"\xa2\x01\n" +
 	"\aHeldKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\fR\x04task\x12\x12\n" +
@@ -13566,144 +13995,148 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 136)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
 var file_hb_proto_goTypes = []any{
-	(*Envelope)(nil),        // 0: hb.Envelope
-	(*KeyAsk)(nil),          // 1: hb.KeyAsk
-	(*KeyGiven)(nil),        // 2: hb.KeyGiven
-	(*Watch)(nil),           // 3: hb.Watch
-	(*PathProbe)(nil),       // 4: hb.PathProbe
-	(*BrokenLink)(nil),      // 5: hb.BrokenLink
-	(*Impaired)(nil),        // 6: hb.Impaired
-	(*Health)(nil),          // 7: hb.Health
-	(*Join)(nil),            // 8: hb.Join
-	(*Welcome)(nil),         // 9: hb.Welcome
-	(*Refusal)(nil),         // 10: hb.Refusal
-	(*Rows)(nil),            // 11: hb.Rows
-	(*Row)(nil),             // 12: hb.Row
-	(*Echo)(nil),            // 13: hb.Echo
-	(*Pull)(nil),            // 14: hb.Pull
-	(*Page)(nil),            // 15: hb.Page
-	(*Propose)(nil),         // 16: hb.Propose
-	(*Proposed)(nil),        // 17: hb.Proposed
-	(*ReadIndex)(nil),       // 18: hb.ReadIndex
-	(*ReadIndexed)(nil),     // 19: hb.ReadIndexed
-	(*PositionAsk)(nil),     // 20: hb.PositionAsk
-	(*Digest)(nil),          // 21: hb.Digest
-	(*Position)(nil),        // 22: hb.Position
-	(*Standing)(nil),        // 23: hb.Standing
-	(*MeshAsk)(nil),         // 24: hb.MeshAsk
-	(*Mesh)(nil),            // 25: hb.Mesh
-	(*MeshView)(nil),        // 26: hb.MeshView
-	(*LinkCounts)(nil),      // 27: hb.LinkCounts
-	(*LinkDirection)(nil),   // 28: hb.LinkDirection
-	(*Transfer)(nil),        // 29: hb.Transfer
-	(*Grant)(nil),           // 30: hb.Grant
-	(*Kill)(nil),            // 31: hb.Kill
-	(*Running)(nil),         // 32: hb.Running
-	(*RunsAsk)(nil),         // 33: hb.RunsAsk
-	(*Runs)(nil),            // 34: hb.Runs
-	(*Explain)(nil),         // 35: hb.Explain
-	(*Explained)(nil),       // 36: hb.Explained
-	(*Candidate)(nil),       // 37: hb.Candidate
-	(*LeaseAsk)(nil),        // 38: hb.LeaseAsk
-	(*LeaseGiven)(nil),      // 39: hb.LeaseGiven
-	(*Refused)(nil),         // 40: hb.Refused
-	(*Done)(nil),            // 41: hb.Done
-	(*DoneAck)(nil),         // 42: hb.DoneAck
-	(*OutputPull)(nil),      // 43: hb.OutputPull
-	(*OutputChunk)(nil),     // 44: hb.OutputChunk
-	(*Enroll)(nil),          // 45: hb.Enroll
-	(*Enrolled)(nil),        // 46: hb.Enrolled
-	(*Entry)(nil),           // 47: hb.Entry
-	(*Command)(nil),         // 48: hb.Command
-	(*Deed)(nil),            // 49: hb.Deed
-	(*Act)(nil),             // 50: hb.Act
-	(*Value)(nil),           // 51: hb.Value
-	(*SetValue)(nil),        // 52: hb.SetValue
-	(*Verdict)(nil),         // 53: hb.Verdict
-	(*MemberUp)(nil),        // 54: hb.MemberUp
-	(*MemberDown)(nil),      // 55: hb.MemberDown
-	(*SetVoters)(nil),       // 56: hb.SetVoters
-	(*SetVote)(nil),         // 57: hb.SetVote
-	(*RaiseFeatures)(nil),   // 58: hb.RaiseFeatures
-	(*Forget)(nil),          // 59: hb.Forget
-	(*AcquireLock)(nil),     // 60: hb.AcquireLock
-	(*LockService)(nil),     // 61: hb.LockService
-	(*SetLockReady)(nil),    // 62: hb.SetLockReady
-	(*MoveLock)(nil),        // 63: hb.MoveLock
-	(*ReleaseLock)(nil),     // 64: hb.ReleaseLock
-	(*SetSchedule)(nil),     // 65: hb.SetSchedule
-	(*DropSchedule)(nil),    // 66: hb.DropSchedule
-	(*ChangeSchedules)(nil), // 67: hb.ChangeSchedules
-	(*PauseSchedule)(nil),   // 68: hb.PauseSchedule
-	(*Fire)(nil),            // 69: hb.Fire
-	(*Unpause)(nil),         // 70: hb.Unpause
-	(*Release)(nil),         // 71: hb.Release
-	(*Schedule)(nil),        // 72: hb.Schedule
-	(*LastEnd)(nil),         // 73: hb.LastEnd
-	(*CreateToken)(nil),     // 74: hb.CreateToken
-	(*RevokeToken)(nil),     // 75: hb.RevokeToken
-	(*Admit)(nil),           // 76: hb.Admit
-	(*Certify)(nil),         // 77: hb.Certify
-	(*Recertify)(nil),       // 78: hb.Recertify
-	(*Entrust)(nil),         // 79: hb.Entrust
-	(*RotateKey)(nil),       // 80: hb.RotateKey
-	(*WrapKey)(nil),         // 81: hb.WrapKey
-	(*WrappedKey)(nil),      // 82: hb.WrappedKey
-	(*DatagramKey)(nil),     // 83: hb.DatagramKey
-	(*JoinToken)(nil),       // 84: hb.JoinToken
-	(*Credential)(nil),      // 85: hb.Credential
-	(*Note)(nil),            // 86: hb.Note
-	(*Offer)(nil),           // 87: hb.Offer
-	(*Unable)(nil),          // 88: hb.Unable
-	(*Definition)(nil),      // 89: hb.Definition
-	(*Submit)(nil),          // 90: hb.Submit
-	(*Spec)(nil),            // 91: hb.Spec
-	(*FetchPlan)(nil),       // 92: hb.FetchPlan
-	(*Turns)(nil),           // 93: hb.Turns
-	(*Amount)(nil),          // 94: hb.Amount
-	(*Share)(nil),           // 95: hb.Share
-	(*Place)(nil),           // 96: hb.Place
-	(*Blob)(nil),            // 97: hb.Blob
-	(*Assign)(nil),          // 98: hb.Assign
-	(*Finish)(nil),          // 99: hb.Finish
-	(*Requeue)(nil),         // 100: hb.Requeue
-	(*Drain)(nil),           // 101: hb.Drain
-	(*Cancel)(nil),          // 102: hb.Cancel
-	(*Expire)(nil),          // 103: hb.Expire
-	(*DeleteTask)(nil),      // 104: hb.DeleteTask
-	(*Result)(nil),          // 105: hb.Result
-	(*Record)(nil),          // 106: hb.Record
-	(*Mark)(nil),            // 107: hb.Mark
-	(*Intent)(nil),          // 108: hb.Intent
-	(*Started)(nil),         // 109: hb.Started
-	(*Identity)(nil),        // 110: hb.Identity
-	(*Ledger)(nil),          // 111: hb.Ledger
-	(*HeldKey)(nil),         // 112: hb.HeldKey
-	(*Lock)(nil),            // 113: hb.Lock
-	(*Succession)(nil),      // 114: hb.Succession
-	(*LockSession)(nil),     // 115: hb.LockSession
-	(*Tombstone)(nil),       // 116: hb.Tombstone
-	(*Agreed)(nil),          // 117: hb.Agreed
-	(*TurnState)(nil),       // 118: hb.TurnState
-	(*Task)(nil),            // 119: hb.Task
-	(*Missing)(nil),         // 120: hb.Missing
-	(*Attempt)(nil),         // 121: hb.Attempt
-	(*ToRunner)(nil),        // 122: hb.ToRunner
-	(*FromRunner)(nil),      // 123: hb.FromRunner
-	(*RunnerHello)(nil),     // 124: hb.RunnerHello
-	(*RunnerAdopt)(nil),     // 125: hb.RunnerAdopt
-	(*RunnerExec)(nil),      // 126: hb.RunnerExec
-	(*RunnerUser)(nil),      // 127: hb.RunnerUser
-	(*RunnerLimits)(nil),    // 128: hb.RunnerLimits
-	(*RunnerRenew)(nil),     // 129: hb.RunnerRenew
-	(*RunnerTerminate)(nil), // 130: hb.RunnerTerminate
-	(*RunnerRead)(nil),      // 131: hb.RunnerRead
-	(*RunnerOutput)(nil),    // 132: hb.RunnerOutput
-	(*RunnerNote)(nil),      // 133: hb.RunnerNote
-	nil,                     // 134: hb.Row.TagsEntry
-	nil,                     // 135: hb.Identity.TagsEntry
+	(*Envelope)(nil),           // 0: hb.Envelope
+	(*KeyAsk)(nil),             // 1: hb.KeyAsk
+	(*KeyGiven)(nil),           // 2: hb.KeyGiven
+	(*Watch)(nil),              // 3: hb.Watch
+	(*PathProbe)(nil),          // 4: hb.PathProbe
+	(*BrokenLink)(nil),         // 5: hb.BrokenLink
+	(*Impaired)(nil),           // 6: hb.Impaired
+	(*Health)(nil),             // 7: hb.Health
+	(*Join)(nil),               // 8: hb.Join
+	(*Welcome)(nil),            // 9: hb.Welcome
+	(*Refusal)(nil),            // 10: hb.Refusal
+	(*Rows)(nil),               // 11: hb.Rows
+	(*Row)(nil),                // 12: hb.Row
+	(*Echo)(nil),               // 13: hb.Echo
+	(*Pull)(nil),               // 14: hb.Pull
+	(*Page)(nil),               // 15: hb.Page
+	(*Propose)(nil),            // 16: hb.Propose
+	(*Proposed)(nil),           // 17: hb.Proposed
+	(*ReadIndex)(nil),          // 18: hb.ReadIndex
+	(*ReadIndexed)(nil),        // 19: hb.ReadIndexed
+	(*PositionAsk)(nil),        // 20: hb.PositionAsk
+	(*Digest)(nil),             // 21: hb.Digest
+	(*Position)(nil),           // 22: hb.Position
+	(*Standing)(nil),           // 23: hb.Standing
+	(*MeshAsk)(nil),            // 24: hb.MeshAsk
+	(*Mesh)(nil),               // 25: hb.Mesh
+	(*MeshView)(nil),           // 26: hb.MeshView
+	(*LinkCounts)(nil),         // 27: hb.LinkCounts
+	(*LinkDirection)(nil),      // 28: hb.LinkDirection
+	(*Transfer)(nil),           // 29: hb.Transfer
+	(*Grant)(nil),              // 30: hb.Grant
+	(*Kill)(nil),               // 31: hb.Kill
+	(*Running)(nil),            // 32: hb.Running
+	(*RunsAsk)(nil),            // 33: hb.RunsAsk
+	(*Runs)(nil),               // 34: hb.Runs
+	(*Explain)(nil),            // 35: hb.Explain
+	(*Explained)(nil),          // 36: hb.Explained
+	(*Candidate)(nil),          // 37: hb.Candidate
+	(*LeaseAsk)(nil),           // 38: hb.LeaseAsk
+	(*LeaseGiven)(nil),         // 39: hb.LeaseGiven
+	(*Refused)(nil),            // 40: hb.Refused
+	(*Done)(nil),               // 41: hb.Done
+	(*DoneAck)(nil),            // 42: hb.DoneAck
+	(*OutputPull)(nil),         // 43: hb.OutputPull
+	(*OutputChunk)(nil),        // 44: hb.OutputChunk
+	(*Enroll)(nil),             // 45: hb.Enroll
+	(*Enrolled)(nil),           // 46: hb.Enrolled
+	(*Entry)(nil),              // 47: hb.Entry
+	(*Command)(nil),            // 48: hb.Command
+	(*Deed)(nil),               // 49: hb.Deed
+	(*Act)(nil),                // 50: hb.Act
+	(*Value)(nil),              // 51: hb.Value
+	(*SetValue)(nil),           // 52: hb.SetValue
+	(*Verdict)(nil),            // 53: hb.Verdict
+	(*MemberUp)(nil),           // 54: hb.MemberUp
+	(*MemberDown)(nil),         // 55: hb.MemberDown
+	(*SetVoters)(nil),          // 56: hb.SetVoters
+	(*SetVote)(nil),            // 57: hb.SetVote
+	(*RaiseFeatures)(nil),      // 58: hb.RaiseFeatures
+	(*Forget)(nil),             // 59: hb.Forget
+	(*AcquireLock)(nil),        // 60: hb.AcquireLock
+	(*LockService)(nil),        // 61: hb.LockService
+	(*SetLockReady)(nil),       // 62: hb.SetLockReady
+	(*MoveLock)(nil),           // 63: hb.MoveLock
+	(*ReleaseLock)(nil),        // 64: hb.ReleaseLock
+	(*SetSchedule)(nil),        // 65: hb.SetSchedule
+	(*DropSchedule)(nil),       // 66: hb.DropSchedule
+	(*ChangeSchedules)(nil),    // 67: hb.ChangeSchedules
+	(*PauseSchedule)(nil),      // 68: hb.PauseSchedule
+	(*Fire)(nil),               // 69: hb.Fire
+	(*Unpause)(nil),            // 70: hb.Unpause
+	(*Release)(nil),            // 71: hb.Release
+	(*Schedule)(nil),           // 72: hb.Schedule
+	(*LastEnd)(nil),            // 73: hb.LastEnd
+	(*CreateToken)(nil),        // 74: hb.CreateToken
+	(*RevokeToken)(nil),        // 75: hb.RevokeToken
+	(*Admit)(nil),              // 76: hb.Admit
+	(*Certify)(nil),            // 77: hb.Certify
+	(*Recertify)(nil),          // 78: hb.Recertify
+	(*Entrust)(nil),            // 79: hb.Entrust
+	(*RotateKey)(nil),          // 80: hb.RotateKey
+	(*WrapKey)(nil),            // 81: hb.WrapKey
+	(*WrappedKey)(nil),         // 82: hb.WrappedKey
+	(*DatagramKey)(nil),        // 83: hb.DatagramKey
+	(*JoinToken)(nil),          // 84: hb.JoinToken
+	(*Credential)(nil),         // 85: hb.Credential
+	(*Note)(nil),               // 86: hb.Note
+	(*StateMachine)(nil),       // 87: hb.StateMachine
+	(*Batch)(nil),              // 88: hb.Batch
+	(*Checkpoint)(nil),         // 89: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 90: hb.ChangeStateMachine
+	(*Offer)(nil),              // 91: hb.Offer
+	(*Unable)(nil),             // 92: hb.Unable
+	(*Definition)(nil),         // 93: hb.Definition
+	(*Submit)(nil),             // 94: hb.Submit
+	(*Spec)(nil),               // 95: hb.Spec
+	(*FetchPlan)(nil),          // 96: hb.FetchPlan
+	(*Turns)(nil),              // 97: hb.Turns
+	(*Amount)(nil),             // 98: hb.Amount
+	(*Share)(nil),              // 99: hb.Share
+	(*Place)(nil),              // 100: hb.Place
+	(*Blob)(nil),               // 101: hb.Blob
+	(*Assign)(nil),             // 102: hb.Assign
+	(*Finish)(nil),             // 103: hb.Finish
+	(*Requeue)(nil),            // 104: hb.Requeue
+	(*Drain)(nil),              // 105: hb.Drain
+	(*Cancel)(nil),             // 106: hb.Cancel
+	(*Expire)(nil),             // 107: hb.Expire
+	(*DeleteTask)(nil),         // 108: hb.DeleteTask
+	(*Result)(nil),             // 109: hb.Result
+	(*Record)(nil),             // 110: hb.Record
+	(*Mark)(nil),               // 111: hb.Mark
+	(*Intent)(nil),             // 112: hb.Intent
+	(*Started)(nil),            // 113: hb.Started
+	(*Identity)(nil),           // 114: hb.Identity
+	(*Ledger)(nil),             // 115: hb.Ledger
+	(*HeldKey)(nil),            // 116: hb.HeldKey
+	(*Lock)(nil),               // 117: hb.Lock
+	(*Succession)(nil),         // 118: hb.Succession
+	(*LockSession)(nil),        // 119: hb.LockSession
+	(*Tombstone)(nil),          // 120: hb.Tombstone
+	(*Agreed)(nil),             // 121: hb.Agreed
+	(*TurnState)(nil),          // 122: hb.TurnState
+	(*Task)(nil),               // 123: hb.Task
+	(*Missing)(nil),            // 124: hb.Missing
+	(*Attempt)(nil),            // 125: hb.Attempt
+	(*ToRunner)(nil),           // 126: hb.ToRunner
+	(*FromRunner)(nil),         // 127: hb.FromRunner
+	(*RunnerHello)(nil),        // 128: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 129: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 130: hb.RunnerExec
+	(*RunnerUser)(nil),         // 131: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 132: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 133: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 134: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 135: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 136: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 137: hb.RunnerNote
+	nil,                        // 138: hb.Row.TagsEntry
+	nil,                        // 139: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	8,   // 0: hb.Envelope.join:type_name -> hb.Join
@@ -13748,7 +14181,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 40: hb.Welcome.log:type_name -> hb.Page
 	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	134, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	138, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 43: hb.Page.digest:type_name -> hb.Digest
 	48,  // 44: hb.Propose.command:type_name -> hb.Command
 	53,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -13758,23 +14191,23 @@ var file_hb_proto_depIdxs = []int32{
 	27,  // 49: hb.MeshView.counts:type_name -> hb.LinkCounts
 	28,  // 50: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 51: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	91,  // 52: hb.Grant.spec:type_name -> hb.Spec
-	95,  // 53: hb.Grant.has:type_name -> hb.Share
-	91,  // 54: hb.Explain.spec:type_name -> hb.Spec
+	95,  // 52: hb.Grant.spec:type_name -> hb.Spec
+	99,  // 53: hb.Grant.has:type_name -> hb.Share
+	95,  // 54: hb.Explain.spec:type_name -> hb.Spec
 	37,  // 55: hb.Explained.candidates:type_name -> hb.Candidate
-	105, // 56: hb.Done.result:type_name -> hb.Result
+	109, // 56: hb.Done.result:type_name -> hb.Result
 	53,  // 57: hb.Enrolled.refused:type_name -> hb.Verdict
 	48,  // 58: hb.Entry.commands:type_name -> hb.Command
 	54,  // 59: hb.Command.member_up:type_name -> hb.MemberUp
 	55,  // 60: hb.Command.member_down:type_name -> hb.MemberDown
-	90,  // 61: hb.Command.submit:type_name -> hb.Submit
-	98,  // 62: hb.Command.assign:type_name -> hb.Assign
-	99,  // 63: hb.Command.finish:type_name -> hb.Finish
-	102, // 64: hb.Command.cancel:type_name -> hb.Cancel
+	94,  // 61: hb.Command.submit:type_name -> hb.Submit
+	102, // 62: hb.Command.assign:type_name -> hb.Assign
+	103, // 63: hb.Command.finish:type_name -> hb.Finish
+	106, // 64: hb.Command.cancel:type_name -> hb.Cancel
 	86,  // 65: hb.Command.note:type_name -> hb.Note
-	100, // 66: hb.Command.requeue:type_name -> hb.Requeue
-	103, // 67: hb.Command.expire:type_name -> hb.Expire
-	101, // 68: hb.Command.drain:type_name -> hb.Drain
+	104, // 66: hb.Command.requeue:type_name -> hb.Requeue
+	107, // 67: hb.Command.expire:type_name -> hb.Expire
+	105, // 68: hb.Command.drain:type_name -> hb.Drain
 	56,  // 69: hb.Command.set_voters:type_name -> hb.SetVoters
 	57,  // 70: hb.Command.set_vote:type_name -> hb.SetVote
 	59,  // 71: hb.Command.forget:type_name -> hb.Forget
@@ -13784,7 +14217,7 @@ var file_hb_proto_depIdxs = []int32{
 	68,  // 75: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
 	69,  // 76: hb.Command.fire:type_name -> hb.Fire
 	71,  // 77: hb.Command.release:type_name -> hb.Release
-	87,  // 78: hb.Command.offer:type_name -> hb.Offer
+	91,  // 78: hb.Command.offer:type_name -> hb.Offer
 	74,  // 79: hb.Command.create_token:type_name -> hb.CreateToken
 	75,  // 80: hb.Command.revoke_token:type_name -> hb.RevokeToken
 	76,  // 81: hb.Command.admit:type_name -> hb.Admit
@@ -13801,82 +14234,90 @@ var file_hb_proto_depIdxs = []int32{
 	49,  // 92: hb.Command.deed:type_name -> hb.Deed
 	70,  // 93: hb.Command.unpause:type_name -> hb.Unpause
 	7,   // 94: hb.Command.set_health:type_name -> hb.Health
-	104, // 95: hb.Command.delete_task:type_name -> hb.DeleteTask
+	108, // 95: hb.Command.delete_task:type_name -> hb.DeleteTask
 	67,  // 96: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	12,  // 97: hb.MemberUp.rows:type_name -> hb.Row
-	61,  // 98: hb.AcquireLock.service:type_name -> hb.LockService
-	72,  // 99: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	65,  // 100: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	91,  // 101: hb.Schedule.spec:type_name -> hb.Spec
-	73,  // 102: hb.Schedule.ended:type_name -> hb.LastEnd
-	73,  // 103: hb.Schedule.runs:type_name -> hb.LastEnd
-	82,  // 104: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	82,  // 105: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	82,  // 106: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	89,  // 107: hb.Offer.tasks:type_name -> hb.Definition
-	88,  // 108: hb.Offer.unable:type_name -> hb.Unable
-	94,  // 109: hb.Offer.has:type_name -> hb.Amount
-	94,  // 110: hb.Definition.need:type_name -> hb.Amount
-	91,  // 111: hb.Submit.spec:type_name -> hb.Spec
-	97,  // 112: hb.Spec.files:type_name -> hb.Blob
-	97,  // 113: hb.Spec.input:type_name -> hb.Blob
-	96,  // 114: hb.Spec.place:type_name -> hb.Place
-	94,  // 115: hb.Spec.need:type_name -> hb.Amount
-	94,  // 116: hb.Spec.at_most:type_name -> hb.Amount
-	97,  // 117: hb.Spec.items:type_name -> hb.Blob
-	93,  // 118: hb.Spec.turns:type_name -> hb.Turns
-	92,  // 119: hb.Spec.fetch:type_name -> hb.FetchPlan
-	105, // 120: hb.Finish.result:type_name -> hb.Result
-	108, // 121: hb.Record.intent:type_name -> hb.Intent
-	109, // 122: hb.Record.started:type_name -> hb.Started
-	41,  // 123: hb.Record.ended:type_name -> hb.Done
-	107, // 124: hb.Record.mark:type_name -> hb.Mark
-	30,  // 125: hb.Intent.grant:type_name -> hb.Grant
-	135, // 126: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	117, // 127: hb.Ledger.members:type_name -> hb.Agreed
-	119, // 128: hb.Ledger.tasks:type_name -> hb.Task
-	116, // 129: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	72,  // 130: hb.Ledger.schedules:type_name -> hb.Schedule
-	84,  // 131: hb.Ledger.tokens:type_name -> hb.JoinToken
-	85,  // 132: hb.Ledger.credentials:type_name -> hb.Credential
-	83,  // 133: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	113, // 134: hb.Ledger.locks:type_name -> hb.Lock
-	51,  // 135: hb.Ledger.values:type_name -> hb.Value
-	50,  // 136: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 137: hb.Ledger.health:type_name -> hb.Health
-	112, // 138: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	115, // 139: hb.Lock.sessions:type_name -> hb.LockSession
-	114, // 140: hb.Lock.succession:type_name -> hb.Succession
-	63,  // 141: hb.Lock.move:type_name -> hb.MoveLock
-	61,  // 142: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 143: hb.Agreed.row:type_name -> hb.Row
-	87,  // 144: hb.Agreed.offer:type_name -> hb.Offer
-	118, // 145: hb.Agreed.turn_state:type_name -> hb.TurnState
-	91,  // 146: hb.Task.spec:type_name -> hb.Spec
-	121, // 147: hb.Task.attempts:type_name -> hb.Attempt
-	105, // 148: hb.Task.result:type_name -> hb.Result
-	120, // 149: hb.Task.missing:type_name -> hb.Missing
-	105, // 150: hb.Attempt.result:type_name -> hb.Result
-	95,  // 151: hb.Attempt.has:type_name -> hb.Share
-	124, // 152: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	125, // 153: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	126, // 154: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	129, // 155: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	130, // 156: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	131, // 157: hb.ToRunner.read:type_name -> hb.RunnerRead
-	124, // 158: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	109, // 159: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 160: hb.FromRunner.ended:type_name -> hb.Done
-	132, // 161: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	133, // 162: hb.FromRunner.note:type_name -> hb.RunnerNote
-	109, // 163: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	127, // 164: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	128, // 165: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	166, // [166:166] is the sub-list for method output_type
-	166, // [166:166] is the sub-list for method input_type
-	166, // [166:166] is the sub-list for extension type_name
-	166, // [166:166] is the sub-list for extension extendee
-	0,   // [0:166] is the sub-list for field type_name
+	90,  // 97: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	12,  // 98: hb.MemberUp.rows:type_name -> hb.Row
+	61,  // 99: hb.AcquireLock.service:type_name -> hb.LockService
+	72,  // 100: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	65,  // 101: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	95,  // 102: hb.Schedule.spec:type_name -> hb.Spec
+	73,  // 103: hb.Schedule.ended:type_name -> hb.LastEnd
+	73,  // 104: hb.Schedule.runs:type_name -> hb.LastEnd
+	82,  // 105: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	82,  // 106: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	82,  // 107: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	89,  // 108: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	88,  // 109: hb.StateMachine.batches:type_name -> hb.Batch
+	88,  // 110: hb.StateMachine.writers:type_name -> hb.Batch
+	89,  // 111: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	88,  // 112: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	89,  // 113: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	93,  // 114: hb.Offer.tasks:type_name -> hb.Definition
+	92,  // 115: hb.Offer.unable:type_name -> hb.Unable
+	98,  // 116: hb.Offer.has:type_name -> hb.Amount
+	98,  // 117: hb.Definition.need:type_name -> hb.Amount
+	95,  // 118: hb.Submit.spec:type_name -> hb.Spec
+	101, // 119: hb.Spec.files:type_name -> hb.Blob
+	101, // 120: hb.Spec.input:type_name -> hb.Blob
+	100, // 121: hb.Spec.place:type_name -> hb.Place
+	98,  // 122: hb.Spec.need:type_name -> hb.Amount
+	98,  // 123: hb.Spec.at_most:type_name -> hb.Amount
+	101, // 124: hb.Spec.items:type_name -> hb.Blob
+	97,  // 125: hb.Spec.turns:type_name -> hb.Turns
+	96,  // 126: hb.Spec.fetch:type_name -> hb.FetchPlan
+	109, // 127: hb.Finish.result:type_name -> hb.Result
+	112, // 128: hb.Record.intent:type_name -> hb.Intent
+	113, // 129: hb.Record.started:type_name -> hb.Started
+	41,  // 130: hb.Record.ended:type_name -> hb.Done
+	111, // 131: hb.Record.mark:type_name -> hb.Mark
+	30,  // 132: hb.Intent.grant:type_name -> hb.Grant
+	139, // 133: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	121, // 134: hb.Ledger.members:type_name -> hb.Agreed
+	123, // 135: hb.Ledger.tasks:type_name -> hb.Task
+	120, // 136: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	72,  // 137: hb.Ledger.schedules:type_name -> hb.Schedule
+	84,  // 138: hb.Ledger.tokens:type_name -> hb.JoinToken
+	85,  // 139: hb.Ledger.credentials:type_name -> hb.Credential
+	83,  // 140: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	117, // 141: hb.Ledger.locks:type_name -> hb.Lock
+	51,  // 142: hb.Ledger.values:type_name -> hb.Value
+	50,  // 143: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 144: hb.Ledger.health:type_name -> hb.Health
+	116, // 145: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	87,  // 146: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	119, // 147: hb.Lock.sessions:type_name -> hb.LockSession
+	118, // 148: hb.Lock.succession:type_name -> hb.Succession
+	63,  // 149: hb.Lock.move:type_name -> hb.MoveLock
+	61,  // 150: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 151: hb.Agreed.row:type_name -> hb.Row
+	91,  // 152: hb.Agreed.offer:type_name -> hb.Offer
+	122, // 153: hb.Agreed.turn_state:type_name -> hb.TurnState
+	95,  // 154: hb.Task.spec:type_name -> hb.Spec
+	125, // 155: hb.Task.attempts:type_name -> hb.Attempt
+	109, // 156: hb.Task.result:type_name -> hb.Result
+	124, // 157: hb.Task.missing:type_name -> hb.Missing
+	109, // 158: hb.Attempt.result:type_name -> hb.Result
+	99,  // 159: hb.Attempt.has:type_name -> hb.Share
+	128, // 160: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	129, // 161: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	130, // 162: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	133, // 163: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	134, // 164: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	135, // 165: hb.ToRunner.read:type_name -> hb.RunnerRead
+	128, // 166: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	113, // 167: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 168: hb.FromRunner.ended:type_name -> hb.Done
+	136, // 169: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	137, // 170: hb.FromRunner.note:type_name -> hb.RunnerNote
+	113, // 171: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	131, // 172: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	132, // 173: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	174, // [174:174] is the sub-list for method output_type
+	174, // [174:174] is the sub-list for method input_type
+	174, // [174:174] is the sub-list for extension type_name
+	174, // [174:174] is the sub-list for extension extendee
+	0,   // [0:174] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -13960,8 +14401,14 @@ func file_hb_proto_init() {
 		(*Command_SetHealth)(nil),
 		(*Command_DeleteTask)(nil),
 		(*Command_ChangeSchedules)(nil),
+		(*Command_ChangeStateMachine)(nil),
 	}
-	file_hb_proto_msgTypes[106].OneofWrappers = []any{
+	file_hb_proto_msgTypes[90].OneofWrappers = []any{
+		(*ChangeStateMachine_Batch)(nil),
+		(*ChangeStateMachine_Checkpoint)(nil),
+		(*ChangeStateMachine_Delete)(nil),
+	}
+	file_hb_proto_msgTypes[110].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -13970,7 +14417,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[122].OneofWrappers = []any{
+	file_hb_proto_msgTypes[126].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -13983,7 +14430,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[123].OneofWrappers = []any{
+	file_hb_proto_msgTypes[127].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -13998,7 +14445,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   136,
+			NumMessages:   140,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

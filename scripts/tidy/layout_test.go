@@ -30,7 +30,7 @@ func allowedSideways() []sideways {
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
 		base      = "node/cluster node/requests node/commit"
-		parts     = "node/keys node/admission node/probe node/values node/locks node/tasks node/work node/turns node/paths node/fitness node/lifecycle node/status"
+		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/turns node/paths node/fitness node/lifecycle node/status"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
@@ -43,6 +43,7 @@ func allowedSideways() []sideways {
 		{detectors, detect + " " + detect + "/heartbeat", "they are schemes for the heartbeat machine"},
 		{detect + "/kinds", detect + " " + detect + "/swim " + detectors, "it lists them"},
 		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
+		{"consensus/ledger", "consensus/fsm", "that is a part of its state"},
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
 		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger", "they read the ledger"},
 

@@ -100,6 +100,8 @@ func (s *State) apply(o *Outcome) {
 			b.SetValue.By = o.By
 		}
 		s.setValue(o, b.SetValue)
+	case *wire.Command_ChangeStateMachine:
+		o.Verdict = changeStateMachine(s, o, b.ChangeStateMachine)
 	case *wire.Command_Offer:
 		s.offer(o, b.Offer)
 	case *wire.Command_SetHealth:

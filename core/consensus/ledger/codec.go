@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"hb/core"
+	"hb/core/consensus/fsm"
 	"hb/core/wire"
 )
 
@@ -53,6 +54,7 @@ func (s *State) Version() *Version {
 			Acts: s.acts, Health: s.health,
 			Archived: s.archive.index, ArchivedSubmit: s.archive.submit, ArchivedMillis: s.archive.millis,
 			HeldKeys: slices.Clone(s.archive.keys.list), Abandoned: s.archive.abandoned,
+			StateMachines: s.machines.Records(),
 		},
 		tasks: s.View(),
 	}
@@ -174,7 +176,9 @@ func Decode(b []byte) (*State, error) {
 	s := New(core.ClusterID(l.Cluster), l.ClusterName)
 	s.applied, s.wall, s.expired, s.voters, s.epoch = l.Applied, l.WallNanos, l.ExpiredMillis, l.Voters, core.Epoch(l.Epoch)
 	s.digests, s.paused = digests{sum: l.Digest, since: l.Applied}, l.Paused
-	err = s.load(&l)
+	if s.machines, err = fsm.Load(l.StateMachines, l.Applied); err == nil {
+		err = s.load(&l)
+	}
 	if err == nil {
 		err = s.loadTasks(tasks)
 	}

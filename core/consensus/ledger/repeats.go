@@ -42,7 +42,8 @@ func (s *State) lastCarried() []uint64 { return s.carried[max(0, len(s.carried)-
 func saysHowFromNowOn(c *wire.Command) bool {
 	switch c.Body.(type) {
 	case *wire.Command_SetValue, *wire.Command_Drain, *wire.Command_SetVoters, *wire.Command_SetVote,
-		*wire.Command_SetSchedule, *wire.Command_DropSchedule, *wire.Command_PauseSchedule, *wire.Command_ChangeSchedules:
+		*wire.Command_SetSchedule, *wire.Command_DropSchedule, *wire.Command_PauseSchedule, *wire.Command_ChangeSchedules,
+		*wire.Command_ChangeStateMachine:
 		return true
 	}
 	return false

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/fsm"
 	"hb/core/wire"
 )
 
@@ -98,6 +99,7 @@ type State struct {
 	keys      []*wire.DatagramKey // oldest first
 
 	values   values
+	machines fsm.Set
 	carried  []uint64               // see lastCarried
 	locks    []*wire.Lock           // by name
 	sessions map[LockSession]string // the name of the lock that each is in
@@ -180,6 +182,7 @@ func (s *State) Begin(epoch core.Epoch, index uint64, leader core.NodeID, raft c
 		s.setMember(m)
 	}
 	s.takeRestoreLock(leader)
+	s.machines.Begin(epoch)
 }
 
 // reasonRecovered is why members are down with which a new epoch begins.

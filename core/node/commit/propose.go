@@ -75,7 +75,7 @@ func (p *Pipeline) ProposeAs(client uint64, c *wire.Command, done func(Result)) 
 func (p *Pipeline) ProposeFor(client uint64, c *wire.Command, done func(Result)) {
 	p.ProposeAs(client, c, func(r Result) {
 		if f := r.Err(); f != nil {
-			if f.Code == core.CodeNo && c.GetSetValue() != nil {
+			if f.Code == core.CodeNo && (c.GetSetValue() != nil || c.GetChangeStateMachine() != nil) {
 				f.Cause = core.CauseConflict
 			}
 			p.clients.Reply(client, f)

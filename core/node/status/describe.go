@@ -48,6 +48,8 @@ func (p *Part) commandText(c *wire.Command) string {
 		return b.Deed.Subject + ": " + b.Deed.Text
 	case *wire.Command_Note:
 		return fmt.Sprintf("note: %s", b.Note.Text)
+	case *wire.Command_ChangeStateMachine:
+		return stateMachineText(b.ChangeStateMachine)
 	case *wire.Command_SetVoters:
 		return fmt.Sprintf("voters: %d shall vote", b.SetVoters.Target)
 	case *wire.Command_SetVote:
@@ -139,6 +141,17 @@ func valueText(c *wire.Command) string {
 	default:
 		return fmt.Sprintf("set %s: %d bytes", v.Key, len(v.Value))
 	}
+}
+
+// stateMachineText describes a command about a state machine without showing its data.
+func stateMachineText(c *wire.ChangeStateMachine) string {
+	text := fmt.Sprintf("%d bytes of commands", len(c.GetBatch().GetData()))
+	if part := c.GetCheckpoint(); part != nil {
+		text = fmt.Sprintf("%d of %d bytes of a checkpoint", part.Offset+uint64(len(part.Data)), part.Size)
+	} else if c.GetDelete() {
+		text = "delete"
+	}
+	return "state machine " + c.GetName() + ": " + text
 }
 
 // scheduleText describes a command about a schedule, or returns "".

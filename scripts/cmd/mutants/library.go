@@ -7,4 +7,14 @@ var libraryBugs = []bug{
 		"		h.cancel(ErrLockLost)\n",
 		"		_ = ErrLockLost\n",
 	}}}, "core/client.TestTheContextEndsBeforeTheLeaseWhenTheNodeHangs"},
+	{mutant{"a state machine stores a batch twice", []change{{
+		"core/consensus/fsm/apply.go",
+		"b.Number <= m.Writers[i].Number:",
+		"b.Number < m.Writers[i].Number:",
+	}}}, "core/sim.TestReplicasApplyEachCommandOnceThroughFaults"},
+	{mutant{"a node that lags resets a replica", []change{{
+		"core/node/replicas/replicas.go",
+		"env.Commit.ReadFor(w.ID, func() { env.Clients.Reply(w.ID, w.page()) })",
+		"env.Clients.Reply(w.ID, page)",
+	}}}, "core/sim.TestReplicasApplyEachCommandOnceThroughFaults"},
 }

@@ -1,0 +1,259 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// buildKV builds the manual's key-value store in a module of its own.
+func buildKV(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	cmd := exec.Command("sh", "-ec", `
+		hb=$(cd ../.. && pwd)
+		cp ../cmd/kv/main.go "$hb/go.sum" "$1" && cd "$1"
+		go mod init kv && go mod edit -require hb@v0.0.0 -replace "hb=$hb"
+		go build -mod=mod -buildvcs=false`, "sh", dir)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+	return filepath.Join(dir, "kv")
+}
+
+// A kvCluster is a cluster with the store beside each node, and what clients have seen of it.
+type kvCluster struct {
+	*cluster
+	program string
+	stores  map[*node]*exec.Cmd
+	began   time.Time
+
+	requests atomic.Int64
+	answered [3]atomic.Int64 // by node
+	mutex    sync.Mutex
+	history  []porcupine.Operation
+}
+
+type kvRequest struct{ method, key, value string }
+
+// kvModel is the store without replication. The output of a request without an answer is nil.
+func kvModel() porcupine.Model {
+	return porcupine.Model{
+		Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
+			byKey := map[string][]porcupine.Operation{}
+			for _, o := range history {
+				byKey[o.Input.(kvRequest).key] = append(byKey[o.Input.(kvRequest).key], o)
+			}
+			return slices.Collect(maps.Values(byKey))
+		},
+		Init: func() any { return "" },
+		Step: func(state, input, output any) (bool, any) {
+			q, old := input.(kvRequest), state.(string)
+			return output == nil || output == state, map[string]string{"GET": old, "PUT": q.value, "POST": old + q.value}[q.method]
+		},
+	}
+}
+
+// restartStore kills the store beside a node, if it runs, and starts it with an empty state.
+func (k *kvCluster) restartStore(n *node) {
+	k.t.Helper()
+	k.killStore(n)
+	socket := filepath.Join(n.Dir, "kv.sock")
+	_ = os.Remove(socket) // there is none at first
+	k.must(n, "wait", "ready", "--timeout", "90s")
+	cmd := exec.Command(k.program, socket)
+	cmd.Env, cmd.Stderr = []string{"HB_SOCKET=" + n.Socket}, os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		k.t.Fatal(err)
+	}
+	k.stores[n] = cmd
+}
+
+func (k *kvCluster) killStore(n *node) {
+	if cmd := k.stores[n]; cmd != nil {
+		_, _ = cmd.Process.Kill(), cmd.Wait() // Wait reports the signal
+	}
+}
+
+var errKVRefused = errors.New("the store has changed nothing")
+
+// send sends a request to the store beside a node.
+func (k *kvCluster) send(n *node, q kvRequest) (string, error) {
+	conn, err := net.Dial("unix", filepath.Join(n.Dir, "kv.sock"))
+	if err != nil {
+		return "", errKVRefused
+	}
+	defer conn.Close()
+	r, err := http.NewRequest(q.method, "http://kv/"+q.key, strings.NewReader(q.value))
+	if err != nil {
+		return "", err
+	}
+	resp, err := (&http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}).RoundTrip(r)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	switch resp.StatusCode {
+	case http.StatusOK:
+		return string(body), err
+	case http.StatusServiceUnavailable:
+		return "", errKVRefused
+	}
+	return "", errors.New(string(body))
+}
+
+// mustPut sets a value that is not part of the history.
+func (k *kvCluster) mustPut(n *node, key, value string) {
+	k.t.Helper()
+	k.eventually("a value is set", time.Minute, func() bool {
+		_, err := k.send(n, kvRequest{"PUT", key, value})
+		return err == nil
+	})
+}
+
+const kvKeys = 4
+
+// work has two clients at each node read and write until stop is called.
+func (k *kvCluster) work() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var clients sync.WaitGroup
+	for i := range 2 * len(k.nodes) {
+		clients.Go(func() {
+			for pace := time.Tick(5 * time.Millisecond); ctx.Err() == nil; <-pace {
+				q := kvRequest{[]string{"GET", "GET", "PUT", "POST", "POST"}[rand.IntN(5)], fmt.Sprint(rand.IntN(kvKeys)), fmt.Sprint(k.requests.Add(1), " ")}
+				o := porcupine.Operation{Input: q, Call: int64(time.Since(k.began)), Return: math.MaxInt64}
+				if got, err := k.send(k.nodes[i/2], q); err == nil {
+					o.Output, o.Return = got, int64(time.Since(k.began))
+					k.answered[i/2].Add(1)
+				} else if q.method == "GET" || errors.Is(err, errKVRefused) {
+					continue
+				}
+				k.mutex.Lock()
+				k.history = append(k.history, o)
+				k.mutex.Unlock()
+			}
+		})
+	}
+	stop = func() {
+		cancel()
+		clients.Wait()
+	}
+	k.t.Cleanup(stop)
+	return stop
+}
+
+// progress waits until the store of every node but one has answered many more requests.
+func (k *kvCluster) progress(but *node) {
+	k.t.Helper()
+	for i, n := range k.nodes {
+		want := k.answered[i].Load() + 150
+		k.eventually(n.Name+" answers", 90*time.Second, func() bool { return n == but || k.answered[i].Load() >= want })
+	}
+}
+
+// compactWithout writes so much while a node is down that the others delete what it lacks.
+func (k *kvCluster) compactWithout(n *node) {
+	k.t.Helper()
+	index := strings.TrimSpace(k.must(n, "log", "append", "before the compaction"))
+	k.kill(n)
+	for range 600 {
+		k.mustPut(k.other(n), "ballast", strings.Repeat("x", 45<<10))
+	}
+	for _, other := range k.nodes {
+		k.eventually("the log is compacted", time.Minute, func() bool {
+			return other == n || strings.Contains(k.hb(other, "log", "--from", index, "--count", "1").err, "has deleted")
+		})
+	}
+	k.start(n)
+}
+
+// wipe replaces a node by one with an empty disk. Its store keeps running.
+func (k *kvCluster) wipe(n *node) {
+	k.t.Helper()
+	k.kill(n)
+	if err := os.RemoveAll(n.Data()); err != nil {
+		k.t.Fatal(err)
+	}
+	k.progress(n)
+	k.must(k.other(n), "forget", "--force", "--yes", n.Name)
+	if r := n.set(k.t, "join", strings.TrimSpace(k.must(k.other(n), "token", "create")), k.other(n).Addr); r.code != 0 {
+		k.t.Fatalf("hb join: %+v", r)
+	}
+	k.start(n)
+	k.must(n, "wait", "ready", "voters=3", "--timeout", "90s")
+}
+
+// restore takes a backup, has all stores apply writes that it lacks, and restores it. The stores
+// keep running, and no client may see those writes.
+func (k *kvCluster) restore() {
+	k.t.Helper()
+	backup := filepath.Join(k.t.TempDir(), "backup")
+	k.must(k.nodes[0], "snapshot", "save", backup)
+	for i := range kvKeys + len(k.nodes) {
+		k.mustPut(k.nodes[i%len(k.nodes)], fmt.Sprint(i), "after the backup")
+	}
+	for _, n := range k.nodes {
+		k.kill(n)
+	}
+	for i, n := range k.nodes {
+		args := []string{"recover", "--rejoin", "--yes", "--data", n.Data()}
+		if i == 0 {
+			args = []string{"snapshot", "restore", "--yes", "--data", n.Data(), backup}
+		}
+		if r := k.offline(args...); r.code != 0 {
+			k.t.Fatalf("hb %v: %+v", args, r)
+		}
+	}
+	k.startAll()
+}
+
+func TestTheKeyValueStoreOfTheManualIsLinearizable(t *testing.T) {
+	t.Parallel()
+	l, c := lanCluster(t, 3)
+	k := &kvCluster{cluster: c, program: buildKV(t), stores: map[*node]*exec.Cmd{}, began: time.Now()}
+	c.startAll()
+	for _, n := range c.nodes {
+		c.must(n, "wait", "ready", "voters=3", "leader", "--timeout", "90s")
+		k.restartStore(n)
+		t.Cleanup(func() { k.killStore(n) })
+	}
+	stop := k.work()
+	for _, fault := range []func(leader *node){
+		func(n *node) { c.kill(n); k.progress(n); c.start(n) },
+		func(n *node) { l.plug(c.at(n), false); k.progress(n); l.plug(c.at(n), true) },
+		k.restartStore,
+		k.compactWithout,
+		k.wipe,
+		func(*node) { stop(); k.restore(); stop = k.work() },
+		k.restartStore,
+	} {
+		k.progress(nil)
+		fault(c.leader(c.nodes[0]))
+	}
+	k.progress(nil)
+	stop()
+	if result := porcupine.CheckOperationsTimeout(kvModel(), k.history, 2*time.Minute); result != porcupine.Ok {
+		t.Errorf("porcupine calls the history of %d operations %s", len(k.history), result)
+	}
+	t.Logf("%d operations", len(k.history))
+}
