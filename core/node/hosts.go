@@ -63,6 +63,8 @@ type keysHost struct{ n *Node }
 
 func (h keysHost) StartGrant(g *wire.Grant) { h.n.work.HandleGrant(g) }
 
+func (h keysHost) HandOver(to core.RaftID) { h.n.replogStep(replog.Transfer{To: to}) }
+
 func (h keysHost) FetchLog(from core.NodeID, commit uint64) {
 	h.n.replogStep(replog.Heard{Node: from, Commit: commit})
 }

@@ -44,7 +44,8 @@
 //   - The node asks for a key at most once a second, and answers each member at most twice
 //     a second.
 //   - A stale key is not rotated, and Rotate is refused, if that would make secrets
-//     unreadable. Only a leader that cannot get the newest key gives them up.
+//     unreadable. Only a leader gives them up, with a warning, if neither it nor a voter
+//     that answers has the newest key.
 //   - A task that uses secrets starts only after this node has applied its grant, and so
 //     every secret that was set before.
 package keys

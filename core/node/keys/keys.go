@@ -20,6 +20,8 @@ type Host interface {
 	StartGrant(*wire.Grant)
 	// FetchLog reports that a member has the log committed up to an index.
 	FetchLog(from core.NodeID, commit uint64)
+	// HandOver asks another voter to lead.
+	HandOver(to core.RaftID)
 }
 
 // A Vault holds a node's private keys and does all that needs them. A call may take tens of

@@ -57,9 +57,11 @@ type scene struct {
 	part    *Part
 	vault   fakeVault
 	started []*wire.Grant
+	heirs   []core.RaftID
 	fetched []uint64
 }
 
+func (s *scene) HandOver(to core.RaftID)               { s.heirs = append(s.heirs, to) }
 func (s *scene) StartGrant(g *wire.Grant)              { s.started = append(s.started, g) }
 func (s *scene) FetchLog(_ core.NodeID, commit uint64) { s.fetched = append(s.fetched, commit) }
 

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"strings"
 	"time"
 
 	"hb/core"
@@ -73,7 +74,7 @@ func (p *Part) maintainKey() {
 			r.missingSince = now
 		}
 		if now >= r.missingSince.Add(maxKeyWait) {
-			p.rotate(0, "nobody knew the last", p.proposalDone)
+			p.replaceMissingKey()
 		}
 		r.due = now.Add(keyRetry)
 		return
@@ -81,6 +82,22 @@ func (p *Part) maintainKey() {
 		p.wrapMissing()
 	}
 	r.missingSince = 0
+}
+
+// replaceMissingKey makes a new key on a leader that cannot get the newest. That loses all
+// secrets, so it hands over instead if another voter has the key.
+func (p *Part) replaceMissingKey() {
+	state := p.view.Ledger()
+	if p.wouldLoseSecrets() {
+		for _, id := range p.view.Voters() {
+			if raft, _ := p.view.RaftOf(id); id != p.view.ID() && state.WrappedFor(id) != nil && p.view.Responsive(raft) {
+				p.host.HandOver(raft)
+				return
+			}
+		}
+		p.out.Log(true, "no voter that has the cluster key answers, so this leader makes a new one; set these secrets again: "+strings.Join(state.Secrets(), ", "))
+	}
+	p.rotate(0, "nobody knew the last", p.proposalDone)
 }
 
 // rotate proposes the next generation, wrapped for every member with a credential. The log

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -69,4 +70,20 @@ func TestRotateAnswersWithTheNewGenerationAndLogsTheUser(t *testing.T) {
 
 func TestRotateIsRefusedWithoutALeader(t *testing.T) {
 	wantFault(t, newScene(t, 0).ask(Rotate{}), core.CodeNoQuorum)
+}
+
+func TestALeaderWithoutTheKeyGivesUpSecretsOnlyIfNoVoterHasIt(t *testing.T) {
+	s := withPin(t)
+	s.rotateFor(3)
+	s.Pass(time.Minute)
+	s.wantKey(2, "", 3)
+	if len(s.heirs) == 0 || s.heirs[0] != 3 {
+		t.Fatalf("handed over to %v, want 3", s.heirs)
+	}
+	s.PathDown[3] = time.Minute
+	s.Pass(keyRetry)
+	s.wantKey(3, "nobody knew the last", 1, 2, 3)
+	if lines := strings.Join(s.Lines, "\n"); !strings.Contains(lines, "set these secrets again: pin") {
+		t.Errorf("no warning names the secret: %q", lines)
+	}
 }
