@@ -47,7 +47,7 @@ type snapping struct {
 // electionTimeout is the shortest time after which this member elects anew, and as a leader
 // takes its disk for stalled: both may only seem so to one that is late itself.
 func (l *Log) electionTimeout() time.Duration {
-	return electionTicks * (l.opt.Tick + l.late.extra(l.opt.Tick))
+	return electionTicks * (l.opt.Tick + l.late.extra())
 }
 
 // switchEngine starts the engine when the applied log makes this member a voter

@@ -25,6 +25,9 @@ const (
 	allKept       = 32                     // members, to all of whom connections may stay open
 	pieceTries    = 3                      // failures after which a snapshot is begun anew elsewhere
 	maxLate       = 8                      // pulls that were given up and may still be answered
+	restSlacks    = 3                      // how many times its slack an overloaded member rests
+	restShare     = 20                     // a rest is at most this part of the uptime: a cluster that forms needs the log
+	maxRest       = 20 * time.Second       // between two pulls of an overloaded member
 	maxUnsynced   = 4                      // pages on their way to the disk while the next is pulled
 )
 
@@ -61,6 +64,9 @@ type follow struct {
 	// it is a member, and would not answer.
 	lender core.NodeID
 	pace   pace
+	// rest is until when an overloaded member pulls nothing that nobody here waits for.
+	rest  core.Instant
+	began core.Instant
 
 	// invitation is the leader's message to a voter that shall pull a snapshot
 	// (fetch.go).
@@ -131,7 +137,7 @@ func (l *Log) nudged(from core.RaftID, m *raftpb.Message) {
 // pullMore sends the next pull when there is reason for one and none in flight.
 func (l *Log) pullMore() {
 	f := &l.follow
-	if l.engine != nil && !l.inviting() || f.asked.to != 0 || f.whole != nil || l.disk.installing != 0 || len(l.disk.pending) >= maxUnsynced {
+	if l.engine != nil && !l.inviting() || f.asked.to != 0 || f.whole != nil || l.disk.installing != 0 || len(l.disk.pending) >= maxUnsynced || l.resting() {
 		return
 	}
 	wait := time.Duration(0)
@@ -162,6 +168,13 @@ func (l *Log) pullMore() {
 	}
 	f.asked = asked{to: to, nonce: f.nonce, at: l.now, deadline: l.now.Add(timeout + wait), news: wait == liveWait}
 	l.emit(Pull{To: to, Pull: p})
+}
+
+// resting reports whether the next pull is put off. One large page costs both sides much less
+// than many small ones, and leaves the processors to the leader.
+func (l *Log) resting() bool {
+	f := &l.follow
+	return l.now < f.rest && l.engine == nil && !f.live && !f.astray && f.nudge == 0
 }
 
 // source picks the usual one, or else one of those who have more, at random, so that

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/overload"
 	"hb/core/wire"
 	"hb/core/wire/alloctest"
 
@@ -365,4 +366,25 @@ func TestWhoIsGoneIsAskedForNothing(t *testing.T) {
 	if to := pulledFrom(l, core.Instant(time.Minute), Heard{Node: 3, Commit: 10}); to != 3 {
 		t.Errorf("2 is down, and then %v is asked instead of 3", to)
 	}
+}
+
+func TestAnOverloadedMemberPullsLessOftenUnlessSomebodyWaits(t *testing.T) {
+	w := newWorld(t, 2)
+	w.cluster(4)
+	member := w.sites[slices.IndexFunc(w.sites, func(s *site) bool { return s.log.Role(s.raft) == "member" })]
+	w.run(restShare * maxRest)
+	member.log.opt.Overload = &overload.Gauge{}
+	member.log.opt.Overload.ObserveQueue(0, 100) // 5 s of slack
+	before := member.pulls
+	for i := range 20 {
+		w.propose(w.leader(), fmt.Sprint(i))
+		w.run(time.Second)
+	}
+	if n := member.pulls - before; n > 3 {
+		t.Errorf("%d pulls in 20 s, want at most 3", n)
+	}
+	w.until("it has caught up", maxRest, w.level)
+	w.propose(w.leader(), "awaited")
+	w.step(member, Follow{On: true})
+	w.until("the awaited entry is there", time.Second, func() bool { return slices.Contains(member.data, "awaited") })
 }

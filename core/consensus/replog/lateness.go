@@ -42,13 +42,13 @@ func (s *lateness) note(now, due core.Instant, tick time.Duration) {
 }
 
 // extra returns how much longer than a tick the engine's clock takes to move.
-func (s *lateness) extra(tick time.Duration) time.Duration {
-	return max(s.mean, min(s.queued, mostLate*tick)) + s.stretch
+func (s *lateness) extra() time.Duration {
+	return max(s.mean, s.queued) + s.stretch
 }
 
 // ticks says whether the engine's clock moves with this tick.
 func (s *lateness) ticks(tick time.Duration) bool {
-	slow := s.extra(tick)
+	slow := s.extra()
 	if s.owed += tick; s.owed < tick+slow {
 		return false
 	}

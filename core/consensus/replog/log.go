@@ -103,6 +103,9 @@ func (l *Log) Step(now core.Instant, ev Event) []Effect {
 func (l *Log) takeInTime(ev Event) {
 	spare := l.patient()
 	l.late.queued = l.opt.Overload.Slack() / electionTicks
+	if l.lead.told.Raft == 0 { // waiting for a leader that is merely slow is worth more than for none
+		l.late.queued = min(l.late.queued, mostLate*l.opt.Tick)
+	}
 	if l.now >= l.due {
 		l.late.note(l.now, l.due, l.opt.Tick)
 	}
@@ -131,6 +134,8 @@ func (l *Log) nextTick() core.Instant {
 		return core.Never
 	case l.next != 0 && l.idle() && l.follow.asked.to != 0:
 		return max(l.next, l.follow.asked.deadline)
+	case l.next != 0 && l.idle() && l.resting():
+		return max(l.next, l.follow.rest)
 	case l.patient():
 		return l.next.Add(l.opt.Tick)
 	}
@@ -149,6 +154,7 @@ func (l *Log) patient() bool {
 // begin starts the clock, at a random phase: voters that tick in step would
 // often campaign in the same tick and share the votes.
 func (l *Log) begin() {
+	l.follow.began = l.now
 	l.next = l.now.Add(1 + time.Duration(l.opt.Rand.Int64N(int64(l.opt.Tick))))
 	l.noteConf()
 	l.settle()

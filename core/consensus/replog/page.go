@@ -61,6 +61,9 @@ func (l *Log) pageCame(ev PageCame) {
 	delete(f.shy, ev.From)
 	f.pace.came(proto.Size(p), l.now.Sub(at))
 	l.heard(ev.From, p.GetCommit())
+	if l.Commit() >= p.GetCommit() {
+		f.rest = l.now.Add(min(restSlacks*l.opt.Overload.Slack(), l.now.Sub(f.began)/restShare, maxRest))
+	}
 	f.giveUp = l.now.Add(l.opt.ReplaceAfter)
 }
 

@@ -10,6 +10,10 @@ import (
 // calls itself degraded. It is as long as an election takes.
 const stallTimeout = 2 * time.Second
 
+// stallSlacks is how often the slack for overload is added to that: the writer waits for a
+// processor before and after each system call.
+const stallSlacks = 4
+
 // A diskWatch detects a disk that accepts appends and does not finish them.
 type diskWatch struct {
 	last, done uint64       // the sequence numbers of the last append begun and finished
@@ -36,4 +40,6 @@ func (p *Part) Appending(seq uint64) { p.disk.append(p.view.Now(), seq) }
 func (p *Part) Synced(seq uint64) { p.disk.synced(p.view.Now(), seq) }
 
 // DiskStalled reports whether the disk has an append and has finished none for too long.
-func (p *Part) DiskStalled() bool { return p.disk.stalled(p.view.Now()) }
+func (p *Part) DiskStalled() bool {
+	return p.disk.stalled(p.view.Now().Add(-stallSlacks * p.view.Overload.Slack()))
+}
