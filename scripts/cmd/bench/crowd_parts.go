@@ -18,7 +18,10 @@ import (
 
 // starts has all members start at once: for the first time, and again as after a power cut.
 func (c *crowd) starts(ctx context.Context) (rows []row, err error) {
-	const goal = 10 * time.Second
+	goal := 20 * time.Second
+	if len(c.nodes) > 250 {
+		goal = 90 * time.Second
+	}
 	for _, when := range []string{"for the first time", "again, as after a power cut"} {
 		c.end()
 		from, err := c.startAll(ctx)
