@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/overload"
 )
 
 func TestTheDeathOfALeaderWhoseHostRefusesIsFollowedByAnElectionAtOnce(t *testing.T) {
@@ -251,4 +252,27 @@ func TestAVoterWhosePacketsAreLostSaysSoOnceAndWhenThatIsOver(t *testing.T) {
 	if got := count("heard the leader"); got != 1 {
 		t.Errorf("it says %d times that it is over: %q", got, w.notes)
 	}
+}
+
+func TestOverloadedVotersElectSoonAndThenWaitForTheirLeader(t *testing.T) {
+	w := newWorld(t, 6)
+	w.cluster(3)
+	w.opt.Overload = &overload.Gauge{}
+	w.opt.Overload.ObserveQueue(0, 400) // 20 s of slack
+	for _, s := range w.sites {
+		w.crash(s, false)
+	}
+	for _, s := range w.sites {
+		w.start(s)
+	}
+	w.until("a leader", 3*time.Second, func() bool { return w.leader() != nil })
+	w.commit("a")
+	w.until("all level", 10*time.Second, w.level)
+	first := w.leader()
+	w.cut = func(a, b int) bool { return a == first.n || b == first.n }
+	w.run(12 * time.Second)
+	if w.leader() != first {
+		t.Error("the leader was replaced within the slack")
+	}
+	w.until("another leader", 2*time.Minute, func() bool { return w.leader() != nil && w.leader() != first })
 }

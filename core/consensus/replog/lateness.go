@@ -20,6 +20,8 @@ type lateness struct {
 	queued  time.Duration // how long a busy process waits for a processor here (core/overload)
 	stretch time.Duration // what long links add to each tick (distance.go)
 	owed    time.Duration // time that has passed and was not given to the engine yet
+
+	firstTerm uint64 // the term in which this process began
 }
 
 const (
@@ -39,6 +41,20 @@ func (s *lateness) note(now, due core.Instant, tick time.Duration) {
 		sum += late
 	}
 	s.mean = sum / time.Duration(len(s.recent)-1)
+}
+
+// overloadStretch returns what overload adds to each tick. A slow leader gets all the slack, and
+// an election in progress some. Until either is known, a voter that has just started asks as
+// soon as ever, because pre-votes disturb nobody.
+func (l *Log) overloadStretch() time.Duration {
+	stretch := l.opt.Overload.Slack() / electionTicks
+	switch {
+	case l.lead.told.Raft != 0:
+		return stretch
+	case l.Term() > l.late.firstTerm:
+		return min(stretch, mostLate*l.opt.Tick)
+	}
+	return 0
 }
 
 // extra returns how much longer than a tick the engine's clock takes to move.

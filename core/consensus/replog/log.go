@@ -102,10 +102,7 @@ func (l *Log) Step(now core.Instant, ev Event) []Effect {
 // along, the one after it is due as well.
 func (l *Log) takeInTime(ev Event) {
 	spare := l.patient()
-	l.late.queued = l.opt.Overload.Slack() / electionTicks
-	if l.lead.told.Raft == 0 { // waiting for a leader that is merely slow is worth more than for none
-		l.late.queued = min(l.late.queued, mostLate*l.opt.Tick)
-	}
+	l.late.queued = l.overloadStretch()
 	if l.now >= l.due {
 		l.late.note(l.now, l.due, l.opt.Tick)
 	}
@@ -154,7 +151,7 @@ func (l *Log) patient() bool {
 // begin starts the clock, at a random phase: voters that tick in step would
 // often campaign in the same tick and share the votes.
 func (l *Log) begin() {
-	l.follow.began = l.now
+	l.follow.began, l.late.firstTerm = l.now, l.Term()
 	l.next = l.now.Add(1 + time.Duration(l.opt.Rand.Int64N(int64(l.opt.Tick))))
 	l.noteConf()
 	l.settle()
