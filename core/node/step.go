@@ -26,6 +26,7 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 			n.effects = n.effects[:0]
 		}
 		if at, is := ev.(Clock); is { // what begins has a time already
+			n.now = now
 			n.setClock(at.Offset)
 		}
 		if n.waking.old.IsValid() && !n.wake(now, ev) {

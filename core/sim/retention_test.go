@@ -123,6 +123,21 @@ func TestOutputIsEvictedExactlyWhenThatMakesRoom(t *testing.T) {
 	}
 }
 
+// The jump is measured from the time of the start, however long the machine has been up.
+func TestAnOnlyVoterDoubtsAJumpThatIsShorterThanItsUptime(t *testing.T) {
+	c := newSwept(t, 960, 1, space.Amount{Bytes: 1 << 40, Inodes: 1 << 20})
+	kept := c.leaveOutput(&wire.Spec{Name: "pay", Key: "pay"}, space.Amount{Bytes: 1, Inodes: 1})
+	c.Kill(0)
+	c.hosts[0].zero += core.Instant(30 * day)
+	c.SetClock(0, 20*day)
+	c.Restart(0)
+	pass(t, c.World, 3*time.Minute)
+	c.must(c.Sweep(true))
+	if record, err := c.Records.Task(kept); record == nil || err != nil || c.referee.ledger.Keys() != 1 {
+		t.Errorf("want the record (%v, %v) and its key (%d)", record != nil, err, c.referee.ledger.Keys())
+	}
+}
+
 func TestAnOnlyVotersWrongClockDeletesNothing(t *testing.T) {
 	for _, how := range []struct {
 		hosts, restarts int
