@@ -42,9 +42,18 @@ type files struct {
 }
 
 func newFiles(dataDir string, d *daemon) *files {
+	store := blobs.Open(filepath.Join(dataDir, "blobs"))
+	store.Damaged = func(path string) {
+		d.logger.line(true, path+" is damaged and was deleted; if a task needs it, it is fetched from another member")
+	}
 	d.Manager = taskfiles.New(taskfiles.Options{
-		DataDir: dataDir, Store: blobs.Open(filepath.Join(dataDir, "blobs")), Addr: d.place.now, Dial: d.network.routes.call,
+		DataDir: dataDir, Store: store, Addr: d.place.now, Dial: d.network.routes.call,
 		Ask: d.Ask, Ended: d.keptBlobs, Warn: func(text string) { d.logger.line(true, text) }, Spawn: d.group.Go, Context: d.ctx,
+		Lost: func(path string) {
+			text := path + " is damaged or missing, and no member has a copy. hb snapshot save names the schedule or task that needs it: add or submit that again"
+			d.logger.line(true, text)
+			d.recordDamage(text)
+		},
 	})
 	return &files{
 		Manager: d.Manager, dataDir: dataDir, fetcher: d.Fetcher, tell: d.queue.tell, log: d.logger.line, ctx: d.ctx, spawn: d.group.Go,

@@ -40,6 +40,8 @@ type Options struct {
 	// Ended returns the blobs of the tasks that have ended and not expired.
 	Ended func() (map[string]bool, error)
 	Warn  func(text string)
+	// Lost is told the file of a blob that a schedule or an open task needs, and no member has.
+	Lost func(path string)
 	// Spawn starts a goroutine that the node waits for. Context ends when the node does.
 	Spawn   func(func())
 	Context context.Context
@@ -102,7 +104,7 @@ func (m *Manager) Run() {
 		if uptime%recheckEvery == 0 {
 			clear(confirmed)
 		}
-		if due := uptime%cleanEvery == 0; !m.store.Empty() {
+		if due := uptime%cleanEvery == 0; !m.store.Empty() || due && m.votes(ctx) {
 			c, err := m.cluster(ctx, false)
 			if !slices.Equal(c.up, up) {
 				up, repairs = c.up, repairsPerChange
@@ -127,6 +129,12 @@ func (m *Manager) Run() {
 			return
 		}
 	}
+}
+
+// votes reports whether this member is a voter.
+func (m *Manager) votes(ctx context.Context) bool {
+	c, _ := m.cluster(ctx, false)
+	return slices.ContainsFunc(c.up, func(p Peer) bool { return p.self && p.voter })
 }
 
 // isTransient reports whether err is about the state of the node, which reports that itself.

@@ -3,6 +3,7 @@ package taskfiles
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -189,6 +190,7 @@ func (m *Manager) repair(ctx context.Context, c cluster, confirmed map[blobs.ID]
 	for key := range open.Wanted {
 		var id blobs.ID
 		copy(id[:], key)
+		m.audit(ctx, c, id, confirmed)
 		if size, ok := m.store.Size(id); ok {
 			sizes[id] = size
 		}
@@ -209,6 +211,36 @@ func (m *Manager) repair(ctx context.Context, c cluster, confirmed map[blobs.ID]
 		}
 	}
 	return err
+}
+
+// audit verifies this member's copy of a blob if it may have changed, and fetches it again if it
+// is damaged or deleted. A blob that no member has is reported by one that had it, or else by one
+// of the voters, which looks for it whenever confirmed does not have it.
+func (m *Manager) audit(ctx context.Context, c cluster, id blobs.ID, confirmed map[blobs.ID][]Peer) {
+	_, here := m.store.Size(id)
+	if here && (m.store.Checked(id) || m.store.Verify(ctx, id)) {
+		return
+	}
+	holders, seen := confirmed[id]
+	find := m.Fetcher.Fetch
+	if !here && !slices.ContainsFunc(holders, func(p Peer) bool { return p.self }) {
+		if seen || !c.answersFor(id) {
+			return
+		}
+		find = m.Fetcher.Locate
+	}
+	sources, complete := c.sources(id)
+	var absent *blobs.Absent
+	if errors.As(find(ctx, id, sources), &absent) && absent.Sure && complete {
+		m.o.Lost(m.store.Path(id))
+	}
+	confirmed[id] = nil
+}
+
+// answersFor reports whether this member is the first voter for a blob.
+func (c cluster) answersFor(id blobs.ID) bool {
+	first, _ := rank(id, slices.DeleteFunc(slices.Clone(c.up), func(p Peer) bool { return !p.voter }), 1, false)
+	return len(first) > 0 && first[0].self
 }
 
 // bySize returns the IDs of some blobs, the smallest first.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -204,6 +205,59 @@ func TestABackupHasTheFilesOfSchedulesAndTheSmallestOfTasks(t *testing.T) {
 		}
 		if got, err := blobs.ReadArchive(bufio.NewReader(&file), nil); err != nil || !maps.Equal(got, want) {
 			t.Errorf("the archive has %v, %v; want %v", got, err, want)
+		}
+	})
+}
+
+func TestDamagedFilesAreRepairedOrReported(t *testing.T) {
+	overwrite := func(path string) error { return os.WriteFile(path, []byte("other"), 0o600) }
+	for name, c := range map[string]struct {
+		members int
+		stopped bool
+		harm    func(path string) error
+		lost    bool
+	}{
+		"overwritten, one of three": {3, false, overwrite, false},
+		"deleted, one of three":     {3, false, os.Remove, false},
+		"sums deleted, alone":       {1, true, func(path string) error { return os.Remove(path + ".sums") }, false},
+		"sums overwritten, alone":   {1, true, func(path string) error { return overwrite(path + ".sums") }, false},
+		"overwritten, alone":        {1, false, overwrite, true},
+		"all deleted, alone":        {1, true, func(path string) error { return os.RemoveAll(filepath.Dir(path)) }, true},
+	} {
+		for _, size := range []int{100, 5 * blobs.PieceSize} {
+			withSites(t, c.members, c.members, func(t *testing.T, s *sites) {
+				contents := noise(1, size)
+				id, _ := s.submit(contents)
+				pass(2 * cleanEvery)
+				victim := holders(s.all, id, contents)[0]
+				if c.stopped {
+					victim.stop()
+				}
+				if err := c.harm(victim.node.store.Path(id)); err != nil {
+					t.Fatal(err)
+				}
+				if c.stopped {
+					victim.start()
+				}
+				pass(3 * cleanEvery)
+				if intact, lost := victim.node.store.Verify(t.Context(), id), victim.lost.Load() == 1; intact == c.lost || lost != c.lost {
+					t.Errorf("%s, %d bytes: intact %v, reported as lost %d times", name, size, intact, victim.lost.Load())
+				}
+			})
+		}
+	}
+}
+
+func TestAFileThatIsSentAgainReplacesADamagedCopy(t *testing.T) {
+	withSites(t, 1, 1, func(t *testing.T, s *sites) {
+		contents := noise(1, 2*blobs.MaxSmall)
+		id, _ := s.submit(contents)
+		store := s.all[0].node.store
+		if err := os.WriteFile(store.Path(id), noise(2, len(contents)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if s.submit(contents); !store.Verify(t.Context(), id) {
+			t.Error("the submit was acknowledged without an intact copy")
 		}
 	})
 }

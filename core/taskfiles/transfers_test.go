@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,7 @@ type site struct {
 	dir    string
 	disk   *platter
 	starts core.Instance
+	lost   atomic.Int32 // how often it has reported a blob as lost
 
 	plug   *plug    // nil: it has no power
 	node   *Manager // what runs there
@@ -62,6 +64,7 @@ func (s *site) start() {
 	m := New(Options{
 		DataDir: s.dir, Store: blobs.OpenOn(s.disk.disk(), s.dir+"/blobs"), Addr: s.at, Dial: plug.dial, Ask: s.ask,
 		Ended: func() (map[string]bool, error) { return nil, nil }, Warn: func(string) {}, Spawn: s.group.Go, Context: ctx,
+		Lost: func(string) { s.lost.Add(1) },
 	})
 	s.of.mu.Lock()
 	s.plug, s.node, s.cancel = plug, m, cancel

@@ -96,8 +96,10 @@ func TestADamagedBlobIsNotReadButFetchedAgain(t *testing.T) {
 			return err
 		}},
 		{"the file is cut", func() error { return os.Truncate(path, PieceSize) }, func() error { return holds(s, id, b) }},
-		{"its sums are damaged", func() error { return os.WriteFile(path+sumsOf, []byte("x"), 0o600) }, func() error { return holds(Open(s.dir), id, b) }},
-		{"its sums are gone", func() error { return os.Remove(path + sumsOf) }, func() error { return holds(Open(s.dir), id, b) }},
+		{"it and its sums are damaged", func() error {
+			return errors.Join(os.WriteFile(path+sumsOf, []byte("x"), 0o600), os.WriteFile(path, flipped, 0o600))
+		}, func() error { return holds(Open(s.dir), id, b) }},
+		{"it is cut, and its sums are gone", func() error { return errors.Join(os.Remove(path+sumsOf), os.Truncate(path, PieceSize)) }, func() error { return holds(Open(s.dir), id, b) }},
 	} {
 		if err := l.fetch(1, id, 0); err != nil {
 			t.Fatalf("%s: it is not fetched: %v", c.name, err)

@@ -80,7 +80,7 @@ func (s *Store) clear(name string, wanted func(ID) bool, stays func(ID, int64) b
 	}
 	switch {
 	case bad == nil && kind == "" && wanted(id):
-		_ = os.Chtimes(path, now, now) // it counts as unused from the end of the task on
+		s.touch(id, now) // it counts as unused from the end of the task on
 		return id, info.Size(), nil
 	case bad == nil && kind == "" && (age <= unused || s.held[id] > 0 || stays(id, info.Size())):
 		return id, info.Size(), nil

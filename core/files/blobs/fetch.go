@@ -119,18 +119,33 @@ func (f *Fetcher) Fetch(ctx context.Context, id ID, sources []netip.AddrPort) er
 }
 
 func (f *Fetcher) fetch(ctx context.Context, id ID, sources []netip.AddrPort) error {
+	all, sources, err := f.find(ctx, id, sources)
+	if err != nil {
+		return err
+	}
+	return f.arrive(ctx, id, all, sources)
+}
+
+// Locate returns nil if one of the sources has a blob.
+func (f *Fetcher) Locate(ctx context.Context, id ID, sources []netip.AddrPort) error {
+	_, _, err := f.find(ctx, id, sources)
+	return err
+}
+
+// find returns the sums of a blob, and the sources from the first that has it on.
+func (f *Fetcher) find(ctx context.Context, id ID, sources []netip.AddrPort) (sums, []netip.AddrPort, error) {
 	last, sure := errors.New("no other member could be asked"), true
 	for len(sources) > 0 {
 		all, err := f.sumsFrom(ctx, id, sources[0])
 		if err == nil {
-			return f.arrive(ctx, id, all, sources)
+			return all, sources, nil
 		}
 		if ctx.Err() != nil {
-			return ctx.Err()
+			return sums{}, nil, ctx.Err()
 		}
 		last, sources, sure = err, sources[1:], sure && errors.Is(err, errNot)
 	}
-	return &Absent{ID: id, Last: last, Sure: sure}
+	return sums{}, nil, &Absent{ID: id, Last: last, Sure: sure}
 }
 
 // sumsFrom asks a member for the sums of a blob.

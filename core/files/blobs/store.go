@@ -31,6 +31,10 @@ const roomEvery = 64
 
 // Store is what a member has of blobs. Its methods may be called by several goroutines.
 type Store struct {
+	// Damaged, if it is set before the first use, is told the file of each blob that is deleted
+	// because it is damaged. It must not call the Store.
+	Damaged func(path string)
+
 	dir  string
 	disk Disk
 	wait time.Duration // pieceWait
@@ -82,8 +86,7 @@ func (s *Store) Empty() bool {
 func (s *Store) Has(id ID) bool {
 	s.mu.Lock() // Clear does not drop it behind this answer
 	defer s.mu.Unlock()
-	now := time.Now()
-	return os.Chtimes(s.Path(id), now, now) == nil
+	return s.touch(id, time.Now())
 }
 
 // Hold keeps a blob from being dropped as unused, until release is called: to send a big one to
@@ -247,7 +250,7 @@ func (s *Store) name(id ID, all sums, sums, contents string) error {
 	if err := errors.Join(os.Chtimes(contents, now, now), os.Rename(contents, s.Path(id))); err != nil {
 		return err
 	}
-	s.states[id] = &copyState{checked: true}
+	s.states[id] = &copyState{checked: true, modified: modified(s.Path(id))}
 	s.remember(id, all)
 	s.noteLarge(id, all.size, now)
 	return nil
@@ -351,16 +354,23 @@ func (s *Store) whole(id ID, file *os.File, all sums, piece int, buf []byte) ([]
 	if errors.Is(err, errDamaged) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		read, _ := file.Stat()
-		if now, _ := os.Lstat(s.Path(id)); os.SameFile(read, now) { // else a good copy has replaced it
-			_ = s.drop(id)
+		if s.isCurrent(id, file) { // else a good copy has replaced it
+			s.dropDamaged(id)
 		}
 	}
 	return b, err
 }
 
-// sumsOf are the sums of a blob that is here. Without them it is of no use, and is dropped.
+// sumsOf returns the sums of a blob that is here. If their file is damaged, it computes them anew.
 func (s *Store) sumsOf(id ID) (sums, error) {
+	all, err := s.storedSums(id)
+	if errors.Is(err, errSums) {
+		return s.rebuildSums(id)
+	}
+	return all, err
+}
+
+func (s *Store) storedSums(id ID) (sums, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at := slices.IndexFunc(s.recent, func(n named) bool { return n.id == id }); at >= 0 {
@@ -375,7 +385,6 @@ func (s *Store) sumsOf(id ID) (sums, error) {
 	}
 	all, err := decode(id, b)
 	if err != nil {
-		_ = s.drop(id)
 		return sums{}, err
 	}
 	s.remember(id, all)
