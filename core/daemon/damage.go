@@ -190,7 +190,7 @@ func credentialsFault(err error) *core.Fault {
 	if err == nil {
 		return nil
 	} else if errors.As(err, &missing) {
-		return core.Faultf(core.CodeConfig, "%s is missing", missing.Path).WithHint("restore it from a backup, or run hb join")
+		return core.Faultf(core.CodeConfig, "%s is missing", missing.Path).WithHint(pki.Remedy)
 	}
 	return faultOf(err)
 }

@@ -172,7 +172,7 @@ func (o *Options) guarded(credentials bool) *core.Fault {
 	case !o.Dev && store.IsAside(o.Config.Node.Data):
 		return core.Faultf(core.CodeConfig, "this machine has left its cluster: %s contains no credentials any more", o.Config.Node.Data).
 			WithHint("hb join TOKEN makes it a member again; systemctl disable hb.service keeps the next boot from starting it")
-	case !o.Dev && store.HasIdentity(o.Config.Node.Data) && modified(filepath.Join(o.Config.Node.Data, "pki")) != "":
+	case !o.Dev && store.HasIdentity(o.Config.Node.Data) && pki.Present(o.Config.Node.Data):
 		_, err := pki.Load(o.Config.Node.Data)
 		return credentialsFault(cmp.Or(err, errors.New("the credentials have just changed")))
 	case !o.Dev:
@@ -216,7 +216,7 @@ func (d *daemon) openStore(files store.FS) (*store.Store, node.Restored, *core.F
 		log(true, fmt.Sprintf("this node's journal of tasks was damaged, so it may have forgotten attempts: %v", found.JournalDamaged))
 	}
 	if damage := cmp.Or(found.Damaged, found.Lost); damage != nil {
-		d.recordDamage(fmt.Sprintf("%v. Other voters, if any, have what it lost; an only voter has lost changes, and repeats fencing tokens unless you stop it and run hb recover --force", damage))
+		d.recordDamage(fmt.Sprintf("%v. Other voters, if any, have what it lost; an only voter has lost changes, and repeats fencing tokens unless you stop it and run hb recover --force, or hb snapshot restore if that finds no log", damage))
 	} else if found.JournalDamaged != nil {
 		d.recordDamage(fmt.Sprintf("%v. It may have forgotten attempts", found.JournalDamaged))
 	}

@@ -197,3 +197,21 @@ func TestACopyJoinsWithKeysOfItsOwn(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberWithDamagedCredentialsJoinsWithReplace(t *testing.T) {
+	for _, harm := range []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 10) }} {
+		for _, name := range []string{"node.key", "node.crt"} {
+			j, _, old := newDoor(t).runningMember()
+			if err := harm(filepath.Join(j.Data, "pki", name)); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := Join(t.Context(), j); err == nil {
+				t.Errorf("%s: joined without --replace", name)
+			}
+			j.Replace = true
+			if got, err := Join(t.Context(), j); err != nil || got.Credentials.Identity.Node == old {
+				t.Errorf("%s: %+v, %v", name, got, err)
+			}
+		}
+	}
+}

@@ -64,6 +64,8 @@ func (j Joining) join(ctx context.Context) (*Admitted, error) {
 		return j.succeed(ctx, own)
 	case err == nil:
 		return j.confirm(ctx, own)
+	case j.Replace && pki.Present(j.Data) && store.HasIdentity(j.Data): // a member's credentials are damaged
+		return j.anew(ctx)
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
@@ -101,7 +103,7 @@ func prepare(data string, random io.Reader) (*pki.Keys, core.NodeID, error) {
 	}
 	if id != nil {
 		return nil, 0, core.Faultf(core.CodeBadInput, "%s belongs to the cluster %q, but contains no credentials", data, id.ClusterName).
-			WithHint("choose another directory with --data, or move this one away")
+			WithHint("if they were damaged, add --replace; otherwise choose another directory with --data, or move this one away")
 	}
 	keys, err := pki.LoadKeys(data)
 	if errors.Is(err, fs.ErrNotExist) {

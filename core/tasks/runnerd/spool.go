@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"errors"
 	"encoding/binary"
 	"hash/crc32"
 	"os"
@@ -69,7 +70,12 @@ func newSpool(path string) *spool {
 }
 
 func createFile(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	const flags = os.O_WRONLY | os.O_CREATE | os.O_TRUNC
+	file, err := os.OpenFile(path, flags, 0o600)
+	if errors.Is(err, os.ErrNotExist) && os.Mkdir(filepath.Dir(path), 0o700) == nil { // somebody has deleted it
+		return os.OpenFile(path, flags, 0o600)
+	}
+	return file, err
 }
 
 // write appends output of at most maxRecord bytes. When the disk is full, the

@@ -269,3 +269,13 @@ func TestAReaderIsToldThatAFinishedSpoolHasChanged(t *testing.T) {
 		}
 	}
 }
+
+func TestOutputIsStoredAfterItsDirectoryWasDeleted(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "spool", "1")
+	s := newSpool(path)
+	s.write(1, []byte("text"))
+	s.end()
+	if p, err := readSpool(path, 0, -1, 1000); err != nil || !bytes.Equal(p.data, record(1, "text")) {
+		t.Errorf("read %q, %v", p.data, err)
+	}
+}

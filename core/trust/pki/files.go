@@ -185,7 +185,17 @@ func SetAside(data string) (string, error) {
 
 func damaged(path string) *core.Fault {
 	return core.Faultf(core.CodeConfig, "%s is damaged", path).
-		WithHint("restore it from a backup; or move %s away, and type hb join to join as a new node", filepath.Dir(filepath.Dir(path)))
+		WithHint(Remedy)
+}
+
+// Remedy says what to do about a file of the credentials that is damaged or missing.
+const Remedy = "restore it from a backup; or run hb join --replace TOKEN, or on the only voter hb recover --new-authority"
+
+// Present reports whether a data directory has a key or a certificate, sound or not.
+func Present(data string) bool {
+	_, key := os.Lstat(filepath.Join(data, dirName, keyName))
+	_, cert := os.Lstat(filepath.Join(data, dirName, certName))
+	return key == nil || cert == nil
 }
 
 func readPEM(path, kind string) (blocks [][]byte, err error) {
