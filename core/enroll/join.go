@@ -103,7 +103,7 @@ func prepare(data string, random io.Reader) (*pki.Keys, core.NodeID, error) {
 	}
 	if id != nil {
 		return nil, 0, core.Faultf(core.CodeBadInput, "%s belongs to the cluster %q, but contains no credentials", data, id.ClusterName).
-			WithHint("if they were damaged, add --replace; otherwise choose another directory with --data, or move this one away")
+			WithHint("if only its key or certificate is missing, add --replace; otherwise choose another directory with --data, or move this one away")
 	}
 	keys, err := pki.LoadKeys(data)
 	if errors.Is(err, fs.ErrNotExist) {

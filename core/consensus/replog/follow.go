@@ -137,7 +137,7 @@ func (l *Log) nudged(from core.RaftID, m *raftpb.Message) {
 // pullMore sends the next pull when there is reason for one and none in flight.
 func (l *Log) pullMore() {
 	f := &l.follow
-	if l.engine != nil && !l.inviting() || f.asked.to != 0 || f.whole != nil || l.disk.installing != 0 || len(l.disk.pending) >= maxUnsynced || l.resting() {
+	if l.engine != nil && !l.inviting() || f.asked.to != 0 || f.whole != nil || l.disk.installing != 0 || len(l.disk.pending) >= maxUnsynced || l.engine == nil && f.resting(l.now) {
 		return
 	}
 	wait := time.Duration(0)
@@ -172,9 +172,8 @@ func (l *Log) pullMore() {
 
 // resting reports whether the next pull is put off. One large page costs both sides much less
 // than many small ones, and leaves the processors to the leader.
-func (l *Log) resting() bool {
-	f := &l.follow
-	return l.now < f.rest && l.engine == nil && !f.live && !f.astray && f.nudge == 0
+func (f *follow) resting(now core.Instant) bool {
+	return now < f.rest && !f.live && !f.astray && f.nudge == 0
 }
 
 // source picks the usual one, or else one of those who have more, at random, so that

@@ -43,18 +43,18 @@ func (s *lateness) note(now, due core.Instant, tick time.Duration) {
 	s.mean = sum / time.Duration(len(s.recent)-1)
 }
 
-// overloadStretch returns what overload adds to each tick. A slow leader gets all the slack, and
-// an election in progress some. Until either is known, a voter that has just started asks as
-// soon as ever, because pre-votes disturb nobody.
-func (l *Log) overloadStretch() time.Duration {
-	stretch := l.opt.Overload.Slack() / electionTicks
+// overloaded records the slack for overload. A slow leader gets all of it, and an election in
+// progress some. Until either is known, a voter that has just started asks as soon as ever,
+// because pre-votes disturb nobody.
+func (s *lateness) overloaded(slack, tick time.Duration, term uint64, hasLeader bool) {
 	switch {
-	case l.lead.told.Raft != 0:
-		return stretch
-	case l.Term() > l.late.firstTerm:
-		return min(stretch, mostLate*l.opt.Tick)
+	case hasLeader:
+		s.queued = slack / electionTicks
+	case term > s.firstTerm:
+		s.queued = min(slack/electionTicks, mostLate*tick)
+	default:
+		s.queued = 0
 	}
-	return 0
 }
 
 // extra returns how much longer than a tick the engine's clock takes to move.

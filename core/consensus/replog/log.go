@@ -102,7 +102,7 @@ func (l *Log) Step(now core.Instant, ev Event) []Effect {
 // along, the one after it is due as well.
 func (l *Log) takeInTime(ev Event) {
 	spare := l.patient()
-	l.late.queued = l.overloadStretch()
+	l.late.overloaded(l.opt.Overload.Slack(), l.opt.Tick, l.Term(), l.lead.told.Raft != 0)
 	if l.now >= l.due {
 		l.late.note(l.now, l.due, l.opt.Tick)
 	}
@@ -131,7 +131,7 @@ func (l *Log) nextTick() core.Instant {
 		return core.Never
 	case l.next != 0 && l.idle() && l.follow.asked.to != 0:
 		return max(l.next, l.follow.asked.deadline)
-	case l.next != 0 && l.idle() && l.resting():
+	case l.next != 0 && l.idle() && l.follow.resting(l.now):
 		return max(l.next, l.follow.rest)
 	case l.patient():
 		return l.next.Add(l.opt.Tick)
