@@ -82,6 +82,7 @@ func figures() []figure {
 		{name: "leader", measure: (*bench).nextLeader},
 		{name: "submit", measure: (*bench).submit},
 		{name: "commits", measure: (*bench).commits},
+		{name: "replicas", measure: (*bench).replicas},
 		{name: "wal", measure: (*bench).wal},
 		{name: "tasks", measure: (*bench).tasks},
 		{name: "command", measure: (*bench).commands},
