@@ -100,7 +100,8 @@ The module is called hb, so your go.mod says where it is, in a checkout or at a 
 Then run **go mod tidy**, for a private URL with GOPRIVATE=git.example.org. **go doc -all
 hb/core/client** is the reference. A program cannot embed a node; for your tests,
 **hb/core/client/clienttest** starts one. Only these two packages and **hb/core/api** keep
-their names in later releases.
+their names in later releases. The client and the types also build for macOS and Windows, but hold
+locks and download files only on Linux.
 
 # REPLICATED STATE MACHINES
 A program replicates its own state by giving **Replicate** a name and three methods: Apply, Snapshot
@@ -139,43 +140,85 @@ type apiRoute struct {
 	Right      string `json:"x-hb-right"`
 	Parameters []struct {
 		Name, In, Description string
+		Schema                apiSchema
 	}
 	RequestBody *struct{ Content map[string]apiContent }
 	Responses   map[string]struct{ Content map[string]apiContent }
 }
 
-type apiContent struct {
-	Schema struct {
-		Ref string `json:"$ref"`
+type apiContent struct{ Schema apiSchema }
+
+type apiSchema struct {
+	Ref                         string `json:"$ref"`
+	Type, Format, Description   string
+	Nullable                    bool
+	AllOf                       []apiSchema
+	Items, AdditionalProperties *apiSchema
+	Properties                  map[string]apiSchema
+	Required                    []string
+}
+
+// String names the type of a schema, and its format.
+func (s apiSchema) String() string {
+	switch {
+	case s.Ref != "":
+		return strings.TrimPrefix(s.Ref, "#/components/schemas/")
+	case s.AllOf != nil:
+		return s.AllOf[0].String()
+	case s.Items != nil:
+		return "array of " + s.Items.String()
+	case s.AdditionalProperties != nil:
+		return "map of " + s.AdditionalProperties.String()
+	case s.Format == "binary":
+		return "raw bytes"
+	case s.Format != "" && s.Type == "string":
+		return "string (" + s.Format + ")"
 	}
+	return s.Type
+}
+
+// apiTypes is the section of hb-api(7) that lists the fields of all types.
+func apiTypes(schemas map[string]apiSchema) string {
+	var b strings.Builder
+	b.WriteString(`# TYPES
+An integer has up to 64 bits, and a number is a double. A string of the format date-time is in RFC 3339,
+one of the format byte in base64, and one of the format uint64 is a decimal number. A map is an object
+with any keys. A field that is called optional may be absent.
+
+`)
+	for _, name := range slices.Sorted(maps.Keys(schemas)) {
+		s := schemas[name]
+		fmt.Fprintf(&b, "## %s\n%s\n\n", name, marked(s.Description))
+		for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
+			field := s.Properties[key]
+			text := field.String()
+			if field.Nullable {
+				text += ", or null"
+			}
+			if !slices.Contains(s.Required, key) {
+				text += "; optional"
+			}
+			fmt.Fprintf(&b, "**%s**\n:   %s\n\n", marked(key), marked(strings.TrimSuffix(text+": "+field.Description, ": ")))
+		}
+	}
+	return b.String()
 }
 
 // apiPage is hb-api(7).
 func apiPage() string {
 	var doc struct {
 		Paths      map[string]map[string]apiRoute
-		Components struct {
-			Schemas map[string]struct {
-				Description string
-				Properties  map[string]json.RawMessage
-			}
-		}
+		Components struct{ Schemas map[string]apiSchema }
 	}
 	if err := json.Unmarshal([]byte(control.OpenAPI()), &doc); err != nil {
 		panic(err)
 	}
 	fields := func(content map[string]apiContent) string {
 		for media, c := range content {
-			switch name := strings.TrimPrefix(c.Schema.Ref, "#/components/schemas/"); {
-			case media == "application/octet-stream":
-				return "raw bytes"
-			case name == "":
+			if c.Schema.Ref == "" && c.Schema.Format == "" {
 				return "a " + strings.TrimPrefix(media, "application/") + " document"
-			case len(doc.Components.Schemas[name].Properties) == 0:
-				return "{}"
-			default:
-				return "{" + strings.Join(slices.Sorted(maps.Keys(doc.Components.Schemas[name].Properties)), ", ") + "}"
 			}
+			return c.Schema.String()
 		}
 		return "nothing"
 	}
@@ -192,7 +235,7 @@ func apiPage() string {
 			fmt.Fprintf(&b, "## %s %s\n%s. Takes the right to %s.\n\n", strings.ToUpper(method), marked(path), marked(strings.ToUpper(r.Summary[:1])+r.Summary[1:]), map[string]string{"read": "read", "submit": "submit", "admin": "administer"}[r.Right])
 			for _, p := range r.Parameters {
 				if p.In == "query" {
-					fmt.Fprintf(&b, "**?%s=**\n:   %s\n\n", marked(p.Name), marked(p.Description))
+					fmt.Fprintf(&b, "**?%s=**\n:   %s: %s\n\n", marked(p.Name), p.Schema, marked(p.Description))
 				}
 			}
 			if r.RequestBody != nil {
@@ -205,6 +248,6 @@ func apiPage() string {
 			fmt.Fprintf(&b, "Answers: %s%s\n\n", marked(fields(r.Responses["200"].Content)), stream)
 		}
 	}
-	b.WriteString("# SEE ALSO\n**hb**(1), **hb.toml**(5)\n")
+	b.WriteString(apiTypes(doc.Components.Schemas) + "# SEE ALSO\n**hb**(1), **hb.toml**(5)\n")
 	return b.String()
 }
