@@ -28,6 +28,7 @@
 //	fetch, items, bundle, delta, metric   formats that the API's users share
 //	wire, config, enroll, proc            messages, hb.toml, joining, processes
 //	agenda, overload                      virtual time; slowing down when short of CPU
+//	platform                              what the Go library needs of Linux
 //	retention                             deleting the results of tasks
 //
 // # The way of a task

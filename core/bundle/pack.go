@@ -13,9 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"hb/core"
+	"hb/core/platform"
 )
 
 // Item is a file or directory to pack. A symbolic link that Path names is followed; those
@@ -240,7 +239,7 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 }
 
 func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileInfo) error {
-	stat := info.Sys().(*syscall.Stat_t)
+	stat := platform.Stat(info)
 	if p.User != 0 && int(stat.Uid) != p.User && info.Mode()&0o004 == 0 {
 		return p.refuse(core.Faultf(core.CodeDenied, "%s is a private file of another user than the task's", shown))
 	}
@@ -250,12 +249,12 @@ func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileIn
 		return p.header(h)
 	}
 	// It may have become a pipe, on which a plain open would wait.
-	f, err := in.OpenFile(at, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
+	f, err := in.OpenFile(at, os.O_RDONLY|platform.LargeFile|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return p.refuse(vanished("read", shown, err))
 	}
 	defer f.Close()
-	if stat.Blocks == 0 && isVirtual(f) {
+	if stat.Blocks == 0 && platform.IsVirtual(f) {
 		return core.Faultf(core.CodeBadInput, "%s is a file of the kernel, whose size is not known", shown).WithHint("send a copy of it, or use --stdin")
 	}
 	if stat.Nlink > 1 {
@@ -276,12 +275,6 @@ func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileIn
 		return failed("read", shown, err)
 	}
 	return err
-}
-
-// isVirtual reports whether a file lies in /proc or /sys, where sizes mean nothing.
-func isVirtual(f *os.File) bool {
-	var st unix.Statfs_t
-	return unix.Fstatfs(int(f.Fd()), &st) == nil && (st.Type == unix.PROC_SUPER_MAGIC || st.Type == unix.SYSFS_MAGIC || st.Type == unix.CGROUP2_SUPER_MAGIC)
 }
 
 // same reports whether an open file is what it was, with the same contents.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"hb/core/platform"
 )
 
 // A sparse file travels in GNU tar's format 1.0: its contents are a list of where it has
@@ -38,19 +38,19 @@ const (
 
 // dataOf lists where a sparse file has data. It gives nil for a file without holes. The
 // last extent may be empty: the file ends there.
-func dataOf(f *os.File, stat *syscall.Stat_t) (data []extent) {
+func dataOf(f *os.File, stat *platform.Inode) (data []extent) {
 	if stat.Blocks*512 >= stat.Size {
 		return nil
 	}
 	for end := int64(0); end < stat.Size; {
-		start, err := f.Seek(end, unix.SEEK_DATA)
+		start, err := f.Seek(end, platform.SeekData)
 		switch {
-		case errors.Is(err, unix.ENXIO): // there is only a hole
+		case errors.Is(err, syscall.ENXIO): // there is only a hole
 			return append(data, extent{stat.Size, 0})
 		case err != nil:
 			return nil
 		}
-		if end, err = f.Seek(start, unix.SEEK_HOLE); err != nil || len(data) == maxExtents-1 {
+		if end, err = f.Seek(start, platform.SeekHole); err != nil || len(data) == maxExtents-1 {
 			end = stat.Size
 		}
 		end = min(end, stat.Size)

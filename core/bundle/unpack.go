@@ -9,12 +9,10 @@ import (
 	"os"
 	"path"
 	"slices"
-	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"hb/core"
+	"hb/core/platform"
 )
 
 // Owner is whom unpacked files belong to.
@@ -220,7 +218,7 @@ func (u *unpacker) directory(name string, d directory) error {
 }
 
 func (u *unpacker) file(e *Entry) error {
-	f, err := u.into.OpenFile(e.Name, os.O_WRONLY|syscall.O_LARGEFILE|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := u.into.OpenFile(e.Name, os.O_WRONLY|platform.LargeFile|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return failed("make", e.Name, err)
 	}
@@ -278,11 +276,7 @@ func (u *unpacker) settle(name string, modified time.Time) error {
 		return failed("open", path.Dir(name), err)
 	}
 	defer parent.Close()
-	at, err := unix.TimeToTimespec(modified)
-	if err == nil {
-		err = unix.UtimesNanoAt(int(parent.Fd()), path.Base(name), []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
-	}
-	if err != nil {
+	if err := platform.SetTime(parent, path.Base(name), modified); err != nil {
 		return failed("set the time of", name, err)
 	}
 	return nil

@@ -208,6 +208,9 @@ func (c *Client) broken(ctx context.Context, err error) error {
 
 // ended is the error of a context that is over.
 func ended(ctx context.Context) error {
+	if why, is := context.Cause(ctx).(noLeader); is {
+		return why.error
+	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return core.Faultf(core.CodeTimeout, "no answer in time").
 			WithHint("the node hangs or is overloaded; --timeout waits longer")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/platform"
 )
 
 // unreached says why no socket could be connected to, each by its path.
@@ -69,11 +70,10 @@ func opens(socket string, now time.Time) bool {
 }
 
 // innermost is what this user may see of a socket: itself, or else its directory; nil: neither.
-func innermost(socket string) *syscall.Stat_t {
+func innermost(socket string) *platform.Inode {
 	for _, path := range []string{socket, filepath.Dir(socket)} {
 		if info, err := os.Stat(path); err == nil {
-			stat, _ := info.Sys().(*syscall.Stat_t)
-			return stat
+			return platform.Stat(info)
 		}
 	}
 	return nil

@@ -22,6 +22,10 @@
 // gives ErrTimeout, which also matches context.DeadlineExceeded, and a cancelled context gives
 // context.Canceled.
 //
+// An error that a callback returns ends its stream and comes back unchanged. Watches answer from
+// the node's own copy even while it is cut off; see [Client.RequireLeader]. The package builds
+// for macOS and Windows, but holds locks and downloads files only on Linux.
+//
 // A Client is safe for concurrent use. This package and hb/core/api keep their exported names
 // in later releases; the other packages of the module do not.
 package client

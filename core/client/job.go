@@ -71,17 +71,18 @@ const (
 )
 
 // Submit uploads what the job brings along, and stores its task in the replicated log. The
-// task continues even if the caller exits.
+// task continues even if the caller exits. If the outcome is unknown, as described at SubmitSpec,
+// Submit returns a handle together with the error.
 func (c *Client) Submit(ctx context.Context, job Job) (*TaskHandle, error) {
 	if err := c.Upload(ctx, &job); err != nil {
 		return nil, err
 	}
 	job.Spec.Fetch = job.FetchPlan()
 	made, err := c.SubmitSpec(ctx, job.Spec)
-	if err != nil {
+	if made == nil {
 		return nil, err
 	}
-	return c.Handle(made, job.Spec), nil
+	return c.Handle(made, job.Spec), err
 }
 
 // Prepare completes Spec as far as is possible without a node, as Explain needs it. It reads

@@ -29,14 +29,16 @@ func (c *Client) Lock(ctx context.Context, want api.NewLock, each func(*api.Lock
 	}
 	f := follower{client: c, method: http.MethodPost, body: body, path: func() string { return path }}
 	for absence := (&absence{client: c}); ; {
+		var own error
 		err := f.run(ctx, func(line []byte) error {
 			var l api.Lock
 			if err := json.Unmarshal(line, &l); err != nil {
 				return err
 			}
-			return each(&l)
+			own = each(&l)
+			return own
 		})
-		if !want.Patient || c.NoReconnect || !isCode(err, core.CodeNoNode) {
+		if own != nil || !want.Patient || c.NoReconnect || !isCode(err, core.CodeNoNode) {
 			return err
 		}
 		if !absence.pause(ctx, err) {

@@ -61,5 +61,5 @@ func (c *Client) ChangeSchedule(ctx context.Context, name, word string) error {
 // RunSchedule submits the task of a schedule now. The client chooses its ID.
 func (c *Client) RunSchedule(ctx context.Context, name string) (*api.Submitted, error) {
 	body := api.RetryBody{Task: api.MintTask().String()}
-	return persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, schedulePath(name, "/run"), body) })
+	return c.submit(ctx, schedulePath(name, "/run"), body.Task, body)
 }

@@ -55,7 +55,7 @@ func (c *Client) output(ctx context.Context, id string, follow, taken bool, each
 		if piece.Raw > 0 {
 			piece.Data, piece.Raw = make([]byte, piece.Raw), 0
 			if _, err := io.ReadFull(f.in, piece.Data); err != nil {
-				return c.broken(ctx, err)
+				return interrupted{c.broken(ctx, err)}
 			}
 		}
 		// After a reconnection the output begins anew.
@@ -152,12 +152,21 @@ type follower struct {
 	leaderless bool // waits also while there is no leader, as in outlast
 }
 
+// interrupted is how a follower's callback reports that the stream itself has failed.
+type interrupted struct{ error }
+
+// callbackError is any other error of a callback. It ends the stream, whatever its kind.
+type callbackError struct{ error }
+
 // run hands each line on. It ends when the stream does, when each gives an
 // error (which it returns), or when the node is away for good.
 func (f follower) run(ctx context.Context, each func(line []byte) error) error {
 	absence := absence{client: f.client}
 	for away := false; ; {
 		begun, err := f.once(ctx, each)
+		if own, is := err.(callbackError); is {
+			return own.error
+		}
 		if begun {
 			absence.since = time.Time{}
 		}
@@ -180,7 +189,7 @@ func (f follower) once(ctx context.Context, each func(line []byte) error) (begun
 	defer resp.Body.Close()
 	if f.begun != nil {
 		if err := f.begun(resp.Header); err != nil {
-			return true, err
+			return true, callbackError{err}
 		}
 	}
 	r := f.in
@@ -199,8 +208,12 @@ func (f follower) once(ctx context.Context, each func(line []byte) error) (begun
 		if fault := api.DecodeError(line); fault != nil {
 			return true, fault
 		}
-		if err := each(line); err != nil {
-			return true, err
+		switch err := each(line).(type) {
+		case nil:
+		case interrupted:
+			return true, err.error
+		default:
+			return true, callbackError{err}
 		}
 	}
 }

@@ -83,7 +83,7 @@ func (c *Client) Retry(ctx context.Context, id string, failed bool) (*api.Submit
 // failed also those that have failed.
 func (c *Client) RetryElements(ctx context.Context, id string, failed bool, elements []uint32) (*api.Submitted, error) {
 	body := api.RetryBody{Task: api.MintTask().String(), Failed: failed, Elements: elements}
-	return persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, taskPath(id, "/retry"), body) })
+	return c.submit(ctx, taskPath(id, "/retry"), body.Task, body)
 }
 
 // Tasks lists the tasks that the node knows.
@@ -124,21 +124,42 @@ func (c *Client) Cancel(ctx context.Context, id string) (*api.Task, error) {
 
 // SubmitSpec stores a task whose files, if any, are uploaded already. The ID is chosen here,
 // so that a retry after a lost answer cannot create a second task.
+//
+// If the task may or may not be stored, SubmitSpec returns its ID together with the error, which
+// is context.Canceled or matches ErrUnknownOutcome. Submitting again with that ID in Spec.Task is
+// safe. Retry, RunSchedule and SubmitTurns return the ID likewise.
 func (c *Client) SubmitSpec(ctx context.Context, s api.Spec) (*api.Submitted, error) {
 	if s.Task == nil {
 		s.Task = new(api.MintTask().String())
 	}
-	got, err := persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, "/v1/tasks", s) })
+	got, err := c.submit(ctx, "/v1/tasks", *s.Task, s)
 	if IsOlder(err) && s.Fetch != nil {
 		s.Fetch = nil
 		return c.SubmitSpec(ctx, s)
 	}
-	if isLost(err) || isCode(err, core.CodeTimeout) {
-		var f *core.Fault
-		errors.As(err, &f)
-		return nil, core.Faultf(f.Code, "%s; the task may or may not have been submitted", f.Message).WithHint("hb task show %s", *s.Task)
-	}
 	return got, err
+}
+
+// submit sends a request that creates the task id. If the outcome is unknown, it returns that ID
+// together with the error.
+func (c *Client) submit(ctx context.Context, path, id string, body any) (*api.Submitted, error) {
+	sent := false
+	got, err := persist(ctx, c, func() (*api.Submitted, error) {
+		if ctx.Err() != nil {
+			return nil, ended(ctx)
+		}
+		got, err := post[api.Submitted](ctx, c, path, body)
+		sent = sent || isLost(err) || isCode(err, core.CodeTimeout) || ctx.Err() != nil
+		return got, err
+	})
+	if err == nil || !sent || IsOlder(err) {
+		return got, err
+	}
+	if f, ok := errors.AsType[*core.Fault](err); ok {
+		err = core.Faultf(f.Code, "%s; the task may or may not have been submitted", f.Message).
+			WithHint("hb task show %s", id).WithCause(core.CauseUnknownOutcome)
+	}
+	return &api.Submitted{Task: id}, err
 }
 
 func taskPath(id, rest string) string { return "/v1/tasks/" + segment(id) + rest }
@@ -166,5 +187,5 @@ func (c *Client) SubmitTurns(ctx context.Context, t api.Turns) (*api.Submitted, 
 	if t.Spec.Task == nil {
 		t.Spec.Task = new(api.MintTask().String())
 	}
-	return persist(ctx, c, func() (*api.Submitted, error) { return post[api.Submitted](ctx, c, "/v1/turns", t) })
+	return c.submit(ctx, "/v1/turns", *t.Spec.Task, t)
 }

@@ -11,6 +11,7 @@ import (
 	"hb/core/api"
 	"hb/core/locks/hold"
 	"hb/core/locks/lease"
+	"hb/core/platform"
 )
 
 // The errors of locks, for errors.Is.
@@ -92,6 +93,9 @@ type turn struct {
 func (c *Client) hold(ctx context.Context, want api.NewLock, o hold.Options, f LockFunc) error {
 	if ctx.Err() != nil {
 		return ended(ctx)
+	}
+	if err := platform.Check(); err != nil { // leases are measured on its clock
+		return err
 	}
 	o.Command, o.Remote, want.ClientRenews = "the function", c.Dial != nil, c.Dial != nil
 	h := &holder{machine: hold.New(o), inbox: make(chan func()), turns: make(chan turn, 1), done: make(chan struct{})}

@@ -9,14 +9,12 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/files/replace"
+	"hb/core/platform"
 )
 
 // arrival is a file or link that is about to get its name.
@@ -120,7 +118,7 @@ func (a *arrival) commit() error {
 	if err != nil {
 		return unwritable(shown, err)
 	}
-	stat := dir.Sys().(*syscall.Stat_t)
+	stat := platform.Stat(dir)
 	at, me := place{uint64(stat.Dev), stat.Ino, base}, author{a.result.Task, a.source}
 	earlier, unlock := a.lock(at)
 	defer unlock()
@@ -228,13 +226,9 @@ func (a *arrival) symlink(old fs.FileInfo, todo action, why string) error {
 
 // setTime sets the time of modification of a file or link.
 func setTime(dir *os.Root, name string, modified time.Time) error {
-	at, err := unix.TimeToTimespec(modified)
-	if err != nil {
-		return err
-	}
 	parent, err := dir.Open(".")
 	if err != nil {
 		return err
 	}
-	return errors.Join(unix.UtimesNanoAt(int(parent.Fd()), name, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW), parent.Close())
+	return errors.Join(platform.SetTime(parent, name, modified), parent.Close())
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"hb/core/platform"
 )
 
 // A file keeps all its times when a directory above it is renamed, or a link on the way to it is
@@ -24,7 +26,7 @@ type dirEntry struct {
 }
 
 func ctime(info fs.FileInfo) time.Time {
-	return time.Unix(info.Sys().(*syscall.Stat_t).Ctim.Unix())
+	return time.Unix(platform.Stat(info).Ctim.Unix())
 }
 
 func later(a, b time.Time) time.Time {
@@ -40,8 +42,8 @@ func later(a, b time.Time) time.Time {
 // With certain it returns zero unless the last change was to the directory itself, not to its
 // entries.
 func (s *Session) namedAt(parent, child fs.FileInfo, certain bool) time.Time {
-	dir := parent.Sys().(*syscall.Stat_t)
-	key := dirEntry{place{uint64(dir.Dev), dir.Ino, child.Name()}, child.Sys().(*syscall.Stat_t).Ino}
+	dir := platform.Stat(parent)
+	key := dirEntry{place{uint64(dir.Dev), dir.Ino, child.Name()}, platform.Stat(child).Ino}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at, known := s.named[key]

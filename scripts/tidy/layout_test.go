@@ -5,7 +5,7 @@ package tidy
 // Floors 1 and 2 are pure state machines; commands and scripts are above all floors.
 func floors() [][]string {
 	return [][]string{
-		0: {"core", "agenda", "bundle", "delta", "fetch", "items", "metric", "overload", "wire", "text", "files", "links/quorum"},
+		0: {"core", "agenda", "bundle", "delta", "fetch", "items", "metric", "overload", "platform", "wire", "text", "files", "links/quorum"},
 		1: {"membership", "links", "consensus", "tasks", "locks", "trust"},
 		2: {"node"},
 		3: {
@@ -35,6 +35,7 @@ func allowedSideways() []sideways {
 	)
 	return []sideways{
 		{"text/cron bundle delta files/replace links/quorum overload wire", "core", "they use its IDs and faults"},
+		{"bundle fetch files/replace", "platform", "they build for other systems, too"},
 		{"fetch", "core bundle items files/replace", "it writes what bundles bring, for each line"},
 
 		{detect + " membership/spread", member, "evidence and news are about rows of the table"},

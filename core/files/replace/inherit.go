@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"hb/core/platform"
 )
 
 // accessACL is the extended attribute that holds a file's POSIX ACL.
@@ -23,7 +23,7 @@ func (f *File) inherit(old fs.FileInfo, o Options) (lost []string, err error) {
 		owner = *o.Owner
 	}
 	if old != nil {
-		was := old.Sys().(*syscall.Stat_t)
+		was := platform.Stat(old)
 		if owner.UID < 0 {
 			owner.UID = int(was.Uid)
 		}
@@ -41,7 +41,7 @@ func (f *File) inherit(old fs.FileInfo, o Options) (lost []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	is := info.Sys().(*syscall.Stat_t)
+	is := platform.Stat(info)
 	for _, id := range []struct {
 		what     string
 		differs  bool
@@ -76,8 +76,8 @@ func (f *File) copyAttributes() (lost []string, err error) {
 		return nil, err
 	}
 	defer func() { _ = old.Close() }() // nothing was written
-	list, err := readAttribute(func(b []byte) (int, error) { return unix.Flistxattr(int(old.Fd()), b) })
-	if errors.Is(err, unix.ENOTSUP) {
+	list, err := readAttribute(func(b []byte) (int, error) { return platform.ListXattr(old, b) })
+	if errors.Is(err, syscall.ENOTSUP) {
 		return nil, nil
 	}
 	if err != nil {
@@ -98,8 +98,8 @@ func (f *File) copyAttributes() (lost []string, err error) {
 	}
 	if slices.Contains(names, accessACL) {
 		err = copyAttribute(f.File, old, accessACL)
-	} else if _, absent := unix.Fgetxattr(int(f.Fd()), accessACL, nil); absent == nil {
-		err = unix.Fremovexattr(int(f.Fd()), accessACL) // from the directory's default ACL
+	} else if _, absent := platform.GetXattr(f.File, accessACL, nil); absent == nil {
+		err = platform.RemoveXattr(f.File, accessACL) // from the directory's default ACL
 	}
 	if err != nil {
 		return nil, fmt.Errorf("its ACL cannot be kept: %w", err)
@@ -108,11 +108,11 @@ func (f *File) copyAttributes() (lost []string, err error) {
 }
 
 func copyAttribute(to, from *os.File, name string) error {
-	value, err := readAttribute(func(b []byte) (int, error) { return unix.Fgetxattr(int(from.Fd()), name, b) })
+	value, err := readAttribute(func(b []byte) (int, error) { return platform.GetXattr(from, name, b) })
 	if err != nil {
 		return err
 	}
-	return unix.Fsetxattr(int(to.Fd()), name, value, 0)
+	return platform.SetXattr(to, name, value)
 }
 
 // readAttribute calls get for the size, and then for the bytes.

@@ -19,9 +19,8 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"hb/core"
+	"hb/core/platform"
 )
 
 const (
@@ -69,13 +68,16 @@ func Create(dir *os.Root, name, shown string, perm fs.FileMode) (*File, error) {
 
 // createLocked creates a file and locks it, which tells other processes that it is in use.
 func createLocked(dir *os.Root, name string, perm fs.FileMode) (*os.File, error) {
-	file, err := dir.OpenFile(name, os.O_RDWR|syscall.O_LARGEFILE|os.O_CREATE|os.O_EXCL, perm)
+	if err := platform.Check(); err != nil {
+		return nil, err
+	}
+	file, err := dir.OpenFile(name, os.O_RDWR|platform.LargeFile|os.O_CREATE|os.O_EXCL, perm)
 	if err != nil {
 		return nil, err
 	}
 	// Another process may have taken it for abandoned meanwhile. Where locks do not work, none does.
-	err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-	if errors.Is(err, unix.EWOULDBLOCK) || !hasName(file, dir, name) {
+	err = platform.TryLock(file)
+	if errors.Is(err, syscall.EWOULDBLOCK) || !hasName(file, dir, name) {
 		return nil, errors.Join(fs.ErrExist, file.Close())
 	}
 	return file, nil
@@ -91,7 +93,7 @@ func removeAbandoned(dir *os.Root, name string) bool {
 		return false
 	}
 	defer func() { _ = file.Close() }() // nothing was written
-	return unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil && hasName(file, dir, name) && dir.Remove(name) == nil
+	return platform.TryLock(file) == nil && hasName(file, dir, name) && dir.Remove(name) == nil
 }
 
 func hasName(file *os.File, dir *os.Root, name string) bool {
@@ -102,7 +104,7 @@ func hasName(file *os.File, dir *os.Root, name string) bool {
 
 // openOld opens a file for reading, without blocking if it has become a pipe.
 func openOld(dir *os.Root, name string) (*os.File, error) {
-	return dir.OpenFile(name, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
+	return dir.OpenFile(name, os.O_RDONLY|platform.LargeFile|syscall.O_NONBLOCK, 0)
 }
 
 // Old returns the file that Commit would replace now, or nil if there is none. It is an error
@@ -192,7 +194,7 @@ func (f *File) Commit(o Options) (Result, error) {
 		return Result{}, f.fault(err)
 	}
 	if old != nil && f.isMountPoint() {
-		return Result{}, f.fault(unix.EBUSY) // before an earlier backup is removed
+		return Result{}, f.fault(syscall.EBUSY) // before an earlier backup is removed
 	}
 	if old != nil && o.Backup != NoBackup {
 		name, err := f.backUp(o.Backup, old)
@@ -223,8 +225,7 @@ func (f *File) isMountPoint() bool {
 		return false // the rename will tell
 	}
 	defer func() { _ = old.Close() }() // nothing was written
-	var st unix.Statx_t
-	return unix.Statx(int(old.Fd()), "", unix.AT_EMPTY_PATH, 0, &st) == nil && st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+	return platform.IsMountPoint(old)
 }
 
 // backUp gives the old file a second name, and returns it.
@@ -255,7 +256,7 @@ func (f *File) linkOrCopy(name string, old fs.FileInfo) (err error) {
 		return err
 	}
 	defer func() { _ = from.Close() }() // nothing was written
-	to, err := f.dir.OpenFile(name, os.O_WRONLY|syscall.O_LARGEFILE|os.O_CREATE|os.O_EXCL, old.Mode().Perm()&0o700)
+	to, err := f.dir.OpenFile(name, os.O_WRONLY|platform.LargeFile|os.O_CREATE|os.O_EXCL, old.Mode().Perm()&0o700)
 	if err != nil {
 		return err
 	}
@@ -272,14 +273,14 @@ func SyncDir(dir *os.Root) error {
 	if err != nil {
 		return err
 	}
-	if err = file.Sync(); errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTSUP) {
+	if err = file.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) {
 		err = nil // some network file systems cannot
 	}
 	return errors.Join(err, file.Close())
 }
 
 func (f *File) fault(err error) error {
-	if errors.Is(err, unix.EBUSY) {
+	if errors.Is(err, syscall.EBUSY) {
 		return core.Faultf(core.CodeIO, "cannot replace %s: it is a mount point", f.shown).
 			WithHint("replace the file that is mounted there, or mount its directory instead of the file")
 	}

@@ -6,17 +6,15 @@ package lease
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/http/httptrace"
 	"strconv"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"hb/core"
 	"hb/core/api"
 	"hb/core/locks/hold"
+	"hb/core/platform"
 )
 
 // AnswerWithin is how long the node may take to answer. A lock that is not released in that
@@ -71,13 +69,7 @@ func (d *Driver) Session() string { return d.session }
 func (d *Driver) Granted() bool { return d.fence != 0 }
 
 // Now returns the time on the clock of leases, which also runs during a suspend.
-func Now() core.Instant {
-	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
-		panic(fmt.Sprintf("clock_gettime(CLOCK_BOOTTIME): %v", err))
-	}
-	return core.Instant(ts.Nano())
-}
+func Now() core.Instant { return core.Instant(platform.BootTime()) }
 
 func isOlder(err error) bool { return errors.As(err, new(api.OlderNodeError)) }
 
