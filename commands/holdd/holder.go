@@ -81,7 +81,7 @@ func Run(ctx context.Context, c Config) Result {
 	}
 
 	signals := make(chan os.Signal, 16)
-	c.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
+	c.Notify(signals, proc.Relayed()...)
 	defer signal.Stop(signals)
 	for h.step(hold.Tick{}); !h.done; {
 		select {

@@ -186,6 +186,8 @@ func (h *holder) signaled(sig syscall.Signal) {
 	byKey := sig == syscall.SIGINT || sig == syscall.SIGQUIT
 	w := h.processes.running[hold.Command]
 	switch {
+	case sig == syscall.SIGWINCH && (w == nil || inForeground()):
+		return
 	case w == nil:
 	case byKey && inForeground(): // the terminal has signalled the command, too
 		w.Interrupted()

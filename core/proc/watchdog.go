@@ -114,8 +114,9 @@ func newWatchdog(args []string) (*watchdog, error) {
 	}
 	// Signals that would end the watchdog are caught, not ignored: the command would
 	// inherit that.
-	signal.Notify(w.signals, unix.SIGCHLD, unix.SIGCONT, unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM,
-		unix.SIGUSR1, unix.SIGUSR2, unix.SIGPIPE, unix.SIGTSTP, unix.SIGTTIN, unix.SIGTTOU)
+	for _, sig := range append(Relayed(), unix.SIGCHLD, unix.SIGCONT, unix.SIGPIPE, unix.SIGTSTP, unix.SIGTTIN, unix.SIGTTOU) {
+		signal.Notify(w.signals, sig)
+	}
 	for _, sig := range w.Ignored {
 		if sig != unix.SIGCHLD && sig != unix.SIGCONT {
 			signal.Ignore(sig)
@@ -213,7 +214,10 @@ func (w *watchdog) watch() {
 				return
 			}
 			w.obey(m)
-		case <-w.signals:
+		case sig := <-w.signals:
+			if sig := sig.(syscall.Signal); w.Path != "" && slices.Contains(Relayed(), sig) {
+				w.obey(message{op: opSignal, arg: int64(sig)}) // the sender has found the command's parent
+			}
 		case <-wake:
 		}
 	}
@@ -332,6 +336,13 @@ func (w *watchdog) clear() bool {
 // wasEnded reports whether the command was told to end, or died of a signal. Its exit
 // code does not count: a script that handles a signal may exit with any.
 func (w *watchdog) wasEnded() bool { return w.interrupted || w.status.Signaled() }
+
+// Relayed returns the signals that a command gets when they are sent to its owner or its watchdog.
+func Relayed() []syscall.Signal {
+	return []syscall.Signal{
+		unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGABRT, unix.SIGALRM, unix.SIGPWR, unix.SIGWINCH,
+	}
+}
 
 func asksToEnd(sig syscall.Signal) bool {
 	return sig == unix.SIGTERM || sig == unix.SIGINT || sig == unix.SIGHUP || sig == unix.SIGQUIT
