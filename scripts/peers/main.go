@@ -5,8 +5,9 @@
 //	peers etcd FLAGS…   the etcd server (its module cannot be installed by name)
 //	peers raft DIR      three nodes of hashicorp/raft in this process
 //	peers wal DIR       etcd's write-ahead log
+//	peers mutex DIR     clients of etcd's concurrency.Mutex
 //
-// The last two work when they are told to, one line of JSON for another: then
+// The last three work when they are told to, one line of JSON for another: then
 // they and hb take turns, and meet the same machine.
 package main
 
@@ -21,11 +22,14 @@ import (
 
 // work is one turn.
 type work struct {
-	Clients int   // raft: how many apply at once
-	Nanos   int64 // raft: for how long
+	Clients int   // raft, mutex: how many work at once
+	Nanos   int64 // raft, mutex: for how long
 	Batch   int   // wal: entries under one sync
 	Syncs   int   // wal: how many syncs
 	Bytes   int   // of an entry
+
+	Endpoints []string // mutex: the members of the etcd cluster
+	Idle      int      // mutex: how many further locks to take and keep
 }
 
 // result is what came of it.
@@ -37,7 +41,7 @@ type result struct {
 
 func main() {
 	if len(os.Args) < 2 {
-		fail(fmt.Errorf("usage: peers etcd|raft|wal …"))
+		fail(fmt.Errorf("usage: peers etcd|raft|wal|mutex …"))
 	}
 	switch what := os.Args[1]; what {
 	case "etcd":
@@ -46,6 +50,8 @@ func main() {
 		fail(turns(newRaft))
 	case "wal":
 		fail(turns(newWAL))
+	case "mutex":
+		fail(turns(newMutexes))
 	default:
 		fail(fmt.Errorf("there is no peer %q", what))
 	}

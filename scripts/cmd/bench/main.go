@@ -87,6 +87,7 @@ func figures() []figure {
 		{name: "tasks", measure: (*bench).tasks},
 		{name: "command", measure: (*bench).commands},
 		{name: "values", measure: (*bench).values},
+		{name: "locks", measure: (*bench).locks, long: true},
 		{name: "idle", measure: (*bench).idle},
 		{name: "queue", measure: (*bench).queue},
 		{name: "spawn", measure: (*bench).spawn},

@@ -27,6 +27,8 @@ type (
 	turn struct {
 		Clients, Batch, Syncs, Bytes int
 		Nanos                        time.Duration
+		Endpoints                    []string
+		Idle                         int
 	}
 	turned struct {
 		Took       []time.Duration
