@@ -92,7 +92,7 @@ func (c *call) lease() (time.Duration, error) {
 	case !c.IsSet("lease") && c.IsSet("address"):
 		return addressLease, nil
 	case c.IsSet("lease") && (d < core.LeaseShortest || d > core.Lease):
-		return 0, usage("--lease %v: %v to %v are given", core.FormatDuration(d), core.LeaseShortest, core.Lease)
+		return 0, usage("--lease must be between %v and %v", core.LeaseShortest, core.Lease)
 	default:
 		return d, nil
 	}

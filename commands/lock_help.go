@@ -3,7 +3,9 @@ package commands
 const lockHelp = `Waits for the lock NAME, runs CMD, releases the lock, and exits with CMD's exit
 code, or with 128 plus the signal that ended CMD. Only one client in the cluster
 holds a lock at a time; those who wait get it in the order in which they asked.
-Locks need no setup: one exists while somebody holds it.
+Locks need no setup: one exists while somebody holds it. A waiter that is stopped
+when its turn comes is passed over after one lease, and queues again when it is
+continued.
 
     hb lock deploy -- ./deploy.sh
     hb lock -n nightly -- ./backup.sh || echo "another machine does it"
@@ -11,6 +13,7 @@ Locks need no setup: one exists while somebody holds it.
 With -n or -w, hb prints nothing and exits 1, or CODE, if the lock is not free
 in time. If hb itself fails, it exits 125; so it does if the node or the cluster
 does not answer within 30 seconds (-n) or five seconds after the wait (-w).
+After a restore from a backup no lock is free for twelve seconds, and hb says so.
 
 If this machine fails: the lock is a lease of ten seconds, which the node renews
 while CMD runs. If the node cannot renew it (the machine is cut off, or the node
@@ -40,11 +43,13 @@ CMD also gets the lock's name, in HB_LOCK.
 
 On a terminal CMD behaves as under flock(1): it gets ^C and ^Z, and a pager
 behind a pipe can read keys. After ^Z the node keeps the lock. CMD ignores
-SIGHUP, SIGINT and SIGQUIT if the caller does, as with nohup. hb passes other
-signals on to CMD and its process group. If you wait for more than a second, hb
-says so and names the member that holds the lock; without a terminal, after ten
-seconds. When CMD ends by itself, hb ends the processes that it left in its
-process group, and says so; a daemon that it started runs on.
+SIGHUP, SIGINT and SIGQUIT if the caller does, as with nohup. Otherwise hb passes
+them on to CMD and its process group, as it does SIGTERM, SIGUSR1, SIGUSR2,
+SIGABRT, SIGALRM, SIGPWR and SIGWINCH. So does hb-watchdog, the parent of CMD.
+If you wait for more than a second, hb says so and names the member that holds
+the lock; without a terminal, after ten seconds. When CMD ends by itself, hb
+ends the processes that it left in its process group, and says so; a daemon that
+it started runs on.
 
 A service: with --address, --check, --ready or --prefer, hb asks for the lock
 again whenever it has lost it, and ends only with CMD or by a signal. hb events
@@ -70,9 +75,10 @@ The COMMAND of --check runs every second (--check-interval), and is killed after
 five (--check-timeout). When it fails twice in a row, hb logs its output, ends
 CMD, and asks for the lock again, behind the machines that wait already. With
 CMD, it runs only while CMD runs, and may fail for up to a minute until CMD has
-started. Without CMD, hb asks for the lock only while COMMAND succeeds. COMMAND
-is split at spaces; if one of its words is a shell operator (| || & && ; < > >>
-2> 2>> 2>&1 >&2, or ! in front), sh -c runs it.
+started. Without CMD, hb asks for the lock only while COMMAND succeeds; with -n
+it exits 125 at the second failure. COMMAND is split at spaces; if one of its
+words is a shell operator (| || & && ; < > >> 2> 2>> 2>&1 >&2, or ! in front),
+sh -c runs it.
 
 The COMMAND of --standby, split at spaces, runs while another has the lock, like
 a replica that follows its primary. When this machine gets the lock, hb ends

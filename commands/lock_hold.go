@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -143,13 +144,10 @@ func startFault(name string, err error) error {
 	return core.Faultf(core.CodeTaskLost, "%s was not run: %v", name, err)
 }
 
-// warnOfUnknownMember warns, if the node answers, that --prefer names no member. That
+// warnOfUnknownMember warns, if the node answers at once, that --prefer names no member. That
 // is no error, since the member may join later.
 func (c *call) warnOfUnknownMember(cl *client.Client, name string) {
-	ctx, cancel, err := c.answerContext()
-	if err != nil {
-		return
-	}
+	ctx, cancel := context.WithTimeout(c.Context.Context, time.Second) // -n and -w do not count this time
 	defer cancel()
 	list, err := cl.Members(ctx)
 	if err == nil && !slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == name }) {

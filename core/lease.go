@@ -34,8 +34,6 @@ func Scaled(d, lease time.Duration) time.Duration {
 type LeaseQuestions struct {
 	// Due is when the next is to be asked; Never while nobody needs one.
 	Due Instant
-	// Shortest is the shortest of the leases that are renewed; 0: all are Lease.
-	Shortest time.Duration
 
 	last uint64
 	sent map[uint64]Instant
@@ -60,7 +58,7 @@ func (q *LeaseQuestions) Ask(now Instant) (id uint64) {
 }
 
 // WaitFrom sets when the next is due if none is asked now.
-func (q *LeaseQuestions) WaitFrom(now Instant) { q.Due = now.Add(Scaled(LeaseEvery, q.Shortest)) }
+func (q *LeaseQuestions) WaitFrom(now Instant) { q.Due = now.Add(LeaseEvery) }
 
 // Answered is until when a yes to a question counts: from when it was asked,
 // however late the answer comes. A question is answered once.

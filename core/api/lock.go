@@ -29,8 +29,15 @@ type Lock struct {
 	// clock counts Left from the moment at which it sent its request.
 	Until *string  `json:"until_boottime_nanoseconds"`
 	Left  *float64 `json:"left_seconds"`
-	// Yield, in the answer to a renewal, is why the holder is asked to release the lock.
+	// Clock identifies the clock of Until: the kernel's boot ID, and the offsets of the node's
+	// time namespace.
+	Clock string `json:"clock,omitempty"`
+	// Yield is why the holder is asked to release the lock.
 	Yield string `json:"yield,omitempty"`
+	// Confirm says that the lease is not extended until the client has renewed it once.
+	Confirm bool `json:"confirm,omitempty"`
+	// Restored says that the client waits for the leases from before a restore to end.
+	Restored bool `json:"restored,omitempty"`
 }
 
 // Instant is Until as a time.
@@ -100,6 +107,9 @@ type NewLock struct {
 	NeedsReady bool `json:"needs_ready,omitempty"`
 	// Patient has Client.Lock wait for a node, too, where none has answered yet.
 	Patient bool `json:"-"`
+	// Confirm promises to call POST /v1/locks/renew when a line asks for it. A waiter that is
+	// stopped then loses its turn after one lease. It is sent as ?confirm=true.
+	Confirm bool `json:"-"`
 }
 
 // ForOlderNode returns the request without the fields that hb 0.2 does not know.

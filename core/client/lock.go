@@ -23,6 +23,9 @@ func (c *Client) Lock(ctx context.Context, want api.NewLock, each func(*api.Lock
 	if want.Name == "" {
 		path = "/v1/leader/run"
 	}
+	if want.Confirm {
+		path += "?confirm=true" // older nodes ignore a parameter, but refuse a field
+	}
 	body, err := encode(want)
 	if err != nil {
 		return err

@@ -98,6 +98,7 @@ func (c *Client) hold(ctx context.Context, want api.NewLock, o hold.Options, f L
 		return err
 	}
 	o.Command, o.Remote, want.ClientRenews = "the function", c.Dial != nil, c.Dial != nil
+	o.StartUnconfirmed = true
 	h := &holder{machine: hold.New(o), inbox: make(chan func()), turns: make(chan turn, 1), done: make(chan struct{})}
 	// The session outlives ctx: the lock must stay until f has returned.
 	session, hangUp := context.WithCancel(context.WithoutCancel(ctx))

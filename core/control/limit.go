@@ -15,14 +15,38 @@ import (
 )
 
 const (
-	// spare are the connections kept for refusing: one more client is told that
+	// spares are the connections kept for refusing: one more client is told that
 	// the node is busy. Whoever comes when these are taken, too, is hung up on.
-	spare = 16
+	spares = 16
 	// bodyLimit is how long a client may take for a request's body, answerLimit to read
 	// an answer, which somebody may look at a page at a time.
 	bodyLimit   = 30 * time.Second
 	answerLimit = 5 * time.Minute
 )
+
+// A place is a kind of room for a connection.
+type place int
+
+const (
+	spare    place = iota // to be refused in
+	ordinary              // for any request
+	session               // for the stream of a lock
+	renewal               // for renewals and releases: a user has one for each stream of a lock
+	places
+)
+
+// placeFor returns the place that a request should have.
+func placeFor(r *http.Request, c Caller) place {
+	if r.Method == http.MethodPost && c.Right >= Submit {
+		switch r.URL.Path {
+		case "/v1/locks", "/v1/leader/run":
+			return session
+		case "/v1/locks/renew", "/v1/locks/release":
+			return renewal
+		}
+	}
+	return ordinary
+}
 
 // Limit makes a server serve at most so many connections of a listener at a
 // time, and tell whoever comes then to try again. Hundreds of clients that hang
@@ -33,35 +57,52 @@ const (
 // places is for those who may do everything, nobody else has more than three quarters of
 // them alone, and who may do nothing has none. Nil: all are alike, and may do nothing that
 // takes a right.
+//
+// Each stream of a lock gives its user one more place, so that a full node still renews the locks
+// that it has granted.
 func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) *Listener {
+	limited := &Listener{Listener: l, most: most, who: who, of: map[string][places]int{}, streams: map[string]int{}, conns: map[*limitedConn]bool{}}
 	s.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 		c := conn.(*limitedConn)
 		return context.WithValue(context.WithValue(ctx, connKey{}, c), callerKey{}, c.caller)
 	}
 	inner := s.Handler
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if callerOf(r.Context()).crowded {
+		c := r.Context().Value(connKey{}).(*limitedConn)
+		want := placeFor(r, c.caller)
+		placed := c.right == Nothing || limited.move(c, want, ordinary)
+		if !placed || want == session {
 			w.Header()["Connection"] = []string{"close"}
+		}
+		if !placed && want != renewal {
 			refuse(w, core.Faultf(core.CodeBusy, "the node already serves %d clients, the most that it can, or too many of them are yours", most).
 				WithHint("try again, or end some of them: ss -xp shows the processes"))
 			return
 		}
+		if want == session {
+			limited.countStream(c.caller.Who, 1)
+			defer limited.countStream(c.caller.Who, -1)
+		}
 		inner.ServeHTTP(w, r)
 	})
-	return &Listener{Listener: l, most: most, who: who, of: map[string]int{}, conns: map[*limitedConn]bool{}}
+	return limited
 }
 
 // Listener accepts no more connections than there are places.
 type Listener struct {
 	net.Listener
+	// Sessions is how many streams of locks it serves in addition. Further ones take the
+	// places of clients. It must be set before the first Accept.
+	Sessions int
+
 	most int
 	who  func(net.Conn) Caller
 
-	mu     sync.Mutex
-	open   int                   // places that are taken
-	of     map[string]int        // of these by whom
-	spared int                   // those without
-	conns  map[*limitedConn]bool // that have a place
+	mu      sync.Mutex
+	taken   [places]int
+	of      map[string][places]int // by user
+	streams map[string]int         // of locks, by user
+	conns   map[*limitedConn]bool  // that are open
 }
 
 // Accept waits for a connection for which there is room.
@@ -71,12 +112,12 @@ func (l *Listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c, right := &limitedConn{Conn: conn, of: l}, Admin
+		c := &limitedConn{Conn: conn, of: l, right: Admin}
 		if l.who != nil {
 			c.caller = l.who(conn)
-			right = c.caller.Right
+			c.right = c.caller.Right
 		}
-		if l.admit(c, right) {
+		if l.admit(c) {
 			if c.caller.frugal {
 				shrinkBuffer(conn)
 			}
@@ -86,26 +127,73 @@ func (l *Listener) Accept() (net.Conn, error) {
 	}
 }
 
-// admit gives a connection its place, or a spare one to be refused in; false: there is
-// neither.
-func (l *Listener) admit(c *limitedConn, right Right) bool {
+// admit gives a new connection a place, and reports whether there was one.
+func (l *Listener) admit(c *limitedConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	who := c.caller.Who
-	c.caller.crowded = right > Nothing &&
-		(l.open >= l.most || right < Admin && (l.open >= l.most-l.most/8 || l.of[who] >= max(1, l.most*3/4)))
-	if c.spare = c.caller.crowded || right == Nothing; !c.spare {
-		l.open++
-		l.of[who]++
-		c.caller.frugal = right < Admin && l.of[who] > buffered
-		l.conns[c] = true
-		return true
+	for _, p := range []place{ordinary, renewal, spare} {
+		if l.isFree(p, c) {
+			c.place, l.conns[c] = p, true
+			l.count(c, 1)
+			own := l.of[c.caller.Who]
+			c.caller.frugal = c.right < Admin && own[ordinary]+own[session]+own[renewal] > buffered
+			return true
+		}
 	}
-	if l.spared >= spare {
+	return false
+}
+
+// move gives an open connection the first of some places that is free. If none is, it
+// reports false, and the connection stays where it is.
+func (l *Listener) move(c *limitedConn, to ...place) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range to {
+		if p == c.place {
+			return true
+		}
+		if l.conns[c] && l.isFree(p, c) {
+			l.count(c, -1)
+			c.place = p
+			l.count(c, 1)
+			return true
+		}
+	}
+	return false
+}
+
+// isFree reports whether a connection could take a place. l.mu must be held.
+func (l *Listener) isFree(p place, c *limitedConn) bool {
+	own, all := l.of[c.caller.Who][p], l.taken[p]
+	switch {
+	case p == spare:
+		return all < spares
+	case c.right == Nothing:
 		return false
+	case p == session:
+		return all < l.Sessions
+	case p == renewal:
+		return own < l.streams[c.caller.Who]
 	}
-	l.spared++
-	return true
+	return all < l.most && (c.right >= Admin || all < l.most-l.most/8 && own < max(1, l.most*3/4))
+}
+
+// count adds n to the counts of a connection's place. l.mu must be held.
+func (l *Listener) count(c *limitedConn, n int) {
+	own := l.of[c.caller.Who]
+	own[c.place] += n
+	l.taken[c.place] += n
+	if l.of[c.caller.Who] = own; own == [places]int{} {
+		delete(l.of, c.caller.Who)
+	}
+}
+
+func (l *Listener) countStream(who string, n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.streams[who] += n; l.streams[who] == 0 {
+		delete(l.streams, who)
+	}
 }
 
 // limitedConn gives its place back when it is closed.
@@ -113,9 +201,9 @@ type limitedConn struct {
 	net.Conn
 	of     *Listener
 	caller Caller
-	spare  bool
+	right  Right  // by which it gets places
+	place  place  // guarded by of.mu
 	unread []byte // what Quicken has read of it
-	once   sync.Once
 	use    use
 }
 
@@ -132,20 +220,13 @@ func (c *limitedConn) Read(b []byte) (int, error) {
 // Close closes the connection.
 func (c *limitedConn) Close() error {
 	err := c.Conn.Close()
-	c.once.Do(func() {
-		l := c.of
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if c.spare {
-			l.spared--
-			return
-		}
-		l.open--
+	l := c.of
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conns[c] {
 		delete(l.conns, c)
-		if l.of[c.caller.Who]--; l.of[c.caller.Who] == 0 {
-			delete(l.of, c.caller.Who)
-		}
-	})
+		l.count(c, -1)
+	}
 	return err
 }
 

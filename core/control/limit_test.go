@@ -130,12 +130,12 @@ func TestNobodyTakesThePlacesOfAll(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c := conn.(*limitedConn); c.caller.Who == "last" {
-				if c.spare {
+				if c.place == spare {
 					t.Fatalf("after %s there is no place for root", who)
 				}
 				c.Close()
 				return got
-			} else if !c.spare {
+			} else if c.place != spare {
 				got = append(got, c)
 			}
 		}

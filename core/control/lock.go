@@ -32,7 +32,7 @@ func (s server) lock(r *http.Request) (node.Request, func(any) any, error) {
 	if want.Name == "" || len(want.Name) > ledger.MaxLockName {
 		return nil, nil, core.Faultf(core.CodeUsage, "lock %q: a name must have 1 to %d bytes", want.Name, ledger.MaxLockName)
 	}
-	return hold(want, false)
+	return hold(r, want, false)
 }
 
 // leaderRun streams how long a client may run because this node leads.
@@ -44,10 +44,10 @@ func (s server) leaderRun(r *http.Request) (node.Request, func(any) any, error) 
 	if want.Name != "" {
 		return nil, nil, core.Faultf(core.CodeUsage, "the lock for leadership takes no name: %q", want.Name)
 	}
-	return hold(want, true)
+	return hold(r, want, true)
 }
 
-func hold(want NewLock, leader bool) (node.Request, func(any) any, error) {
+func hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) any, error) {
 	id, err := parseSession(want.Session)
 	if err != nil {
 		return nil, nil, err
@@ -59,6 +59,9 @@ func hold(want NewLock, leader bool) (node.Request, func(any) any, error) {
 		return nil
 	}
 	ask := locks.Hold{Session: id, Name: want.Name, Wait: want.Wait, Leader: leader, Lease: time.Duration(want.Lease * float64(time.Second))}
+	if ask.Confirm, err = yesNo(r, "confirm"); err != nil {
+		return nil, nil, err
+	}
 	if ask.Remote = want.ClientRenews; want.Service || want.NeedsReady || len(want.Addresses) > 0 {
 		ask.Service = &wire.LockService{Addresses: want.Addresses, NeedsReady: want.NeedsReady}
 	}
@@ -69,9 +72,10 @@ func hold(want NewLock, leader bool) (node.Request, func(any) any, error) {
 }
 
 func lockOf(v locks.View) Lock {
-	l := Lock{Schema: "hb.lock/1", Held: v.Held, Yield: v.Yield}
+	l := Lock{Schema: "hb.lock/1", Held: v.Held, Yield: v.Yield, Confirm: v.Confirm, Restored: v.Restored}
 	if v.Held {
 		left := v.Left.Seconds()
+		l.Clock = v.Clock
 		l.Fence, l.Until, l.Left = known(number(uint64(v.Fence)), true), known(strconv.FormatInt(int64(v.Until), 10), true), &left
 	}
 	return l

@@ -46,7 +46,7 @@ var operations = map[string]operation{
 	"GET /v1/load":              {id: "load", summary: "show the load of every member in each minute of the last hour, as far as this node has heard of it", answer: Load{}},
 	"GET /v1/leader":            {id: "leader", summary: "show which member leads, confirmed by a quorum", query: []string{staleQuery}, answer: Leader{}},
 	"POST /v1/leader/transfer":  {id: "transferLeader", summary: "make another voter the leader: the one named in to, or else the best one", body: api.TransferBody{}, answer: Leader{}},
-	"POST /v1/leader/run":       {id: "holdLeadership", summary: "report for how long this node surely leads, a line for each extension; the stream ends when the client closes the connection", body: NewLock{}, answer: Lock{}, stream: true},
+	"POST /v1/leader/run":       {id: "holdLeadership", summary: "report for how long this node surely leads, a line for each extension; the stream ends when the client closes the connection", query: []string{confirmQuery}, body: NewLock{}, answer: Lock{}, stream: true},
 	"GET /v1/tasks":             {id: "listTasks", summary: "list tasks, a page at a time, from the part of the log that this node has applied", query: []string{"status string*: only tasks with this status", "schedule string: only tasks that this schedule made", "until string: only tasks submitted before this time (RFC 3339)", "name string: only tasks with this name", "node string: only tasks whose last attempt was given to this member", "since date-time: only tasks submitted since then", "by string: only tasks that this user submitted, as USER (on any member) or USER@MEMBER", "limit integer: at most this many tasks", "newest boolean: with limit, the newest tasks instead of the oldest", "after string: the next page: the value of next in the previous answer"}, answer: Tasks{}},
 	"POST /v1/tasks":            {id: "submitTask", summary: "submit a task; the answer comes once a majority of the voters has it on disk", body: Spec{}, answer: Submitted{}},
 	"POST /v1/run":              {id: "runTask", summary: "submit a task, wait until it has ended, and show it; if the answer is lost, the same request finds the task by the ID in task", body: Spec{}, answer: Task{}},
@@ -86,7 +86,7 @@ var operations = map[string]operation{
 	"POST /v1/keys/rotate":       {id: "rotateKeys", summary: "replace the key that encrypts datagrams", answer: Keys{}},
 	"GET /v1/snapshot":           {id: "snapshot", summary: "fetch the state of the cluster as one file", query: []string{staleQuery}, answer: octets{}},
 	"GET /v1/locks":              {id: "locks", summary: "list the locks that are held", answer: Locks{}},
-	"POST /v1/locks":             {id: "holdLock", summary: "get a lock and hold it: each line says for how long it is surely held; closing the connection releases it", body: NewLock{}, answer: Lock{}, stream: true},
+	"POST /v1/locks":             {id: "holdLock", summary: "get a lock and hold it: each line says for how long it is surely held; closing the connection releases it", query: []string{confirmQuery}, body: NewLock{}, answer: Lock{}, stream: true},
 	"POST /v1/locks/renew":       {id: "renewLock", summary: "say that the client of an open session is alive, and learn how much of its lease is left", body: LockRenewal{}, answer: Lock{}},
 	"POST /v1/locks/move":        {id: "moveLock", summary: "choose the next holder of a lock and ask the present one to yield, or forget a lock that is not in use", body: LockMove{}, answer: api.Empty{}},
 	"POST /v1/locks/release":     {id: "releaseLock", summary: "release the lock of a session, or give up waiting for it; the answer comes once the log has that", body: api.SessionBody{}, answer: api.Empty{}},
@@ -377,3 +377,5 @@ func TestTheDescriptionIsServed(t *testing.T) {
 		}
 	}
 }
+
+const confirmQuery = "confirm boolean: a local client that gets a line with confirm must renew once, or it loses the lock after one lease; so a stopped waiter is passed over"

@@ -3,12 +3,10 @@ package control
 import (
 	"bytes"
 	"cmp"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -191,10 +189,14 @@ func lockInBody(s server, r *http.Request) (*resource, error) {
 	if err := peek(r, &want); err != nil {
 		return nil, err
 	}
-	v, err := one[locks.ListView](r.Context(), s, locks.List{})
+	id, err := parseSession(want.Session)
+	if err != nil {
+		return nil, nil // the handler says what is wrong, in its own order
+	}
+	v, err := one[locks.ListView](r.Context(), s, locks.List{Session: &id})
 	for _, l := range v.Locks {
 		for _, x := range l.Sessions {
-			if x.User != "" && strings.EqualFold(hex.EncodeToString(x.Session), want.Session) {
+			if x.User != "" && bytes.Equal(x.Session, id[:]) {
 				return &resource{kindLock, l.Name, x.User}, nil
 			}
 		}

@@ -273,7 +273,7 @@ func TestRejudgeEndsTheStreamsThatUsedALostRight(t *testing.T) {
 		now.Store(&rights)
 		l.Rejudge()
 		l.mu.Lock()
-		open := l.open
+		open := l.taken[ordinary]
 		l.mu.Unlock()
 		if open != 1-i {
 			s.CloseClientConnections()

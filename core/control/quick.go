@@ -86,7 +86,7 @@ func (q *quick) accept() {
 		}
 		q.spawn(func() {
 			c := conn.(*limitedConn)
-			if c.spare || q.serve(c) {
+			if c.place != ordinary || q.serve(c) {
 				q.pass(c, nil)
 			} else {
 				c.Close()

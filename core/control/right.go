@@ -60,7 +60,6 @@ type Caller struct {
 	// Audit writes a line about the caller to the node's journal; nil: there is none.
 	Audit func(refusal bool, text string)
 
-	crowded  bool // there is no place for him
 	frugal   bool // see Frugal
 	asItself bool // a task does not act for its submitter
 }

@@ -311,6 +311,7 @@ func (d *daemon) serveClients() *http.Server {
 		ErrorLog:          log.New(&complaints{log: d.logger.line, told: strangers{}}, "", 0),
 	}
 	limited := control.Limit(server, d.socket, min(max(netutil.OpenFiles()/4, fewestClients), mostClients), d.judgeCaller)
+	limited.Sessions = min(max(netutil.OpenFiles()/4-mostClients, 0), mostClients)
 	d.callers.listener.Store(limited)
 	var socket net.Listener = limited
 	if tuned() {

@@ -20,6 +20,7 @@ import (
 	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/store"
+	"hb/core/locks/lease"
 	"hb/core/node"
 	"hb/core/tasks/runnerd"
 	"hb/core/trust/pki"
@@ -98,7 +99,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	machine := node.New(node.Options{
 		Name: conf.Node.Name, Version: o.Version, Addr: d.place.now, Tags: conf.Node.Tags, Offer: d.tasks.may.offer(),
 		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: runnerd.Unlimited(),
-		Overload: &d.slack.gauge, Boot: boot, Plain: d.credentials == nil, Vault: d.credentials.vault(),
+		Overload: &d.slack.gauge, Boot: boot, Clock: lease.Clock(), Plain: d.credentials == nil, Vault: d.credentials.vault(),
 		Notary: d.credentials.notary(), CertifiedUntil: d.credentials.until(), RenewBefore: pki.RenewBefore,
 		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.beacons != nil, Rand: newRand(), History: d.records, Events: history.Events{DB: d.history},
 	}, restored)

@@ -250,7 +250,7 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 	})
 	n.turns = turns.New(env, turnsHost{n})
 	n.tasks = tasks.New(env, tasksHost{n}, n.opts.History)
-	n.locks = locks.New(env, locksHost{n})
+	n.locks = locks.New(env, locksHost{n}, n.opts.Clock)
 	n.values = values.New(env, valuesHost{n})
 	n.replicas = replicas.New(env)
 	n.keys = keys.New(env, keysHost{n}, n.opts.Vault)

@@ -48,6 +48,8 @@ type Options struct {
 	Slots int
 	// Boot is the kernel's boot ID, by which a reboot is told from a new start of the node.
 	Boot string
+	// Clock identifies the clock that gives Step its time, for clients that read the same one.
+	Clock string
 	// Unconfined is why what a task starts may get away from it here, for people;
 	// empty: it cannot.
 	Unconfined string

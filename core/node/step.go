@@ -273,7 +273,7 @@ func (n *Node) knowsNobody() bool {
 // follow has a member that is no voter keep up closely while somebody waits, or
 // while the log may say any moment that somebody is up who has not been heard.
 func (n *Node) follow() {
-	want := n.commit.NeedsLog() || len(n.unmet) > 0 || n.lifecycle.Leaving() || n.clients.NeedsLog()
+	want := n.commit.NeedsLog() || len(n.unmet) > 0 || n.lifecycle.Leaving() || n.clients.NeedsLog() || n.locks.NeedsLog()
 	if want != n.following {
 		n.following = want
 		n.replogStep(replog.Follow{On: want})

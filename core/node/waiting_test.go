@@ -116,7 +116,8 @@ func TestEveryRequestEndsWithItsTimeOrItsClientOrItsNode(t *testing.T) {
 
 			s := ask()
 			s.pass(12 * time.Second)
-			if s.open() > 0 && !(endless && len(s.waiters()) == 1) {
+			_, held := q.(locks.Hold) // its part keeps it, not the table
+			if s.open() > 0 && !(endless && (len(s.waiters()) == 1 || held && s.n.locks.Next() != core.Never)) {
 				t.Errorf("%s: no last answer after 12 seconds", name)
 			}
 			if got := s.replies[9999]; s.open() == 0 && (len(got) == 0 || !got[len(got)-1].Last) {

@@ -32,6 +32,7 @@ func (k *holder) acquire() {
 	l.minted++
 	s := &lockSession{holder: k, ask: k.ask, asked: l.w.now}
 	s.ask.Session = ledger.LockSession{15: byte(l.minted), 14: byte(l.minted >> 8), 13: byte(l.minted >> 16)}
+	s.ask.Confirm = l.minted%4 != 0 // some clients are older
 	k.session = s
 	s.dial()
 }
@@ -94,7 +95,11 @@ func (s *lockSession) dial() {
 	s.call.each = func(body any) {
 		if v, is := body.(locks.View); is && v.Held && !s.closed {
 			s.promised(v)
-			s.hear(hold.Granted{Fence: v.Fence, Left: v.Left})
+			ev := hold.Granted{Fence: v.Fence, Left: v.Left, Confirm: v.Confirm, Yield: v.Yield}
+			if !k.options.Remote && k.zero%2 == 0 {
+				ev.Until = k.clock().Add(v.Until.Sub(w.hosts[k.host].clock())) // it reads the node's clock
+			}
+			s.hear(ev)
 		}
 	}
 }

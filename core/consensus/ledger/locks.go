@@ -97,7 +97,7 @@ func (s *State) acquireLock(o *Outcome, c *wire.AcquireLock) {
 		o.Verdict = refuse(core.CodeBusy, "the cluster remembers %d locks, the most that it can", len(s.locks))
 		return
 	}
-	s.sessions[id] = c.Name
+	s.sessions[id], o.Sessions = c.Name, append(o.Sessions, id)
 	s.keepLock(o, l)
 }
 
@@ -139,6 +139,7 @@ func (s *State) endSessions(o *Outcome, l *wire.Lock, gone func(*wire.LockSessio
 	for _, x := range l.Sessions {
 		if gone(x) {
 			delete(s.sessions, LockSession(x.Session))
+			o.Sessions = append(o.Sessions, LockSession(x.Session))
 		}
 	}
 	l.Sessions = slices.DeleteFunc(l.Sessions, gone)
@@ -163,12 +164,13 @@ func (s *State) keepLock(o *Outcome, l *wire.Lock) {
 			break
 		}
 		x.Fence, x.SinceNanos = uint64(o.Fence), s.wall
+		o.Sessions = append(o.Sessions, LockSession(x.Session))
 	}
 	o.Locked = true
 	i, known := s.findLock(l.Name)
 	switch unused := len(l.Sessions) == 0 && l.Succession == nil; {
 	case unused && known:
-		s.locks = slices.Delete(slices.Clone(s.locks), i, i+1)
+		s.locks = slices.Delete(s.locks, i, i+1)
 	case unused:
 	case known:
 		s.locks[i] = l

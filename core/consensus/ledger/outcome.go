@@ -34,6 +34,8 @@ type Outcome struct {
 	Members []*wire.Agreed
 	// Locked says that some lock has other sessions than before.
 	Locked bool
+	// Sessions are those that have begun, ended or got their lock.
+	Sessions []LockSession
 	// Events are for `hb events`, in order.
 	Events []Event
 

@@ -83,6 +83,7 @@ func (s *State) passOn(o *Outcome, l *wire.Lock) {
 	x := l.Sessions[i]
 	l.Sessions = slices.Insert(slices.Delete(l.Sessions, i, i+1), 0, x)
 	x.Fence, x.SinceNanos, x.Moved, l.Move = uint64(o.Fence), s.wall, movesTo(l, x.Node), nil
+	o.Sessions = append(o.Sessions, LockSession(x.Session))
 	if l.Succession != nil {
 		l.Succession = &wire.Succession{Last: x.Node} // readiness is for one holder only
 	}

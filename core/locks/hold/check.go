@@ -102,6 +102,9 @@ func (m *Machine) checkFailed(ev Exited, n int, text string) {
 	switch {
 	case ev.Role == Check && m.phase != idle && n > failuresAllowed:
 		m.giveUp(text)
+	case m.phase == idle && n > failuresAllowed && !m.opt.Wait && !m.round.worked:
+		m.fail("%s was not taken: %s", m.opt.Address, text)
+		return
 	case n > 1:
 		return
 	case ev.Role == Ready:

@@ -18,7 +18,8 @@
 //
 // No clock reading crosses machines. The node says how much of the lease is
 // left, and the holder counts that from the moment at which it sent its request,
-// so a delay can only shorten the lease. Before the lease ends the command gets
+// so a delay can only shorten the lease. A node that reads the same clock names the end
+// of the lease instead, so its holders need not ask. Before the lease ends the command gets
 // SIGTERM (termBefore) and SIGKILL (killBefore). The driver also hands the
 // deadline to a watchdog, for the case that the holder itself is stopped or
 // killed. All margins shrink in proportion with a shorter lease.

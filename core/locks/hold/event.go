@@ -27,10 +27,14 @@ type (
 	Tick struct{}
 
 	// Granted reports that the node has granted or extended the lock, with Left of
-	// the lease remaining at some moment after Acquire.
+	// the lease remaining at some moment after Acquire. Until is its end, if the node
+	// reads the holder's clock. Confirm asks for a Renew, and Yield is as in Renewed.
 	Granted struct {
-		Fence core.Fence
-		Left  time.Duration
+		Fence   core.Fence
+		Left    time.Duration
+		Until   core.Instant
+		Confirm bool
+		Yield   string
 	}
 
 	// Renewed answers the Renew that was issued at Sent, if the lock is held.

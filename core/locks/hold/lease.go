@@ -48,8 +48,18 @@ func (m *Machine) scaled(d time.Duration) time.Duration { return core.Scaled(d, 
 func (m *Machine) left() time.Duration { return m.lease.until.Sub(m.now) }
 
 func (m *Machine) granted(ev Granted) {
-	m.extend(ev.Fence, m.lease.asked.Add(ev.Left))
-	m.lease.stale = m.now.Sub(m.lease.asked) > m.scaled(renewGap) || m.round.worked
+	l := &m.lease
+	l.stale = l.stale || ev.Confirm || ev.Until == 0 && (m.now.Sub(l.asked) > m.scaled(renewGap) || m.round.worked)
+	if ev.Confirm && m.phase == waiting {
+		if !m.opt.StartUnconfirmed {
+			l.renewedAt = 0 // the work begins with the answer
+			return
+		}
+		if ev.Until != 0 {
+			l.renewedAt = m.now // brief work ends before that is needed
+		}
+	}
+	m.renewed(Renewed{Sent: l.asked, Fence: ev.Fence, Left: max(ev.Left, ev.Until.Sub(l.asked)), Yield: ev.Yield})
 }
 
 func (m *Machine) renewed(ev Renewed) {

@@ -30,6 +30,9 @@ type Options struct {
 	Service bool
 	// Remote makes the holder renew unasked: its node cannot see whether it is alive.
 	Remote bool
+	// StartUnconfirmed starts the work before the node has the confirmation of its grant. It is
+	// for work that cannot keep the lock while the holder is stopped or dead.
+	StartUnconfirmed bool
 
 	// After WaitLimit without the lock the holder exits with Conflict, after Timeout
 	// with Failed, and after Patience it issues Impatient. Zero means never.

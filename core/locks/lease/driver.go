@@ -54,6 +54,7 @@ type Driver struct {
 	Config
 	session string // empty if none is open
 	hangUp  context.CancelFunc
+	clock   string // see Clock; empty for a remote holder
 
 	// A node of hb 0.2 or earlier answers no renewals. The last line of its stream stands in
 	// for them.
@@ -85,7 +86,10 @@ func (d *Driver) InSession(session string, f func()) {
 // Acquire asks for the lock in a new session.
 func (d *Driver) Acquire() {
 	want := d.Request
-	want.Session = api.MintSession()
+	want.Session, want.Confirm = api.MintSession(), true
+	if !want.ClientRenews {
+		d.clock = Clock()
+	}
 	if d.older {
 		want = want.ForOlderNode()
 	}
@@ -106,13 +110,20 @@ func (d *Driver) Acquire() {
 
 func (d *Driver) granted(l *api.Lock, received core.Instant) {
 	fence, left, held := leaseOf(l)
+	if l.Restored {
+		d.Note(hold.Note{Text: "the cluster was restored, and grants no lock until earlier leases have ended, within " + core.FormatDuration(core.Lease+core.LeaseGrace)})
+	}
 	if !held {
 		return
 	}
 	if d.fence, d.expires = fence, l.Instant(); d.Request.ClientRenews {
 		d.expires = received.Add(left)
 	}
-	d.Step(hold.Granted{Fence: fence, Left: left})
+	ev := hold.Granted{Fence: fence, Left: left, Yield: l.Yield, Confirm: l.Confirm}
+	if l.Clock != "" && l.Clock == d.clock {
+		ev.Until = l.Instant()
+	}
+	d.Step(ev)
 }
 
 func (d *Driver) streamEnded(err error) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 
@@ -34,29 +33,36 @@ type client struct {
 	returned bool
 }
 
-// pulse is what a client says by its renewals.
+// pulse is the state of a client's renewals.
 type pulse struct {
-	remote bool         // only renewals show that it is alive
-	heard  core.Instant // when it renewed or connected last
-	ready  bool
+	remote  bool         // only renewals show that it is alive
+	confirm bool         // it has yet to show by a renewal that it has noticed its grant
+	heard   core.Instant // when it renewed or connected last, or got a grant to confirm
+	ready   bool
+	renewAt core.Instant // when the leader is asked next
 }
+
+// mustRenew reports whether the session ends at silentAt.
+func (c *client) mustRenew() bool { return c.pulse.remote || c.pulse.confirm && c.told != 0 }
 
 // silentAt returns when the client's last renewal expires.
 func (c *client) silentAt() core.Instant { return c.pulse.heard.Add(core.Scaled(core.Lease, c.lease)) }
 
 // heard takes a client's renewal.
 func (m *Machine) heard(now core.Instant, ev Heard) {
-	if c := m.behind(ev.Session); c != nil {
+	if c := m.sessions[ev.Session]; c != nil {
 		if ev.Ready && !c.pulse.ready {
-			m.leases.Due = now
+			c.pulse.renewAt = now
 		}
 		c.pulse.heard, c.pulse.ready = now, ev.Ready
+		m.review(now, c.session) // if the answer says that it holds the lock, it has confirmed
+		c.pulse.confirm = c.pulse.confirm && c.told == 0
 	}
 }
 
 // Lease returns until when the lease of a session lasts, and whether a client has it open.
 func (m *Machine) Lease(id Session) (until core.Instant, open bool) {
-	if c := m.behind(id); c != nil {
+	if c := m.sessions[id]; c != nil {
 		return c.until, true
 	}
 	return 0, false
@@ -64,7 +70,7 @@ func (m *Machine) Lease(id Session) (until core.Instant, open bool) {
 
 // Told reports whether the client of a session was told that it holds its lock.
 func (m *Machine) Told(id Session) bool {
-	c := m.behind(id)
+	c := m.sessions[id]
 	return c != nil && c.told != 0
 }
 
@@ -72,11 +78,12 @@ func (m *Machine) Told(id Session) bool {
 // had its session before.
 func (m *Machine) open(now core.Instant, ev Open) {
 	c := &client{id: ev.Client, session: ev.Session, name: ev.Name, wait: ev.Wait, leader: ev.Leader, lease: ev.Lease}
-	c.service, c.pulse = ev.Service, pulse{remote: ev.Remote, heard: now}
+	c.service, c.pulse = ev.Service, pulse{remote: ev.Remote, confirm: ev.Confirm && !ev.Remote, heard: now}
 	_, _, known := m.opt.Ledger().Lock(c.session)
 	c.returned = known || now < m.started.Add(core.Lease) // the ledger of a new run may lag
 	delete(m.strays, c.session)
-	if before := m.behind(c.session); before != nil {
+	m.touched = append(m.touched, c.session)
+	if before := m.sessions[c.session]; before != nil {
 		m.lose(before, core.Faultf(core.CodeBusy, "another client uses this session of the lock"))
 	}
 	if c.leader {
@@ -86,7 +93,8 @@ func (m *Machine) open(now core.Instant, ev Open) {
 			return
 		}
 	}
-	m.clients = append(m.clients, c)
+	m.clients, m.sessions[c.session] = append(m.clients, c), c
+	m.untold++
 	if !c.leader || m.leading {
 		m.acquire(now, c)
 	}
@@ -96,7 +104,7 @@ func (m *Machine) open(now core.Instant, ev Open) {
 // leads waits for those of an earlier leader in any case.
 func (m *Machine) acquire(now core.Instant, c *client) {
 	c.asked = now
-	m.put(Acquire{Session: c.session, Command: &wire.Command{Body: &wire.Command_AcquireLock{AcquireLock: &wire.AcquireLock{
+	m.put(Acquire{Client: c.id, Session: c.session, Command: &wire.Command{Body: &wire.Command_AcquireLock{AcquireLock: &wire.AcquireLock{
 		Name: c.name, Session: c.session[:], Node: uint64(m.opt.Self), Wait: c.wait || c.leader, Shared: c.leader,
 		LeaseNanos: int64(c.lease), Service: c.service,
 	}}}})
@@ -118,23 +126,17 @@ func (m *Machine) close(now core.Instant, id uint64) {
 
 // ended forgets a client that has its session ended by itself.
 func (m *Machine) ended(id Session) {
-	if c := m.behind(id); c != nil {
+	if c := m.sessions[id]; c != nil {
 		m.lose(c, core.Faultf(core.CodeNo, "the lock was released"))
 	}
 }
 
-// behind finds the client of a session; nil: there is none.
-func (m *Machine) behind(id Session) *client {
-	for _, c := range m.clients {
-		if c.session == id {
-			return c
-		}
-	}
-	return nil
-}
-
 func (m *Machine) forget(c *client) {
-	m.clients = slices.DeleteFunc(m.clients, func(o *client) bool { return o == c })
+	i := slices.Index(m.clients, c)
+	m.clients, m.touched = slices.Delete(m.clients, i, i+1), append(m.touched, c.session)
+	if delete(m.sessions, c.session); c.told == 0 {
+		m.untold--
+	}
 }
 
 // lose tells a client that it is over.
@@ -145,7 +147,8 @@ func (m *Machine) lose(c *client, why *core.Fault) {
 
 // answered takes what became of a wish.
 func (m *Machine) answered(now core.Instant, ev Answered) {
-	c := m.behind(ev.Session)
+	c := m.sessions[ev.Session]
+	m.touched = append(m.touched, ev.Session)
 	switch {
 	case c == nil: // gone; what the log may have of it is a stray
 	case ev.Fault == nil:
@@ -194,36 +197,48 @@ func (m *Machine) leadersLose(now core.Instant) {
 	}
 }
 
-// look compares the clients with the ledger and the time.
-func (m *Machine) look(now core.Instant) {
-	state := m.opt.Ledger()
-	for _, c := range slices.Clone(m.clients) {
-		_, x, known := state.Lock(c.session)
-		if known {
-			c.lease = time.Duration(x.LeaseNanos) // what the leader counts
-		}
-		if known && x.Fence != 0 && x.Fence == uint64(c.accepted) && c.fence != anyFence {
-			// It got the lock by this very wish, which the log took later than
-			// it was made: that is as good as a question.
-			c.extend(c.accepted, c.asked.Add(core.Scaled(core.Lease, c.lease)))
-		}
-		switch {
-		case !known && c.accepted != 0 && state.Applied() >= c.accepted.Index():
-			m.lose(c, core.Faultf(core.CodeTaskLost, "the cluster has ended the lease of lock %q", c.name))
-		case c.told != 0 && now >= c.until:
-			m.lose(c, core.Faultf(core.CodeTaskLost, "the lease of lock %q was not renewed in time", c.name))
-			m.put(End{Command: Release(c.session, m.opt.Self)})
-		case c.pulse.remote && now >= c.silentAt():
-			m.lose(c, core.Faultf(core.CodeTaskLost, "the client did not renew lock %q in time", c.name))
-			m.put(End{Command: Release(c.session, m.opt.Self)})
-		case known && x.Fence != 0 && !state.OldLeasesMayLast():
-			m.tell(now, c, core.Fence(x.Fence))
-		case known && !c.queued:
-			c.queued = true
-			m.put(Waiting{Client: c.id})
-		}
+// look compares a client with the time and with its session in the ledger, which may be nil.
+func (m *Machine) look(now core.Instant, c *client, x *wire.LockSession) {
+	state, fence := m.opt.Ledger(), core.Fence(x.GetFence())
+	if x != nil {
+		c.lease = time.Duration(x.LeaseNanos) // what the leader counts
 	}
-	m.lookForStrays(now)
+	if fence != 0 && fence == c.accepted && c.fence != anyFence {
+		// It got the lock by this very request, which the log took later than
+		// it was made: that is as good as a question.
+		c.extend(c.accepted, c.asked.Add(core.Scaled(core.Lease, c.lease)))
+	}
+	switch {
+	case x == nil && c.accepted != 0 && state.Applied() >= c.accepted.Index():
+		m.lose(c, core.Faultf(core.CodeTaskLost, "the cluster has ended the lease of lock %q", c.name))
+		return
+	case c.mustRenew() && now >= c.silentAt():
+		m.expire(c, "the client did not renew lock %q in time")
+		return
+	case c.told != 0 && now >= c.until:
+		m.expire(c, "the lease of lock %q was not renewed in time")
+		return
+	case fence != 0 && !state.OldLeasesMayLast():
+		m.tell(now, c, fence)
+	case x != nil && !c.queued:
+		c.queued = true
+		m.put(Waiting{Client: c.id})
+	}
+	if c.asked != 0 {
+		m.renew(now, c)
+	}
+	if c.told != 0 {
+		m.wake(c.until)
+	}
+	if c.mustRenew() {
+		m.wake(c.silentAt())
+	}
+}
+
+// expire ends the session of a client whose time is over. format takes the name of the lock.
+func (m *Machine) expire(c *client, format string) {
+	m.lose(c, core.Faultf(core.CodeTaskLost, format, c.name))
+	m.put(End{Command: Release(c.session, m.opt.Self)})
 }
 
 // tell says to a client that it has its lock, and until when, if that is new. A
@@ -233,41 +248,30 @@ func (m *Machine) tell(now core.Instant, c *client, fence core.Fence) {
 	case c.told != 0 && c.until <= c.told:
 	case c.told == 0 && (c.fence != fence && c.fence != anyFence || c.until < now.Add(core.Scaled(core.LeaseLeast, c.lease))):
 		if !c.hurried {
-			c.hurried = true
-			m.leases.Due = now
+			c.hurried, c.pulse.renewAt = true, now
 		}
 	default:
+		if c.told == 0 {
+			if m.untold--; c.pulse.confirm {
+				c.pulse.heard = now
+			}
+		}
 		c.told, c.fence = c.until, fence
 		until := c.until
-		if c.pulse.remote {
+		if c.mustRenew() {
 			until = min(until, c.silentAt())
 		}
-		m.put(Held{Client: c.id, Fence: fence, Until: until})
+		m.put(Held{Client: c.id, Session: c.session, Fence: fence, Until: until, Confirm: c.pulse.confirm})
 	}
 }
 
-// lookForStrays ends sessions of this node that no client is behind.
-func (m *Machine) lookForStrays(now core.Instant) {
-	alone := map[Session]bool{}
-	for _, l := range m.opt.Ledger().Locks() {
-		for _, x := range l.Sessions {
-			id := Session(x.Session)
-			if core.NodeID(x.Node) != m.opt.Self || m.behind(id) != nil || l.Name == ledger.RestoreLock {
-				continue
-			}
-			alone[id] = true
-			since, seen := m.strays[id]
-			if !seen {
-				m.strays[id] = now
-			} else if now >= since.Add(strayAfter) {
-				m.strays[id] = now
-				m.put(End{Command: Release(id, m.opt.Self)})
-			}
-		}
+// endStray ends a session of this node once it has been without a client for strayAfter.
+func (m *Machine) endStray(now core.Instant, id Session) {
+	if since, seen := m.strays[id]; !seen {
+		m.strays[id] = now
+	} else if now >= since.Add(strayAfter) {
+		m.strays[id] = now
+		m.put(End{Command: Release(id, m.opt.Self)})
 	}
-	for id := range m.strays { // each on its own
-		if !alone[id] {
-			delete(m.strays, id)
-		}
-	}
+	m.wake(m.strays[id].Add(strayAfter))
 }

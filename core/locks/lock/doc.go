@@ -16,6 +16,8 @@
 // gets later, and can ask at any time how much is left (Lease). core/locks/hold counts
 // that on its own clock, and ends its work in time even if the node is paused or
 // gone. A remote client must renew (Heard): its connection proves nothing.
+// A local one may promise to renew once after its grant (Open.Confirm), so that a
+// waiter that was stopped is passed over after one lease.
 //
 // When a local client goes (Close) its session is ended at once. A session of
 // this node in the ledger that no client is behind, after a restart or because

@@ -7,38 +7,23 @@ import (
 	"hb/core/wire"
 )
 
-// askLease asks for the leases of all clients, when it is time.
-func (m *Machine) askLease(now core.Instant) {
-	q := &m.leases
-	q.Shortest = 0
-	for _, c := range m.clients {
-		if c.lease != 0 && (q.Shortest == 0 || c.lease < q.Shortest) {
-			q.Shortest = c.lease
+// renew adds a client to the step's question for the leader, if its renewal is due.
+//
+// Renewals fall on multiples of a fraction of core.LeaseEvery, so that one question serves
+// many clients, and a short lease does not speed up the others.
+func (m *Machine) renew(now core.Instant, c *client) {
+	if now >= c.pulse.renewAt {
+		if c.pulse.renewAt != 0 { // the request itself began the first lease
+			m.ask.Sessions = append(m.ask.Sessions, c.session[:])
+			if c.pulse.ready && now < c.silentAt() {
+				m.ask.Ready = append(m.ask.Ready, c.session[:])
+			}
 		}
+		lease := max(core.Scaled(core.Lease, c.lease), core.LeaseShortest)
+		every := core.Instant(core.LeaseEvery / ((core.Lease-1)/lease + 1))
+		c.pulse.renewAt = now - now%every + every
 	}
-	switch {
-	case len(m.clients) == 0:
-		q.Due = core.Never
-	case q.Due == core.Never:
-		q.WaitFrom(now) // the wish itself began the first lease
-	}
-	if now < q.Due {
-		return
-	}
-	var sessions, ready [][]byte
-	for _, c := range m.clients {
-		if c.asked != 0 {
-			sessions = append(sessions, c.session[:])
-		}
-		if c.asked != 0 && c.pulse.ready && now < c.silentAt() {
-			ready = append(ready, c.session[:])
-		}
-	}
-	if len(sessions) == 0 {
-		q.WaitFrom(now)
-		return
-	}
-	m.put(AskLease{ID: q.Ask(now), Sessions: sessions, Ready: ready})
+	m.wake(c.pulse.renewAt)
 }
 
 // leased takes the leader's answer.
@@ -51,12 +36,13 @@ func (m *Machine) leased(ev Leased) {
 		if len(id) != len(Session{}) {
 			continue
 		}
-		c, fence := m.behind(Session(id)), anyFence
+		c, fence := m.sessions[Session(id)], anyFence
 		if len(ev.Fences) == len(ev.Sessions) {
 			fence = core.Fence(ev.Fences[i])
 		}
 		if c != nil {
 			c.extend(fence, until.Add(core.Scaled(core.Lease, c.lease)-core.Lease))
+			m.touched = append(m.touched, c.session)
 		}
 	}
 }
@@ -77,21 +63,21 @@ func (c *client) extend(fence core.Fence, until core.Instant) {
 	}
 }
 
-// keeper is the leader's end: when it renewed each session last.
+// keeper is the leader's end.
 type keeper struct {
-	renewed map[Session]core.Instant // or when this leader saw it first
-	ending  map[Session]core.Instant // when its end was proposed: there is no way back
-	ready   map[standby]readiness
-	next    core.Instant
+	leases map[Session]keptLease
+	ready  map[standby]readiness
 }
 
-func newKeeper() keeper { return keeper{next: core.Never} }
-
-func (k *keeper) begin(now core.Instant) {
-	*k = keeper{renewed: map[Session]core.Instant{}, ending: map[Session]core.Instant{}, ready: map[standby]readiness{}, next: now}
+// keptLease is the leader's record of one session.
+type keptLease struct {
+	renewed core.Instant // or when this leader saw it first
+	ending  core.Instant // when its end was proposed, after which it is not renewed; 0: never
 }
 
-func (k *keeper) end() { *k = newKeeper() }
+func newKeeper() keeper {
+	return keeper{leases: map[Session]keptLease{}, ready: map[standby]readiness{}}
+}
 
 // Renew says whether a client behind a node may go on, and counts its lease from
 // now. This node must be known to have led at some moment since the question.
@@ -101,47 +87,31 @@ func (m *Machine) Renew(now core.Instant, node core.NodeID, id []byte) bool {
 	}
 	session := Session(id)
 	_, x, known := m.opt.Ledger().Lock(session)
-	if _, ending := m.keeper.ending[session]; !known || ending || core.NodeID(x.Node) != node {
+	if !known || m.keeper.leases[session].ending != 0 || core.NodeID(x.Node) != node {
 		return false
 	}
-	m.keeper.renewed[session] = now
+	m.keeper.leases[session] = keptLease{renewed: now}
 	return true
 }
 
-// endSilent ends the sessions whose lease and grace are over.
-func (m *Machine) endSilent(now core.Instant) {
-	k := &m.keeper
-	k.next = core.Never
-	there := map[Session]bool{}
-	for _, l := range m.opt.Ledger().Locks() {
-		for _, x := range l.Sessions {
-			id := Session(x.Session)
-			there[id] = true
-			if _, seen := k.renewed[id]; !seen {
-				k.renewed[id] = now
-			}
-			k.next = core.Earlier(k.next, m.endSession(now, id, time.Duration(x.LeaseNanos)))
-		}
+// endSilent ends a session whose lease and grace are over. x is nil if the ledger does not have it.
+func (m *Machine) endSilent(now core.Instant, id Session, x *wire.LockSession) {
+	if x == nil {
+		delete(m.keeper.leases, id)
+		return
 	}
-	for id := range k.renewed { // each on its own
-		if !there[id] {
-			delete(k.renewed, id)
-			delete(k.ending, id)
-		}
+	k, seen := m.keeper.leases[id]
+	if !seen {
+		k.renewed = now
 	}
-}
-
-// endSession ends a session if its time has come, and says when to look again.
-func (m *Machine) endSession(now core.Instant, id Session, lease time.Duration) core.Instant {
-	k := &m.keeper
-	if at, ending := k.ending[id]; ending && now < at.Add(endAgain) {
-		return at.Add(endAgain)
+	end := k.renewed.Add(core.Scaled(core.Lease+core.LeaseGrace, time.Duration(x.LeaseNanos)))
+	if k.ending != 0 {
+		end = k.ending.Add(endAgain)
 	}
-	end := k.renewed[id].Add(core.Scaled(core.Lease+core.LeaseGrace, lease))
-	if now < end {
-		return end
+	if now >= end {
+		k.ending, end = now, now.Add(endAgain)
+		m.put(End{Command: &wire.Command{Body: &wire.Command_ReleaseLock{ReleaseLock: &wire.ReleaseLock{Session: x.Session, Lost: true}}}})
 	}
-	k.ending[id] = now
-	m.put(End{Command: &wire.Command{Body: &wire.Command_ReleaseLock{ReleaseLock: &wire.ReleaseLock{Session: id[:], Lost: true}}}})
-	return now.Add(endAgain)
+	m.keeper.leases[id] = k
+	m.wake(end)
 }

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -51,8 +52,9 @@ type (
 	// Deposed says that it leads no more.
 	Deposed struct{}
 
-	// Changed says that locks of the ledger have other sessions now.
-	Changed struct{}
+	// Changed reports that Sessions have begun, ended or got their lock. Without any, every
+	// lock of the ledger may have changed.
+	Changed struct{ Sessions []Session }
 
 	// Open is a client that wants a lock, or comes back to its session. With
 	// Leader it wants to run while this node leads, and Name is not looked at.
@@ -64,6 +66,7 @@ type (
 		Leader  bool
 		Lease   time.Duration // 0: core.Lease
 		Remote  bool          // the client must renew, and may outlive its connection
+		Confirm bool          // the client must renew once, within a lease of the grant
 		Service *wire.LockService
 	}
 
@@ -113,6 +116,7 @@ type Effect interface{ effect() }
 type (
 	// Acquire is to be put in the log; Answered follows.
 	Acquire struct {
+		Client  uint64
 		Session Session
 		Command *wire.Command
 	}
@@ -128,9 +132,11 @@ type (
 
 	// Held tells a client that it has its lock until an instant, under a fence.
 	Held struct {
-		Client uint64
-		Fence  core.Fence
-		Until  core.Instant
+		Client  uint64
+		Session Session
+		Fence   core.Fence
+		Until   core.Instant
+		Confirm bool // the lease is not extended until the client has renewed
 	}
 
 	// Waiting tells a client, once, that others are before it.
@@ -152,38 +158,53 @@ func (Waiting) effect()  {}
 func (Lost) effect()     {}
 
 // Machine is both ends of the leases of a node.
+//
+// A step reviews only the sessions that its event concerns. All of them are reviewed when a
+// deadline has come, which sessions share: they are renewed together.
 type Machine struct {
-	opt     Options
-	clients []*client // in order of coming
-	leases  core.LeaseQuestions
-	strays  map[Session]core.Instant // sessions of this node without a client, since when
-	keeper  keeper
-	leading bool
-	started core.Instant // of the first Step
+	opt      Options
+	clients  []*client // in order of coming
+	sessions map[Session]*client
+	untold   int // how many clients have not got their lock yet
+	leases   core.LeaseQuestions
+	strays   map[Session]core.Instant // sessions of this node without a client, since when
+	keeper   keeper
+	leading  bool
+	restored bool         // the ledger's OldLeasesMayLast, at the last step
+	started  core.Instant // of the first Step
+	next     core.Instant // no deadline is earlier
+
+	// Of the current step:
+	touched []Session
+	ask     AskLease
 	out     []Effect
 }
 
 // New makes a machine without clients that does not lead.
 func New(opt Options) *Machine {
-	return &Machine{opt: opt, leases: core.NewLeaseQuestions(), strays: map[Session]core.Instant{}, keeper: newKeeper()}
+	return &Machine{
+		opt: opt, sessions: map[Session]*client{}, leases: core.NewLeaseQuestions(), strays: map[Session]core.Instant{}, next: core.Never,
+	}
 }
 
 // Step takes an event and gives what is to be done. The slice is valid until the
 // next Step.
 func (m *Machine) Step(now core.Instant, ev Event) []Effect {
-	m.out = m.out[:0]
+	m.out, m.touched, m.ask = m.out[:0], m.touched[:0], AskLease{}
 	if m.started == 0 {
-		m.started = now
+		m.started, m.next = now, now
 	}
 	switch ev := ev.(type) {
 	case Led:
-		m.leading = true
-		m.keeper.begin(now)
+		m.leading, m.keeper, m.next = true, newKeeper(), now
 		m.leadersBegin(now)
 	case Deposed:
-		m.leading = false
-		m.keeper.end()
+		m.leading, m.keeper = false, keeper{}
 		m.leadersLose(now)
+	case Changed:
+		if m.touched = append(m.touched, ev.Sessions...); len(ev.Sessions) == 0 {
+			m.next = now
+		}
 	case Open:
 		m.open(now, ev)
 	case Close:
@@ -197,36 +218,72 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Leased:
 		m.leased(ev)
 	}
-	m.look(now)
-	if m.leading {
-		m.endSilent(now)
-		m.keepReadiness(now)
+	if restored := m.opt.Ledger().OldLeasesMayLast(); now >= m.next || restored != m.restored {
+		m.restored = restored
+		m.reviewAll(now)
+	} else {
+		for _, id := range m.touched {
+			m.review(now, id)
+		}
 	}
-	m.askLease(now)
+	if len(m.ask.Sessions) > 0 {
+		m.ask.ID = m.leases.Ask(now)
+		m.put(m.ask)
+	}
 	return m.out
 }
 
-// Next is when the machine wants a Tick at the latest.
-func (m *Machine) Next() core.Instant {
-	next := core.Earlier(m.leases.Due, m.keeper.next)
-	for _, c := range m.clients {
-		if c.told != 0 {
-			next = core.Earlier(next, c.until)
-		}
-		if c.pulse.remote {
-			next = core.Earlier(next, c.silentAt())
-		}
+// review compares what the machine knows of a session with the ledger and the time.
+func (m *Machine) review(now core.Instant, id Session) {
+	l, x, _ := m.opt.Ledger().Lock(id)
+	if c := m.sessions[id]; c != nil {
+		m.look(now, c, x)
 	}
-	for _, since := range m.strays {
-		next = core.Earlier(next, since.Add(strayAfter))
+	if x != nil && core.NodeID(x.Node) == m.opt.Self && m.sessions[id] == nil && l.Name != ledger.RestoreLock {
+		m.endStray(now, id)
+	} else {
+		delete(m.strays, id)
 	}
-	return next
+	if m.leading {
+		m.endSilent(now, id, x)
+	}
 }
 
-// Waits says whether any client waits for what the log says of its lock.
-func (m *Machine) Waits() bool {
-	return slices.ContainsFunc(m.clients, func(c *client) bool { return c.told == 0 })
+// reviewAll reviews every session, and finds the next deadline.
+func (m *Machine) reviewAll(now core.Instant) {
+	m.next = core.Never
+	state := m.opt.Ledger()
+	for _, c := range slices.Clone(m.clients) {
+		m.review(now, c.session)
+	}
+	for _, l := range state.Locks() {
+		for _, x := range l.Sessions {
+			if id := Session(x.Session); m.sessions[id] == nil && (m.leading || core.NodeID(x.Node) == m.opt.Self) {
+				m.review(now, id)
+			}
+		}
+	}
+	maps.DeleteFunc(m.strays, func(id Session, _ core.Instant) bool {
+		_, x, _ := state.Lock(id)
+		return core.NodeID(x.GetNode()) != m.opt.Self
+	})
+	if m.leading {
+		maps.DeleteFunc(m.keeper.leases, func(id Session, _ keptLease) bool {
+			_, _, known := state.Lock(id)
+			return !known
+		})
+		m.keepReadiness(now)
+	}
 }
+
+// wake asks for a review of all sessions at an instant, or earlier.
+func (m *Machine) wake(at core.Instant) { m.next = core.Earlier(m.next, at) }
+
+// Next is when the machine wants a Tick at the latest.
+func (m *Machine) Next() core.Instant { return m.next }
+
+// Waits says whether any client waits for what the log says of its lock.
+func (m *Machine) Waits() bool { return m.untold > 0 }
 
 func (m *Machine) put(f Effect) { m.out = append(m.out, f) }
 

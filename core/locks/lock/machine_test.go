@@ -41,6 +41,7 @@ type outside struct {
 	until   core.Instant
 	waiting bool
 	lease   time.Duration // 0: core.Lease
+	lines   int           // how often it was told that it holds its lock
 	fault   *core.Fault
 }
 
@@ -63,7 +64,7 @@ func (l *lab) do(i int, ev Event) {
 				l.fatal("fence %d of %s, behind node %d, comes after %d, behind %d", f.Fence, c.name, c.node, last.fence, last.node)
 			}
 			l.fences[c.name] = told{max(f.Fence, l.fences[c.name].fence), c.node}
-			c.fence, c.until = f.Fence, f.Until
+			c.fence, c.until, c.lines = f.Fence, f.Until, c.lines+1
 		case Waiting:
 			l.clients[f.Client].waiting = true
 		case Lost:
@@ -109,7 +110,7 @@ func (l *lab) apply(c *wire.Command) ledger.Outcome {
 	out := l.state.Apply(l.state.Applied()+1, &wire.Entry{WallNanos: int64(l.now), Commands: []*wire.Command{c}})
 	for i := range l.nodes {
 		if !l.cut[i] {
-			l.do(i, Changed{})
+			l.do(i, Changed{Sessions: out[0].Sessions})
 		}
 	}
 	return out[0]

@@ -43,7 +43,7 @@ func (m *Machine) ReportReady(now core.Instant, id []byte) {
 	r.reported = now
 	m.keeper.ready[key] = r
 	if !slices.Contains(l.Succession.Ready, x.Node) {
-		m.keeper.next = now
+		m.wake(now)
 	}
 }
 
@@ -74,7 +74,7 @@ func (m *Machine) keepReadiness(now core.Instant) {
 				r.reported = now
 			}
 			expires := r.reported.Add(ReadyFor)
-			if listed && k.renewed[Session(holder.Session)] > expires || !listed && now.Sub(r.reported) < readyAgain {
+			if listed && k.leases[Session(holder.Session)].renewed > expires || !listed && now.Sub(r.reported) < readyAgain {
 				if r.proposed == 0 || now.Sub(r.proposed) >= readyAgain {
 					r.proposed = now
 					c := &wire.SetLockReady{Name: l.Name, Node: node, Fence: holder.Fence, Ready: !listed}
@@ -82,7 +82,7 @@ func (m *Machine) keepReadiness(now core.Instant) {
 				}
 			}
 			if listed { // look again when it can expire, and then each second
-				k.next = core.Earlier(k.next, max(expires, now.Add(readyAgain)))
+				m.wake(max(expires, now.Add(readyAgain)))
 			}
 			current[key] = r
 		}

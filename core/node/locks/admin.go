@@ -7,10 +7,22 @@ import (
 )
 
 // List asks for the locks as this node has applied them. Its answer is a [ListView].
-type List struct{ request }
+type List struct {
+	request
+	Session *ledger.LockSession // if set, only the lock of this session
+}
 
 // A ListView holds the locks of the ledger, sorted by name.
 type ListView struct{ Locks []*wire.Lock }
+
+func (p *Part) list(q List) (v ListView) {
+	if q.Session == nil {
+		v.Locks = p.view.Ledger().Locks()
+	} else if l, _, known := p.view.Ledger().Lock(*q.Session); known {
+		v.Locks = []*wire.Lock{l}
+	}
+	return v
+}
 
 // Move asks that a member be the next holder of a lock. Its answer is nil, once the
 // command is committed.

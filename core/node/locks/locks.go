@@ -43,14 +43,15 @@ type Part struct {
 	clients *requests.Table
 	commit  *commit.Pipeline
 	host    Host
+	clock   string
 
 	machine *lock.Machine
 	stepper part.Stepper[lock.Event, lock.Effect]
 }
 
-// New returns a Part without clients.
-func New(env part.Env, host Host) *Part {
-	p := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host}
+// New returns a Part without clients. clock identifies the node's clock, and may be empty.
+func New(env part.Env, host Host, clock string) *Part {
+	p := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host, clock: clock}
 	p.machine = lock.New(lock.Options{Self: env.View.ID(), Ledger: env.View.Ledger})
 	p.stepper = part.NewStepper(p.machine.Step, p.perform)
 	return p
@@ -77,7 +78,7 @@ func (p *Part) Handle(id uint64, q Request) {
 	case End:
 		p.handleEnd(id, q)
 	case List:
-		p.clients.Reply(id, ListView{Locks: p.view.Ledger().Locks()})
+		p.clients.Reply(id, p.list(q))
 	case Move:
 		p.handleMove(id, q)
 	default:
@@ -87,11 +88,16 @@ func (p *Part) Handle(id uint64, q Request) {
 
 // EntryApplied compares the sessions with the ledger if an entry has changed a lock.
 func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
+	var changed lock.Changed
 	for i := range outcomes {
-		if outcomes[i].Locked {
+		if outcomes[i].Locked && len(outcomes[i].Sessions) == 0 {
 			p.step(lock.Changed{})
 			return
 		}
+		changed.Sessions = append(changed.Sessions, outcomes[i].Sessions...)
+	}
+	if len(changed.Sessions) > 0 {
+		p.step(changed)
 	}
 }
 
@@ -114,6 +120,9 @@ func (p *Part) Advance() {
 // Next returns when Advance must be called.
 func (p *Part) Next() core.Instant { return p.machine.Next() }
 
+// NeedsLog reports whether a client waits for what the log says of its lock.
+func (p *Part) NeedsLog() bool { return p.machine.Waits() }
+
 func (p *Part) step(ev lock.Event) { p.stepper.Do(p.view.Now(), ev) }
 
 // perform performs one effect of the machine.
@@ -126,9 +135,11 @@ func (p *Part) perform(f lock.Effect) {
 	case lock.AskLease:
 		p.host.AskLease(&wire.LeaseAsk{Id: f.ID, Locks: f.Sessions, Ready: f.Ready})
 	case lock.Waiting:
-		p.clients.Stream(f.Client, View{})
+		p.clients.Stream(f.Client, View{Restored: p.view.Ledger().OldLeasesMayLast()})
 	case lock.Held:
-		p.clients.Stream(f.Client, View{Held: true, Fence: f.Fence, Until: f.Until, Left: f.Until.Sub(p.view.Now())})
+		v := p.leaseView(f.Session, f.Until)
+		v.Held, v.Fence, v.Confirm = true, f.Fence, f.Confirm
+		p.clients.Stream(f.Client, v)
 	case lock.Lost:
 		p.clients.Reply(f.Client, f.Fault)
 	default:

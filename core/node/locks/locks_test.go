@@ -23,7 +23,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{Cluster: parttest.New(3, nil), t: t}
-	f.part = locks.New(f.Env, f)
+	f.part = locks.New(f.Env, f, "")
 	f.OnApplied = func(o *ledger.Outcome) { f.part.EntryApplied([]ledger.Outcome{*o}) }
 	f.OnAdvance = f.part.Advance
 	f.part.Led()
@@ -95,14 +95,14 @@ func TestAClientHoldsALockOnlyAfterTheLedgerSaysSo(t *testing.T) {
 	f := newFixture(t)
 	f.NoQuorum, f.mute = true, true
 	id := f.ask(hold(1))
-	if f.Pass(500 * time.Millisecond); len(f.Replies[id]) != 0 || !f.Clients.NeedsLog() {
-		t.Fatalf("before the commit: replies %+v, NeedsLog = %t", f.Replies[id], f.Clients.NeedsLog())
+	if f.Pass(500 * time.Millisecond); len(f.Replies[id]) != 0 || !f.part.NeedsLog() {
+		t.Fatalf("before the commit: replies %+v, NeedsLog = %t", f.Replies[id], f.part.NeedsLog())
 	}
 	f.NoQuorum = false
 	f.Settle()
 	v := f.view(id)
-	if !v.Held || v.Fence.Index() != f.Ledger.Applied() || v.Left != core.Lease-500*time.Millisecond || f.Clients.NeedsLog() {
-		t.Errorf("view %+v, NeedsLog = %t; want a lease that counts from the request", v, f.Clients.NeedsLog())
+	if !v.Held || v.Fence.Index() != f.Ledger.Applied() || v.Left != core.Lease-500*time.Millisecond || f.part.NeedsLog() {
+		t.Errorf("view %+v, NeedsLog = %t; want a lease that counts from the request", v, f.part.NeedsLog())
 	}
 	if user := f.Committed[0].User; user != "alice" {
 		t.Errorf("the command names the user %q", user)

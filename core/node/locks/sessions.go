@@ -8,7 +8,6 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/locks/lock"
 	"hb/core/node/commit"
-	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -19,6 +18,7 @@ type Hold struct {
 	request
 	Service *wire.LockService  // nil for a plain command
 	Remote  bool               // the client must send Renew, since its connection proves nothing
+	Confirm bool               // the client sends Renew when it learns of its grant, or loses it after one lease
 	Lease   time.Duration      // how long the lock outlives this machine; 0 is core.Lease
 	Session ledger.LockSession // a second Hold with the same session continues the first
 	Name    string
@@ -32,7 +32,11 @@ type View struct {
 	Fence core.Fence    // the holder's fencing token
 	Until core.Instant  // the end of the lease on this machine's clock, unless a later View extends it
 	Left  time.Duration // from when the View was sent to Until
-	Yield string        // why the holder is asked to release the lock; only in answer to Renew
+	Yield string        // why the holder is asked to release the lock
+	Clock string        // identifies the clock of Until
+
+	Confirm  bool // the node waits for the Renew that Hold.Confirm has promised
+	Restored bool // the client waits for the leases from before a restore to end
 }
 
 // handleHold opens a session, or returns a client to one.
@@ -41,8 +45,8 @@ func (p *Part) handleHold(id uint64, q Hold) {
 		p.clients.Reply(id, f)
 		return
 	}
-	p.clients.Wait(&holdWaiter{Pending: requests.Pending{ID: id}, part: p, session: q.Session})
-	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease, Remote: q.Remote}
+	p.clients.OnCancel(id, func() { p.step(lock.Close{Client: id}) })
+	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease, Remote: q.Remote, Confirm: q.Confirm}
 	level := p.view.Ledger().Features()
 	if level >= core.FeaturesServices {
 		open.Service = q.Service
@@ -70,26 +74,10 @@ func (p *Part) checkHold(q Hold) *core.Fault {
 	return nil
 }
 
-// A holdWaiter keeps a Hold open. Its replies are effects of the machine, so Serve has
-// nothing to do.
-type holdWaiter struct {
-	requests.Pending
-	part    *Part
-	session lock.Session
-}
-
-func (*holdWaiter) Serve() core.Instant { return core.Never }
-func (w *holdWaiter) NeedsLog() bool    { return w.part.machine.Waits() }
-func (w *holdWaiter) Cancelled()        { w.part.step(lock.Close{Client: w.ID}) }
-
 // performAcquire proposes that a session gets its lock, in the name of the client's user.
 func (p *Part) performAcquire(f lock.Acquire) {
 	p.withdrawReleases(f.Session)
-	for w := range requests.Waiting[*holdWaiter](p.clients) {
-		if w.session == f.Session {
-			p.commit.WithUser(w.ID, f.Command)
-		}
-	}
+	p.commit.WithUser(f.Client, f.Command)
 	p.commit.Propose(f.Command, func(r commit.Result) {
 		p.step(lock.Answered{Session: f.Session, Fence: r.Fence, Fault: r.Err()})
 	})
@@ -119,14 +107,20 @@ func (p *Part) handleRenew(id uint64, q Renew) {
 		p.clients.Reply(id, core.Faultf(core.CodeUnheard, "no client of this node has the session %x open", q.Session))
 		return
 	}
-	v := View{Until: until, Left: until.Sub(p.view.Now())}
-	if l, session, known := p.view.Ledger().Lock(q.Session); known && p.machine.Told(q.Session) {
+	v := p.leaseView(q.Session, until)
+	if _, session, known := p.view.Ledger().Lock(q.Session); known && p.machine.Told(q.Session) {
 		v.Held, v.Fence = true, core.Fence(session.Fence)
-		if l.Move != nil {
-			v.Yield = "an administrator moves the lock to " + p.view.Name(core.NodeID(l.Move.Node))
-		}
 	}
 	p.clients.Reply(id, v)
+}
+
+// leaseView returns the View of a session whose lease lasts until an instant.
+func (p *Part) leaseView(id lock.Session, until core.Instant) View {
+	v := View{Until: until, Left: until.Sub(p.view.Now()), Clock: p.clock}
+	if l, _, known := p.view.Ledger().Lock(id); known && l.Move != nil && p.machine.Told(id) {
+		v.Yield = "an administrator moves the lock to " + p.view.Name(core.NodeID(l.Move.Node))
+	}
+	return v
 }
 
 // End releases a session. Its answer is nil, once the release is committed.

@@ -61,6 +61,7 @@ type Table struct {
 
 	open    map[uint64]bool   // the value reports whether the request is in waiting
 	users   map[uint64]string // of the requests whose user is known
+	gone    map[uint64]func() // see OnCancel
 	waiting []Waiter
 	resumed []resumed
 	ended   bool         // waiting has requests that are no longer open
@@ -76,7 +77,7 @@ type resumed struct {
 
 // New returns an empty table that delivers replies by calling send.
 func New(now func() core.Instant, send func(id uint64, body any, last bool)) *Table {
-	return &Table{now: now, send: send, open: map[uint64]bool{}, users: map[uint64]string{}}
+	return &Table{now: now, send: send, open: map[uint64]bool{}, users: map[uint64]string{}, gone: map[uint64]func(){}}
 }
 
 // Open adds a request. User is empty if it is not known who asks.
@@ -114,6 +115,7 @@ func (t *Table) Reply(id uint64, body any) {
 	}
 	delete(t.open, id)
 	delete(t.users, id)
+	delete(t.gone, id)
 	t.ended = t.ended || waits
 	t.send(id, body, true)
 }
@@ -123,12 +125,24 @@ func (t *Table) Cancel(id uint64) {
 	waited := t.open[id]
 	delete(t.open, id)
 	defer delete(t.users, id)
+	if f := t.gone[id]; f != nil {
+		delete(t.gone, id)
+		f()
+	}
 	if !waited {
 		return
 	}
 	t.ended = true
 	if i := slices.IndexFunc(t.waiting, func(w Waiter) bool { return w.Client() == id }); i >= 0 {
 		t.waiting[i].Cancelled()
+	}
+}
+
+// OnCancel calls f if the client of an open request goes away before its last reply. Unlike a
+// Waiter, such a request costs nothing while it lasts.
+func (t *Table) OnCancel(id uint64, f func()) {
+	if t.IsOpen(id) {
+		t.gone[id] = f
 	}
 }
 
