@@ -23,6 +23,7 @@ type client struct {
 	// not lead. accepted is where the log has it; 0: not answered yet.
 	asked    core.Instant
 	accepted core.Fence
+	began    core.Fence   // of the command that has created its session, if this node has seen that
 	until    core.Instant // of its lease; 0: nothing is known of one yet
 	fence    core.Fence   // for which that lease counts
 	told     core.Instant // until when it was told that it has the lock; 0: never
@@ -203,10 +204,11 @@ func (m *Machine) look(now core.Instant, c *client, x *wire.LockSession) {
 	if x != nil {
 		c.lease = time.Duration(x.LeaseNanos) // what the leader counts
 	}
-	if fence != 0 && fence == c.accepted && c.fence != anyFence {
-		// It got the lock by this very request, which the log took later than
-		// it was made: that is as good as a question.
-		c.extend(c.accepted, c.asked.Add(core.Scaled(core.Lease, c.lease)))
+	// The leader counts a lease from when it sees a session begin,
+	// which is later than the request was made. After a brief wait that saves a question.
+	fresh := c.began != 0 && c.began == c.accepted && fence > c.began && now < c.asked.Add(core.Scaled(core.LeaseEvery, c.lease))
+	if (fresh || fence != 0 && fence == c.accepted) && c.fence != anyFence {
+		c.extend(fence, c.asked.Add(core.Scaled(core.Lease, c.lease)))
 	}
 	switch {
 	case x == nil && c.accepted != 0 && state.Applied() >= c.accepted.Index():

@@ -56,6 +56,12 @@ type (
 	// lock of the ledger may have changed.
 	Changed struct{ Sessions []Session }
 
+	// Began reports that the command at Fence has created a session. Changed follows.
+	Began struct {
+		Session Session
+		Fence   core.Fence
+	}
+
 	// Open is a client that wants a lock, or comes back to its session. With
 	// Leader it wants to run while this node leads, and Name is not looked at.
 	Open struct {
@@ -103,6 +109,7 @@ func (Tick) event()     {}
 func (Led) event()      {}
 func (Deposed) event()  {}
 func (Changed) event()  {}
+func (Began) event()    {}
 func (Open) event()     {}
 func (Heard) event()    {}
 func (Close) event()    {}
@@ -204,6 +211,10 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Changed:
 		if m.touched = append(m.touched, ev.Sessions...); len(ev.Sessions) == 0 {
 			m.next = now
+		}
+	case Began:
+		if c := m.sessions[ev.Session]; c != nil {
+			c.began = ev.Fence
 		}
 	case Open:
 		m.open(now, ev)

@@ -110,6 +110,9 @@ func (l *lab) apply(c *wire.Command) ledger.Outcome {
 	out := l.state.Apply(l.state.Applied()+1, &wire.Entry{WallNanos: int64(l.now), Commands: []*wire.Command{c}})
 	for i := range l.nodes {
 		if !l.cut[i] {
+			if c.GetAcquireLock() != nil && out[0].Locked {
+				l.do(i, Began{Session: out[0].Sessions[0], Fence: out[0].Fence})
+			}
 			l.do(i, Changed{Sessions: out[0].Sessions})
 		}
 	}

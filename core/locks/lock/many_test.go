@@ -68,3 +68,23 @@ func TestAGrantLastsOneLeaseUnlessItIsConfirmed(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANewSessionNeedsNoQuestionAfterABriefWait(t *testing.T) {
+	for _, x := range []struct {
+		wait             time.Duration
+		returns, granted bool
+	}{{0, false, true}, {core.LeaseEvery, false, false}, {0, true, false}} {
+		l := newLab(2, t.Fatalf)
+		l.open(0, "db", true)
+		waiter := l.open(1, "db", true)
+		if l.pass(x.wait); x.returns { // its request finds the session, whose lease began earlier
+			l.nodes[1] = New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
+			l.do(1, Open{Client: 2, Session: waiter.session, Name: "db", Wait: true})
+		}
+		l.cut[1] = true
+		l.close(1)
+		if l.do(1, Changed{}); has(waiter, l) != x.granted {
+			t.Errorf("%+v: without the leader the waiter is %+v", x, waiter)
+		}
+	}
+}

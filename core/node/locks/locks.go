@@ -90,9 +90,13 @@ func (p *Part) Handle(id uint64, q Request) {
 func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 	var changed lock.Changed
 	for i := range outcomes {
-		if outcomes[i].Locked && len(outcomes[i].Sessions) == 0 {
+		switch o := &outcomes[i]; {
+		case !o.Locked:
+		case len(o.Sessions) == 0:
 			p.step(lock.Changed{})
 			return
+		case core.NodeID(o.Command.GetAcquireLock().GetNode()) == p.view.ID():
+			p.step(lock.Began{Session: o.Sessions[0], Fence: o.Fence})
 		}
 		changed.Sessions = append(changed.Sessions, outcomes[i].Sessions...)
 	}
