@@ -88,3 +88,31 @@ func TestWhatEndsWithTheCommandOfALock(t *testing.T) {
 		})
 	}
 }
+
+func TestTheWaitForALockIncludesSSH(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	hangs := "#!/bin/sh\nexec >/dev/null 2>&1\nwhile test -e " + dir + "/ssh; do sleep 0.1; done\n"
+	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(hangs), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), program(), "--via", "nowhere.invalid", "lock", "x", "-w", "0.1", "--", "true")
+	cmd.Args[0], cmd.SysProcAttr = "hb", &syscall.SysProcAttr{Setsid: true}
+	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "XDG_RUNTIME_DIR="+dir, "HB_TIMEOUT=1m")
+	stderr, err := os.Create(filepath.Join(dir, "stderr"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stderr.Close()
+	cmd.Stderr = stderr
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "hb gives up", func() bool {
+		said, _ := os.ReadFile(stderr.Name())
+		return strings.Contains(string(said), "no connection to the node within 5.1s")
+	})
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 125 {
+		t.Errorf("hb ended with %v", err)
+	}
+}

@@ -20,6 +20,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/locks/hold"
+	"hb/core/locks/lease"
 	"hb/netutil"
 )
 
@@ -103,7 +104,7 @@ func (c *call) addAddresses(cfg *holdd.Config) error {
 // hold runs the work under a lock, and returns how hb is to exit: with conflict if the
 // lock was not free.
 func (c *call) hold(cfg holdd.Config, conflict exit) (err error) {
-	if cfg.Client, err = c.client(); err != nil {
+	if cfg.Client, err = c.clientInTime(cfg.Options); err != nil {
 		return err
 	}
 	cfg.Options.Remote = cfg.Client.Dial != nil
@@ -132,6 +133,31 @@ func (c *call) hold(cfg holdd.Config, conflict exit) (err error) {
 		console.Raise(syscall.SIGTERM) // a shell sees 143 either way, but to systemd only this is a clean stop
 	}
 	return err
+}
+
+// clientInTime is client within the limits of -n and -w, which matters if ssh hangs. On a terminal
+// there is no limit, because ssh may ask for a password.
+func (c *call) clientInTime(o hold.Options) (*client.Client, error) {
+	limit := o.WaitLimit + lease.AnswerWithin
+	if !o.Wait {
+		limit = max(hold.AnswerLimit, o.Timeout)
+	}
+	if o.Wait && o.WaitLimit == 0 || holdd.HasTerminal() {
+		return c.client()
+	}
+	var cl *client.Client
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		cl, err = c.client()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return cl, err
+	case <-time.After(limit):
+		return nil, core.Faultf(core.CodeTaskLost, "no connection to the node within %v", core.FormatDuration(limit))
+	}
 }
 
 func startFault(name string, err error) error {

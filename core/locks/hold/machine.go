@@ -11,9 +11,9 @@ const (
 	stopWithin = 30 * time.Second
 	// retryAfter is the pause before the lock is asked for again.
 	retryAfter = time.Second
-	// answerLimit is how long a holder that does not wait for a taken lock waits for the
+	// AnswerLimit is how long a holder that does not wait for a taken lock waits for the
 	// node's answer, unless its lease or Options.Timeout asks for more.
-	answerLimit = 30 * time.Second
+	AnswerLimit = 30 * time.Second
 )
 
 // Options describe the work under a lock. The strings serve for messages; an
@@ -208,7 +208,7 @@ func (m *Machine) watchWait() {
 		m.fail("gave up after %v: %s was not taken", core.FormatDuration(m.opt.Timeout), m.opt.Address)
 	case over(m.opt.Timeout):
 		m.fail("gave up after %v: %s was not run", core.FormatDuration(m.opt.Timeout), m.opt.Command)
-	case m.phase == waiting && !m.opt.Wait && m.due(m.lease.asked.Add(max(answerLimit, m.scaled(answerLimit), m.opt.Timeout))):
+	case m.phase == waiting && !m.opt.Wait && m.due(m.lease.asked.Add(max(AnswerLimit, m.scaled(AnswerLimit), m.opt.Timeout))):
 		m.end(outcome{exit: Exit{Cause: Failed, Fault: noAnswer()}})
 	case m.phase == waiting && !m.round.impatient && over(m.opt.Patience):
 		m.round.impatient = true

@@ -214,6 +214,9 @@ func (m *Machine) look(now core.Instant, c *client, x *wire.LockSession) {
 	case x == nil && c.accepted != 0 && state.Applied() >= c.accepted.Index():
 		m.lose(c, core.Faultf(core.CodeTaskLost, "the cluster has ended the lease of lock %q", c.name))
 		return
+	case c.pulse.confirm && c.mustRenew() && now >= c.silentAt():
+		m.expire(c, "this waiter did not take lock %q in time, and was passed over")
+		return
 	case c.mustRenew() && now >= c.silentAt():
 		m.expire(c, "the client did not renew lock %q in time")
 		return
