@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"path"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/glob"
 	"hb/core/text/hostlist"
 )
 
@@ -68,7 +68,7 @@ func foldDoubts(list *api.Members) (lines []string) {
 // matches reports whether a word names a member: by name, by ID, or by a pattern for names.
 func matches(word string, m *api.Member) bool {
 	if isPattern(word) {
-		is, err := path.Match(word, m.Name)
+		is, err := glob.Match(word, m.Name)
 		return err == nil && is
 	}
 	return word == m.Name || word == m.ID

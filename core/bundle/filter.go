@@ -1,14 +1,14 @@
 package bundle
 
 import (
-	"path"
 	"slices"
 	"strings"
 
 	"hb/core"
+	"hb/core/text/glob"
 )
 
-// Filter selects files by their paths in a task's directory. Patterns are those of path.Match,
+// Filter selects files by their paths in a task's directory. Patterns are those of glob.Match,
 // and the name ** stands for any number of directories. A nil Filter takes everything.
 type Filter struct {
 	// Pattern, unless empty, takes only what matches it and what lies below a match.
@@ -29,7 +29,7 @@ func CheckPattern(pattern string) error {
 		return core.Faultf(core.CodeUsage, "%q matches nothing inside the task's directory", pattern)
 	}
 	for _, name := range names {
-		if _, err := path.Match(name, ""); err != nil {
+		if _, err := glob.Match(name, ""); err != nil {
 			return core.Faultf(core.CodeUsage, "%q is not a valid pattern", pattern).WithHint(`write \[ for a bracket`)
 		}
 	}
@@ -78,7 +78,7 @@ func match(pattern, names []string) (matches []bool, longer bool) {
 			case word == "**":
 				next[n] = matches[n] || n > 0 && next[n-1]
 			case n > 0 && matches[n-1]:
-				next[n], _ = path.Match(word, names[n-1]) // a malformed pattern matches nothing
+				next[n], _ = glob.Match(word, names[n-1]) // a malformed pattern matches nothing
 			}
 		}
 		longer = longer || matches[len(names)] || word == "**" && next[len(names)]

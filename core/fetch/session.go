@@ -12,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/bundle"
+	"hb/core/text/glob"
 )
 
 // Source opens the bundle of a path in a task's directory. It may apply the filter, which saves
@@ -89,7 +90,10 @@ func isAbsent(err error) bool {
 }
 
 func (s *Session) fetch(ctx context.Context, r Result, t Target) (err error) {
-	filter := bundle.Filter{Pattern: t.Pattern, Exclude: s.Exclude}
+	filter := bundle.Filter{Pattern: glob.Normalize(t.Pattern)} // the member may run an older hb
+	for _, pattern := range s.Exclude {
+		filter.Exclude = append(filter.Exclude, glob.Normalize(pattern))
+	}
 	if t.Printed() {
 		s.stdout.Lock()
 		defer s.stdout.Unlock()

@@ -1,6 +1,7 @@
 // Package text has no code. The packages below it read and write the formats that people use.
 //
 //	cron      when a cron line is due
+//	glob      patterns for names, as in the shell
 //	hostlist  lists of machines, like web[01-20],db1
 //	textfile  text files as editors save them
 package text
