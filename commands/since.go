@@ -3,19 +3,20 @@ package commands
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"hb/core"
 	"hb/core/text/cron"
 )
 
 // timeWords describes the values of --since and --until.
 const timeWords = `--since and --until take a time as journalctl does: 03:00 (today), yesterday,
 'yesterday 22:00', 2026-03-01, '2026-03-01 22:00:30 UTC', @SECONDS since 1970,
-or how long ago: 10m, -2h, '3 days ago'.`
+how long ago: 10m, -2h, '1 month ago', or how long from now: +1h.`
 
 // A timeSpan is the time that --since and --until select. A zero time is no limit.
 type timeSpan struct{ since, until time.Time }
@@ -50,27 +51,66 @@ func parsePast(flag, word string, now time.Time) (time.Time, error) {
 			return time.Unix(n, 0), nil
 		}
 	}
-	if ago, ok := parseAgo(text); ok {
-		return now.Add(-ago), nil
+	if offset, ok := parseOffset(text); ok {
+		return now.Add(offset), nil
 	}
 	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
 		return at, nil
 	}
+	weekday, text := cutWeekday(text)
 	if at, ok := parseDayAndTime(text, now); ok {
+		if weekday != "" && weekday != at.Weekday().String() {
+			return at, usage("--%s %s: that day is a %s", flag, word, at.Weekday())
+		}
 		return at, nil
 	}
 	return time.Time{}, usage("--%s %s: must be a time, like 03:00, yesterday or '2026-03-01 22:00', or a duration, like 10m", flag, word)
 }
 
-// parseAgo reads how long ago something was.
-func parseAgo(text string) (time.Duration, bool) {
-	if text == "now" {
-		return 0, true
+// cutWeekday removes a leading day of the week, like Fri or friday, and returns its full name.
+func cutWeekday(text string) (weekday, rest string) {
+	first, rest, _ := strings.Cut(text, " ")
+	for day := range time.Weekday(7) {
+		if name := day.String(); strings.EqualFold(first, name) || strings.EqualFold(first, name[:3]) {
+			return name, strings.TrimSpace(rest)
+		}
 	}
-	units := strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "sec", "s", "minutes", "m", "minute", "m", "min", "m",
-		"hours", "h", "hour", "h", "days", "d", "day", "d", "weeks", "w", "week", "w")
-	ago, err := core.ParseDuration(units.Replace(strings.TrimPrefix(strings.TrimSuffix(text, " ago"), "-")))
-	return ago, err == nil && ago >= 0
+	return "", text
+}
+
+// parseOffset reads a time relative to now, as in systemd.time(7). A bare duration is in the past.
+func parseOffset(text string) (offset time.Duration, ok bool) {
+	m := regexp.MustCompile(`^([+-]?) *((?:[\d.]+ *\pL* *)+?)( ago| left)?$`).FindStringSubmatch(text)
+	if m == nil || m[1] == "+" && m[3] == " ago" || m[1] == "-" && m[3] == " left" {
+		return 0, text == "now"
+	}
+	for _, part := range regexp.MustCompile(`([\d.]+) *(\pL*)`).FindAllStringSubmatch(m[2], -1) {
+		n, err := strconv.ParseFloat(part[1], 64)
+		unit := timeUnit(part[2])
+		if err != nil || unit == 0 && part[0] != "0" || n*float64(unit)+float64(offset) >= math.MaxInt64 {
+			return 0, false
+		}
+		offset += time.Duration(n * float64(unit))
+	}
+	if m[1] != "+" && m[3] != " left" {
+		offset = -offset
+	}
+	return offset, true
+}
+
+// timeUnit returns the length of a unit of systemd.time(7), or 0.
+func timeUnit(word string) time.Duration {
+	const day, year = 24 * time.Hour, 8766 * time.Hour
+	for unit, names := range map[time.Duration]string{
+		time.Nanosecond: "ns", time.Microsecond: "us µs μs usec", time.Millisecond: "ms msec", time.Second: "s sec second seconds",
+		time.Minute: "m min minute minutes", time.Hour: "h hr hour hours", day: "d day days", 7 * day: "w week weeks",
+		year / 12: "M month months", year: "y year years",
+	} {
+		if slices.Contains(strings.Fields(names), word) {
+			return unit
+		}
+	}
+	return 0
 }
 
 // parseDayAndTime reads a day, a time of day or both, and perhaps a zone.
