@@ -7,6 +7,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -65,7 +66,15 @@ func (t *Tunnel) Dial() (net.Conn, error) {
 		}
 		t.session = session
 	}
-	return t.session.Open()
+	stream, err := t.session.Open()
+	if err != nil {
+		return nil, err
+	}
+	// Closing a stream waits for the link, and ends no read or write on it. Closing a pipe does,
+	// which is how a request is cancelled.
+	ours, theirs := net.Pipe()
+	go pipe(context.Background(), theirs, stream)
+	return ours, nil
 }
 
 // relayGreeting is the line that hb relay prints first. A shell's start-up files may print

@@ -1,14 +1,20 @@
 package sshrelay
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/yamux"
+
+	"hb/core/client"
 )
 
 // TestADeadConnectionIsReplaced is about a laptop that changes its network: the connection
@@ -46,5 +52,36 @@ esac
 	}
 	if err := errors.Join(conn.Close(), way.session.Close()); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestARequestIsCancelledWhateverTheLinkDoes(t *testing.T) {
+	for name, note := range map[string][]byte{"no answer": []byte("x"), "a stalled upload": make([]byte, 1<<20)} {
+		near, far := net.Pipe()
+		session, err := yamux.Client(near, relayOptions())
+		if err != nil {
+			t.Fatal(err)
+		}
+		cl := client.New()
+		cl.Dial = (&Tunnel{session: session}).Dial
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() {
+			_, _ = io.ReadFull(far, make([]byte, 50)) // the request has begun, and now the link is lost
+			cancel()
+		}()
+		done := make(chan error, 1)
+		go func() {
+			_, err := cl.Append(ctx, note)
+			done <- err
+		}()
+		select {
+		case err := <-done:
+			if !errors.Is(err, context.Canceled) {
+				t.Errorf("%s: %v", name, err)
+			}
+		case <-time.After(30 * time.Second):
+			t.Errorf("%s: the request does not end", name)
+		}
+		_ = session.Close()
 	}
 }
