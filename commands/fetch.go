@@ -45,7 +45,8 @@ the task's permissions less your umask. Other files in a directory stay. hb
 follows the symbolic links in a destination that you name, but none below it.
 
 hb keeps your file, and says so, if the task has not changed the copy of it that
-was sent, or if it is newer than what a task has left that has not succeeded.
+was sent, or if it is newer than what a task has left that has not succeeded. It
+then exits 1 if you asked for that file by a path, unless it is one that you sent.
 In other doubtful cases, as when you have changed it since the submit or may
 have moved its directory there, hb replaces it, keeps the old one as NAME.~1~,
 and says so. One result never replaces another of the same fetch.

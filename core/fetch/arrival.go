@@ -140,7 +140,9 @@ func (a *arrival) commit() error {
 	if todo == keep && !same && a.Force {
 		todo, why = backUp, "--force"
 	}
-	switch {
+	switch named := a.target.Path != "." || a.target.Pattern != ""; {
+	case todo == keep && !same && named && why == newerThanPartial && !a.conflict(old).isInput():
+		return core.Faultf(core.CodeNo, "%s is not fetched: %s", shown, why).WithHint("hb fetch --force replaces it and keeps a backup; --to DIR fetches elsewhere")
 	case todo == keep && !same:
 		a.notify("kept %s: %s (hb fetch --force replaces it)", shown, why)
 		return nil

@@ -30,6 +30,12 @@ const (
 	keep             // the result is not written
 )
 
+const newerThanPartial = "it is newer than the copy of a task that has not succeeded"
+
+// isInput reports whether the file here was sent to the task. Otherwise it may be another task's
+// result, which the user must not take for this one's.
+func (c conflict) isInput() bool { return c.origin == bundle.Changed && c.samePath }
+
 // decide returns what to do about a conflict, and the reason for the user.
 func (c conflict) decide() (action, string) {
 	newer := c.localModified.After(c.modified)
@@ -41,7 +47,7 @@ func (c conflict) decide() (action, string) {
 	case c.origin == bundle.Unknown && c.old && newer:
 		return keep, "it is newer than the copy that the task seems to have been sent"
 	case c.partial && newer:
-		return keep, "it is newer than the copy of a task that has not succeeded"
+		return keep, newerThanPartial
 	case c.partial:
 		return backUp, "the new one may be incomplete"
 	case c.origin == bundle.Unchanged, c.origin == bundle.Unknown && c.old:
