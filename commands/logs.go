@@ -122,6 +122,9 @@ func lastOf(ctx context.Context, cl *client.Client, name string, unheard error) 
 	}
 	schedule, err := cl.Schedule(ctx, name)
 	switch {
+	case err != nil && fault.Hint == "hb tasks lists them":
+		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
+			WithHint("%s shows the IDs of tasks with that name", render.CommandLine([]string{"hb", "tasks", "--name", name}))
 	case err != nil:
 		return nil, unheard
 	case schedule.Task == nil:

@@ -10,9 +10,8 @@ import (
 )
 
 const (
-	// taskIDLength is the length of a whole ID, and prefixLeast that of the shortest prefix.
+	// taskIDLength is the length of a whole ID.
 	taskIDLength = 26
-	prefixLeast  = 6
 	// mintSlack is how much a client's clock may have been ahead of the leader's when it made an ID.
 	mintSlack = 24 * time.Hour
 )
@@ -41,10 +40,10 @@ func (c *call) completeIDs(lists ...[]string) (err error) {
 // number of an element. It returns any other word as it is.
 func (c *call) wholeID(word string) (string, error) {
 	prefix, element, hasElement := strings.Cut(strings.ToLower(word), ".")
-	if len(prefix) < prefixLeast || len(prefix) >= taskIDLength || prefix[0] != '0' {
+	if len(prefix) < core.MinTaskPrefix || len(prefix) >= taskIDLength || prefix[0] != '0' {
 		return word, nil
 	}
-	least, err := core.ParseTaskID(prefix + strings.Repeat("0", taskIDLength-len(prefix)))
+	least, _, err := core.TaskIDRange(prefix)
 	if err != nil {
 		return word, nil
 	}
@@ -54,9 +53,9 @@ func (c *call) wholeID(word string) (string, error) {
 	}
 	defer done()
 	found := ""
-	// An ID begins with the time at which it was made, so older tasks need not be read.
+	// An ID begins with the time at which it was made, so a node that ignores IDPrefix need not send older tasks.
 	minted := int64(binary.BigEndian.Uint64(least[:]) >> 16)
-	q := client.TaskQuery{Since: time.UnixMilli(minted).Add(-mintSlack)}
+	q := client.TaskQuery{IDPrefix: prefix, Since: time.UnixMilli(minted).Add(-mintSlack)}
 	for {
 		page, err := cl.TaskPage(ctx, q)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // NodeID names one node for as long as its data directory lives. It is random
@@ -121,6 +122,18 @@ func ParseTaskID(s string) (TaskID, error) {
 	}
 	copy(id[:], b)
 	return id, nil
+}
+
+// MinTaskPrefix is the length of the shortest prefix by which a task can be named.
+const MinTaskPrefix = 6
+
+// TaskIDRange returns the first and the last ID that begin with prefix, in either case.
+func TaskIDRange(prefix string) (first, last TaskID, err error) {
+	rest := max(0, taskText.EncodedLen(len(first))-len(prefix))
+	if first, err = ParseTaskID(prefix + strings.Repeat("0", rest)); err == nil {
+		last, err = ParseTaskID(prefix + strings.Repeat("v", rest))
+	}
+	return first, last, err
 }
 
 // Fence is the token of a grant: the log index that granted it times 2²⁰ plus

@@ -20,6 +20,8 @@ type TaskQuery struct {
 	Since, Until time.Time
 	Schedule     string // that submitted them
 	By           string // a user of any member, or USER@MEMBER
+	// IDPrefix is the first six or more characters of their IDs. Nodes before hb 0.4 ignore it.
+	IDPrefix string
 	// After is where the list goes on; empty: it begins.
 	After string
 	// Newest, if not zero, is how many, of those submitted last.
@@ -49,6 +51,9 @@ func (q TaskQuery) words() url.Values {
 	}
 	if q.Name != "" {
 		words.Set("name", q.Name)
+	}
+	if q.IDPrefix != "" {
+		words.Set("id", q.IDPrefix)
 	}
 	if q.Node != "" {
 		words.Set("node", q.Node)

@@ -33,6 +33,11 @@ func (s server) taskQuery(r *http.Request) (q ledger.Query, err error) {
 	if q.Until, err = timeIn(words, "until"); err != nil {
 		return q, err
 	}
+	if prefix := words.Get("id"); prefix != "" {
+		if q.FirstID, q.LastID, err = core.TaskIDRange(prefix); err != nil || len(prefix) < core.MinTaskPrefix {
+			return q, core.Faultf(core.CodeUsage, "id=%s is not the first %d or more characters of a task's ID", prefix, core.MinTaskPrefix)
+		}
+	}
 	if after := words.Get("after"); after != "" {
 		q.After, err = parseCursor(after)
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"strings"
 
 	"hb/core"
 	"hb/core/api"
@@ -271,7 +272,9 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 func pathTask(r *http.Request) (core.TaskID, error) {
 	word := r.PathValue("id")
 	id, err := parseTask(word)
-	if err != nil {
+	if _, _, bad := core.TaskIDRange(word); bad == nil && len(word) < core.MinTaskPrefix && strings.HasPrefix(word, "0") {
+		return id, core.Faultf(core.CodeUnheard, "%q is too short: give at least %d characters of the task's ID", word, core.MinTaskPrefix)
+	} else if err != nil {
 		return id, core.Faultf(core.CodeUnheard, "there is no task %q", word).WithHint("hb tasks lists them")
 	}
 	return id, nil

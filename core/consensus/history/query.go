@@ -118,6 +118,9 @@ func (h *Tasks) find(q ledger.Query) ([]*wire.Task, error) {
 			from = keyOf(q.Before)
 		}
 	}
+	if !q.LastID.IsZero() {
+		scan = func(_ Bucket, _ []byte, yield func(key, value []byte) bool) error { return h.scanIDs(&q, yield) }
+	}
 	var failed, malformed error
 	list := q.Collect(func(yield func(*wire.Task) bool) {
 		failed = scan(tasksBucket, from, func(key, value []byte) bool {
@@ -137,6 +140,26 @@ func (h *Tasks) find(q ledger.Query) ([]*wire.Task, error) {
 		})
 	})
 	return list, cmp.Or(failed, malformed)
+}
+
+// scanIDs yields the heads of the tasks whose IDs are in the query's range, in the query's order.
+func (h *Tasks) scanIDs(q *ledger.Query, yield func(key, value []byte) bool) error {
+	var keys [][]byte
+	err := h.db.Scan(idsBucket, q.FirstID[:], func(id, key []byte) bool {
+		if q.HasID(id) {
+			keys = append(keys, bytes.Clone(key))
+		}
+		return q.HasID(id)
+	})
+	if slices.SortFunc(keys, bytes.Compare); q.Newest {
+		slices.Reverse(keys)
+	}
+	for _, key := range keys {
+		if value, err := h.db.Get(tasksBucket, key); err != nil || value != nil && !yield(key, value) {
+			return err
+		}
+	}
+	return err
 }
 
 // mayMatch rules out most records without decoding them: a word that they must have is among

@@ -61,6 +61,8 @@ func TestPagesSpanLedgerAndHistory(t *testing.T) {
 	}
 	for _, q := range []ledger.Query{
 		{Name: "a"}, {Schedule: "nightly", Limit: 7}, {Name: "b", Limit: 9, Newest: true}, {Name: "a", Status: []string{ledger.Failed}},
+		{FirstID: core.TaskID(all[4].Id), LastID: core.TaskID(all[4].Id)}, {Name: "a", FirstID: core.TaskID(all[8].Id), LastID: core.TaskID(all[48].Id), Limit: 3},
+		{Name: "b", LastID: core.TaskID(all[22].Id), Limit: 2, Newest: true},
 		{Name: "nightly", Since: all[10].SubmittedNanos, Until: all[51].SubmittedNanos, Limit: 4},
 	} {
 		want := slices.DeleteFunc(slices.Clone(all), func(t *wire.Task) bool { return !q.Matches(t) })

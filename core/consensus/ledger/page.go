@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"cmp"
 	"iter"
 	"slices"
@@ -40,6 +41,13 @@ type Query struct {
 	Since, Until int64
 	// By is who asked for it: a user of any member, or USER@MEMBER.
 	By string
+	// FirstID and LastID bound the IDs, inclusively, unless LastID is zero.
+	FirstID, LastID core.TaskID
+}
+
+// HasID reports whether a task with this ID may match.
+func (q *Query) HasID(id []byte) bool {
+	return q.LastID.IsZero() || bytes.Compare(id, q.FirstID[:]) >= 0 && bytes.Compare(id, q.LastID[:]) <= 0
 }
 
 // Covers reports whether a task that was submitted at a time may match.
@@ -54,7 +62,7 @@ func (q *Query) wants(status, name string) bool {
 // Matches reports whether a task belongs to the list.
 func (q *Query) Matches(t *wire.Task) bool {
 	n := len(t.Attempts)
-	return t.N == 0 && q.wants(Shown(t), t.Spec.Name) && q.Covers(t.SubmittedNanos) &&
+	return t.N == 0 && q.HasID(t.Id) && q.wants(Shown(t), t.Spec.Name) && q.Covers(t.SubmittedNanos) &&
 		(q.Before == Cursor{} || CursorOf(t).compare(q.Before) < 0) &&
 		(q.Schedule == "" || q.Schedule == t.Schedule) &&
 		(q.By == "" || AskedBy(t.By, q.By) || t.Spec.GetBy() == q.By) &&
@@ -126,7 +134,7 @@ func (v View) Find(q Query) []*wire.Task {
 	}
 	return q.Collect(func(yield func(*wire.Task) bool) {
 		for _, k := range order {
-			if p := k.past; p != nil && (p.submitted.n > 0 || !q.wants(p.status, p.spec.Name)) {
+			if p := k.past; p != nil && (p.submitted.n > 0 || !q.HasID(p.id[:]) || !q.wants(p.status, p.spec.Name)) {
 				continue // without unpacking it
 			}
 			if t := k.record(); q.Matches(t) && !yield(t) {
