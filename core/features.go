@@ -83,6 +83,7 @@ const (
 	FeaturesUndoMoves   Features = 7 // the ledger says which moves to the history a restore has undone
 	FeaturesManyChanges Features = 7 // one command drops and sets many schedules
 	FeaturesFSM         Features = 7 // the ledger keeps the commands and checkpoints of programs' state machines
+	FeaturesLargeSpecs  Features = 7 // the spec of a task may have 64 KiB
 	FeaturesOutages     Features = 7 // the directory counts the recent outages of each member
 	FeaturesAlarms      Features = 7 // missed and interrupted runs are failures, retries count for their schedule, alarms have reserve slots
 )

@@ -63,7 +63,8 @@ type Progress interface {
 	End()
 }
 
-// A task in the log has at most 16 KiB. Scripts and input above these limits travel as files.
+// A schedule, and a task in a cluster of hb 0.3, has at most 16 KiB.
+// Scripts and input above these limits travel as files.
 const (
 	maxInlineScript = 15 << 10
 	maxInlineStdin  = 12 << 10

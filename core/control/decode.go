@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// maxBody bounds a body in JSON. A task's spec has 16 KiB, which escapes make
-	// six times as long. A little less than a power of two, it lets the decoder's
+	// maxBody bounds a body in JSON. A task's spec has 64 KiB, which escapes make
+	// longer. A little less than a power of two, it lets the decoder's
 	// memory, which doubles, be enough for it.
 	maxBody = 256<<10 - 1<<10
 	// maxValues bounds the values in it: a word that says nothing takes three
-	// bytes here, sixteen in a list, and two of a spec's 16 KiB.
+	// bytes here, and sixteen in a list.
 	maxValues = 8 << 10
 )
 

@@ -7,17 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/tasks"
 	"hb/core/node/work"
 	"hb/core/wire"
 )
-
-// maxSpec bounds a task's spec, encoded: every copy of the log carries it.
-const maxSpec = 16 << 10
 
 // taskID prints the 16 bytes of a wire message.
 func taskID(b []byte) string {
@@ -271,9 +266,8 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 	if err := wire.CheckText(out); err != nil {
 		return nil, core.Faultf(core.CodeBadInput, "the task's %v", err)
 	}
-	if n := proto.Size(out); n > maxSpec {
-		return nil, core.Faultf(core.CodeBadInput, "the task is too big: %d bytes, at most %d fit", n, maxSpec).
-			WithHint("send the data as a file: hb run --send")
+	if fault = ledger.CheckSize(out, ledger.MaxSpecBytes); fault != nil {
+		return nil, fault
 	}
 	return out, nil
 }

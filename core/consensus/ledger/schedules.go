@@ -206,7 +206,11 @@ func (s *State) judgeSchedule(sc *wire.Schedule) *wire.Verdict {
 		return refuse(core.CodeBusy, "schedule %q: not every member's hb knows of overdue and recovered schedules yet", sc.Name)
 	}
 	one := [len(core.TaskID{})]byte{1}
-	if v := s.judgeSpec(&wire.Submit{Task: one[:], Spec: sc.Spec}); v != nil {
+	v := s.judgeSpec(&wire.Submit{Task: one[:], Spec: sc.Spec})
+	if f := CheckSize(sc.Spec, SmallSpec); f != nil {
+		v = wire.VerdictOf(f.WithHint("put the command into a script, and schedule that with --script"))
+	}
+	if v != nil {
 		v.Message = fmt.Sprintf("schedule %q: %s", sc.Name, v.Message)
 		return v
 	}

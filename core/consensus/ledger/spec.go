@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"fmt"
 	"math"
 	"strings"
 
@@ -13,6 +14,22 @@ import (
 // blobID is the length of the ID of what a task brings along.
 const blobID = 32
 
+// CheckSize returns an error that names the largest part of a spec, if it exceeds limit bytes.
+func CheckSize(spec *wire.Spec, limit int) *core.Fault {
+	size := proto.Size(spec)
+	if size <= limit {
+		return nil
+	}
+	part, hint := "its command line or variables are too long", "run it once for each file with --each, or send the data as a file with --send"
+	if 2*proto.Size(&wire.Spec{After: spec.After, AfterEnded: spec.AfterEnded}) > size {
+		part = fmt.Sprintf("--after and --after-ended list %d tasks", len(spec.After)+len(spec.AfterEnded))
+		hint = "submit those as one task with --each or --array, and wait for that"
+	} else if 2*len(spec.Stdin) > size {
+		part, hint = "its input is too long", "send the data as a file with --send"
+	}
+	return core.Faultf(core.CodeBadInput, "the task is too big (%d bytes; limit %d): %s", size, limit, part).WithHint("%s", hint)
+}
+
 // judgeSpec says what keeps a submit from making sense by itself.
 func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 	spec := c.GetSpec()
@@ -24,7 +41,9 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 	case len(spec.Argv) > 0 && len(spec.Args) > 0:
 		return refuse(core.CodeBadInput, "a command and the arguments of a task: only one of the two is possible")
 	case size > MaxSpecBytes:
-		return refuse(core.CodeBadInput, "the task takes %d bytes: at most %d are taken", size, MaxSpecBytes)
+		return wire.VerdictOf(CheckSize(spec, MaxSpecBytes))
+	case size > SmallSpec && s.features < core.FeaturesLargeSpecs:
+		return wire.VerdictOf(CheckSize(spec, SmallSpec).WithHint("the limit is %d once all members run hb 0.4", MaxSpecBytes))
 	case spec.TimeLimitNanos < 0:
 		return refuse(core.CodeBadInput, "a time limit below zero")
 	case spec.Weight < 0 || math.IsNaN(spec.Weight) || math.IsInf(spec.Weight, 0):

@@ -17,7 +17,8 @@ const (
 	MaxElements  = 10_000   // of one task
 	MaxOpen      = 100_000  // tasks that wait or run
 	MaxOpenBytes = 64 << 20 // of their records
-	MaxSpecBytes = 16 << 10 // of one task's spec
+	MaxSpecBytes = 64 << 10 // of one task's spec
+	SmallSpec    = 16 << 10 // bytes of a schedule's spec, and of any below core.FeaturesLargeSpecs
 	MaxNoteBytes = 64 << 10 // of a user's own entry
 	KeepRecords  = 100_000  // tasks that ended, below core.FeaturesHistory
 	KeepBytes    = 64 << 20 // of their records

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -418,4 +419,18 @@ func TestACommandOfAFutureVersionIsNotSkipped(t *testing.T) {
 		}
 	}()
 	newBook(t).do(c)
+}
+
+func TestALargeTaskNeedsItsFeatureLevelAndNoSchedule(t *testing.T) {
+	large := spec("x")
+	large.Argv = append(large.Argv, strings.Repeat("x", SmallSpec))
+	b := newBook(t)
+	says(t, b.no(core.CodeBadInput, &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule("s", large)}}}), "its command line")
+	b.yes(submit(1, large))
+	b.features = core.FeaturesLargeSpecs - 1
+	b.no(core.CodeBadInput, submit(2, large))
+
+	waiting := spec("x")
+	waiting.After = slices.Repeat([][]byte{make([]byte, len(core.TaskID{}))}, 1000)
+	says(t, b.no(core.CodeBadInput, submit(3, waiting)), "--after-ended list 1000 tasks")
 }
