@@ -110,7 +110,9 @@ func hbPage(app *cli.App) string {
 		"The best member is the one that should finish the task first; a note is a text of your own (**hb log append**). " +
 		"**hb demo** shows this on one machine.\n\n" +
 		"A command asks one node, which these pages call this node: that of the machine where you type it, unless --socket or --via names another.\n\n" +
-		"Commands print results on stdout and messages on stderr. Tips, which change nothing about the result, appear only if stderr is a terminal; warnings appear everywhere. Flags may stand before or after a command and its arguments, but not after --.\n\n# COMMANDS\n")
+		"Commands print results on stdout and messages on stderr. Tips, which change nothing about the result, appear only if stderr is a terminal; warnings appear everywhere. Flags may stand before or after a command and its arguments, but not after --.\n\n" +
+		"Tables and messages are for people, and their wording may change. Scripts can rely on exit codes, on the keys of **--json** and **-o jsonl**, " +
+		"on the order of the fields of **-o plain**, and on the kinds of events and the names of metrics. Later versions only add to these.\n\n# COMMANDS\n")
 	eachCategory(app.Commands, func(title string, commands []*cli.Command) {
 		fmt.Fprintf(&b, "## %s\n", title)
 		for _, c := range commands {

@@ -131,6 +131,10 @@ func runMembers(c *call) error {
 			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("hb members lists them")
 		}
 	}
+	led := slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Role == "leader" })
+	if !led && !list.Isolated && !c.Bool("stale") && c.form == "table" {
+		c.console().Notef("hb: there is no leader, so roles and tasks may be stale; hb status says why")
+	}
 	pickMembers(c, list)
 	dropLeft(c, list, time.Now())
 	if err := printMembers(c, list); err != nil {
@@ -357,11 +361,11 @@ func doubts(list *api.Members) []string {
 		case status != "suspect" && status != "unreachable" && status != "dead":
 			continue
 		}
-		since := ""
+		state := " is " + status
 		if m.Since != nil {
-			since = " since " + m.Since.Local().Format(time.DateTime)
+			state = " has been " + status + " since " + m.Since.Local().Format(time.DateTime)
 		}
-		lines = append(lines, render.Safe(m.Name+" is "+status+since+": "+*m.Blame))
+		lines = append(lines, render.Safe(m.Name+state+": "+*m.Blame))
 	}
 	return lines
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/text/hostlist"
 )
 
 // wrongClocks describes the clocks that disagree with most voters. It returns "" if there are none.
@@ -39,5 +40,5 @@ func (v *Facts) silencedSchedules() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "schedules whose last run lies in the future, so a clock is or was wrong: " + strings.Join(names, ", ")
+	return "schedules whose last run lies in the future, so a clock is or was wrong: " + hostlist.Some(names)
 }

@@ -3,6 +3,7 @@
 package check
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -15,6 +16,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/text/hostlist"
 )
 
 // State is the state of a monitoring plugin, and its exit code.
@@ -70,6 +72,7 @@ type figure struct {
 	Critical *string `json:"critical"` // likewise
 	help     string
 	what     string // in words, for a problem
+	first    string // the first member or schedule that it counts
 	most     int    // that it can be; 0: no bound
 	unit     string // behind the value in a plugin's line
 	// base is the same in Prometheus' base units, which is factor times the value.
@@ -92,11 +95,9 @@ func (v *Facts) Judge(limits Limits) *Result {
 	} else {
 		add(Critical, v.outage())
 		add(Warning, v.status.Damage)
-		add(Warning, v.status.QueueFull)
-		add(Warning, render.Paused(v.status))
-		add(Warning, render.Missing(v.status.Kept, v.now.Add(-lossWarned)))
-		add(Warning, v.wrongClocks())
-		add(Warning, v.silencedSchedules())
+		for _, f := range v.warnings() {
+			add(Warning, f.What)
+		}
 		s.Figures = v.figures()
 		for i := range s.Figures {
 			f := &s.Figures[i]
@@ -119,7 +120,9 @@ func (v *Facts) Judge(limits Limits) *Result {
 	}
 	s.Status, s.Code, s.Summary = worst.String(), int(worst), strings.Join(parts, "; ")
 	if v.led {
-		s.addStoppedRuns(v.members.Members)
+		for _, f := range stoppedRuns(v.members.Members) {
+			s.add(Warning, f.What)
+		}
 	}
 	return s
 }
@@ -163,7 +166,7 @@ func (v *Facts) describe() string {
 		text += ", leader " + render.Text(s.Leader.Name)
 	}
 	if who := v.drained(); len(who) > 0 {
-		text += ", drained " + strings.Join(who, ", ")
+		text += ", drained " + hostlist.Some(who)
 	}
 	return text
 }
@@ -185,7 +188,7 @@ func (v *Facts) figures() []figure {
 		return figure{Name: name, Value: value, what: what, help: help}
 	}
 	count := func(status, help string) figure {
-		return of(status, float64(len(with[status])), status+": "+strings.Join(with[status], ", "), help)
+		return of(status, float64(len(with[status])), status+": "+hostlist.Some(with[status]), help)
 	}
 	alive := count("alive", "Members that this node believes to be alive.")
 	alive.what, alive.most = fmt.Sprintf("%d members alive", len(with["alive"])), len(v.members.Members)-len(with["left"])
@@ -221,7 +224,8 @@ func (v *Facts) figures() []figure {
 // workFigures returns the figures about tasks and schedules.
 func (v *Facts) workFigures() []figure {
 	named := func(name, what string, who []string, help string) figure {
-		return figure{Name: name, Value: float64(len(who)), what: what + ": " + strings.Join(who, ", "), help: help}
+		first, _, _ := strings.Cut(cmp.Or(who...), " ")
+		return figure{Name: name, Value: float64(len(who)), what: what + ": " + hostlist.Some(who), first: first, help: help}
 	}
 	var failed, overdue, overlapping []string
 	for _, s := range v.schedules {
@@ -250,9 +254,13 @@ func (v *Facts) workFigures() []figure {
 			unfit = append(unfit, m.Name)
 		}
 	}
+	unplaced := "tasks that no member may run"
+	if v.status.Tasks.Queued > unplacedAsked {
+		unplaced += fmt.Sprintf(", among the %d oldest of %d queued", unplacedAsked, v.status.Tasks.Queued)
+	}
 	return []figure{
 		named("drained", "drained", v.drained(), "Members that hb drain keeps free of new tasks."),
-		named("unplaced", "tasks that no member may run", v.unplaced, "Waiting tasks that no member may run."),
+		named("unplaced", unplaced, v.unplaced, "Waiting tasks that no member may run."),
 		named("failed", "schedules whose last task failed", failed, "Schedules whose last task failed."),
 		named("overdue", "schedules that are overdue", overdue, "Schedules that have not succeeded within their --overdue-after."),
 		named("overlapping", "schedules that are skipped", overlapping, "Schedules that are skipped because their last task still runs."),

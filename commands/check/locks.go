@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hb/commands/doctor/judge"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -39,13 +40,17 @@ func (s *Result) AddLocks(ctx context.Context, cl *client.Client, required []str
 	}
 }
 
-// addStoppedRuns warns of the members that a rolling run has left drained.
-func (s *Result) addStoppedRuns(members []api.Member) {
+// stoppedRuns reports the members that a rolling run has left drained.
+func stoppedRuns(members []api.Member) (found []judge.Finding) {
 	for _, m := range members {
 		if m.StoppedRun != "" {
-			s.add(Warning, fmt.Sprintf("the rolling run %s has stopped at %s (hb resume %[2]s)", m.StoppedRun, m.Name))
+			found = append(found, judge.Finding{
+				ID: "stopped " + m.ID, Severity: judge.Warn, What: fmt.Sprintf("the rolling run %s has stopped at %s (hb resume %[2]s)", m.StoppedRun, m.Name),
+				Remedy: []string{"hb task show " + m.StoppedRun + " says why"},
+			})
 		}
 	}
+	return found
 }
 
 // add adds a problem to a finished result.

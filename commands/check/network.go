@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hb/core/api"
+	"hb/core/text/hostlist"
 )
 
 const (
@@ -41,7 +42,7 @@ func networkFigures(s *api.Status, members []api.Member) []figure {
 	rtt.unit, rtt.base, rtt.factor = "ms", "rtt_seconds", 0.001
 	return []figure{
 		of("links", float64(len(s.Links)), strings.Join(links, "; "), "Broken links between living members, bypassed or not."),
-		of("impaired", float64(len(impaired)), strings.Join(impaired, "; "), "Members that live, but are agreed down, do not start their tasks or do not keep up with the log."),
+		of("impaired", float64(len(impaired)), hostlist.Some(impaired), "Members that live, but are agreed down, do not start their tasks or do not keep up with the log."),
 		rtt,
 	}
 }

@@ -9,9 +9,15 @@ import (
 	"hb/core/metric"
 )
 
+// maxSummary bounds the words of a Line, so that its figures fit the 8 KiB that Nagios reads.
+const maxSummary = 6 << 10
+
 // Line returns the line of a monitoring plugin: state, summary and performance data.
 func (s *Result) Line() string {
 	words := strings.ReplaceAll(render.Safe(s.Summary), "|", "/")
+	if len(words) > maxSummary { // its end has the count of members
+		words = strings.ToValidUTF8(words[:maxSummary-512]+" ... (hb check -v has all) ... "+words[len(words)-400:], "")
+	}
 	text := "HB " + s.Status + " - " + words
 	for i, f := range s.Figures {
 		if i == 0 {

@@ -3,6 +3,8 @@ package check
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"hb/commands/doctor/judge"
@@ -11,18 +13,34 @@ import (
 	"hb/core/client"
 )
 
+// warnings returns the problems that have no figure.
+func (v *Facts) warnings() (found []judge.Finding) {
+	for _, w := range [][3]string{
+		{"queue-full", v.status.QueueFull, "hb tasks --status queued lists what waits"},
+		{"paused", render.Paused(v.status), "hb status shows the state of the cluster"},
+		{"not-kept", render.Missing(v.status.Kept, v.now.Add(-lossWarned)), "hb status shows how much room the results of tasks have"},
+		{"clocks", v.wrongClocks(), "timedatectl on those machines shows whether their clocks are synchronized"},
+		{"silenced", v.silencedSchedules(), "hb schedule list shows when each is due"},
+	} {
+		if w[1] != "" {
+			found = append(found, judge.Finding{ID: w[0], Severity: judge.Warn, What: w[1], Remedy: []string{w[2]}})
+		}
+	}
+	return found
+}
+
 // workFindings returns the warnings about tasks and schedules, each with a remedy.
 func (v *Facts) workFindings() (found []judge.Finding) {
 	remedies := map[string]string{
-		"unplaced":    "hb task show ID says what keeps each member from it",
-		"failed":      "hb logs SCHEDULE has what it printed; hb schedule run SCHEDULE runs it now",
-		"overdue":     "hb schedule show SCHEDULE says whether it is paused, still runs or fails",
-		"overlapping": "hb logs SCHEDULE has what its task prints; hb task cancel ID ends that",
+		"unplaced":    "hb tasks --status queued lists them; hb task show ID says why each waits",
+		"failed":      "see its output: hb logs NAME; run it now: hb schedule run NAME",
+		"overdue":     "hb schedule show NAME says whether it is paused, still runs or fails",
+		"overlapping": "see its output: hb logs NAME; hb schedule show NAME names the task to cancel",
 		"unable":      "hb doctor on that machine says what it lacks",
 	}
 	for _, f := range append(v.workFigures(), unableFigure(v.status)) {
 		if remedy := remedies[f.Name]; remedy != "" && f.Value > 0 {
-			found = append(found, judge.Finding{ID: f.Name, Severity: judge.Warn, What: f.what, Remedy: []string{remedy}})
+			found = append(found, judge.Finding{ID: f.Name, Severity: judge.Warn, What: f.what, Remedy: []string{strings.ReplaceAll(remedy, "NAME", f.first)}})
 		}
 	}
 	return found
@@ -43,8 +61,8 @@ func (v *Facts) stalledQueue(ctx context.Context, cl *client.Client) []judge.Fin
 		return nil
 	}
 	finding := judge.Finding{
-		ID: "queued", Severity: judge.Warn, Remedy: []string{"hb task show " + first.ID + " says how each member looks to it"},
-		What: fmt.Sprintf("%s for a member, the first for %s", render.Plural(v.status.Tasks.Queued, "task")+" wait", render.Duration(since)),
+		ID: "queued", Severity: judge.Warn, Remedy: []string{"hb task show " + first.ID + " says why it waits"},
+		What: fmt.Sprintf("%s waiting for a member, the first for %s", render.Plural(v.status.Tasks.Queued, "task"), render.Duration(since)),
 	}
 	if full, err := cl.Task(ctx, first.ID); err == nil {
 		finding.Why = render.Text(full.Waiting)
@@ -62,5 +80,5 @@ func Work(ctx context.Context, cl *client.Client, schedules []api.Schedule) (fou
 		return nil, err
 	}
 	v.unplaced = unplaced(ctx, cl, v)
-	return append(v.workFindings(), v.stalledQueue(ctx, cl)...), nil
+	return slices.Concat(v.warnings(), stoppedRuns(v.members.Members), v.workFindings(), v.stalledQueue(ctx, cl)), nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/olekukonko/tablewriter/pkg/twwidth"
 )
@@ -173,10 +172,8 @@ func (p *Page) rows(width, room int, color bool) (lines []string, from int, err 
 // no column moves or vanishes while somebody scrolls. The last has none behind it that could.
 func steady(t *Table) []int {
 	least := make([]int, max(0, len(t.Header)-1))
-	for _, row := range t.Rows {
-		for i := range min(len(row), len(least)) {
-			least[i] = max(least[i], utf8.RuneCountInString(row[i]))
-		}
+	for i := range least {
+		least[i] = t.widest(t.Rows, i)
 	}
 	return least
 }

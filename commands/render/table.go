@@ -162,14 +162,12 @@ func lay(rows [][]string, columns []int) ([]byte, error) {
 	if err := r.Start(&b); err != nil {
 		return nil, err
 	}
-	widths := tw.NewMapper[int, int]()
-	for i, width := range columns {
-		widths.Set(i, width+gap)
-	}
 	for _, row := range rows {
 		cells := map[int]tw.CellContext{}
+		widths := tw.NewMapper[int, int]()
 		for i, cell := range row {
 			cells[i] = tw.CellContext{Data: cell, Align: tw.AlignLeft}
+			widths.Set(i, max(columns[i], twwidth.Width(cell))+gap)
 		}
 		r.Row(row, tw.Formatting{Row: tw.RowContext{Position: tw.Row, Current: cells, Widths: widths}})
 	}
@@ -184,13 +182,28 @@ func lay(rows [][]string, columns []int) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// widest is how wide a column must be to hold all that stands in it.
+// longCell is the width above which a cell may be an outlier.
+const longCell = 40
+
+// widest returns the width of a column. Outliers do not count if another column follows and this
+// one may be cut: they are cut on a terminal, and elsewhere shift only their own row.
 func (t *Table) widest(rows [][]string, column int) (width int) {
 	if column < len(t.Least) {
 		width = t.Least[column]
 	}
+	var all []int
 	for _, row := range rows {
-		width = max(width, twwidth.Width(row[column]))
+		if column < len(row) {
+			all = append(all, twwidth.Width(row[column]))
+		}
+	}
+	slices.Sort(all)
+	mayCut := column < len(t.Header)-1 && slices.Contains(t.Shrink, column)
+	for _, w := range all {
+		if mayCut && w > max(longCell, 2*all[len(all)*3/4]) {
+			return max(width, longCell/2)
+		}
+		width = max(width, w)
 	}
 	return width
 }

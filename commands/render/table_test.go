@@ -171,3 +171,17 @@ func TestEntriesAreBrokenBetweenWordsOnATerminalOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestOneLongNameDoesNotWidenEveryRow(t *testing.T) {
+	long := strings.Repeat("n", 90)
+	table := &Table{Header: []string{"NAME", "STATUS"}, Shrink: []int{0}, Rows: [][]string{{"a", "up"}, {"b", "up"}, {"c", "up"}, {long, "up"}}}
+	for width, whole := range map[int]bool{0: true, 200: false} {
+		var b strings.Builder
+		if err := table.Write(&b, width, false); err != nil {
+			t.Fatal(err)
+		}
+		if lines := strings.Split(b.String(), "\n"); len(lines[1]) > 30 || strings.Contains(lines[4], long+"  up") != whole {
+			t.Errorf("at width %d:\n%s", width, &b)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -104,6 +105,16 @@ func Command(name string, argv, args []string) string {
 		argv = append([]string{argv[3]}, argv[i+1:]...)
 	}
 	return CommandLine(argv)
+}
+
+// NamedCommand returns the command line of a task, after the name of its schedule or its own,
+// unless that is only the program's.
+func NamedCommand(t *api.TaskRow) string {
+	name, command := cmp.Or(Text(t.Schedule), t.Name), Command(t.Name, t.Argv, t.Args)
+	if program, _, _ := strings.Cut(command, " "); name == "" || name == path.Base(program) {
+		return command
+	}
+	return name + ": " + command
 }
 
 // Index returns a log index, or "0" if it is unknown.

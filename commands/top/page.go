@@ -37,11 +37,15 @@ func (v *View) head() [][]render.Item {
 	case v.gone != nil:
 		first = []render.Item{{Label: title, Value: "no answer"}, {Value: "since " + v.since.Format("15:04:05") + ": what follows is old"}}
 	case s.Plight != nil:
-		first = append(first, render.Item{Label: "no leader:", Value: *s.Plight})
+		first = append(first, render.Item{Label: "no leader:", Value: *s.Plight}, render.Item{Value: "tasks and roles may be stale"})
 	}
 	leader := "unknown"
 	if s.Leader.ID != nil {
 		leader = cmp.Or(render.Text(s.Leader.Name), *s.Leader.ID) + ", term " + render.Text(s.Term)
+	}
+	var problems []render.Item
+	for _, f := range v.problems {
+		problems = append(problems, render.Item{Label: "warning:", Value: f.What})
 	}
 	return [][]render.Item{
 		append(first,
@@ -60,6 +64,7 @@ func (v *View) head() [][]render.Item {
 			{Label: "per second", Value: v.rate(v.rates.entries)},
 			{Label: "at", Value: v.at.Format(time.TimeOnly)},
 		},
+		problems,
 	}
 }
 
@@ -68,7 +73,7 @@ func (v *View) head() [][]render.Item {
 func endedText(s *api.Status) string {
 	text := fmt.Sprint(endedTasks(s))
 	if bad := s.Tasks.Ended["failed"] + s.Tasks.Ended["timed-out"] + s.Tasks.Ended["unknown"]; bad > 0 {
-		text += fmt.Sprintf(" (%d not well)", bad)
+		text += fmt.Sprintf(" (%d failed)", bad)
 	}
 	return text
 }
@@ -225,15 +230,18 @@ func memberDetail(m api.Member) string {
 	return strings.Join(parts, "  ")
 }
 
+// maxPadding is the width up to which names are aligned. A longer one shifts only its own line.
+const maxPadding = 24
+
 // side returns the lines of recent tasks, newest last.
 func (v *View) side() []string {
 	lines, status, node := []string{"RECENT TASKS"}, 0, 0
 	for _, t := range v.tasks {
-		status, node = max(status, len(t.Status)), max(node, len(render.Text(t.Node)))
+		status, node = max(status, len(t.Status)), max(node, min(len(render.Text(t.Node)), maxPadding))
 	}
 	for _, t := range v.tasks {
 		lines = append(lines, fmt.Sprintf("%s  %-*s  %-*s  %s", clock(t.Submitted, v.at), status, t.Status,
-			node, cmp.Or(render.Text(t.Node), "-"), render.Command(t.Name, t.Argv, t.Args)))
+			node, cmp.Or(render.Text(t.Node), "-"), render.NamedCommand(&t)))
 	}
 	return lines
 }
@@ -245,7 +253,7 @@ func (v *View) tail() []string {
 	lines, widest, events := []string{"RECENT EVENTS"}, 0, render.FoldEvents(v.events)
 	events = events[max(0, len(events)-eventsShown):]
 	for _, e := range events {
-		widest = max(widest, len(e.Subject))
+		widest = max(widest, min(len(e.Subject), maxPadding))
 	}
 	for _, e := range events {
 		lines = append(lines, fmt.Sprintf("%s  %-*s  %-*s  %s", e.Time.Local().Format(time.TimeOnly),

@@ -39,7 +39,7 @@ func (p *source) tasks(ctx context.Context, r *http.Request) (any, error) {
 	}
 	list := []TaskRow{}
 	for _, t := range slices.Backward(page.Tasks) {
-		list = append(list, TaskRow{t.ID, render.Command(t.Name, t.Argv, t.Args), t.Status, t.Node, t.Submitted, t.Ended, t.Exit, cmp.Or(render.Text(t.Schedule), t.Name), t.Schedule != nil})
+		list = append(list, TaskRow{t.ID, render.NamedCommand(&t), t.Status, t.Node, t.Submitted, t.Ended, t.Exit, cmp.Or(render.Text(t.Schedule), t.Name), t.Schedule != nil})
 	}
 	return list, nil
 }
@@ -142,9 +142,10 @@ func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
 		return nil
 	}
 	var names []string
+	newest := ""
 	for _, t := range slices.Backward(page.Tasks) {
 		if t.Schedule == nil && t.Ended != nil && now.Sub(*t.Ended) < failedWithin {
-			names = append(names, taskLabel(t.Name, t.ID))
+			names, newest = append(names, taskLabel(t.Name, t.ID)), cmp.Or(newest, t.ID)
 		}
 	}
 	if len(names) == 0 {
@@ -154,7 +155,11 @@ func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
 	if more := len(names) - failedNamed; more > 0 {
 		what += fmt.Sprintf(" and %d more", more)
 	}
-	return []judge.Finding{{ID: "task-failed", Severity: judge.Warn, What: what, Remedy: []string{"hb logs ID has what it printed; hb task retry ID submits it once more"}}}
+	if oldest := page.Tasks[0].Ended; len(page.Tasks) == failedAsked && oldest != nil && now.Sub(*oldest) < failedWithin {
+		what = "at least " + what
+	}
+	remedy := fmt.Sprintf("see its output: hb logs %s; run it again: hb task retry %[1]s", newest)
+	return []judge.Finding{{ID: "task-failed", Severity: judge.Warn, What: what, Remedy: []string{remedy}}}
 }
 
 // taskLabel returns "NAME (ID)", which the page turns into a link. A name that is not one plain

@@ -39,10 +39,10 @@ const attempt = (a) => el('li', {}, [`${a.n}. on ${a.node}`, a.started && `began
 function taskPage(task, output) {
   const open = !ended.includes(task.status), first = task.attempts.find((a) => a.started)
   return [
-    head(task.name, task.status, mood(task.status)),
+    head(task.schedule ?? task.name, task.status, mood(task.status)),
     el('pre', { class: 'command', tabindex: 0, 'aria-label': 'Command' }, task.command),
     facts({
-      waits: task.waiting && linked(task.waiting), why: task.reason, error: task.result?.error,
+      schedule: task.schedule, waits: task.waiting && linked(task.waiting), why: task.reason, error: task.result?.error,
       submitted: task.submitted && `${clock(task.submitted)}, ${ago(task.submitted)}${task.by ? `, by ${task.by}` : ''}`,
       [open ? 'runs for' : 'took']: first && took(first.started, task.ended),
       exit: task.exit === null ? '' : String(task.exit), on: task.attempts.at(-1)?.node ?? task.on,
@@ -51,7 +51,7 @@ function taskPage(task, output) {
     task.attempts.length > 1 ? el('section', {}, el('h3', {}, 'Attempts'), el('ul', { class: 'attempts' }, ...task.attempts.map(attempt))) : '',
     elements(task),
     output ? el('section', { class: 'output' }, el('h3', {}, 'Output'), output.cut, output.node) : '',
-    commands(open ? [[`hb task cancel ${task.id}`, 'ends it']] : [[`hb logs ${task.id}`, 'prints all of it'], [`hb task retry ${task.id}`, 'submits it once more']]),
+    commands(open ? [[`hb task cancel ${task.id}`, 'ends it']] : [[`hb logs ${task.id}`, 'prints all of it'], [`hb task retry ${task.id}`, 'runs it again']]),
   ].filter(Boolean)
 }
 

@@ -36,19 +36,19 @@ export function showSchedules(section, schedules) {
 
 function lockRow() {
   const parts = { name: el('bdi'), holder: el('span'), more: el('span', { class: 'detail' }) }
-  return [el('li', {}, parts.name, parts.holder, parts.more), (l) => {
+  return [el('li', {}, parts.name, parts.holder, parts.more), ([l, stale]) => {
     const holder = l.sessions.find((s) => s.held), waiting = l.sessions.filter((s) => !s.held)
     say(parts.name, l.name)
-    say(parts.holder, holder ? `on ${holder.node} ${lasting(holder.since)}` : 'nobody holds it')
-    set(parts.holder, 'class', holder ? undefined : 'bad')
+    say(parts.holder, !holder ? 'nobody holds it' : stale ? `was on ${holder.node}, and may have stopped` : `on ${holder.node} ${lasting(holder.since)}`)
+    set(parts.holder, 'class', !holder ? 'bad' : stale ? 'warn' : undefined)
     const names = waiting.slice(0, 5).map((s) => (s.ready === false ? `${s.node} (not ready)` : s.node)).join(', ')
     say(parts.more, [(holder ?? waiting[0])?.addresses?.join(', '), names && `waiting: ${names}${waiting.length > 5 ? ` and ${waiting.length - 5} more` : ''}`].filter(Boolean).join(' · '))
   }]
 }
 
-// showLocks brings the list up to date.
-export function showLocks(section, locks) {
-  rows(section.querySelector('ul'), locks, (l) => l.name, lockRow)
+// showLocks brings the list up to date. It is stale if no leader confirms it.
+export function showLocks(section, locks, stale) {
+  rows(section.querySelector('ul'), locks.map((l) => [l, stale]), ([l]) => l.name, lockRow)
   set(section, 'hidden', locks.length === 0)
 }
 

@@ -46,12 +46,14 @@ function picture({ names, trips }) {
 }
 
 // showMesh shows what probing has found.
-export function showMesh(place, mesh) {
+export function showMesh(place, mesh, members) {
+  const dead = members.filter((m) => m.status === 'dead').map((m) => m.name)
+  const down = dead.length ? ` ${dead.length > 5 ? `${dead.length} members` : dead.join(', ')} ${dead.length === 1 ? 'is' : 'are'} down.` : ''
   if (mesh.names.length < 2) {
-    place.replaceChildren(el('p', { class: 'none' }, 'There is no other member to hear.'))
+    place.replaceChildren(el('p', { class: 'none' }, `There is no other member to reach.${down}`))
     return
   }
-  const words = mesh.wrong.length ? mesh.wrong.slice(0, 12).map((line) => el('li', { class: 'bad' }, ...linked(line))) : [el('li', {}, `${mesh.of ? `${mesh.names.length} of ${mesh.of}` : `All ${mesh.names.length}`} members hear each other.`)]
+  const words = mesh.wrong.length ? mesh.wrong.slice(0, 12).map((line) => el('li', { class: 'bad' }, ...linked(line))) : [el('li', {}, `${mesh.of ? `A sample of ${mesh.names.length} of ${mesh.of}` : down ? mesh.names.length : `All ${mesh.names.length}`} members can reach each other.${down}`)]
   if (mesh.wrong.length > 12) words.push(el('li', {}, `${mesh.wrong.length - 12} more: hb probe --mesh`))
   place.replaceChildren(el('ul', { class: 'said' }, ...words, el('li', {}, slowest(mesh))), mesh.names.length > widestTable ? picture(mesh) : table(mesh))
 }

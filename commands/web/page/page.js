@@ -42,7 +42,7 @@ function figures({ status, members, spare }) {
   const busiest = living.reduce((most, m) => ((m.stress ?? -1) > (most?.stress ?? -1) ? m : most), null)
   const slots = living.reduce((all, m) => all + (m.tasks.slots ?? 0), 0), running = living.reduce((all, m) => all + (m.tasks.running ?? 0), 0)
   return [
-    { name: 'members alive', value: status.members_alive, of: ` of ${status.members}`, more: `${status.leader.name ? `${status.leader.name} leads` : 'nobody leads'}, ${spare < 0 ? 'too few voters live' : `${spare ? many(spare, 'voter') : 'no voter'} may be lost`}` },
+    { name: 'members alive', value: status.members_alive, of: ` of ${status.members}`, more: `${status.leader.name ? `leader ${status.leader.name}` : 'no leader'}, ${spare < 0 ? 'too few voters are up' : spare ? `survives the failure of ${many(spare, 'voter')}` : 'cannot survive the failure of a voter'}` },
     { name: 'highest stress', value: busiest?.stress ?? '–', of: ' of 1000', more: busiest ? `on ${busiest.name}` : '', history: highest(), most: 1000 },
     { name: 'tasks running', value: running, of: ` of ${many(slots, 'slot')}`, history: sum('running'), most: slots },
     { name: 'tasks waiting', value: status.tasks.queued, of: status.tasks.held ? `, ${status.tasks.held} held` : '', history: seen.load.queued, most: 0 },
@@ -109,7 +109,9 @@ function showNow() {
   showTasks(id('tasks'), tasks, choice)
   set(id('more-tasks'), 'hidden', id('tasks').querySelector('.few') ? tasks.length <= 6 : seen.tasks.length < limit)
   showSchedules(id('schedules'), seen.work.schedules)
-  showLocks(id('locks'), seen.work.locks)
+  const stale = Boolean(seen.fault || status.plight || !status.leader.name)
+  for (const note of document.querySelectorAll('.stale')) set(note, 'hidden', !stale)
+  showLocks(id('locks'), seen.work.locks, stale)
   rows(id('events').querySelector('ul'), seen.story.events, (e) => e.cursor + e.subject, eventRow)
   whole(id('all-schedules'), seen.work.schedules.length, 8, 'schedule')
   whole(id('all-locks'), seen.work.locks.length, 4, 'lock')
@@ -200,7 +202,7 @@ async function probe() {
   const button = id('probe')
   set(button, 'disabled', true)
   try {
-    showMesh(id('trips'), await ask('mesh'))
+    showMesh(id('trips'), await ask('mesh'), seen.look?.members ?? [])
   } catch (error) {
     id('trips').replaceChildren(el('p', { class: 'none' }, error.message))
   }
