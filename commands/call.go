@@ -69,7 +69,7 @@ func action(max int, run func(*call) error) cli.ActionFunc {
 			if cmdline.TakesCommand(c.Command) {
 				own := cmdline.OwnArgs(c.Command, k.name())
 				line := append(strings.Fields(k.name()), k.words[:own]...)
-				return fault.WithHint("a command stands behind --: %s -- %s", render.CommandLine(line), follow.AsCommand(k.words[own:]))
+				return fault.WithHint("put the command after --: %s -- %s", render.CommandLine(line), follow.AsCommand(k.words[own:]))
 			}
 			return fault
 		}

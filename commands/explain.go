@@ -161,7 +161,7 @@ func (c *call) nearest(e *api.Explanation) (few *api.Explanation, rest string) {
 }
 
 func tableOf(e *api.Explanation) *render.Table {
-	t := &render.Table{Header: []string{"NODE", "TASKS", "OTHERS", "SLOWNESS", "DONE IN", "CHOICE", "STRESS"}, Shrink: []int{0, 5}}
+	t := &render.Table{Header: []string{"NODE", "SLOTS USED", "OTHER LOAD", "RELATIVE TIME", "FINISH IN", "RESULT", "STRESS"}, Shrink: []int{0, 5}}
 	for _, candidate := range e.Candidates {
 		others, done, choice := "", "", orEmpty(candidate.Why)
 		if candidate.Others != nil {

@@ -25,6 +25,8 @@ type fetchReporter struct {
 	words   []string // with which hb fetch does the same
 	// later says that the user has not seen the task end, and so may not know that it has failed.
 	later bool
+	// noDirectory says that the task keeps no files, and so neither would a retry.
+	noDirectory bool
 }
 
 func (r *fetchReporter) note(text string) { r.console.Notef("hb: %s", render.Safe(text)) }
@@ -41,7 +43,7 @@ func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *a
 	if bar.End(); err != nil {
 		return err
 	}
-	r.id = task.ID
+	r.id, r.noDirectory = task.ID, task.Files == nil
 	return r.conclude(ctx, report, len(task.Elements) > 0)
 }
 
@@ -101,7 +103,7 @@ func (r *fetchReporter) faults(report client.DownloadReport) (faults []*core.Fau
 			continue
 		case m.Away():
 			fault.Hint = "when that member is up: " + fetchLine(r.id, r.words)
-		case m.Lost() && m.Part.N == 0 && !strings.Contains(r.id, "."):
+		case m.Lost() && !r.noDirectory && m.Part.N == 0 && !strings.Contains(r.id, "."):
 			fault.Hint = retryAndFetch("hb task retry "+r.id, r.words)
 		}
 		if fault.Hint = strings.Replace(fault.Hint, "hb fetch ID ", "hb fetch "+r.id+" ", 1); hints[fault.Hint] {
@@ -120,7 +122,7 @@ func (r *fetchReporter) faults(report client.DownloadReport) (faults []*core.Fau
 func (r *fetchReporter) retryLost(report client.DownloadReport) string {
 	var lost []uint32
 	for _, m := range report.Missing {
-		if m.Lost() && m.Part.N > 0 {
+		if m.Lost() && !r.noDirectory && m.Part.N > 0 {
 			lost = append(lost, m.Part.N)
 		}
 	}

@@ -76,7 +76,7 @@ func runGet(c *call) error {
 		for _, key := range c.words {
 			switch i := slices.IndexFunc(values.Values, func(v api.Value) bool { return v.Key == key }); {
 			case i < 0:
-				return core.Faultf(core.CodeUnheard, "%s is not set", key).WithHint("hb get lists what is")
+				return core.Faultf(core.CodeUnheard, "%s is not set", key).WithHint("run hb get to list all keys")
 			case values.Values[i].Secret:
 				return secretValue(key)
 			}

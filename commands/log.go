@@ -35,6 +35,9 @@ A node deletes old entries. If one that is due is gone, hb log says so on the
 standard error and goes on; with --json the next entry has missing_from. A note
 that is not UTF-8 has its bytes in base64 there.
 
+The log also holds requests that the cluster refused. They end with (refused:
+REASON), or with (requested) if they are so old that the node no longer knows.
+
 Examples:
 
     hb log --from 5 --count 10`,

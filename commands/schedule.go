@@ -204,7 +204,7 @@ func scheduleHint(want *api.NewSchedule, command []string) string {
 	if want.Event != "" {
 		when = []string{want.Name, "--event", want.Event}
 	}
-	return fmt.Sprintf("a command stands behind --: hb schedule add %s -- %s", render.CommandLine(when), follow.AsCommand(command))
+	return fmt.Sprintf("put the command after --: hb schedule add %s -- %s", render.CommandLine(when), follow.AsCommand(command))
 }
 
 // withSchedules makes an action that works on the cluster's schedules.

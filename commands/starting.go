@@ -32,7 +32,7 @@ func (c *call) starting() string {
 	if why := whyEnded(c); why != "" {
 		start = why + "; then " + start
 	}
-	named := cmp.Or(c.String("socket"), os.Getenv("HB_SOCKET"))
+	_, noSocket := os.Stat(cmp.Or(c.String("socket"), os.Getenv("HB_SOCKET")))
 	switch system := config.DefaultData(0, os.Getenv); {
 	case isMember(data) && path == "" && own == 0 && hasUnit():
 		return start + "systemctl start hb" + doctorSaysWhy
@@ -42,7 +42,7 @@ func (c *call) starting() string {
 		return whyEnded(c)
 	case isMember(system):
 		return "have root start it: systemctl start hb, or hb node"
-	case named != "" && exists(named): // of a node with another data directory
+	case noSocket == nil: // left by a node with another data directory
 		return "the node has stopped; start it again with the same hb node command"
 	case own == 0 && hasUnit():
 		return "hb join TOKEN joins a cluster, hb init founds one"

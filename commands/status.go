@@ -135,7 +135,7 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 		{"uptime", core.FormatDuration(time.Duration(s.Uptime * float64(time.Second)).Round(time.Second))},
 	}...)
 	if f := s.Files; f != nil && (f.Bytes > 0 || f.Arriving > 0) {
-		page = append(page, [2]string{"files", fmt.Sprintf("%s of tasks, %d on their way here", render.Size(f.Bytes), f.Arriving)})
+		page = append(page, [2]string{"task files", fmt.Sprintf("%s stored, %s in progress", render.Size(f.Bytes), render.Plural(int(f.Arriving), "transfer"))})
 	}
 	for _, line := range [][2]string{{"kept", render.Kept(s.Kept)}, {"not kept", render.Missing(s.Kept, time.Now().Add(-lossShown))}} {
 		if line[1] != "" {
@@ -175,12 +175,9 @@ func votersLine(s *api.Status) string {
 	if s.Plight != nil {
 		return strings.Join(who, ", ") // what they could survive does not matter now
 	}
-	loss := fmt.Sprintf("survives the loss of %d voters", s.Survives)
-	switch s.Survives {
-	case 0:
-		loss = "survives the loss of no voter"
-	case 1:
-		loss = "survives the loss of 1 voter"
+	loss := "survives the loss of " + render.Plural(s.Survives, "voter")
+	if s.Survives == 0 {
+		loss = "cannot survive the loss of a voter"
 	}
 	return fmt.Sprintf("%s: %s", strings.Join(who, ", "), loss)
 }

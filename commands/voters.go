@@ -101,7 +101,7 @@ const votersWords = `Lists the members, voters first:
     APPLIED    the last log entry that the member says it has applied
     AGREED     up or down, as the majority sees it, and SINCE when
     ZONE       its tag zone; the leader spreads the voters over the zones
-    WISH       promoted or demoted by an administrator, or auto: the leader decides
+    SETTING    promoted or demoted by an administrator, or auto: the leader decides
     WHY        why it has this role, or what the leader waits for
 
 Without a leader, what only a leader knows is "-".`
@@ -244,7 +244,7 @@ const votersPause = 100 * time.Millisecond
 
 func printVoters(c *call, v *api.Voters) error {
 	t := &render.Table{
-		Header: []string{"NAME", "ROLE", "MATCH", "APPLIED", "AGREED", "SINCE", "ZONE", "WISH", "WHY"},
+		Header: []string{"NAME", "ROLE", "MATCH", "APPLIED", "AGREED", "SINCE", "ZONE", "SETTING", "WHY"},
 		Shrink: []int{0, 6, 8},
 		Drop:   []int{5, 6, 3},
 		Paint:  5,

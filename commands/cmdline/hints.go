@@ -106,7 +106,7 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 		return fault.WithHint("did you mean --%s?", near)
 	}
 	if a.name() == "set" && len(a.words) == 1 {
-		return fault.WithHint("a value that begins with a dash stands behind --: hb set %s -- VALUE", a.words[0])
+		return fault.WithHint("put a value that begins with a dash after --: hb set %s -- VALUE", a.words[0])
 	}
 	return fault.WithHint("%s lists the flags", strings.TrimSpace("hb help "+a.name()))
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"syscall"
 
 	"hb/commands/console"
@@ -76,7 +77,7 @@ func waitError(ctx context.Context, id string, err error) error {
 func exitError(t *api.Task) error {
 	switch {
 	case t.Exit == nil:
-		why := "nobody knows how it ended"
+		why := "its result is not known"
 		if t.Reason != nil {
 			why = *t.Reason
 		}
@@ -117,10 +118,13 @@ func idleError(ctx context.Context, err error) error {
 	return waitError(ctx, "", err)
 }
 
-// whyCancelled returns the reason of a task that was cancelled because of another, after a
-// colon.
+// whyCancelled returns the reason of a task that was cancelled because of another, as the end
+// of a sentence.
 func whyCancelled(t *api.Task) string {
 	if why := render.Text(t.Reason); client.ReasonCause(t) != core.CauseCancelled && why != "" {
+		if other, status, ok := strings.Cut(strings.TrimPrefix(why, "after "), ": "); ok && strings.HasPrefix(why, "after ") {
+			return " because task " + other + ", which it depends on, has the status " + status
+		}
 		return ": " + why
 	}
 	return ""

@@ -162,9 +162,9 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
 		case c.IsJSON():
 		case e.Kind == client.Retried && e.Task != nil:
-			note(e.Element, "attempt %d began here and has printed nothing", e.Attempt)
+			note(e.Element, "attempt %d started (no output)", e.Attempt)
 		case e.Kind == client.Retried:
-			note(e.Element, "attempt %d began here", e.Attempt)
+			note(e.Element, "attempt %d started", e.Attempt)
 		case e.Kind == client.Printed:
 			if e.Output.Gap > 0 {
 				note(e.Element, "%d bytes of output are missing here: the member has not stored them", e.Output.Gap)

@@ -32,7 +32,7 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 			if spec.All {
 				run = "hb run --all -- "
 			}
-			f.Hint = cmp.Or(localFileHint(words), "hb tasks defined lists them; a command stands behind --: "+run+AsCommand(words))
+			f.Hint = cmp.Or(localFileHint(words), "hb tasks defined lists them; put the command after --: "+run+AsCommand(words))
 		}
 		if !block || f.Code != core.CodeBusy {
 			return got, err

@@ -2,6 +2,7 @@ package render
 
 import (
 	"slices"
+	"strings"
 
 	"hb/core/api"
 	"hb/core/consensus/ledger"
@@ -9,10 +10,16 @@ import (
 
 // EventDetail returns the detail of an event, with the user who caused it.
 func EventDetail(e *api.Event) string {
-	if e.By == nil {
-		return e.Detail
+	detail := e.Detail // scripts may match it, so only people get other words
+	switch address, first := strings.CutPrefix(detail, "instance 1 at "); {
+	case e.Kind == "agreed-up" && first:
+		detail = "first start, at " + address
+	case e.Kind == "member-alive" && detail == "first heard of":
+		detail = "discovered"
+	case e.Kind == "value-set" && detail == "1 bytes":
+		detail = "1 byte"
 	}
-	return ledger.WithAsker(e.Kind, e.Detail, *e.By)
+	return ledger.WithAsker(e.Kind, detail, Text(e.By))
 }
 
 // MemberEventKinds returns the kinds of events that are about members.

@@ -76,7 +76,7 @@ func (n *Node) snapshotDecoded(ev SnapshotDecoded) {
 	} else if ev.Err != nil {
 		why = ev.Err.Error()
 	} else if ev.Ledger.Cluster() != n.self.Cluster || ev.Ledger.Epoch() != n.self.Epoch {
-		why = fmt.Sprintf("it belongs to epoch %v of cluster %s, not to this node's log", ev.Ledger.Cluster(), ev.Ledger.Epoch())
+		why = fmt.Sprintf("it belongs to epoch %v of cluster %v, not to this node's log", ev.Ledger.Epoch(), ev.Ledger.Cluster())
 	} else if applied := ev.Ledger.Applied(); applied > ev.Index {
 		why = fmt.Sprintf("it should end at log entry %d, but ends at entry %d", ev.Index, applied)
 	}

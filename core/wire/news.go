@@ -59,7 +59,7 @@ const (
 
 var reasonNames = [...]string{
 	ReasonSilent:  "no answer, neither directly nor through others",
-	ReasonRefused: "its host refuses: no process listens there",
+	ReasonRefused: "connection refused: the machine is up, but hb is not running",
 	ReasonHearsay: "another member's table said so",
 	ReasonMissed:  "its heartbeats stopped coming, and it does not answer",
 }

@@ -152,7 +152,7 @@ func (s *State) answerJob(o *Outcome, ev jobEvent) {
 		case slices.Contains(ev.chain, sc.Name):
 			why = "it would go round in a circle: " + strings.Join(append(slices.Clone(ev.chain), sc.Name), ", ")
 		case len(ev.chain) >= maxChain:
-			why = fmt.Sprintf("%d schedules have led to this, one after the other: no more do", len(ev.chain))
+			why = fmt.Sprintf("the chain is longer than %d schedules", len(ev.chain))
 		case o.made >= maxMade:
 			why = fmt.Sprintf("%d tasks were made at once: no more are", o.made)
 		}

@@ -287,7 +287,7 @@ func judgeNeeds(spec *wire.Spec) *wire.Verdict {
 		return refuse(core.CodeBadInput, "need %v", err)
 	}
 	if len(spec.AtMost) > wire.MaxAmounts {
-		return refuse(core.CodeBadInput, "%d at-most keys: at most %d are taken", len(spec.AtMost), wire.MaxAmounts)
+		return refuse(core.CodeBadInput, "too many --at-most keys (%d; limit %d)", len(spec.AtMost), wire.MaxAmounts)
 	}
 	for i, k := range spec.AtMost {
 		switch {

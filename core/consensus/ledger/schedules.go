@@ -110,7 +110,7 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 	group := c.Schedule.GetGroup()
 	switch {
 	case len(group) > maxScheduleName:
-		return "", refuse(core.CodeBadInput, "schedule %q: a group with a name of %d bytes: at most %d are taken", want.Name, len(group), maxScheduleName)
+		return "", refuse(core.CodeBadInput, "schedule %q: the name of its group is too long (%d bytes; limit %d)", want.Name, len(group), maxScheduleName)
 	case group != "" && s.features < core.FeaturesGroups:
 		return "", refuse(core.CodeBusy, "schedule %q: not every member's hb supports groups of schedules yet", want.Name)
 	}
@@ -226,11 +226,11 @@ const (
 func checkDefinition(sc *wire.Schedule) error {
 	switch {
 	case sc.Name == "" || len(sc.Name) > maxScheduleName:
-		return fmt.Errorf("a name of 1 to %d bytes is needed", maxScheduleName)
+		return fmt.Errorf("its name must have 1 to %d bytes", maxScheduleName)
 	case (sc.Cron == "") == (sc.Event == ""):
-		return fmt.Errorf("either a cron line or an event is needed")
+		return fmt.Errorf("it needs either a cron line or an event")
 	case len(sc.Cron)+len(sc.Zone) > maxCronLine:
-		return fmt.Errorf("a cron line of %d bytes: at most %d are taken", len(sc.Cron)+len(sc.Zone), maxCronLine)
+		return fmt.Errorf("its cron line is too long (%d bytes; limit %d)", len(sc.Cron)+len(sc.Zone), maxCronLine)
 	case sc.Event != "" && checkEvent(sc.Event) != nil:
 		return checkEvent(sc.Event)
 	case sc.Overlap != OverlapSkip && sc.Overlap != OverlapQueue && sc.Overlap != OverlapAllow:
@@ -292,12 +292,12 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		o.Verdict = refuse(core.CodeBadInput, "a task ID of %d bytes", len(c.Task))
 		return
 	case !byHand && (c.Order != sc.Order || sc.Paused || sc.Event != "" || c.AtNanos <= sc.LastNanos):
-		o.Verdict = refuse(core.CodeNo, "schedule %q has nothing due at %d any more", sc.Name, c.AtNanos)
+		o.Verdict = refuse(core.CodeNo, "schedule %q has nothing due at %s any more", sc.Name, core.Stamp(c.AtNanos))
 		return
 	}
 	why, missed := s.objection(sc)
 	if why != "" && byHand {
-		o.Verdict = refuse(core.CodeNo, "schedule %q: %s", sc.Name, why)
+		o.Verdict = refuse(core.CodeNo, "schedule %q was not started: %s", sc.Name, why)
 		return
 	}
 	targets, missing := s.split(sc.Spec)
@@ -365,7 +365,7 @@ func (s *State) keepLastEnd(t *wire.Task) {
 // objection returns what keeps a schedule from making a task now, and whether that is a failure.
 func (s *State) objection(sc *wire.Schedule) (why string, missed bool) {
 	if last := s.lookup(sc.Task); last != nil && !IsFinal(last.status()) && sc.Overlap == OverlapSkip {
-		return fmt.Sprintf("its last task, %v, is %s", core.TaskID(sc.Task), last.status()), false
+		return fmt.Sprintf("its previous run, %v, has not finished", core.TaskID(sc.Task)), false
 	}
 	if sc.Spec.NoQueue && !s.reachable(sc.Spec) {
 		return "no member that may run it is up, and it is not to wait for one", true

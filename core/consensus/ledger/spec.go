@@ -47,9 +47,9 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 	case spec.TimeLimitNanos < 0:
 		return refuse(core.CodeBadInput, "a time limit below zero")
 	case spec.Weight < 0 || math.IsNaN(spec.Weight) || math.IsInf(spec.Weight, 0):
-		return refuse(core.CodeBadInput, "weight %v: a number of zero or more is needed", spec.Weight)
+		return refuse(core.CodeBadInput, "weight %v: must be zero or more", spec.Weight)
 	case spec.Array > MostElements(spec):
-		return refuse(core.CodeBadInput, "%d elements: at most %d are taken", spec.Array, MostElements(spec))
+		return refuse(core.CodeBadInput, "too many elements (%d; limit %d)", spec.Array, MostElements(spec))
 	case spec.Items != nil && (spec.Array == 0 || len(spec.Items.Id) != blobID):
 		return refuse(core.CodeBadInput, "items with an ID of %d bytes for %d elements", len(spec.Items.Id), spec.Array)
 	case len(spec.Among) > 0 && !spec.All:
@@ -61,13 +61,13 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 	case spec.MaxFailures < -1:
 		return refuse(core.CodeBadInput, "at most %d failures: -1 is any number", spec.MaxFailures)
 	case len(spec.Exclusive) > MaxKeyBytes:
-		return refuse(core.CodeBadInput, "an exclusive key of %d bytes: at most %d are taken", len(spec.Exclusive), MaxKeyBytes)
+		return refuse(core.CodeBadInput, "the --exclusive key is too long (%d bytes; limit %d)", len(spec.Exclusive), MaxKeyBytes)
 	case spec.AtNanos < 0:
 		return refuse(core.CodeBadInput, "a time before 1970")
 	case spec.KeepNanos < 0:
 		return refuse(core.CodeBadInput, "a record that is kept for less than no time")
 	case spec.Priority < -1 || spec.Priority > 1:
-		return refuse(core.CodeBadInput, "priority %d: -1, 0 or 1 is needed", spec.Priority)
+		return refuse(core.CodeBadInput, "priority %d: must be -1, 0 or 1", spec.Priority)
 	case spec.Prefer != "" && spec.Prefer != PreferIdle:
 		return refuse(core.CodeBadInput, "prefer %q: there is only %s", spec.Prefer, PreferIdle)
 	case spec.Once && spec.Retries > 0:
@@ -91,12 +91,12 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 	}
 	for _, w := range spec.Where {
 		if _, _, _, ok := ParseWhere(w); !ok {
-			return refuse(core.CodeBadInput, "where %q: TAG=VALUE or TAG!=VALUE is needed", w)
+			return refuse(core.CodeBadInput, "where %q: must be TAG=VALUE or TAG!=VALUE", w)
 		}
 	}
 	for _, kv := range spec.Env {
 		if name, _, ok := strings.Cut(kv, "="); !ok || name == "" {
-			return refuse(core.CodeBadInput, "environment %q: NAME=VALUE is needed", kv)
+			return refuse(core.CodeBadInput, "environment %q: must be NAME=VALUE", kv)
 		}
 	}
 	return nil

@@ -57,7 +57,7 @@ func (s *State) findValue(key string) (int, bool) {
 func CheckKey(key string) error {
 	switch {
 	case key == "" || len(key) > MaxValueKey:
-		return fmt.Errorf("a key of %d bytes: 1 to %d are taken", len(key), MaxValueKey)
+		return fmt.Errorf("a key must have 1 to %d bytes, not %d", MaxValueKey, len(key))
 	case !utf8.ValidString(key):
 		return fmt.Errorf("the key %q is not in UTF-8", key)
 	case strings.ContainsFunc(key, unicode.IsControl):
@@ -150,13 +150,13 @@ func (s *State) setValue(o *Outcome, c *wire.SetValue) {
 	case known && o.Command.GetOwnersOnly() && UserOf(old.By) != o.Command.User:
 		o.Verdict = notOwner("value "+c.Key, UserOf(old.By))
 	case len(c.Value) > mostOfValue(c.Generation):
-		o.Verdict = refuse(core.CodeBadInput, "the value has %d bytes: at most %d are allowed", len(c.Value), MaxValueBytes)
+		o.Verdict = refuse(core.CodeBadInput, "the value is too long (%d bytes; limit %d)", len(c.Value), MaxValueBytes)
 	case c.IfAbsent && known:
 		o.Verdict = refuse(core.CodeNo, "%s is already set, at index %d", c.Key, old.Index)
 	case c.IfIndex != 0 && !known && !c.Unset:
 		o.Verdict = refuse(core.CodeNo, "%s is not set", c.Key)
 	case c.IfIndex != 0 && known && c.IfIndex != old.Index:
-		o.Verdict = refuse(core.CodeNo, "%s is at index %d, not %d", c.Key, old.Index, c.IfIndex)
+		o.Verdict = refuse(core.CodeNo, "%s has changed: its index is now %d, not %d", c.Key, old.Index, c.IfIndex)
 	case c.Unset && !known:
 		o.Verdict = refuse(core.CodeUnheard, "%s is not set", c.Key)
 	case !c.Unset && known && string(old.Value) == string(c.Value) && old.Generation == c.Generation:

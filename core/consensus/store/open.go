@@ -150,7 +150,7 @@ const repaired = " was damaged, missing or outdated; it was repaired from a seco
 func (s *Store) lost(name string, err error) error {
 	f := fault(s.fs.Path(name), err)
 	if f.Hint == "" {
-		f.Hint = "restore the directory from a backup; or move it away and join as a new node (hb join)"
+		f.Hint = "move the directory away and join as a new member (hb join); do not copy an old one back, since a voter would forget its votes"
 	}
 	return f
 }

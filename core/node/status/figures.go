@@ -79,6 +79,7 @@ type counters struct {
 
 // Applied counts the tasks that a command has ended.
 func (p *Part) Applied(o *ledger.Outcome) {
+	p.refusals.add(o)
 	if o.Task != nil && !slices.Contains(o.Also, o.Task) {
 		p.countEnded(o.Task)
 	}

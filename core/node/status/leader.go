@@ -93,7 +93,7 @@ func (p *Part) noLeaderReason() (why, hint string) {
 	need := len(voters)/2 + 1
 	switch able := len(voters) - len(unresponsive) - len(void); {
 	case able < need:
-		return fmt.Sprintf("of the %d voters %d are needed to elect one%s%s", len(voters), need,
+		return fmt.Sprintf("an election needs %d of the %d voters%s%s", need, len(voters),
 				p.clause(unresponsive, "does not answer", "do not answer"), p.clause(void, "has lost its log", "have lost their logs")),
 			"start the missing voters, and nothing is lost; if too many are gone for good: " + recoverHint +
 				"; but if other members have replaced them: hb join TOKEN HOST"

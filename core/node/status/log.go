@@ -107,7 +107,7 @@ func (p *Part) logRecord(e *raftpb.Entry) LogRecord {
 		r.Kind, r.Text = "empty", "a leader begins its term"
 	default:
 		r.Wall, r.Commands = entry.WallNanos, entry.Commands
-		r.Text = p.commandsText(entry.Commands)
+		r.Text = p.commandsText(r.Index, entry.Commands)
 	}
 	return r
 }

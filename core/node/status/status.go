@@ -108,6 +108,7 @@ type Part struct {
 	events       *events.Journal
 	headlines    headlines
 	counters     counters
+	refusals     refusals
 	loggedReason string // the last noLeaderReason that LogNoLeader saw; empty under a leader
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/text/hostlist"
 	"hb/core/wire"
 )
 
@@ -126,11 +127,11 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		return short + m.aheadOf(t), core.CauseOther
 	}
 	may, free, slots, last := 0, 0, 0, ""
-	objections := map[string]bool{}
+	objections := map[string][]string{}
 	for i := range candidates {
 		h := m.byID[candidates[i].Node]
 		if why := m.against(p, h, m.only(p)); why != "" {
-			objections[why] = true
+			objections[why] = append(objections[why], h.name)
 			continue
 		}
 		may, slots, last = may+1, slots+h.slots(), h.name
@@ -140,13 +141,34 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	}
 	switch {
 	case may == 0:
-		return "no member may run it now: " + strings.Join(slices.Sorted(maps.Keys(objections)), ", "), core.CauseNoMember
+		return "no member may run it now: " + objectionsText(objections, p, m.only(p)), core.CauseNoMember
 	case free == 0 && may == 1:
 		return last + " has no free slot" + m.aheadOf(t), core.CauseOther
 	case free == 0:
 		return fmt.Sprintf("all %d slots of the %d members that may run it are taken", slots, may) + m.aheadOf(t), core.CauseOther
 	}
-	return "others go first, or it is done sooner by waiting for a faster member" + m.aheadOf(t), core.CauseOther
+	return "other tasks go first, or a faster member will soon be free" + m.aheadOf(t), core.CauseOther
+}
+
+// objectionsText names the members for each objection. If the task is for one member, the others
+// do not matter.
+func objectionsText(members map[string][]string, p *placement, only *host) string {
+	var parts []string
+	for _, why := range slices.Sorted(maps.Keys(members)) {
+		names := members[why]
+		switch {
+		case only != nil && !slices.Contains(names, only.name), p.target != 0 && why == notItsMember:
+			continue
+		case only != nil:
+			names = []string{only.name}
+		}
+		if len(names) == 1 && !strings.Contains(why, " ") { // a state, like down
+			parts = append(parts, names[0]+" is "+why)
+		} else {
+			parts = append(parts, hostlist.Some(names)+": "+why)
+		}
+	}
+	return strings.Join(parts, "; ")
 }
 
 // shortOf says what a task needs, if that is taken on all members that could run it.
@@ -213,14 +235,18 @@ func inTime(seconds float64) time.Duration {
 
 // reason says in words why a host was chosen.
 func (m *Machine) reason(p *placement, h *host, demand float64) string {
-	what := "the least loaded"
+	what := "least loaded"
 	switch {
 	case p.on != "":
-		what = "asked for"
+		what = "named by --on"
 	case p.idle:
-		what = fmt.Sprintf("the least strain, stress %d", h.load.Stress)
+		what = fmt.Sprintf("lowest stress (%d)", h.load.Stress)
 	case demand > 0:
-		what = fmt.Sprintf("the first to be done, in %s", core.FormatDuration(inTime(h.completion(demand)).Round(time.Millisecond)))
+		what = fmt.Sprintf("expected to finish first (%s)", core.FormatDuration(inTime(h.completion(demand)).Round(time.Millisecond)))
 	}
-	return fmt.Sprintf("%s; %d of %d slots taken, %.2g times as slow as others", what, h.busy(), h.slots(), h.slowness())
+	speed := "average speed"
+	if factor := fmt.Sprintf("%.2g", h.slowness()); factor != "1" {
+		speed = "tasks take " + factor + " times the average"
+	}
+	return fmt.Sprintf("%s; %d of %d slots in use, %s", what, h.busy(), h.slots(), speed)
 }

@@ -202,7 +202,7 @@ func (m *Machine) aheadOf(t *wire.Task) string {
 	}
 	text := ""
 	if list := countsByUser(ahead); list != "" {
-		text = "; ahead of it wait about " + list
+		text = "; tasks ahead of it: about " + list
 	}
 	if list := countsByUser(running); list != "" && (text != "" || len(running) > 1) {
 		text += "; slots in use: " + list
@@ -210,17 +210,17 @@ func (m *Machine) aheadOf(t *wire.Task) string {
 	return text
 }
 
-// countsByUser lists the greatest counts, like "4 of alice, 1 of bob".
+// countsByUser lists the greatest counts, like "4 (alice), 1 (bob)".
 func countsByUser(counts map[string]int) string {
 	const most = 5
 	users := slices.DeleteFunc(slices.Sorted(maps.Keys(counts)), func(user string) bool { return counts[user] == 0 })
 	slices.SortStableFunc(users, func(a, b string) int { return cmp.Compare(counts[b], counts[a]) })
 	var words []string
 	for _, user := range users[:min(most, len(users))] {
-		words = append(words, fmt.Sprintf("%d of %s", counts[user], cmp.Or(user, "unknown users")))
+		words = append(words, fmt.Sprintf("%d (%s)", counts[user], cmp.Or(user, "unknown users")))
 	}
 	if len(users) > most {
-		words = append(words, fmt.Sprintf("fewer of %d more users", len(users)-most))
+		words = append(words, fmt.Sprintf("and those of %d more users", len(users)-most))
 	}
 	return strings.Join(words, ", ")
 }

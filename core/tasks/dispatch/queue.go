@@ -39,7 +39,7 @@ func newPlacement(spec *wire.Spec) *placement {
 func (p *placement) objection(h *host) string {
 	if p.target != 0 {
 		if h.id != p.target {
-			return "is not the member of this element"
+			return notItsMember
 		}
 		return ""
 	}
@@ -48,6 +48,8 @@ func (p *placement) objection(h *host) string {
 	}
 	return p.unfit(h)
 }
+
+const notItsMember = "is not the member of this element"
 
 // unfit is objection, whoever had the task before.
 func (p *placement) unfit(h *host) string { return ledger.Objection(p.spec, h.row) }

@@ -74,7 +74,7 @@ func NoLimits(keys []string) string {
 	if at := strings.LastIndex(list, ", "); at >= 0 {
 		list = list[:at] + " and " + list[at+2:]
 	}
-	return "there is no cgroup controller for " + list + ", so tasks are not limited in that"
+	return "there is no cgroup controller for " + list + ", so these limits are not enforced"
 }
 
 // without lists the limits that need other controllers than these.
