@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/config"
 )
@@ -40,7 +41,7 @@ Examples:
     hb config check hb.toml`},
 			{Name: "show", Usage: "print the configuration in effect", Action: plainWords(0, runConfigShow),
 				Description: `Prints the configuration in effect, including defaults, in the format of
-hb.toml.
+hb.toml, or with --json as an object for each section.
 
 Examples:
 
@@ -110,7 +111,11 @@ func (c *call) readNodeConfig(path string) (*config.Config, error) {
 		return c.readConfig(path)
 	}
 	for _, f := range findings {
-		c.warn(f.String(), "until then the cluster knows none of these tasks")
+		hint := "until then the cluster knows none of these tasks"
+		if f.Key == "cluster.seeds" {
+			hint = "the node uses the other seeds"
+		}
+		c.warn(f.String(), hint)
 	}
 	return conf, nil
 }
@@ -120,7 +125,13 @@ func runConfigShow(c *call) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprint(c.stdout, conf.TOML())
+	text := conf.TOML()
+	if c.isJSON() {
+		tree, _, _ := config.Tree("", []byte(text), len(text)) // hb's own TOML has no findings
+		tree["schema"] = "hb.config/1"
+		return render.JSON(c.stdout, tree)
+	}
+	_, err = fmt.Fprint(c.stdout, text)
 	return err
 }
 

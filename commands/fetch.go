@@ -40,9 +40,10 @@ the tasks that have not succeeded, whose files may be incomplete, and prints the
 hb tasks retry command that runs again those whose files are lost.
 
 Your files: an existing file is replaced only once the new one is complete and
-on disk. It keeps its permissions, ACL and extended attributes; a new file has
-the task's permissions less your umask. Other files in a directory stay. hb
-follows the symbolic links in a destination that you name, but none below it.
+on disk. It keeps its permissions, ACL and extended attributes, except that its
+owner may execute it if it is a program. A new file has the task's permissions
+less your umask. Other files in a directory stay. hb follows the symbolic links
+in a destination that you name, but none below it.
 
 hb keeps your file, and says so, if the task has not changed the copy of it that
 was sent, or if it is newer than what a task has left that has not succeeded. It

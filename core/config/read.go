@@ -56,9 +56,22 @@ func (r *reader) rows(section string, rows []key, values map[string]any) {
 			if !own {
 				want = k.want
 			}
+			before := len(r.findings)
 			r.report(path, problem, "expected "+want)
+			if path == "cluster.seeds" && len(r.findings) > before {
+				r.findings[before].Tolerated = r.config.keepValidSeeds(words)
+			}
 		}
 	}
+}
+
+// keepValidSeeds sets the seeds to the valid ones of words, and reports whether there are any.
+func (c *Config) keepValidSeeds(words []string) bool {
+	valid := slices.DeleteFunc(words, func(word string) bool { return checkSeed(word) != "" })
+	if len(valid) > 0 {
+		c.Cluster.Seeds = valid
+	}
+	return len(valid) > 0
 }
 
 func (r *reader) report(path, problem, want string) {

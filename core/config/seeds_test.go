@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -25,6 +26,18 @@ func TestACommandAmongTheSeedsPrintsMembers(t *testing.T) {
 	for i, want := range []string{"prints no member", "exit status 3: no key", "no such file"} {
 		if i >= len(failed) || !strings.Contains(failed[i].Error(), want) {
 			t.Errorf("failed: %v, want %q", failed, want)
+		}
+	}
+}
+
+func TestAMistypedSeedIsToleratedBesideAValidOne(t *testing.T) {
+	for seeds, want := range map[string]int{`"10.0.0.300:7117", "db1:7117"`: 1, `"10.0.0.300:7117"`: 0} {
+		path := filepath.Join(t.TempDir(), "hb.toml")
+		if err := os.WriteFile(path, []byte("[cluster]\nseeds = ["+seeds+"]\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if c, findings := Load(path); len(findings) != 1 || findings[0].Tolerated != (want > 0) || len(c.Cluster.Seeds) != want {
+			t.Errorf("%s: seeds %q, findings %+v", seeds, c.Cluster.Seeds, findings)
 		}
 	}
 }

@@ -190,6 +190,9 @@ func (a *arrival) replace(todo action, why string) error {
 	if todo == backUp {
 		options.Backup = replace.NumberedBackup
 	}
+	if old, err := a.dir.Lstat(path.Base(a.name)); err == nil && old.Mode().IsRegular() && a.entry.Mode&0o100 != 0 {
+		options.Mode = new(old.Mode().Perm() | 0o100) // a program stays one, also over a file of mktemp(1)
+	}
 	result, err := a.file.Commit(options)
 	if result.Backup != "" {
 		a.notify("replaced %s, and kept the old file as %s: %s", a.shown(a.name), result.Backup, why)

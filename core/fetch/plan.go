@@ -187,7 +187,8 @@ func (p Plan) join(to string, names ...string) string {
 }
 
 // Check returns an error if a rule or pattern is invalid for one of the elements, or two results
-// would go to one place. What directories and patterns bring is known only when it arrives.
+// would go to one place. What directories and patterns bring is known only when it arrives, and so
+// is whether the results of equal lines differ.
 func (p Plan) Check(elements iter.Seq[Element], isDir func(string) bool) error {
 	for _, pattern := range p.Exclude {
 		if err := bundle.CheckPattern(pattern); err != nil {
@@ -215,7 +216,7 @@ func (p Plan) Check(elements iter.Seq[Element], isDir func(string) bool) error {
 			switch first, again := taken[at]; {
 			case !again:
 				taken[at] = source{e.Item, t.Path}
-			case first.item.N != e.Item.N:
+			case !bytes.Equal(first.item.Line, e.Item.Line) || first.item.N != e.Item.N && e.Item.Line == nil:
 				return lineCollision(first.item, e.Item, at)
 			case first.path != t.Path:
 				return core.Faultf(core.CodeUsage, "%s and %s would both copy to %s", first.path, t.Path, at).WithHint("--fetch PATH:DIR/ copies into a directory")
@@ -226,11 +227,8 @@ func (p Plan) Check(elements iter.Seq[Element], isDir func(string) bool) error {
 }
 
 func lineCollision(a, b items.Item, at string) error {
-	fault := core.Faultf(core.CodeUsage, "lines %d and %d would both copy to %s", a.N, b.N, at)
-	if bytes.Equal(a.Line, b.Line) {
-		return fault.WithHint("the lines are equal: --fetch PATH:TO names the copy, and TO may have {#}, the number of the line")
-	}
-	return fault.WithHint("--fetch PATH:TO names the copy: TO may have {#}, the number of the line, or be a directory, like results/")
+	return core.Faultf(core.CodeUsage, "lines %d and %d would both copy to %s", a.N, b.N, at).
+		WithHint("--fetch PATH:TO names the copy: TO may have {#}, the number of the line, or be a directory, like results/")
 }
 
 // Dirs returns the directories that a task should find when it starts, so that it can write what
