@@ -71,7 +71,7 @@ func TestWhatCannotBeMeantIsAUsageErrorWithAGuess(t *testing.T) {
 		"lock x --x true":                {"unknown flag --x", "hb help lock lists the flags"},
 		"events -fx":                     {"unknown flag -x", "hb help events lists the flags"},
 		"members -o":                     {"-o needs a value", ""},
-		"set offset -5":                  {"unknown flag -5", "a value that begins with a dash stands behind --: hb set offset -- VALUE"},
+		"set offset -5":                  {"unknown flag -5", "put a value that begins with a dash after --: hb set offset -- VALUE"},
 	} {
 		_, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
 		var fault *core.Fault

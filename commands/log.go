@@ -35,8 +35,8 @@ A node deletes old entries. If one that is due is gone, hb log says so on the
 standard error and goes on; with --json the next entry has missing_from. A note
 that is not UTF-8 has its bytes in base64 there.
 
-The log also holds requests that the cluster refused. They end with (refused:
-REASON), or with (requested) if they are so old that the node no longer knows.
+The log also holds requests that the cluster refused. They end with (refused),
+or with (outcome unknown) if they are too old; --json has it in outcome.
 
 Examples:
 
@@ -131,7 +131,7 @@ func printEntry(c *call, e *api.Entry) error {
 	if e.Time != nil {
 		at = stampOf(*e.Time)
 	}
-	line := fmt.Sprintf("%8s  term %-3s  %-12s  %s", render.Safe(e.Index), render.Safe(e.Term), at, render.Safe(e.Text))
+	line := fmt.Sprintf("%8s  term %-3s  %-12s  %s", render.Safe(e.Index), render.Safe(e.Term), at, render.Safe(render.EntryText(e)))
 	_, err := fmt.Fprintln(c.stdout, render.Clip(line, entryLines*c.width()))
 	return err
 }

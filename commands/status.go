@@ -135,7 +135,7 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 		{"uptime", core.FormatDuration(time.Duration(s.Uptime * float64(time.Second)).Round(time.Second))},
 	}...)
 	if f := s.Files; f != nil && (f.Bytes > 0 || f.Arriving > 0) {
-		page = append(page, [2]string{"task files", fmt.Sprintf("%s stored, %s in progress", render.Size(f.Bytes), render.Plural(int(f.Arriving), "transfer"))})
+		page = append(page, [2]string{"files", fmt.Sprintf("%s stored for tasks, %s in progress", render.Size(f.Bytes), render.Plural(int(f.Arriving), "transfer"))})
 	}
 	for _, line := range [][2]string{{"kept", render.Kept(s.Kept)}, {"not kept", render.Missing(s.Kept, time.Now().Add(-lossShown))}} {
 		if line[1] != "" {

@@ -187,7 +187,7 @@ func printTask(c *call, t *api.Task) error {
 	add("by", orEmpty(t.By))
 	add("ended", c.when(t.Ended))
 	if n := len(t.Attempts); n > 0 {
-		add("placement", orEmpty(t.Attempts[n-1].Why))
+		add("chosen as", orEmpty(t.Attempts[n-1].Why))
 	}
 	if t.Result != nil {
 		add("error", orEmpty(t.Result.Error))

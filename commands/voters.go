@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -263,8 +264,13 @@ func printVoters(c *call, v *api.Voters) error {
 				since = m.Since.Format(time.RFC3339)
 			}
 		}
+		why := m.Why
+		if c.form == "table" { // scripts may match the node's words
+			why = strings.NewReplacer("stands by: all places are taken", "standby: there are enough voters",
+				"stands by: an even number would survive no more", "standby: one more voter would add no fault tolerance").Replace(why)
+		}
 		t.Rows = append(t.Rows, []string{
-			m.Name, m.Role, orEmpty(m.Match), orEmpty(m.Applied), orEmpty(m.Agreed), since, orEmpty(m.Zone), m.Wish, m.Why,
+			m.Name, m.Role, orEmpty(m.Match), orEmpty(m.Applied), orEmpty(m.Agreed), since, orEmpty(m.Zone), m.Wish, why,
 		})
 		records = append(records, render.Record("hb.voter/1", m))
 	}

@@ -482,6 +482,10 @@ type Command struct {
 	Text     *string `json:"text"` // the text, if it is a note
 	// Base64 has the bytes of a note that is not UTF-8. Text has U+FFFD for each wrong byte then.
 	Base64 *string `json:"base64,omitempty"`
+	// Outcome is "refused" if the command had no effect, and "unknown" if it is so old that the
+	// node does not know. Element is Task as ID.N, while the node has that element in memory.
+	Outcome string `json:"outcome,omitempty"`
+	Element string `json:"element,omitempty"`
 }
 
 // Bytes returns a note as it was appended, or nil if the command is no note.

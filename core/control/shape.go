@@ -282,6 +282,9 @@ func entryOf(v status.LogRecord, who names) Entry {
 	for _, c := range v.Commands {
 		out.Commands = append(out.Commands, commandOf(c, who))
 	}
+	for i, facts := range v.Facts {
+		out.Commands[i].Outcome, out.Commands[i].Element = facts.Outcome, facts.Element
+	}
 	return out
 }
 

@@ -90,7 +90,7 @@ func TestAMinoritySaysWhoIsMissing(t *testing.T) {
 	pass(t, w, 20*time.Second)
 	v := answer[status.View](t, w, w.Ask(left, status.Get{}))
 	names := []string{w.hosts[min(a, b)].name, w.hosts[max(a, b)].name}
-	if want := "of the 3 voters 2 are needed to elect one, and " + strings.Join(names, " and ") + " do not answer"; v.NoLeaderReason != want || !strings.HasPrefix(v.NoLeaderHint, "start the missing voters") {
+	if want := "an election needs 2 of the 3 voters, and " + strings.Join(names, " and ") + " do not answer"; v.NoLeaderReason != want || !strings.HasPrefix(v.NoLeaderHint, "start the missing voters") {
 		t.Fatalf("it says %q, %q", v.NoLeaderReason, v.NoLeaderHint)
 	}
 }

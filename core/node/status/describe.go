@@ -12,10 +12,10 @@ import (
 )
 
 // commandsText describes the commands of an entry.
-func (p *Part) commandsText(index uint64, commands []*wire.Command) string {
+func (p *Part) commandsText(commands []*wire.Command) string {
 	parts := make([]string, len(commands))
 	for i, c := range commands {
-		parts[i] = p.commandText(c) + p.refusals.remark(core.NewFence(index, i), c)
+		parts[i] = p.commandText(c)
 	}
 	return strings.Join(parts, "; ")
 }
@@ -51,7 +51,7 @@ func (p *Part) commandText(c *wire.Command) string {
 	case *wire.Command_ChangeStateMachine:
 		return stateMachineText(b.ChangeStateMachine)
 	case *wire.Command_SetVoters:
-		return fmt.Sprintf("voters: set their number to %d", b.SetVoters.Target)
+		return fmt.Sprintf("voters: %d shall vote", b.SetVoters.Target)
 	case *wire.Command_SetVote:
 		return fmt.Sprintf("voters: %s is %s", p.view.Name(core.NodeID(b.SetVote.Node)), ledger.Vote(b.SetVote.Vote))
 	case *wire.Command_RaiseFeatures:
@@ -76,31 +76,21 @@ func (p *Part) taskText(c *wire.Command) string {
 	case *wire.Command_Submit:
 		return fmt.Sprintf("submit %s: %s", taskIDText(b.Submit.Task), specText(b.Submit.Spec))
 	case *wire.Command_Assign:
-		return fmt.Sprintf("assign %s attempt %d to %s", p.taskName(b.Assign.Task), b.Assign.Attempt, p.view.Name(core.NodeID(b.Assign.Node)))
+		return fmt.Sprintf("assign %s attempt %d to %s", taskIDText(b.Assign.Task), b.Assign.Attempt, p.view.Name(core.NodeID(b.Assign.Node)))
 	case *wire.Command_Finish:
-		return fmt.Sprintf("finish %s: exit %d", p.taskName(b.Finish.Task), b.Finish.Result.GetExit())
+		return fmt.Sprintf("finish %s: exit %d", taskIDText(b.Finish.Task), b.Finish.Result.GetExit())
 	case *wire.Command_Requeue:
-		return fmt.Sprintf("requeue %s: %s", p.taskName(b.Requeue.Task), b.Requeue.Reason)
+		return fmt.Sprintf("requeue %s: %s", taskIDText(b.Requeue.Task), b.Requeue.Reason)
 	case *wire.Command_Cancel:
-		return fmt.Sprintf("cancel %s by %s", p.taskName(b.Cancel.Task), b.Cancel.By)
+		return fmt.Sprintf("cancel %s by %s", taskIDText(b.Cancel.Task), b.Cancel.By)
 	case *wire.Command_Release:
-		return "release the tasks whose start time has come"
+		return "let tasks begin whose time has come"
 	case *wire.Command_DeleteTask:
 		return "delete " + taskIDText(b.DeleteTask.Task)
 	case *wire.Command_Expire:
 		return fmt.Sprintf("expire %d records", len(b.Expire.Tasks))
 	}
 	return "unknown"
-}
-
-// taskName is like taskIDText, but writes an element that is still in the ledger as ID.N.
-func (p *Part) taskName(id []byte) string {
-	if len(id) == len(core.TaskID{}) {
-		if t, ok := p.view.Ledger().Task(core.TaskID(id)); ok {
-			return ledger.Name(t)
-		}
-	}
-	return taskIDText(id)
 }
 
 // taskIDText formats a task ID, or returns "?" if b is not one.
@@ -148,8 +138,6 @@ func valueText(c *wire.Command) string {
 		return "unset " + v.Key
 	case v.Generation != 0:
 		return "set " + v.Key + ": a secret"
-	case len(v.Value) == 1:
-		return "set " + v.Key + ": 1 byte"
 	default:
 		return fmt.Sprintf("set %s: %d bytes", v.Key, len(v.Value))
 	}
@@ -191,7 +179,7 @@ func scheduleText(c *wire.Command) string {
 		if len(b.Fire.Task) > 0 {
 			return fmt.Sprintf("schedule %s: run now as %s", b.Fire.Name, taskIDText(b.Fire.Task))
 		}
-		return fmt.Sprintf("schedule %s: due at %s", b.Fire.Name, core.Stamp(b.Fire.AtNanos))
+		return fmt.Sprintf("schedule %s: due at %d", b.Fire.Name, b.Fire.AtNanos/1e9)
 	}
 	return ""
 }
@@ -221,9 +209,9 @@ func (p *Part) lockText(c *wire.Command) string {
 func (p *Part) admissionText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_CreateToken:
-		return fmt.Sprintf("create token %x", b.CreateToken.Id)
+		return fmt.Sprintf("token %x made", b.CreateToken.Id)
 	case *wire.Command_RevokeToken:
-		return fmt.Sprintf("revoke token %x", b.RevokeToken.Id)
+		return fmt.Sprintf("token %x revoked", b.RevokeToken.Id)
 	case *wire.Command_Admit:
 		return fmt.Sprintf("%s (%v) asks to be let in, by token %x", b.Admit.Name, core.NodeID(b.Admit.Node), b.Admit.Token)
 	case *wire.Command_Certify:

@@ -29,7 +29,7 @@ func TestNoQuorumNamesTheCause(t *testing.T) {
 	for want, change := range map[string]func(*fixture){
 		"not in a cluster yet":  func(f *fixture) { f.Self.Joined = false },
 		"no quorum confirms it": func(f *fixture) { f.PathDown[2] = time.Minute },
-		"2 are needed to elect one, and n2 and n3 do not answer": func(f *fixture) {
+		"needs 2 of the 3 voters, and n2 and n3 do not answer": func(f *fixture) {
 			f.PathDown[2], f.PathDown[3] = time.Minute, time.Minute
 		},
 		"and n2 does not answer, and n3 has lost its log": func(f *fixture) {

@@ -26,8 +26,9 @@ type LogRecord struct {
 	Wall        int64
 	Kind        string // conf, empty or commands; or gap, if entries are gone and no later one shows that
 	Commands    []*wire.Command
-	Text        string // a description for people
-	Weight      int    // its approximate size in bytes; 0 unless the request is Paced
+	Facts       []CommandFacts // of each command
+	Text        string         // a description for people
+	Weight      int            // its approximate size in bytes; 0 unless the request is Paced
 }
 
 const (
@@ -107,7 +108,7 @@ func (p *Part) logRecord(e *raftpb.Entry) LogRecord {
 		r.Kind, r.Text = "empty", "a leader begins its term"
 	default:
 		r.Wall, r.Commands = entry.WallNanos, entry.Commands
-		r.Text = p.commandsText(r.Index, entry.Commands)
+		r.Text, r.Facts = p.commandsText(entry.Commands), p.factsOf(r.Index, entry.Commands)
 	}
 	return r
 }

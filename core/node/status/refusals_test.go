@@ -15,17 +15,17 @@ func TestACommandLooksDoneOnlyIfItIsKnownToBe(t *testing.T) {
 	}
 	check := func(want map[core.Fence]string) {
 		t.Helper()
-		for fence, remark := range want {
-			if got := r.remark(fence, &wire.Command{User: "alice"}); got != remark {
-				t.Errorf("command %d: %q, want %q", fence, got, remark)
+		for fence, outcome := range want {
+			if got := r.outcome(fence); got != outcome {
+				t.Errorf("command %d: %q, want %q", fence, got, outcome)
 			}
 		}
 	}
 	r.add(&ledger.Outcome{Fence: 5})
 	refuse(6)
-	check(map[core.Fence]string{4: " (requested)", 5: "", 6: " (refused: taken)"})
+	check(map[core.Fence]string{4: "unknown", 5: "", 6: "refused"})
 	for i := range core.Fence(maxRefusals) {
 		refuse(8 + i)
 	}
-	check(map[core.Fence]string{6: " (requested)", 7: "", 8: " (refused: taken)"})
+	check(map[core.Fence]string{6: "unknown", 7: "", 8: "refused"})
 }

@@ -115,9 +115,9 @@ func (p *Part) voterView(m *wire.Agreed, s *wire.Standing, pos *wire.Position) V
 	case cluster.IsVoter(v.Role):
 		v.Why = "votes"
 	case v.Role == "member" && len(p.view.Log().Voters()) >= p.view.Ledger().Voters():
-		v.Why = "standby: there are enough voters"
+		v.Why = "stands by: all places are taken"
 	case v.Role == "member":
-		v.Why = "standby: one more voter would add no fault tolerance"
+		v.Why = "stands by: an even number would survive no more"
 	}
 	return v
 }

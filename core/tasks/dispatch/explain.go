@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -168,7 +169,7 @@ func objectionsText(members map[string][]string, p *placement, only *host) strin
 			parts = append(parts, hostlist.Some(names)+": "+why)
 		}
 	}
-	return strings.Join(parts, "; ")
+	return cmp.Or(strings.Join(parts, "; "), "its member has left")
 }
 
 // shortOf says what a task needs, if that is taken on all members that could run it.
@@ -235,14 +236,14 @@ func inTime(seconds float64) time.Duration {
 
 // reason says in words why a host was chosen.
 func (m *Machine) reason(p *placement, h *host, demand float64) string {
-	what := "least loaded"
+	what := "the least loaded"
 	switch {
 	case p.on != "":
-		what = "named by --on"
+		what = "the member named by --on"
 	case p.idle:
-		what = fmt.Sprintf("lowest stress (%d)", h.load.Stress)
+		what = fmt.Sprintf("the least stressed (%d)", h.load.Stress)
 	case demand > 0:
-		what = fmt.Sprintf("expected to finish first (%s)", core.FormatDuration(inTime(h.completion(demand)).Round(time.Millisecond)))
+		what = fmt.Sprintf("the first to finish, in about %s", core.FormatDuration(inTime(h.completion(demand)).Round(time.Millisecond)))
 	}
 	speed := "average speed"
 	if factor := fmt.Sprintf("%.2g", h.slowness()); factor != "1" {

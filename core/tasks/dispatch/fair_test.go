@@ -84,12 +84,12 @@ func TestSlotsAreSharedAmongUsersWhateverTheirJobs(t *testing.T) {
 	for range 20 {
 		d.finishOldest(time.Second)
 	}
-	if got := d.slotsByUser(); got != "4 of sam, 4 of sue" || len(d.queue.order) > maxJobs+2 {
+	if got := d.slotsByUser(); got != "4 (sam), 4 (sue)" || len(d.queue.order) > maxJobs+2 {
 		t.Errorf("slots: %s, in %d lanes", got, len(d.queue.order))
 	}
 	d.add(101, by("rita", job()))
 	d.add(102, by("rita", job()))
-	if got := d.Explain(d.now, d.task(102).Spec, tid(102)).Waits; !strings.Contains(got, "1 of rita") || !strings.HasSuffix(got, "slots in use: 4 of sam, 4 of sue") {
+	if got := d.Explain(d.now, d.task(102).Spec, tid(102)).Waits; !strings.Contains(got, "1 (rita)") || !strings.HasSuffix(got, "slots in use: 4 (sam), 4 (sue)") {
 		t.Errorf("the second task of rita waits because %q", got)
 	}
 }
