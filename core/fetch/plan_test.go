@@ -74,7 +74,8 @@ func TestCheckRefusesTwoResultsForOnePlace(t *testing.T) {
 	}{
 		{"{}.out:res", two, "lines 1 and 2 would both copy to res"},
 		{"{}.out:there", two, ""},
-		{"{}.out", []Element{line(1, "a"), line(2, "a")}, "lines 1 and 2"},
+		{"{}.out", []Element{line(1, "a"), line(2, "a")}, ""},
+		{"{/}.out", []Element{line(1, "x/a"), line(2, "y/a")}, "lines 1 and 2"},
 		{"{}.out:{#}", []Element{line(1, "a"), line(2, "a")}, ""},
 		{"a:x b:./x", []Element{{}}, "a and b would both copy to x"},
 		{"a a", []Element{{}}, ""},

@@ -175,7 +175,7 @@ func (w *world) check(j *job, before, after map[string]string, said string) {
 	}
 	for _, e := range j.elements {
 		left := read(w.t, e.Task)["out"]
-		if !slices.Contains(contents, left) && !strings.Contains(said, "kept ") {
+		if !slices.Contains(contents, left) && !strings.Contains(said, "kept ") && !strings.Contains(said, "is not fetched: it is newer") {
 			w.t.Errorf("%q has not arrived, and hb says %q", left, said)
 		}
 	}

@@ -103,7 +103,9 @@ func TestABigTaskWithinTheLimitIsTaken(t *testing.T) {
 	if size := proto.Size(s); size > MaxSpecBytes || size < MaxSpecBytes-2 {
 		t.Fatalf("the spec takes %d bytes", size)
 	}
-	newBook(t).yes(submit(1, s))
+	b := newBook(t)
+	b.features = core.FeaturesLargeSpecs
+	b.yes(submit(1, s))
 }
 
 func TestTooManyOpenTasksMeanBusy(t *testing.T) {
@@ -425,6 +427,7 @@ func TestALargeTaskNeedsItsFeatureLevelAndNoSchedule(t *testing.T) {
 	large := spec("x")
 	large.Argv = append(large.Argv, strings.Repeat("x", SmallSpec))
 	b := newBook(t)
+	b.features = core.FeaturesLargeSpecs
 	says(t, b.no(core.CodeBadInput, &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule("s", large)}}}), "its command line")
 	b.yes(submit(1, large))
 	b.features = core.FeaturesLargeSpecs - 1

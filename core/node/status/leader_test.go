@@ -56,7 +56,7 @@ func TestTheLackOfALeaderIsLoggedOnceAndSoIsItsEnd(t *testing.T) {
 	f.Pass(3 * time.Second)
 	f.Leader = 2
 	f.Pass(2 * time.Second)
-	if len(f.Lines) != 2 || !strings.HasPrefix(f.Lines[0], "no leader: of the 3 voters") || f.Lines[1] != "leader n2: term 1" {
+	if len(f.Lines) != 2 || !strings.HasPrefix(f.Lines[0], "no leader: an election needs 2") || f.Lines[1] != "leader n2: term 1" {
 		t.Errorf("logged %q", f.Lines)
 	}
 }

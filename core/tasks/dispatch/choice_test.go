@@ -334,8 +334,8 @@ func TestATaskThatWaitsSaysWhy(t *testing.T) {
 		2: "holds \"tape\"",
 		3: "",
 		4: "all 2 slots of the 2 members that may run it are taken",
-		5: "no member may run it now: n1, n2: not parity=neither",
-		6: "no member may run it now: n1, n2: is not web9",
+		5: "no member may run it now: web1, web2: not parity=neither",
+		6: "no member may run it now: web1, web2: is not web9",
 	} {
 		task := d.task(n)
 		if got := d.Explain(d.now, task.Spec, core.TaskID(task.Id)).Waits; !strings.Contains(got, want) || want == "" && got != "" {

@@ -20,11 +20,10 @@ func Normalize(pattern string) string {
 		if rest[0] == '\\' {
 			n = min(2, len(rest))
 		} else if rest[0] == '[' {
-			if set, after, ok := cutSet(rest[1:]); ok {
-				out.WriteString(set)
-				rest = after
-				continue
-			}
+			set, after := cutSet(rest[1:])
+			out.WriteString(set)
+			rest = after
+			continue
 		}
 		out.WriteString(rest[:n])
 		rest = rest[n:]
@@ -33,7 +32,8 @@ func Normalize(pattern string) string {
 }
 
 // cutSet converts the bracket expression at the start of text, which lacks its opening bracket.
-func cutSet(text string) (set, rest string, ok bool) {
+// If it is malformed, so is the result.
+func cutSet(text string) (set, rest string) {
 	set = "["
 	if strings.HasPrefix(text, "!") || strings.HasPrefix(text, "^") {
 		set, text = "[^", text[1:]
@@ -42,13 +42,13 @@ func cutSet(text string) (set, rest string, ok bool) {
 		if name, after, found := strings.Cut(text, ":]"); found && strings.HasPrefix(name, "[:") {
 			ranges, known := class(name[2:])
 			if !known {
-				return "[", "", true
+				return "[", ""
 			}
 			set, text = set+ranges, after
 			continue
 		}
 		if text == "" || text[0] == '/' {
-			return "", "", false
+			return "[", ""
 		}
 		low, after := cutChar(text)
 		if set, text = set+low, after; len(text) > 1 && text[0] == '-' && text[1] != ']' {
@@ -56,7 +56,7 @@ func cutSet(text string) (set, rest string, ok bool) {
 			set, text = set+"-"+high, after
 		}
 	}
-	return set + "]", text[1:], true
+	return set + "]", text[1:]
 }
 
 // cutChar returns the first character of a set, escaped if path.Match needs that.
