@@ -96,7 +96,7 @@ func TestAHintForTheDashesIsTheLineThatWorks(t *testing.T) {
 	} {
 		_, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
 		var fault *core.Fault
-		if !errors.As(err, &fault) || fault.Hint != "a command and its own flags stand behind --: "+want {
+		if !errors.As(err, &fault) || fault.Hint != "put a command and its own flags after --: "+want {
 			t.Errorf("%q: %+v, want %s", line, err, want)
 			continue
 		}

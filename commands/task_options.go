@@ -180,7 +180,7 @@ func (o *taskOptions) readCommand(job *client.Job) error {
 	case o.Script == "-" && o.Stdin:
 		return usage("--stdin is for the task, and --script - takes the same input")
 	case o.Script != "" && o.Defined != "":
-		return usage("--script and a NAME exclude each other: %q", o.Defined).WithHint("the arguments of the script stand behind --: --script %s -- %s", render.CommandLine([]string{o.Script}), render.CommandLine(append([]string{o.Defined}, o.Command...)))
+		return usage("--script and a NAME exclude each other: %q", o.Defined).WithHint("put the arguments of the script after --: --script %s -- %s", render.CommandLine([]string{o.Script}), render.CommandLine(append([]string{o.Defined}, o.Command...)))
 	case o.Defined == "" && o.Script == "" && len(o.Command) == 0 && !o.Reboot:
 		return usage("nothing to run").WithHint("put the command after --: %s -- CMD...", o.commandName)
 	case o.Label != "" && (o.Defined != "" || o.Script == "" && len(o.Command) == 0):

@@ -96,7 +96,7 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 		return fault.WithHint("nobody waits for its tasks: with --send FILE they run in a directory of their own, and hb fetch SCHEDULE PATH copies from that of the last")
 	}
 	if n := len(a.out.Path); n > 0 && TakesCommand(a.out.Path[n-1]) && len(a.words) > OwnArgs(a.out.Path[n-1], "hb "+a.name()) {
-		return fault.WithHint("a command and its own flags stand behind --: %s", a.dashed())
+		return fault.WithHint("put a command and its own flags after --: %s", a.dashed())
 	}
 	name := strings.TrimLeft(shown, "-") // the dashes would make everything look near
 	if other := flagSynonyms[name]; slices.Contains(candidates, other) {

@@ -36,7 +36,8 @@ func allowedSideways() []sideways {
 	return []sideways{
 		{"text/cron bundle delta files/replace links/quorum overload wire", "core", "they use its IDs and faults"},
 		{"bundle fetch files/replace", "platform", "they build for other systems, too"},
-		{"fetch", "core bundle items files/replace", "it writes what bundles bring, for each line"},
+		{"bundle", "text/glob", "its filters are patterns"},
+		{"fetch", "core bundle items files/replace text/glob", "it writes what bundles bring, for each line"},
 
 		{detect + " membership/spread", member, "evidence and news are about rows of the table"},
 		{detect + "/relay " + detect + "/detecttest", detect + " " + member, "they serve detectors of every kind"},
@@ -73,7 +74,7 @@ func allowedSideways() []sideways {
 		{"commands/simulate", output + " commands/chart", "it prints and plots"},
 		{"commands/check", "commands/render commands/doctor/judge", "it shares limits with hb doctor"},
 		{"commands/probe", output + " commands/doctor", "it samples members as hb doctor does"},
-		{"commands/top", output + " commands/live commands/doctor/judge", "it is a live view"},
+		{"commands/top", output + " commands/live commands/check commands/doctor/judge", "it is a live view, with the findings of hb check"},
 		{"commands/web", "commands/render commands/check commands/probe commands/doctor/judge", "it shows their findings"},
 	}
 }
