@@ -6,7 +6,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hb/commands/render"
 	"hb/core"
 	"hb/core/config"
 )
@@ -41,7 +40,7 @@ Examples:
     hb config check hb.toml`},
 			{Name: "show", Usage: "print the configuration in effect", Action: plainWords(0, runConfigShow),
 				Description: `Prints the configuration in effect, including defaults, in the format of
-hb.toml, or with --json as an object for each section.
+hb.toml, also with --json.
 
 Examples:
 
@@ -125,13 +124,10 @@ func runConfigShow(c *call) error {
 	if err != nil {
 		return err
 	}
-	text := conf.TOML()
 	if c.isJSON() {
-		tree, _, _ := config.Tree("", []byte(text), len(text)) // hb's own TOML has no findings
-		tree["schema"] = "hb.config/1"
-		return render.JSON(c.stdout, tree)
+		c.console().Notef("hb: config show has no JSON form; this is TOML")
 	}
-	_, err = fmt.Fprint(c.stdout, text)
+	_, err = fmt.Fprint(c.stdout, conf.TOML())
 	return err
 }
 
