@@ -82,15 +82,10 @@ func (p *Part) sendLoad(load core.Load) {
 // dispatcher.
 func (p *Part) HandleLoad(id core.NodeID, load core.Load) {
 	p.history.observe(id, load)
-	if p.restarted(id) {
-		p.StepDispatcher(dispatch.Lost{Node: id})
-		return
-	}
 	p.StepDispatcher(dispatch.Heard{Node: id, Load: load, Known: true})
 }
 
 // restarted reports whether a member has started again, and the ledger does not say so yet.
-// A grant would be made to its earlier instance, and with --once end as unknown.
 func (p *Part) restarted(id core.NodeID) bool {
 	row, _ := p.view.Table().Get(id)
 	m, known := p.view.Ledger().Member(id)

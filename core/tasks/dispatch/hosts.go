@@ -102,9 +102,16 @@ func (m *Machine) hostFor(row *wire.Agreed) *host {
 	if instance := core.Instance(row.Row.Instance); instance != h.instance {
 		h.instance, h.known, h.suspected, h.lost, h.refusals = instance, false, false, h.impaired != "", 0
 	}
+	if m.restarted(id) {
+		h.suspected, h.lost = true, true
+	}
 	h.name, h.state, h.row = row.Row.Name, row.State, row
 	m.largest = nil
 	return h
+}
+
+func (m *Machine) restarted(id core.NodeID) bool {
+	return m.opt.Restarted != nil && m.opt.Restarted(id)
 }
 
 // memberChanged follows the directory: the grants of a member that went are
@@ -131,7 +138,8 @@ func (m *Machine) heard(now core.Instant, ev Heard) {
 	if h == nil {
 		return
 	}
-	h.suspected, h.lost = false, h.impaired != ""
+	h.suspected = m.restarted(h.id)
+	h.lost = h.suspected || h.impaired != ""
 	if !ev.Known {
 		return
 	}

@@ -42,6 +42,9 @@ type Options struct {
 	// Finishing reports whether the end of an attempt is on its way to the log. If it
 	// is nil, no runners report, and attempts are not checked for having started.
 	Finishing func(core.Fence) bool
+	// Restarted, if set, reports whether a member has started again and the ledger does not say so
+	// yet. It gets no tasks: a grant to its earlier instance would end as unknown with --once.
+	Restarted func(core.NodeID) bool
 	// Wall returns the cluster's Unix time in nanoseconds; default: that of the last entry.
 	Wall func() int64
 	// Overload lengthens the time that members have to answer; nil if there is no gauge.
