@@ -41,6 +41,7 @@ func (m *Machine) besideKept(spec *wire.Spec, need []*wire.Amount) bool {
 		return true
 	}
 	slots := h.width(need) + h.width(m.kept.need)
+	own := need
 	need = slices.Concat(need, m.kept.need)
 	for _, g := range h.runs {
 		if g.given >= m.kept.since || m.kept.left <= 0 {
@@ -55,7 +56,7 @@ func (m *Machine) besideKept(spec *wire.Spec, need []*wire.Amount) bool {
 	}
 	sums := map[string]uint64{}
 	for _, a := range need {
-		if sums[a.Name] += a.Amount; sums[a.Name] > amountOf(h.row.Offer.GetHas(), a.Name) {
+		if sums[a.Name] += a.Amount; amountOf(own, a.Name) > 0 && sums[a.Name] > amountOf(h.row.Offer.GetHas(), a.Name) {
 			return false
 		}
 	}

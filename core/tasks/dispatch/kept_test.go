@@ -246,3 +246,23 @@ func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
 		t.Error("the member is not kept from another task")
 	}
 }
+
+func TestAKeptMemberRunsWhatDoesNotNeedTheScarceThing(t *testing.T) {
+	d := stocked(t, "gpu=2 lic=2")
+	d.submit(2, d.needing("gpu=1")) // never ends
+	d.settle()
+	d.submit(1, d.needing("gpu=2"))
+	small := &busy{desk: d, spec: d.needing("gpu=1"), lasts: time.Second, from: 10, next: 10, began: map[int]core.Instant{}}
+	for range 300 {
+		small.second()
+	}
+	if d.kept.task != tid(1) || d.kept.left > 0 {
+		t.Fatalf("the member is not kept beyond the expected time: %+v", d.kept)
+	}
+	d.submit(3, job())
+	d.settle()
+	d.submit(4, d.needing("lic=1"))
+	if d.settle(); d.on(3) == 0 || d.on(4) == 0 {
+		t.Errorf("tasks without a GPU are on %d and %d", d.on(3), d.on(4))
+	}
+}
