@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,6 +33,12 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 			conv.noteAt(e, "%s keeps the blanks at its end, as in cronie; Debian's cron drops them", name)
 		}
 	}
+	if strings.HasSuffix(e.Command, `\`) {
+		conv.noteAt(e, `the \ at its end is dropped; Debian's cron passes it to the command`)
+	}
+	if why := debianRefuses(e); why != "" {
+		conv.noteAt(e, "Debian's cron refuses %s, and then runs no job of the file; hb runs them", why)
+	}
 	words := strings.Fields(e.Command)
 	if _, err := cron.Parse("* * * * "+words[0], "", cron.Cronie); err == nil || strings.Trim(words[0], "0123456789,-/") == "" {
 		conv.noteAt(e, "%s is taken for the command; if it is a sixth time field, write the time in five", words[0])
@@ -58,6 +65,20 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 	if _, err := exec.LookPath(words[0]); err != nil && len(words) > 1 && config.ValidAccount(words[0]) && !slices.Contains(shellWords, words[0]) {
 		conv.noteAt(e, "this machine has no program %s; if that is a user, give --system", words[0])
 	}
+}
+
+// debianRefuses returns what Debian's cron does not accept in an entry, or "".
+func debianRefuses(e *cron.Entry) string {
+	const maxCommand = 998
+	switch {
+	case len(e.Command)+len(e.Input) > maxCommand:
+		return fmt.Sprintf("a command of more than %d characters", maxCommand)
+	case regexp.MustCompile(`\?|(^|[ ,])\w+/`).MatchString(e.When):
+		return "a ?, or a step without a range"
+	case slices.ContainsFunc(e.Env, func(kv string) bool { return strings.Index(kv, "=") == len(kv)-1 }):
+		return `an empty variable unless it is written NAME=""`
+	}
+	return ""
 }
 
 func (conv *conversion) remarkOnMail(e *cron.Entry, user string) {

@@ -132,6 +132,9 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 	if info, err := os.Stat(path); !stdin && err == nil && info.Mode().IsRegular() {
 		conv.private = info.Mode()&0o004 == 0
 	}
+	if conv.system && !stdin && conv.group != "" {
+		conv.note("if %s was imported before without --group, remove the schedules of the group %s, or its jobs run twice", conv.source, plainName(filepath.Base(path)))
+	}
 	if conv.system && !stdin && conv.group == "" {
 		conv.prefix = plainName(filepath.Base(path))
 		if conv.on != "" {

@@ -26,7 +26,11 @@ func (conv *conversion) environment(e *cron.Entry) (env []string) {
 	if len(added) > 0 {
 		conv.noteAt(e, "%s: copied from this machine's /etc/environment or /etc/default/locale; cron would read them at each run", strings.Join(added, ", "))
 	}
-	return append(env, e.Env...)
+	if slices.Contains(added, "PATH") {
+		conv.noteAt(e, "PATH is that of /etc/environment, as on Ubuntu; Debian's cron gives /usr/bin:/bin")
+	}
+	// As under cron, a crontab cannot set LOGNAME.
+	return slices.DeleteFunc(append(env, e.Env...), func(kv string) bool { return strings.HasPrefix(kv, "LOGNAME=") })
 }
 
 // splitVariables separates the variables that are known to hold no secret from the others.

@@ -183,24 +183,33 @@ func (c *Command) warnOfNewOwner(change *api.ScheduleChange) {
 		"to keep its owner, make the change as "+change.FormerOwner)
 }
 
-// warnOfDuplicates warns if an added schedule looks like an edited import of one that stays.
+// warnOfDuplicates warns if a schedule looks like another import of one that stays.
 func (c *Command) warnOfDuplicates(change *api.ScheduleChange, staying []api.Schedule) {
-	added := &change.Schedule
-	program := importedProgram(added.Name)
-	if change.Change != ledger.ScheduleAdded || program == "" {
-		return
-	}
-	script := func(sc *api.Schedule) []string { return sc.Spec.Argv[:min(3, len(sc.Spec.Argv))] } // empty for a task
 	var names []string
 	for i := range staying {
-		old := &staying[i]
-		alike := slices.Equal(script(old), script(added)) || render.Text(old.Cron) == render.Text(added.Cron)
-		if importedProgram(old.Name) == program && old.Spec.On == added.Spec.On && !old.Foreign && alike {
-			names = append(names, old.Name)
+		if duplicates(change, &staying[i]) {
+			names = append(names, staying[i].Name)
 		}
 	}
 	if len(names) > 0 {
-		c.Warn(fmt.Sprintf("%s resembles %s of an earlier import, so a job may run twice", added.Name, strings.Join(names, ", ")),
+		c.Warn(fmt.Sprintf("%s resembles %s of an earlier import, so a job may run twice", change.Schedule.Name, strings.Join(names, ", ")),
 			"if it is the same job: hb schedule remove "+names[0])
 	}
+}
+
+// duplicates reports whether a change is likely to set the job of an imported schedule once more.
+func duplicates(change *api.ScheduleChange, old *api.Schedule) bool {
+	sc := &change.Schedule
+	program, other := importedProgram(sc.Name), importedProgram(old.Name)
+	if change.Change == removed || program == "" || other == "" || old.Foreign {
+		return false
+	}
+	if strings.HasPrefix(old.Name, sc.Name+"-") { // of an equal line, which is gone
+		return true
+	}
+	script := func(sc *api.Schedule) []string { return sc.Spec.Argv[:min(3, len(sc.Spec.Argv))] } // empty for a task
+	return change.Change == ledger.ScheduleAdded &&
+		(other == program || len(old.Spec.Argv) > 0 && strings.HasSuffix(program, "-"+other)) && // now with its user
+		(old.Spec.On == sc.Spec.On || old.Spec.On == "" || sc.Spec.On == "") &&
+		(slices.Equal(script(old), script(sc)) || render.Text(old.Cron) == render.Text(sc.Cron))
 }
