@@ -75,11 +75,17 @@ func TestAScheduleWithoutAMemberRaisesOneAlarm(t *testing.T) {
 		"skip":     {func(*wire.Schedule) {}, 0, 1},
 		"allow":    {func(sc *wire.Schedule) { sc.Overlap = OverlapAllow }, 0, 1},
 		"array":    {func(sc *wire.Schedule) { sc.Spec.Array = 2 }, 0, 1},
-		"overdue":  {func(sc *wire.Schedule) { sc.OverdueAfterNanos = int64(time.Hour) }, 0, 0},
-		"is up":    {func(sc *wire.Schedule) { sc.Spec.On = "web1" }, 0, 0},
+		"skip down": {func(sc *wire.Schedule) {
+			sc.Spec.On, sc.Spec.All, sc.Spec.SkipDown, sc.Spec.Once = "", true, true, false
+		}, 1, 1},
+		"overdue": {func(sc *wire.Schedule) { sc.OverdueAfterNanos = int64(time.Hour) }, 0, 0},
+		"is up":   {func(sc *wire.Schedule) { sc.Spec.On = "web1" }, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := watched(t, core.FeaturesAlarms, func(sc *wire.Schedule) { sc.Spec.On = "web2"; x.change(sc) })
+			if name == "skip down" {
+				b.yes(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{1}, Instances: []uint32{1}, Reason: Crash}}})
+			}
 			b.due(time.Second)
 			b.due(time.Second) // it may only be restarting
 			b.wantAlarms(x.first)
@@ -88,6 +94,17 @@ func TestAScheduleWithoutAMemberRaisesOneAlarm(t *testing.T) {
 				b.wantAlarms(x.last)
 			}
 		})
+	}
+}
+
+func TestAnEventsRunWithoutAMemberRaisesOneAlarm(t *testing.T) {
+	b := watched(t, core.FeaturesAlarms, func(sc *wire.Schedule) { sc.Cron, sc.Event, sc.Spec.On = "", "set:k", "web2" })
+	for i, want := range []int{0, 1, 1} {
+		b.now += int64(time.Hour)
+		b.yes(&wire.Command{Body: &wire.Command_SetValue{SetValue: set("k", fmt.Sprint(i))}})
+		if sc, _ := b.Schedule("page"); int(sc.Fired) != want {
+			t.Fatalf("%d alarms after %d events, want %d", sc.Fired, i+1, want)
+		}
 	}
 }
 

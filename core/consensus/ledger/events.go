@@ -175,10 +175,14 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	if v := s.room(sc.Spec, true, len(targets)); v != nil {
 		why, missed = v.Message, true
 	}
+	stranded := stillWaits(sc, s.lookup(sc.Task), s.wall) && !s.reachable(sc.Spec)
+	if missed {
+		defer s.miss(o, sc.Name, s.wall, chain, why)
+	} else if stranded {
+		defer s.miss(o, sc.Name, s.wall, chain, "no member that may run it is up")
+	}
 	if why != "" {
-		if s.skip(o, sc, why); missed {
-			s.miss(o, sc.Name, s.wall, chain, why)
-		}
+		s.skip(o, sc, why)
 		return
 	}
 	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00%d\x00%d\x00%d", sc.Name, sc.Order, o.Fence, o.made))

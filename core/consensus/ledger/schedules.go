@@ -370,6 +370,11 @@ func (s *State) objection(sc *wire.Schedule) (why string, missed bool) {
 	if sc.Spec.NoQueue && !s.reachable(sc.Spec) {
 		return "no member that may run it is up, and it is not to wait for one", true
 	}
+	if sc.Spec.SkipDown && s.features >= core.FeaturesAlarms { // it would succeed without having run
+		if targets, missing := s.split(sc.Spec); len(targets) == 0 && len(missing) > 0 {
+			return "no member that may run it is up", true
+		}
+	}
 	return "", false
 }
 
