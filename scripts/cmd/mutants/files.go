@@ -2,6 +2,11 @@ package main
 
 // fileBugs break what hb promises about users' files and members' disks.
 var fileBugs = []bug{
+	{mutant{"a sync overlooks a deleted log", []change{{
+		"core/consensus/store/store.go",
+		"	return cmp.Or(s.wal.sync(), s.wal.altered)\n",
+		"	return s.wal.sync()\n",
+	}}}, "core/consensus/store.TestASyncFailsIfItsFileIsNoLongerTheLog"},
 	{mutant{"a fetch overwrites a later edit", []change{{
 		"core/fetch/arrival.go",
 		"localTouched: changed.After(r.Submitted),\n",

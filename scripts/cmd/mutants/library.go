@@ -12,6 +12,11 @@ var libraryBugs = []bug{
 		"b.Number <= m.Writers[i].Number:",
 		"b.Number < m.Writers[i].Number:",
 	}}}, "core/sim.TestReplicasApplyEachCommandOnceThroughFaults"},
+	{mutant{"an older checkpoint replaces a newer", []change{{
+		"core/consensus/fsm/apply.go",
+		"	case !known || part.Position == m.Checkpoint.GetPosition():\n",
+		"	case !known && false:\n",
+	}}}, "core/consensus/fsm.TestOnlyACompleteNewerCheckpointOfTheSameHistoryCounts"},
 	{mutant{"a node that lags resets a replica", []change{{
 		"core/node/replicas/replicas.go",
 		"env.Commit.ReadFor(w.ID, func() { env.Clients.Reply(w.ID, w.page()) })",

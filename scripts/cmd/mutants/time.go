@@ -37,6 +37,16 @@ var timeMutants = []mutant{
 // scriptedBugs are those that show only when a majority's clocks are wrong, or Raft has lost
 // what it had committed.
 var scriptedBugs = []bug{
+	{mutant{"an only voter deletes by its own clock", []change{{
+		"core/node/cluster/view.go",
+		"v.ClusterWall()-int64(v.Clock().Doubt(v.Now()))",
+		"v.ClusterWall()",
+	}}}, "TestAnOnlyVotersWrongClockDeletesNothing"},
+	{mutant{"a restore does not wait for leases", []change{{
+		"core/consensus/ledger/state.go",
+		"	s.takeRestoreLock(leader)\n",
+		"",
+	}}}, "TestANewEpochWaitsForTheLeasesOfTheOldOne"},
 	// Seeds do not show this one: after a crash, a grant that the journal lacks counts as begun.
 	{mutant{"a task that must not run twice starts before its intent is synced", []change{{
 		"core/tasks/runner/attempt.go",

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// guarantees maps the first words of each guarantee in hb-guarantees(7) to the first words of
+// the planted bugs that break it.
+var guarantees = map[string][]string{
+	"What hb has acknowledged":        {"the log replies before the sync", "a sync of the log", "a voter forgets its vote"},
+	"A node acknowledges nothing":     {"a sync overlooks a deleted log"},
+	"A confirmed read":                {"a read is answered without a quorum"},
+	"hb events prints":                {"a lost event leaves no gap"},
+	"An acknowledged task ends":       {"a result with a stale fence", "a task waits for a member"},
+	"A task with --once":              {"a task that must not run twice", "a task moves as unstarted"},
+	"A task that was reported as":     {"a cancelled task starts"},
+	"A task or schedule keeps":        {"small files miss the voters"},
+	"A task's record":                 {"a result expires early", "a result of a small job", "a key is forgotten"},
+	"A fetch loses no file":           {"a fetch overwrites", "a fetch overlooks", "a fetch takes a partial"},
+	"A schedule that has not":         {"an overdue schedule"},
+	"Every replica applies":           {"a state machine stores a batch twice"},
+	"Read sees every command":         {"a node that lags resets a replica"},
+	"A command is dropped only":       {"an older checkpoint replaces a newer"},
+	"All that the command of hb lock": {"holder: it releases before", "holder: the watchdog", "holder: the lease counts"},
+	"The context of a Go function":    {"a function outlives its lease"},
+	"An --exclusive attempt":          {"an attempt with a lease has no watchdog"},
+	"A shared address":                {"holder: it takes an address", "holder: it keeps the lock without"},
+	"A lock with --ready":             {"holder: a standby that is not ready"},
+	"In a rolling run":                {"a holder has its turn without its standby"},
+	"While some voter has working":    {"no relay is tried", "timeouts ignore the round trip"},
+	"A broken link":                   {"a broken link is kept secret"},
+	"hb probe reports":                {"a probe puts loss"},
+	"A leader whose clock":            {"a leader goes by", "a new leader does not wait", "an only voter deletes", "a schedule in the future"},
+	"A member whose log contradicts":  {"a voter overlooks", "a member overlooks"},
+	"A --once task that may have run": {"a restore starts --once", "a disk that was put back"},
+	"No lock is granted":              {"a restore does not wait for leases"},
+	"hb get --watch":                  {"a watcher takes older values", "a node shows values"},
+	"Fencing tokens keep rising":      {"a restore takes no fences"},
+	"What root unpacks":               {"a user's hard link"},
+	"An upload tells":                 {"a delta copies from another user"},
+	"Only its holder":                 {"a user releases another's lock"},
+	"A free slot goes":                {"a user's list goes before", "a user's wide task", "a user with more slots"},
+	"One user cannot use up":          {"a user takes the reserves"},
+}
+
+func TestEachGuaranteeHasAPlantedBug(t *testing.T) {
+	page, err := os.ReadFile("../../../man/hb-guarantees.7.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A guarantee is a paragraph that begins in bold.
+	var stated []string
+	for _, m := range regexp.MustCompile(`\n\n\*\*([^*]+)`).FindAllStringSubmatch(string(page), -1) {
+		stated = append(stated, m[1])
+	}
+	for words, bugs := range guarantees {
+		before := len(stated)
+		stated = slices.DeleteFunc(stated, func(s string) bool { return strings.HasPrefix(s, words) })
+		if n := before - len(stated); n != 1 || len(bugs) == 0 {
+			t.Errorf("%q begins %d guarantees and has %d bugs", words, n, len(bugs))
+		}
+		for _, name := range bugs {
+			if !slices.ContainsFunc(planted(), func(b bug) bool { return strings.HasPrefix(b.name, name) }) {
+				t.Errorf("%q: no planted bug begins with %q", words, name)
+			}
+		}
+	}
+	for _, s := range stated {
+		t.Errorf("no planted bug for %q", s)
+	}
+}
