@@ -60,3 +60,20 @@ func TestOnlyWhatHasChangedIsUploaded(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUploadReturnsTheErrorOfItsCallback(t *testing.T) {
+	ctx, c := open(t)
+	for _, size := range []int64{-1, 5, 3 << 20} {
+		for _, want := range []error{io.EOF, client.ErrNoNode, io.ErrNoProgress} {
+			calls := 0
+			blob, err := c.UploadBlob(ctx, size, func(w io.Writer) error {
+				calls++
+				_, _ = w.Write([]byte("abc"))
+				return want
+			})
+			if blob != nil || err != want || calls != 1 {
+				t.Errorf("size %d: %v, %v after %d calls, want %v", size, blob, err, calls, want)
+			}
+		}
+	}
+}

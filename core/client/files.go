@@ -19,12 +19,17 @@ const refusalTime = time.Second
 // UploadBlob stores the output of write on the cluster, for use in a Spec. The size is the
 // length of that output, or -1 if unknown. If it is known, the node can refuse the upload early,
 // only data missing from the user's earlier uploads is sent, and write may be called more than
-// once.
-func (c *Client) UploadBlob(ctx context.Context, size int64, write func(io.Writer) error) (*api.Blob, error) {
+// once. An error of its own ends the upload, and is returned.
+func (c *Client) UploadBlob(ctx context.Context, size int64, write func(io.Writer) error) (blob *api.Blob, err error) {
 	if size < 0 {
-		return c.uploadOnce(ctx, size, write, c.postWhole)
+		blob, err = c.uploadOnce(ctx, size, write, c.postWhole)
+	} else {
+		blob, err = persist(ctx, c, func() (*api.Blob, error) { return c.uploadChanged(ctx, size, write) })
 	}
-	return persist(ctx, c, func() (*api.Blob, error) { return c.uploadChanged(ctx, size, write) })
+	if own, is := err.(callbackError); is {
+		return nil, own.error
+	}
+	return blob, err
 }
 
 // poster sends an upload of that size in one request.
@@ -35,7 +40,10 @@ func (c *Client) uploadOnce(ctx context.Context, size int64, write func(io.Write
 	tried, written := tally{to: w}, make(chan error, 1)
 	go func() {
 		err := write(&tried)
-		w.CloseWithError(err)
+		if err != nil {
+			w.CloseWithError(callbackError{err}) // io.EOF must not pass for the end of the body
+		}
+		_ = w.Close() // it keeps an earlier error
 		written <- err
 	}()
 	// Net/http waits for the end of a body, also when the context has ended.
@@ -46,6 +54,8 @@ func (c *Client) uploadOnce(ctx context.Context, size int64, write func(io.Write
 	case failed := <-written:
 		var fault *core.Fault
 		switch {
+		case failed != nil && !tried.broken:
+			return nil, callbackError{failed}
 		case errors.As(failed, &fault): // that says more than that the request broke off
 			return nil, fault
 		case size >= 0 && (tried.bytes > size || failed == nil && tried.bytes < size):
@@ -59,14 +69,17 @@ func (c *Client) uploadOnce(ctx context.Context, size int64, write func(io.Write
 // tally counts what somebody tries to write: of a body that is longer than was announced,
 // the node takes the beginning for all.
 type tally struct {
-	to    io.Writer
-	bytes int64
+	to     io.Writer
+	bytes  int64
+	broken bool // a write has failed
 }
 
 // Write passes on.
 func (t *tally) Write(b []byte) (int, error) {
 	t.bytes += int64(len(b))
-	return t.to.Write(b)
+	n, err := t.to.Write(b)
+	t.broken = t.broken || err != nil
+	return n, err
 }
 
 func (c *Client) postFiles(ctx context.Context, path string, size int64, body io.Reader) (*api.Blob, error) {

@@ -30,7 +30,8 @@ var ErrResultLost = errors.New("the command was applied, but its result is lost"
 //
 // After an error that matches ErrUnknownOutcome, the command is applied once or never, and not
 // after a later command of this replica. After ErrResultLost it was applied, and after any other
-// error it never is. ErrBusy says that the cluster has no room for it, even after a checkpoint.
+// error it never is. ErrBusy says that the cluster has no room for it, even after a checkpoint,
+// or that a member still runs an hb older than 0.4.
 func (r *Replica) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	if len(command) > MaxCommandBytes {
 		return nil, core.Faultf(core.CodeBadInput, "the command has %d bytes: at most %d are allowed", len(command), MaxCommandBytes)

@@ -60,7 +60,7 @@ type progress struct {
 }
 
 // Replicate makes m a replica of the state machine with this name, which is like the key of a
-// value. It returns once m is up to date; after that, ctx no longer matters. m must be in the
+// value. It returns once m is up to date, and never during a call of m; after that, ctx no longer matters. m must be in the
 // initial state that all replicas begin with, and from now on only Read may access it.
 func (c *Client) Replicate(ctx context.Context, name string, m StateMachine) (*Replica, error) {
 	initial, err := m.Snapshot()
@@ -99,7 +99,7 @@ func (r *Replica) Read(ctx context.Context, f func()) error {
 	return r.ReadStale(f)
 }
 
-// ReadStale is like Read, but calls f at once, with whatever this replica has applied.
+// ReadStale is like Read, but waits for no quorum: f sees whatever this replica has applied.
 func (r *Replica) ReadStale(f func()) error {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

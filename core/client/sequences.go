@@ -46,7 +46,7 @@ func (e noLeader) Unwrap() error { return e.error }
 // RequireLeader returns a context that ends when no quorum confirms a leader to this node, which
 // it asks now and then each second. A watch, or any other call with that context, then fails with
 // ErrNoQuorum instead of showing stale data; or with ErrNoNode or ErrTimeout if the node is down
-// or hangs. The caller must call cancel.
+// or has hung for ten seconds. The caller must call cancel.
 func (c *Client) RequireLeader(ctx context.Context) (_ context.Context, cancel context.CancelFunc) {
 	ctx, stop := context.WithCancelCause(ctx)
 	check := func() {

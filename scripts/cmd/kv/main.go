@@ -76,6 +76,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	_ = os.Remove(os.Args[1]) // the socket of an earlier run
 	l, err := net.Listen("unix", os.Args[1])
 	if err != nil {
 		log.Fatal(err)
