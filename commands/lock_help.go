@@ -12,7 +12,8 @@ continued.
 
 With -n or -w, hb prints nothing and exits 1, or CODE, if the lock is not free
 in time. If hb itself fails, it exits 125; so it does if the node or the cluster
-does not answer within 30 seconds (-n) or five seconds after the wait (-w).
+does not answer within 35 seconds (-n, -w 0) or five seconds after the wait
+(-w). The wait includes the milliseconds that it takes to ask the cluster.
 After a restore from a backup no lock is free for twelve seconds, and hb says so.
 
 If this machine fails: the lock is a lease of ten seconds, which the node renews
@@ -83,7 +84,9 @@ sh -c runs it.
 The COMMAND of --standby, split at spaces, runs while another has the lock, like
 a replica that follows its primary. When this machine gets the lock, hb ends
 COMMAND, with SIGTERM and after 30 seconds SIGKILL, and then runs CMD. If
-COMMAND ends by itself, hb does not wait any longer, and exits 125.
+COMMAND ends by itself, hb does not wait any longer, and exits 125. -n and -w do
+not cut the end of COMMAND short, and an hb that is stopped during it keeps the
+lock until it is continued or killed.
 
 The COMMAND of --ready runs like a check while this machine waits, and says
 whether it could take over, for example whether its replica has caught up. The
