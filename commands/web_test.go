@@ -112,7 +112,7 @@ func TestThePageShowsNamesAsTheyAreAndIsUsedByKeyboard(t *testing.T) {
 	b.until(`document.querySelectorAll("#tasks li").length === 12`)
 	shown := strings.ReplaceAll(name, "\u202e", `\u202e`)
 	for _, at := range []string{"#members bdi", "#tasks .rows .command"} {
-		if got := b.eval(`document.querySelector("` + at + `").textContent`); got != shown && got != "'"+shown+"'" {
+		if got := b.eval(`document.querySelector("` + at + `").textContent`); got != shown && got != "python3: '"+shown+"'" {
 			t.Errorf("%s shows %q", at, got)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
 	"hb/core/node/probe"
+	"hb/core/node/replicas"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/work"
@@ -72,7 +73,7 @@ func (o *operator) next() {
 	})
 	patience := clientPatience
 	switch request.(type) {
-	case status.FollowLog, status.FollowEvents, status.Await, tasks.ListEnded:
+	case status.FollowLog, status.FollowEvents, status.Await, tasks.ListEnded, replicas.Next:
 		patience = operatorPatience
 	}
 	w.after(patience, func() { w.leave(call) })
@@ -110,6 +111,7 @@ func (o *operator) queries() []func(*host) node.Request {
 		always(status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "members", N: uint64(len(o.w.hosts))}}}),
 		always(keys.Get{}), always(admission.GetTokens{}), always(locks.List{}), always(tasks.ListSchedules{}),
 		always(tasks.GetBlobs{}), always(tasks.GetRetention{Brief: coin()}), always(probe.Mesh{}),
+		always(replicas.List{}), always(replicas.Next{Name: "shifts"}),
 		always(admission.Enroll{Admit: stranger, SkipRead: coin()}), always(admission.TryEnroll{Admit: stranger}), always(admission.Readmit{Admit: stranger}),
 		func(*host) node.Request { return status.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
 		func(*host) node.Request { return probe.Target{Node: o.member()} },
@@ -129,6 +131,9 @@ func (o *operator) changes() []func(*host) node.Request {
 	create := &wire.CreateToken{Id: token, Hash: make([]byte, 32), TtlNanos: int64(time.Minute)}
 	list := []func(*host) node.Request{
 		always(keys.Rotate{}), always(lifecycle.ResumeCluster{}),
+		always(replicas.Change{Command: &wire.ChangeStateMachine{Name: "shifts", Change: &wire.ChangeStateMachine_Batch{
+			Batch: &wire.Batch{Writer: o.luck.Uint64() | 1, Number: 1, Data: token},
+		}}}),
 		always(node.SetTags{Set: map[string]string{"shift": string(token)}}),
 		always(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
 		func(*host) node.Request { return tasks.Retry{Task: o.task(), As: o.w.mintTask()} },

@@ -37,7 +37,7 @@ func TestTheSuccessorOfAWipedNodeRunsNothingThatWasItsPredecessors(t *testing.T)
 
 func TestWhoLostItsLogFindsTheOthersThoughAllHaveMoved(t *testing.T) {
 	w := startCluster(t, 710, 5)
-	busy(t, w, 0, 10)
+	ids := busy(t, w, 0, 10)
 	ill := nonvoter(t, w, w.Leader())
 	for i := range w.hosts {
 		w.Kill(i)
@@ -48,6 +48,7 @@ func TestWhoLostItsLogFindsTheOthersThoughAllHaveMoved(t *testing.T) {
 	}
 	w.Start(5)
 	reach(t, w, time.Minute, node.Condition{Kind: "members", N: 5}, node.Condition{Kind: "voters", N: 3}, node.Condition{Kind: "leader"})
+	ends(t, w, time.Minute, ledger.Succeeded, ids...)
 	w.crowd = newCrowd(w)
 	if w.agree(); w.Err() != nil {
 		t.Fatal(w.Err())

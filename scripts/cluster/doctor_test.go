@@ -129,7 +129,7 @@ func TestDoctorTellsAMemberWhereItsPacketsAreLost(t *testing.T) {
 	c.kill(c.nodes[2])
 	untilTrue(t, "that there is no leader is told", func() bool {
 		found := here.findings(t)
-		return strings.Contains(found["isolated"], "gets no answer from any of the other 2 members") || strings.Contains(found["no-quorum"], "2 are needed")
+		return strings.Contains(found["isolated"], "gets no answer from any of the other 2 members") || strings.Contains(found["no-quorum"], "needs 2 of the 3 voters")
 	})
 	check(2, "HB CRITICAL - ")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/client"
 	"hb/core/control"
 	"hb/scripts/linear"
 )
@@ -239,6 +240,9 @@ func (n *node) notesFrom(t *testing.T, from uint64) (found map[uint64]string, fi
 		}
 		return err
 	})
+	if gap, is := errors.AsType[*client.GapError](err); is { // it lies under a snapshot
+		return n.notesFrom(t, gap.Next)
+	}
 	if err != nil {
 		t.Fatalf("the log of %s: %v", n.Name, err)
 	}

@@ -182,7 +182,8 @@ func (a *apiTour) tasks() {
 
 	const schedule = ` {"name":"s","cron":"@daily","spec":{"name":"sh","args":["true"]}}`
 	a.calls("s", "POST /v1/schedules/check"+schedule, "POST /v1/schedules"+schedule, "POST /v1/schedules/{name}/run", "GET /v1/schedules",
-		"POST /v1/schedules/{name}/pause", "GET /v1/schedules/{name}", "POST /v1/schedules/{name}/resume", "POST /v1/schedules/{name}/remove")
+		"POST /v1/schedules/{name}/pause", "GET /v1/schedules/{name}", "POST /v1/schedules/{name}/resume", "POST /v1/schedules/{name}/remove",
+		`POST /v1/schedules/apply {"set":[`+schedule+`]}`, `POST /v1/schedules/apply {"remove":["s"]}`)
 }
 
 func (a *apiTour) data() {

@@ -2,6 +2,7 @@ package runnerd
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -178,7 +179,8 @@ func TestOutputThatIsNotHereIsAnError(t *testing.T) {
 
 func TestWithoutASpoolATaskRunsAndSaysWhatIsMissing(t *testing.T) {
 	w := newWorkshop(t)
-	if err := os.RemoveAll(filepath.Join(w.dir, "spool")); err != nil {
+	spool := filepath.Join(w.dir, "spool")
+	if err := errors.Join(os.RemoveAll(spool), os.WriteFile(spool, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	w.start(shell("echo x; exit 4"))

@@ -1,8 +1,8 @@
 package runnerd
 
 import (
-	"errors"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"os"
 	"path/filepath"
