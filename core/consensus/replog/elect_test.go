@@ -276,3 +276,16 @@ func TestOverloadedVotersElectSoonAndThenWaitForTheirLeader(t *testing.T) {
 	}
 	w.until("another leader", 2*time.Minute, func() bool { return w.leader() != nil && w.leader() != first })
 }
+
+func TestAnOverloadedVoterSoonLearnsThatItWasReplaced(t *testing.T) {
+	w := newWorld(t, 6)
+	w.cluster(4)
+	s := w.follower()
+	s.log.opt.Overload = &overload.Gauge{}
+	s.log.opt.Overload.ObserveQueue(0, 1000) // 50 s of slack
+	w.cut = func(a, b int) bool { return a == s.n || b == s.n }
+	w.wish(s, WishYield)
+	w.until("it is replaced", time.Minute, func() bool { return w.leader().log.Role(s.raft) == "member" })
+	w.cut = nil
+	w.until("it has caught up", 20*time.Second, w.level)
+}

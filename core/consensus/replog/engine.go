@@ -32,6 +32,7 @@ type lead struct {
 	outOfTurn int          // ticks until this voter campaigns out of turn; 0: it does not
 	retries   int          // how often it still does so
 	silent    int          // ticks since a leader said something
+	waited    int          // the same, in ticks that overload does not stretch
 	unheard   core.Instant // when this voter last gave a leader up that others hear; 0: long ago
 	stalled   bool
 	snapping  map[core.RaftID]snapping
@@ -95,7 +96,7 @@ func (l *Log) startEngine() {
 	l.engine = engine
 	l.follow.stop()
 	l.lead.soft = raft.SoftState{}
-	l.lead.silent, l.lead.outOfTurn, l.lead.snapping = 0, 0, nil
+	l.lead.silent, l.lead.waited, l.lead.outOfTurn, l.lead.snapping = 0, 0, 0, nil
 }
 
 // stopEngine forgets the engine. What it wanted to say once the disk is done is
@@ -293,7 +294,7 @@ func (l *Log) received(m *raftpb.Message) {
 		}
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
 		if m.GetTerm() >= l.Term() {
-			l.lead.silent = 0
+			l.lead.silent, l.lead.waited = 0, 0
 		}
 	}
 	if l.doubtTakes(m) || m.GetType() == raftpb.MsgSnap && l.invited(m) {

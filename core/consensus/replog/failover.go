@@ -19,6 +19,8 @@ const (
 	// A voter that has heard of no leader for so many ticks, while others say
 	// that more is committed, looks whether it was removed meanwhile (1.5 s).
 	astrayTicks = 2 * electionTicks
+	// Overload stretches that to at most so many (15 s).
+	maxAstrayTicks = 10 * astrayTicks
 	// So often a voter campaigns out of turn, a tick apart: the others may hear
 	// of the leader's death a moment later, and refuse until then.
 	outOfTurnTries = 4
@@ -59,7 +61,7 @@ func (l *Log) tickEngine() {
 }
 
 func (l *Log) tickLeader() {
-	l.lead.silent, l.lead.outOfTurn = 0, 0
+	l.lead.silent, l.lead.waited, l.lead.outOfTurn = 0, 0, 0
 	if len(l.lead.snapping) == 0 {
 		return
 	}

@@ -211,6 +211,9 @@ func (l *Log) tick() {
 	if l.engine != nil && l.late.ticks(l.opt.Tick) {
 		l.tickEngine()
 	}
+	if l.lead.waited++; l.lead.waited >= maxAstrayTicks && l.engine != nil && !l.Leading() {
+		l.lookAround()
+	}
 	l.flushCommit()
 	l.tickFollow()
 	l.tickServe()
