@@ -117,7 +117,7 @@ func printExplanation(c *call, e *api.Explanation, what string) error {
 		choice = rest + "it would run on " + render.Safe(*e.Choice)
 	}
 	if e.Demand != nil {
-		choice += fmt.Sprintf("; on an ordinary member it should take %.3gs", *e.Demand)
+		choice += fmt.Sprintf("; on an ordinary member it should take %.3gs", max(*e.Demand, 0.001))
 	}
 	if e.Once != nil {
 		choice += fmt.Sprintf("\nit would run at most once, by run_once in the hb.toml of %s; --rerun lifts that", render.Safe(*e.Once))
