@@ -72,6 +72,32 @@ func kvModel() porcupine.Model {
 	}
 }
 
+// bounded returns an equivalent history without open operations, each of which doubles the search.
+// All values are distinct, so a write without an answer took effect before the first answer that
+// shows its value. If none does, it may as well take effect last, and is left out.
+func bounded(history []porcupine.Operation) (closed []porcupine.Operation) {
+	seen := map[string]int64{}
+	for _, o := range history {
+		output, _ := o.Output.(string)
+		for value := range strings.FieldsSeq(output) {
+			if first, ok := seen[value]; !ok || o.Return < first {
+				seen[value] = o.Return
+			}
+		}
+	}
+	for _, o := range history {
+		if o.Output == nil {
+			first, ok := seen[strings.TrimSpace(o.Input.(kvRequest).value)]
+			if !ok {
+				continue
+			}
+			o.Return = max(o.Call, first)
+		}
+		closed = append(closed, o)
+	}
+	return closed
+}
+
 // restartStore kills the store beside a node, if it runs, and starts it with an empty state.
 func (k *kvCluster) restartStore(n *node) {
 	k.t.Helper()
@@ -252,7 +278,7 @@ func TestTheKeyValueStoreOfTheManualIsLinearizable(t *testing.T) {
 	}
 	k.progress(nil)
 	stop()
-	if result := porcupine.CheckOperationsTimeout(kvModel(), k.history, 2*time.Minute); result != porcupine.Ok {
+	if result := porcupine.CheckOperationsTimeout(kvModel(), bounded(k.history), 2*time.Minute); result != porcupine.Ok {
 		t.Errorf("porcupine calls the history of %d operations %s", len(k.history), result)
 	}
 	t.Logf("%d operations", len(k.history))
