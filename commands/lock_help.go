@@ -13,7 +13,7 @@ continued.
 With -n or -w, hb prints nothing and exits 1, or CODE, if the lock is not free
 in time. If hb itself fails, it exits 125; so it does if the node or the cluster
 does not answer within 35 seconds (-n, -w 0) or five seconds after the wait
-(-w). The wait includes the milliseconds that it takes to ask the cluster.
+(-w). However short the wait is, hb gets a lock that is free.
 After a restore from a backup no lock is free for twelve seconds, and hb says so.
 
 If this machine fails: the lock is a lease of ten seconds, which the node renews
@@ -68,9 +68,10 @@ If the interface is gone or down, has no carrier, or loses the machine's own
 address, hb releases the lock at once, and asks again when that is repaired. The
 kernel removes the address when the lease ends, even if hb and the node are
 killed or stopped. While another machine answers for the address, hb waits, and
-after twelve seconds exits 125. When a machine fails, another has its address
-about three seconds later, or four if the failed machine was the leader. An IPv6
-address takes up to two seconds more, for duplicate address detection.
+exits 125 after twelve seconds, or five after the wait of -w. When a machine
+fails, another has its address about three seconds later, or four if the failed
+machine was the leader. An IPv6 address takes up to two seconds more, for
+duplicate address detection.
 
 The COMMAND of --check runs every second (--check-interval), and is killed after
 five (--check-timeout). When it fails twice in a row, hb logs its output, ends
@@ -84,9 +85,10 @@ sh -c runs it.
 The COMMAND of --standby, split at spaces, runs while another has the lock, like
 a replica that follows its primary. When this machine gets the lock, hb ends
 COMMAND, with SIGTERM and after 30 seconds SIGKILL, and then runs CMD. If
-COMMAND ends by itself, hb does not wait any longer, and exits 125. -n and -w do
-not cut the end of COMMAND short, and an hb that is stopped during it keeps the
-lock until it is continued or killed.
+COMMAND ends by itself, hb does not wait any longer, and exits 125. With -w,
+SIGKILL comes at the latest five seconds after the wait; with -n, COMMAND does
+not run. From the moment hb ends COMMAND it is the holder, and the kernel kills
+it if it is stopped for a lease.
 
 The COMMAND of --ready runs like a check while this machine waits, and says
 whether it could take over, for example whether its replica has caught up. The

@@ -20,7 +20,6 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/locks/hold"
-	"hb/core/locks/lease"
 	"hb/netutil"
 )
 
@@ -138,7 +137,7 @@ func (c *call) hold(cfg holdd.Config, conflict exit) (err error) {
 // clientInTime is client within the limits of -n and -w, which matters if ssh hangs. On a terminal
 // there is no limit, because ssh may ask for a password.
 func (c *call) clientInTime(o hold.Options) (*client.Client, error) {
-	limit := o.WaitLimit + lease.AnswerWithin
+	limit := o.WaitLimit + hold.Overtime
 	if !o.Wait {
 		limit = max(hold.AnswerLimit, o.Timeout)
 	}

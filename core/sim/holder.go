@@ -266,5 +266,8 @@ func (k *holder) exit() {
 	if k.gone = true; k.running != [hold.Roles]*simProcess{} || k.hasAddress {
 		k.all.w.fail("a holder leaves nothing behind", "on n%d it exits with the processes %v; address: %v", k.host+1, k.running, k.hasAddress)
 	}
+	if k.session != nil {
+		k.session.close() // as the kernel does
+	}
 	k.then()
 }

@@ -100,6 +100,8 @@ func (s *lockSession) dial() {
 				ev.Until = k.clock().Add(v.Until.Sub(w.hosts[k.host].clock())) // it reads the node's clock
 			}
 			s.hear(ev)
+		} else if is && !s.closed {
+			s.hear(hold.Queued{})
 		}
 	}
 }

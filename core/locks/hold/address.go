@@ -95,13 +95,12 @@ func (m *Machine) keepAddress() bool {
 			m.put(Announce{})
 		}
 		return true
-	case m.due(a.since.Add(conflictWithin)):
+	case m.due(m.bounded(a.since.Add(conflictWithin))):
 		m.fail("%s", cmp.Or(a.conflict, m.opt.Address+" is in use: a neighbour answers for it"))
 	case a.state == addressProbing && !a.probing && m.due(a.at):
 		a.probing = true
 		m.put(Probe{})
 	case a.state == addressTentative && m.every(&a.at, pollEvery):
-		m.armWatchdog()
 		a.until = m.lease.until
 		m.put(SetAddress{Until: a.until})
 	}

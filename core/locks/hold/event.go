@@ -26,6 +26,9 @@ type (
 	// Tick reports that time has passed. The first Tick starts the machine.
 	Tick struct{}
 
+	// Queued reports that the node has answered Acquire, and that the lock is not free.
+	Queued struct{}
+
 	// Granted reports that the node has granted or extended the lock, with Left of
 	// the lease remaining at some moment after Acquire. Until is its end, if the node
 	// reads the holder's clock. Confirm asks for a Renew, and Yield is as in Renewed.
@@ -89,6 +92,7 @@ type (
 )
 
 func (Tick) event()       {}
+func (Queued) event()     {}
 func (Granted) event()    {}
 func (Renewed) event()    {}
 func (Lost) event()       {}

@@ -31,6 +31,7 @@ type lease struct {
 	open      bool
 	asked     core.Instant // when Acquire was issued
 	renewedAt core.Instant // when Renew or Acquire was issued last
+	queued    bool         // the node has said that the lock is not free
 	stale     bool         // the node has news that a Renew would fetch
 	fence     core.Fence   // 0: the lock was not granted yet
 	grantedAt core.Instant // when that became known

@@ -14,6 +14,9 @@ const (
 	// AnswerLimit is how long a holder that does not wait for a taken lock waits for the
 	// node's answer, unless its lease or Options.Timeout asks for more.
 	AnswerLimit = 30 * time.Second
+	// Overtime is how long after Options.WaitLimit the node may still answer, the standby
+	// end, and another machine give up the address.
+	Overtime = 5 * time.Second
 )
 
 // Options describe the work under a lock. The strings serve for messages; an
@@ -122,6 +125,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 // record notes what an event says.
 func (m *Machine) record(ev Event) {
 	switch ev := ev.(type) {
+	case Queued:
+		m.lease.queued = true
 	case Granted:
 		m.granted(ev)
 	case Renewed:
@@ -185,10 +190,10 @@ func (m *Machine) advance() {
 
 // ask starts the standby, and asks for the lock once this machine is fit.
 func (m *Machine) ask() {
-	if !m.due(m.round.askAt) {
+	if !m.due(m.round.askAt) || m.procs[Standby].ending {
 		return
 	}
-	if m.opt.Standby != "" && !m.procs[Standby].running {
+	if m.opt.Standby != "" && m.opt.Wait && !m.procs[Standby].running {
 		m.start(Standby)
 	}
 	if m.linkUp() && (!m.checksMachine() || m.check.passes) {
@@ -202,8 +207,11 @@ func (m *Machine) ask() {
 func (m *Machine) watchWait() {
 	over := func(d time.Duration) bool { return m.phase <= waiting && d > 0 && m.due(m.round.began.Add(d)) }
 	switch {
-	case over(m.opt.WaitLimit):
+	case over(m.opt.WaitLimit) && (m.phase == idle || m.lease.queued):
 		m.end(outcome{exit: Exit{Cause: Conflict}})
+	case m.phase == waiting && m.due(m.bounded(core.Never)):
+		m.lease.open = false // a release would wait for the same node; the session ends with its stream
+		m.end(outcome{exit: Exit{Cause: Failed, Fault: noAnswer()}})
 	case over(m.opt.Timeout) && m.opt.Address != "":
 		m.fail("gave up after %v: %s was not taken", core.FormatDuration(m.opt.Timeout), m.opt.Address)
 	case over(m.opt.Timeout):
@@ -216,6 +224,14 @@ func (m *Machine) watchWait() {
 	}
 }
 
+// bounded returns the earlier of at and the end of the overtime of a limited wait.
+func (m *Machine) bounded(at core.Instant) core.Instant {
+	if m.opt.WaitLimit == 0 {
+		return at
+	}
+	return min(at, m.round.began.Add(m.opt.WaitLimit+Overtime))
+}
+
 func noAnswer() *core.Fault {
 	return core.Faultf(core.CodeTaskLost, "no answer whether the lock is free: the node hangs, or the cluster has no leader").
 		WithHint("hb doctor says which")
@@ -223,6 +239,9 @@ func noAnswer() *core.Fault {
 
 // work ends the standby, takes the addresses and starts the command, in this order.
 func (m *Machine) work() {
+	if !m.round.worked {
+		m.armWatchdog() // a holder that is stopped from now on must not keep the lock
+	}
 	if m.procs[Standby].running {
 		m.terminate(Standby)
 		return
@@ -232,7 +251,6 @@ func (m *Machine) work() {
 	}
 	if !m.round.worked {
 		m.round.worked = true
-		m.armWatchdog()
 		if m.opt.Command != "" {
 			m.start(Command)
 			m.check = checker{at: m.now.Add(m.opt.Checks.Every), graceUntil: m.now.Add(startsWithin)}
@@ -361,7 +379,9 @@ func (m *Machine) start(role Role) {
 // terminate asks a running process to end, once.
 func (m *Machine) terminate(role Role) {
 	if p := &m.procs[role]; p.running && !p.ending {
-		p.ending, p.killAt = true, m.now.Add(stopWithin)
+		if p.ending, p.killAt = true, m.now.Add(stopWithin); role == Standby {
+			p.killAt = m.bounded(p.killAt)
+		}
 		m.put(Terminate{Role: role})
 	}
 }

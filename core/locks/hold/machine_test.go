@@ -138,7 +138,9 @@ func TestAWaiterThatLosesItsPlaceAsksAgainWithinItsLimit(t *testing.T) {
 	b.pass(20 * time.Second)
 	b.step(Lost{Fault: core.Faultf(core.CodeTaskLost, "ended")})
 	b.step(Released{})
-	b.pass(10 * time.Second)
+	b.pass(time.Second)
+	b.step(Queued{})
+	b.pass(9 * time.Second)
 	b.step(Released{})
 	b.want("Acquire@0s Release@20s Acquire@21s Release@30s ExitConflict@30s")
 }
@@ -147,7 +149,7 @@ func TestASilentNodeIsNoConflict(t *testing.T) {
 	for want, o := range map[string]Options{
 		"Acquire@0s Release@30s ExitFailed@2m0s":  {Command: "job"},
 		"Acquire@0s Release@1m0s ExitFailed@2m0s": {Command: "job", Timeout: time.Minute},
-		"Acquire@0s Release@2s ExitFailed@2m0s":   {Command: "job", Wait: true, WaitLimit: 2 * time.Second},
+		"Acquire@0s ExitFailed@7s":                {Command: "job", Wait: true, WaitLimit: 2 * time.Second},
 		"Acquire@0s":                              {Command: "job", Wait: true},
 	} {
 		b := newBench(t, o)

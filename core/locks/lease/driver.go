@@ -114,6 +114,7 @@ func (d *Driver) granted(l *api.Lock, received core.Instant) {
 		d.Note(hold.Note{Text: "the cluster was restored, and grants no lock until earlier leases have ended, within " + core.FormatDuration(core.Lease+core.LeaseGrace)})
 	}
 	if !held {
+		d.Step(hold.Queued{})
 		return
 	}
 	if d.fence, d.expires = fence, l.Instant(); d.Request.ClientRenews {

@@ -1,0 +1,78 @@
+package hold
+
+import (
+	"testing"
+	"time"
+)
+
+func TestAShortWaitLastsUntilTheNodeAnswers(t *testing.T) {
+	o := Options{Command: "job", Wait: true, WaitLimit: time.Millisecond}
+	free := newBench(t, o)
+	free.pass(time.Second)
+	free.renew()
+	free.want("Acquire@0s StartCommand@1s")
+
+	taken := newBench(t, o)
+	taken.pass(time.Second)
+	taken.step(Queued{})
+	taken.step(Released{})
+	taken.want("Acquire@0s Release@1s ExitConflict@1s")
+}
+
+func TestAQueuedWaiterWhoseNodeHangsIsNoConflict(t *testing.T) {
+	b := newBench(t, Options{Command: "job", Wait: true, WaitLimit: 2 * time.Second})
+	b.step(Queued{})
+	b.pass(7 * time.Second)
+	b.step(Released{Unanswered: true})
+	b.want("Acquire@0s Release@2s ExitFailed@7s")
+}
+
+func TestTheWaitLimitBoundsTheEndOfTheStandby(t *testing.T) {
+	o := Options{Command: "db", Standby: "replica", Wait: true, WaitLimit: 2 * time.Second}
+	granted := newBench(t, o)
+	granted.keep(7 * time.Second)
+	granted.step(Exited{Role: Standby, Failure: "killed"})
+	granted.want("StartStandby@0s Acquire@0s TerminateStandby@1s KillStandby@7s StartCommand@7s")
+
+	refused := newBench(t, o)
+	refused.step(Queued{})
+	refused.pass(2 * time.Second)
+	refused.step(Released{})
+	refused.pass(5 * time.Second)
+	refused.step(Exited{Role: Standby, Failure: "killed"})
+	refused.want("StartStandby@0s Acquire@0s Release@2s TerminateStandby@2s KillStandby@7s ExitConflict@7s")
+}
+
+func TestTheWaitLimitBoundsAnAddressInUse(t *testing.T) {
+	b := newBench(t, Options{Address: "10.0.0.9", Wait: true, Service: true, WaitLimit: time.Second})
+	b.renew()
+	b.keep(6 * time.Second)
+	b.step(Released{})
+	b.want("Acquire@0s Probe@0s Release@6s ExitFailed@6s")
+}
+
+func TestAHolderThatDoesNotWaitNeedsNoStandby(t *testing.T) {
+	b := newBench(t, Options{Command: "db", Standby: "replica"})
+	b.renew()
+	b.want("Acquire@0s StartCommand@0s")
+}
+
+func TestTheWatchdogIsArmedBeforeTheWorkBegins(t *testing.T) {
+	for _, o := range []Options{{Command: "db", Standby: "replica", Wait: true}, {Address: "10.0.0.9", Wait: true}} {
+		b := newBench(t, o)
+		effects := b.m.Step(b.now, Renewed{Sent: b.now, Fence: 7, Left: 10 * time.Second})
+		if d, ok := effects[0].(Deadline); !ok || d.Last != b.now.Add(10*time.Second-lastBefore) {
+			t.Errorf("%+v: the effects of the grant are %#v", o, effects)
+		}
+	}
+}
+
+func TestAStandbyThatIsStillEndingIsStartedAgain(t *testing.T) {
+	b := newBench(t, Options{Command: "db", Standby: "replica", Wait: true})
+	b.renew()
+	b.pass(8 * time.Second) // the lease is not renewed
+	b.step(Released{})
+	b.pass(4 * time.Second)
+	b.step(Exited{Role: Standby})
+	b.want("StartStandby@0s Acquire@0s TerminateStandby@0s Release@8s StartStandby@12s Acquire@12s")
+}
