@@ -1,10 +1,12 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"hb/core/client"
@@ -19,6 +21,17 @@ func TestADeadlineEndsASubmitThatWaitsForInput(t *testing.T) {
 	_, err := c.Submit(ctx, client.Job{Argv: []string{"cat"}, Stdin: r})
 	if !errors.Is(err, client.ErrTimeout) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v, want a timeout", err)
+	}
+}
+
+func TestTheErrorOfAnInputComesBack(t *testing.T) {
+	ctx, c := open(t)
+	own := errors.New("the tape has snapped")
+	for _, size := range []int{0, 1 << 20} {
+		in := io.MultiReader(bytes.NewReader(make([]byte, size)), iotest.ErrReader(own))
+		if _, err := c.Submit(ctx, client.Job{Argv: []string{"cat"}, Stdin: in}); !errors.Is(err, own) {
+			t.Errorf("after %d bytes: got %v, want the reader's error", size, err)
+		}
 	}
 }
 

@@ -155,10 +155,16 @@ type stdinReader struct{ io.Reader }
 func (r stdinReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = core.Faultf(core.CodeIO, "cannot read the standard input: %v", errnoOf(err))
+		err = stdinError{core.Faultf(core.CodeIO, "cannot read the standard input: %v", errnoOf(err)), err}
 	}
 	return n, err
 }
+
+// A stdinError matches both its fault and the reader's own error.
+type stdinError struct{ fault, cause error }
+
+func (e stdinError) Error() string   { return e.fault.Error() }
+func (e stdinError) Unwrap() []error { return []error{e.fault, e.cause} }
 
 // errnoOf returns the system's error within err, without the operation and path.
 func errnoOf(err error) error {
