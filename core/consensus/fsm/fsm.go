@@ -38,6 +38,9 @@ const (
 	batchOverhead = 128
 	// A checkpoint is due after as many bytes of batches as the last one has, within these bounds.
 	minInterval, maxInterval = 128 << 10, MaxCommandsBytes / 4
+	// While all machines together use less than roomyBytes for batches, it is due after twice as
+	// many. That halves the cost of checkpoints, and idle machines still cannot take all the room.
+	roomyBytes = MaxAllCommandsBytes / 4
 )
 
 // A Set holds all state machines. The zero value is empty.
@@ -136,7 +139,13 @@ func (s *Set) Page(name string, history, position uint64) Page {
 // checkpoint. That is one writer in each interval, so that replicas do not all store the same.
 func (s *Set) CheckpointDue(name string, position uint64) bool {
 	m := s.find(name)
-	interval, end := min(max(len(m.Checkpoint.GetData()), minInterval), maxInterval), m.bytes
+	interval, end, all := min(max(len(m.Checkpoint.GetData()), minInterval), maxInterval), m.bytes, 0
+	for _, other := range s.list {
+		all += other.bytes
+	}
+	if all < roomyBytes && interval > minInterval {
+		interval *= 2
+	}
 	for _, b := range slices.Backward(m.Batches) {
 		if b.Position <= position {
 			return b.Position == position && end/interval != (end-sizeOf(b))/interval

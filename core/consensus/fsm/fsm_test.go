@@ -173,3 +173,29 @@ func TestLoadRefusesInconsistentRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckpointsAreRarerOnlyWhileThereIsRoom(t *testing.T) {
+	const size, batchSize = 1 << 20, 64 << 10
+	s := &scene{t: t}
+	data, number := make([]byte, batchSize-batchOverhead), uint64(0)
+	write := func(name string) (due bool) {
+		number++
+		s.want(0, batch(name, 1, number, 0, data))
+		return s.CheckpointDue(name, s.Summary(name).Position)
+	}
+	write("a")
+	for _, want := range []int{2 * size, size} {
+		if code := s.checkpoint("a", size); code != 0 {
+			t.Fatalf("the checkpoint is refused with %d", code)
+		}
+		got := batchSize
+		for ; !write("a"); got += batchSize {
+		}
+		if got != want {
+			t.Errorf("a checkpoint is due after %d bytes, want %d", got, want)
+		}
+		for range roomyBytes / batchSize {
+			write(fmt.Sprint("idle", number%2))
+		}
+	}
+}
