@@ -231,7 +231,10 @@ func (m *Manager) audit(ctx context.Context, c cluster, id blobs.ID, confirmed m
 	}
 	sources, complete := c.sources(id)
 	var absent *blobs.Absent
-	if errors.As(find(ctx, id, sources), &absent) && absent.Sure && complete {
+	if errors.As(find(ctx, id, sources), &absent) {
+		if !absent.Sure || !complete {
+			return // a member that could not be asked may have it; look again next time
+		}
 		m.o.Lost(m.store.Path(id))
 	}
 	confirmed[id] = nil

@@ -248,6 +248,35 @@ func TestDamagedFilesAreRepairedOrReported(t *testing.T) {
 	}
 }
 
+func TestALossIsReportedOnceTheLastMemberCanBeAsked(t *testing.T) {
+	withSites(t, 3, 3, func(t *testing.T, s *sites) {
+		contents := noise(1, 5*blobs.PieceSize)
+		id, _ := s.submit(contents)
+		pass(2 * cleanEvery)
+		away := s.all[0]
+		away.stop()
+		pass(2 * cleanEvery)
+		for _, one := range s.all {
+			if err := os.RemoveAll(one.node.store.Path(id)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		reports := func() (n int) {
+			for _, one := range s.all[1:] {
+				n += int(one.lost.Load())
+			}
+			return n
+		}
+		if pass(3 * cleanEvery); reports() != 0 {
+			t.Errorf("reported as lost while a member that may have it is down")
+		}
+		away.start()
+		if pass(3 * cleanEvery); reports() != 2 {
+			t.Errorf("%d of the two members that had it report the loss", reports())
+		}
+	})
+}
+
 func TestAFileThatIsSentAgainReplacesADamagedCopy(t *testing.T) {
 	withSites(t, 1, 1, func(t *testing.T, s *sites) {
 		contents := noise(1, 2*blobs.MaxSmall)
