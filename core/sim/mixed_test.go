@@ -16,7 +16,7 @@ func TestUnderFaultsAMixedClusterWritesOnlyWhat3efe48beReads(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed += 2 { // odd seeds keep their whole log
 		w := New(Options{Seed: seed, Time: 45 * time.Second, Faults: AllFaults()})
 		t.Cleanup(w.Close)
-		for _, old := range []int{0, 3} {
+		for _, old := range []int{0, 2, 3} { // the operator removes two members at the end
 			w.Install(old, 5)
 		}
 		if _, err := w.run(); err != nil {

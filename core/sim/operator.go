@@ -73,7 +73,7 @@ func (o *operator) next() {
 	})
 	patience := clientPatience
 	switch request.(type) {
-	case status.FollowLog, status.FollowEvents, status.Await, tasks.ListEnded:
+	case status.FollowLog, status.FollowEvents, status.Await, tasks.ListEnded, replicas.Next:
 		patience = operatorPatience
 	}
 	w.after(patience, func() { w.leave(call) })
@@ -111,6 +111,7 @@ func (o *operator) queries() []func(*host) node.Request {
 		always(status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "members", N: uint64(len(o.w.hosts))}}}),
 		always(keys.Get{}), always(admission.GetTokens{}), always(locks.List{}), always(tasks.ListSchedules{}),
 		always(tasks.GetBlobs{}), always(tasks.GetRetention{Brief: coin()}), always(probe.Mesh{}),
+		always(replicas.List{}), always(replicas.Next{Name: "shifts"}),
 		always(admission.Enroll{Admit: stranger, SkipRead: coin()}), always(admission.TryEnroll{Admit: stranger}), always(admission.Readmit{Admit: stranger}),
 		func(*host) node.Request { return status.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
 		func(*host) node.Request { return probe.Target{Node: o.member()} },
@@ -130,6 +131,9 @@ func (o *operator) changes() []func(*host) node.Request {
 	create := &wire.CreateToken{Id: token, Hash: make([]byte, 32), TtlNanos: int64(time.Minute)}
 	list := []func(*host) node.Request{
 		always(keys.Rotate{}), always(lifecycle.ResumeCluster{}),
+		always(replicas.Change{Command: &wire.ChangeStateMachine{Name: "shifts", Change: &wire.ChangeStateMachine_Batch{
+			Batch: &wire.Batch{Writer: o.luck.Uint64() | 1, Number: 1, Data: token},
+		}}}),
 		always(node.SetTags{Set: map[string]string{"shift": string(token)}}),
 		always(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
 		func(*host) node.Request { return tasks.Retry{Task: o.task(), As: o.w.mintTask()} },
@@ -171,11 +175,6 @@ func (o *operator) shrink() {
 	order := o.luck.Perm(len(w.hosts))
 	stays, leaves, forgotten := order[0], order[1], order[2]
 	o.request(stays, tasks.Delete{Task: o.task()})
-	batch := &wire.ChangeStateMachine_Batch{Batch: &wire.Batch{Writer: 1, Number: 1, Data: []byte("early")}}
-	if o.request(stays, replicas.Change{Command: &wire.ChangeStateMachine{Name: "shifts", Change: batch}}).Fault() == nil {
-		o.request(leaves, replicas.List{})
-		o.request(leaves, replicas.Next{Name: "shifts"})
-	}
 	o.require(stays, node.SetVoters{Target: 3 + 2*o.luck.IntN(2)})
 	if w.broken != nil {
 		return

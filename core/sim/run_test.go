@@ -66,7 +66,7 @@ func TestClustersOfAnySizeRun(t *testing.T) {
 }
 
 func TestWithoutFaultsNothingIsLostOrRunTwice(t *testing.T) {
-	report := simulate(t, Options{Seed: 19}) // in which no leader is drained
+	report := simulate(t, Options{Seed: 26}) // in which no leader is drained
 	if report.Faults != 0 || report.Starts != 5 || report.Terms > 2 || report.Tasks < 100 {
 		t.Fatalf("%+v", report)
 	}
