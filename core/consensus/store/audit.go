@@ -4,8 +4,10 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"golang.org/x/sys/unix"
 
 	"hb/core/wire"
 )
@@ -35,7 +37,7 @@ type watcher struct {
 // A stamp is what a file looked like when it was last inspected.
 type stamp struct {
 	info    os.FileInfo // nil: it is new
-	written bool        // by the store, and not synced yet
+	written bool        // by the store, since info was taken
 }
 
 // inspect compares a file with its stamp, and renews the stamp.
@@ -47,7 +49,7 @@ func (w *watcher) inspect(path string, was *stamp) {
 		w.altered = Altered(path + " was deleted")
 	case err != nil: // which says nothing about the file
 	case was.info == nil:
-		was.info = is
+		was.info, was.written = is, false
 	case !os.SameFile(is, was.info):
 		w.altered = Altered(path + " was replaced")
 	case is.Size() != was.info.Size():
@@ -56,8 +58,19 @@ func (w *watcher) inspect(path string, was *stamp) {
 		w.touches++
 		w.altered = Altered(path + " was modified")
 	default:
-		was.info = is
+		was.info, was.written = is, false
 	}
+}
+
+// matches reports whether path is still the same file, of the same size. It does not ask for the
+// file's times: on Linux 6.13 and later, that makes the next sync write the inode, too.
+func (s *stamp) matches(path string) bool {
+	var is unix.Statx_t
+	if s.info == nil || unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_SIZE, &is) != nil {
+		return false
+	}
+	was := s.info.Sys().(*syscall.Stat_t)
+	return is.Ino == was.Ino && unix.Mkdev(is.Dev_major, is.Dev_minor) == uint64(was.Dev) && int64(is.Size) == was.Size
 }
 
 // inspectActive checks that the active segment is in its place, and still has the last frame.
@@ -66,7 +79,10 @@ func (c *chain) inspectActive() {
 		return
 	}
 	s := c.active()
-	if c.inspect(c.name(s.number), &s.stamp); c.altered != nil || c.blank() {
+	if path := c.name(s.number); !s.stamp.matches(path) {
+		c.inspect(path, &s.stamp)
+	}
+	if c.altered != nil || c.blank() {
 		return
 	}
 	var b [headSize]byte

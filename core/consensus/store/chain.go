@@ -157,7 +157,7 @@ func (c *chain) sync() error {
 		return c.refused(err)
 	}
 	c.inspectActive()
-	c.dirty, c.again, c.active().stamp.written = false, false, false
+	c.dirty, c.again = false, false
 	for len(c.voids) > 0 {
 		if err := c.remove(c.voids[0]); err != nil {
 			return err
