@@ -80,12 +80,12 @@ func (n *Node) departed() func(core.NodeID, core.Instance) bool {
 	}
 }
 
-// sayLeft tells the weak view of a member that has left, which it would not have
-// believed from anybody else.
+// sayLeft tells the weak view of a member that has left. With credentials it believes nobody
+// else, and after a restart it may never have heard.
 func (n *Node) sayLeft(m *wire.Agreed) {
 	id := core.NodeID(m.Row.Id)
 	row, known := n.membership.Table().Get(id)
-	if n.opts.Vault == nil || m.State != ledger.Left || id == n.self.ID || !known || row.Status == core.Left || row.Instance > core.Instance(m.Row.Instance) {
+	if m.State != ledger.Left || id == n.self.ID || !known || row.Status == core.Left || row.Instance > core.Instance(m.Row.Instance) {
 		return
 	}
 	left := wire.Row{}
