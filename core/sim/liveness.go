@@ -294,6 +294,10 @@ func (n *network) lossy() bool {
 // checkHealthTold checks that a broken link between voters is not hidden. One that
 // only loses large packets shows once it has had to carry one.
 func (w *World) checkHealthTold() {
+	const probedWithin = 5 * time.Second // the links of a new voter
+	if left := w.referee.reconfigured + probedWithin - w.now; left > 0 {
+		_ = w.Until(func() bool { return w.now >= w.referee.reconfigured+probedWithin && w.Leader() >= 0 }, patience)
+	}
 	if w.broken != nil {
 		return
 	}

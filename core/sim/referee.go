@@ -34,6 +34,8 @@ type referee struct {
 	clocks   clockBook
 	fences   fenceBook
 	ledger   *ledger.State
+	// reconfigured is when the voters or learners changed last.
+	reconfigured moment
 	// saved is the checksum of every snapshot's body, by index.
 	saved map[uint64]uint64
 	// who is the identity of each host's node, as its frames say.
@@ -99,6 +101,9 @@ func (r *referee) told(h *host, rec status.LogRecord) {
 func (r *referee) apply(rec status.LogRecord, entry *wire.Entry) {
 	if rec.Kind != "commands" {
 		entry = nil
+	}
+	if rec.Kind == "conf" {
+		r.reconfigured = r.w.now
 	}
 	// The node keeps its commands; this ledger gets its own.
 	if entry != nil {
