@@ -78,7 +78,9 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	g.lookAtSharing(ctx)
 	g.lookAtLinks()
 	g.lookAtPorts()
-	g.lookAtAddress()
+	if g.lookAtAddress(); g.facts.OnLoopback() {
+		g.Config.Discover.Beacons = false // as for the node itself
+	}
 	g.facts.Firewall = findFirewall(ctx)
 	g.facts.Conntrack = readConntrack()
 	// What waits for answers waits at the same time.

@@ -2,7 +2,9 @@ package doctor
 
 import (
 	"errors"
+	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -177,5 +179,27 @@ func TestACallByUDPIsAnsweredSilentOrRefused(t *testing.T) {
 	answering.Close()
 	if got := g.callAt(t.Context(), "127.0.0.1:7117"); got != "" {
 		t.Errorf("of a port that nobody has: %q", got)
+	}
+}
+
+func TestNothingIsBroadcastBesideANodeOnLoopback(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "s")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	node := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := `{}`
+		if r.URL.Path == "/v1/members" {
+			answer = `{"members":[{"name":"a","self":true,"status":"alive","address":"127.0.0.1:7001"}]}`
+		}
+		fmt.Fprint(w, answer)
+	})}
+	go func() { _ = node.Serve(l) }()
+	defer node.Close()
+	p := Plan{Config: config.New(), Data: t.TempDir(), Sockets: []string{socket}}
+	p.Census = func() ([]judge.Neighbour, error) { return nil, nil }
+	if f := Gather(t.Context(), p); f.LAN != nil || len(f.Inbound) > 0 {
+		t.Errorf("the local network was called: %+v, %+v", f.LAN, f.Inbound)
 	}
 }

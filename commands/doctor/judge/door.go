@@ -19,7 +19,7 @@ const (
 // lan judges who answers on the local network.
 func (f *Facts) lan() (found []Finding) {
 	l := f.LAN
-	if l == nil || f.onLoopback() {
+	if l == nil || f.OnLoopback() {
 		return nil
 	}
 	if l.Fault != "" {

@@ -9,7 +9,7 @@ import (
 )
 
 func (f *Facts) links() (found []Finding) {
-	if f.Links == nil && f.LinksFault == "" || f.onLoopback() {
+	if f.Links == nil && f.LinksFault == "" || f.OnLoopback() {
 		return nil
 	}
 	usable, down, unplugged := []string{}, []string{}, []string{}
@@ -67,8 +67,8 @@ func (f *Facts) unlinked() bool {
 // linkFirst is what to do about what follows from that.
 const linkFirst = "first mend this machine's network interface: see above"
 
-// onLoopback says that the node is for this machine alone, as one with --dev is.
-func (f *Facts) onLoopback() bool {
+// OnLoopback says that the node is for this machine alone, as one with --dev is.
+func (f *Facts) OnLoopback() bool {
 	return f.answers() && f.Address != nil && f.Address.Advertised.Addr().IsLoopback()
 }
 
