@@ -1,13 +1,25 @@
 package check
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
 	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/text/hostlist"
 )
+
+// wrongClocks returns the clocks that disagree with most voters, or nil if the node does not say.
+func wrongClocks(ctx context.Context, cl *client.Client) []api.WrongClock {
+	voters, err := cl.Voters(ctx)
+	if err != nil {
+		return nil
+	}
+	return voters.WrongClocks
+}
 
 // wrongClocks describes the clocks that disagree with most voters. It returns "" if there are none.
 func (v *Facts) wrongClocks() string {

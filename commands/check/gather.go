@@ -22,10 +22,7 @@ func Gather(ctx context.Context, cl *client.Client, disk float64) (*Facts, error
 	if err := v.confirm(ctx, cl); err != nil || !v.led {
 		return v, err
 	}
-	v.unplaced = unplaced(ctx, cl, v)
-	if voters, err := cl.Voters(ctx); err == nil {
-		v.clocks = voters.WrongClocks
-	}
+	v.unplaced, v.clocks = unplaced(ctx, cl, v), wrongClocks(ctx, cl)
 	if all, err := cl.Schedules(ctx); err == nil { // an older node has none to tell of
 		v.schedules = all.Schedules
 	}

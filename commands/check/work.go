@@ -79,6 +79,6 @@ func Work(ctx context.Context, cl *client.Client, schedules []api.Schedule) (fou
 	if v.members, err = cl.Members(ctx); err != nil {
 		return nil, err
 	}
-	v.unplaced = unplaced(ctx, cl, v)
+	v.unplaced, v.clocks = unplaced(ctx, cl, v), wrongClocks(ctx, cl)
 	return slices.Concat(v.warnings(), stoppedRuns(v.members.Members), v.workFindings(), v.stalledQueue(ctx, cl)), nil
 }
