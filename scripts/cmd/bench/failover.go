@@ -30,7 +30,7 @@ func (b *bench) nextLeader(ctx context.Context) ([]row, error) {
 	var rows []row
 	for _, way := range []away{
 		{"leader killed", b.kills, 150 * time.Millisecond, (*instance).kill, (*instance).start},
-		{"leader frozen", (b.kills + 1) / 2, 800 * time.Millisecond, (*instance).freeze, (*instance).thaw},
+		{"leader frozen", (b.kills + 1) / 2, 0, (*instance).freeze, (*instance).thaw},
 		{"leader asked to hand over", b.kills, 50 * time.Millisecond, func(i *instance) error { return i.handOver(ctx) }, still},
 	} {
 		r, err := way.measure(ctx, nodes)

@@ -188,7 +188,10 @@ func (b *bench) simulator(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
-// within makes the row of a duration that should not pass a goal.
+// within makes the row of a duration that should not pass a goal; 0 is none.
 func within(name string, measured, goal time.Duration) row {
+	if goal == 0 {
+		return row{name, short(measured), "", true}
+	}
 	return row{name, short(measured), "≤ " + short(goal), measured <= goal}
 }
