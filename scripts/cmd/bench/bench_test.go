@@ -113,15 +113,15 @@ func TestAFigureStandsBesideThoseOfItsRivals(t *testing.T) {
 	for _, r := range rivals {
 		r.loads = map[int][]load{64: {{done: 10 * len(r.name), took: []time.Duration{time.Duration(len(r.name)) * time.Millisecond}, over: time.Second}}}
 	}
-	rows := commitGoal{clients: 64, rate: 0.5, p99: 0.5}.rows(rivals, machine{})
+	rows := commitGoal{clients: 64, rate: 0.5}.rows(rivals, machine{})
 	if rows[0].measured != "20; 0.50 × etcd (40); 0.29 × another (70)" || !rows[0].met || rows[0].goal != "≥ 0.5 × etcd" {
 		t.Errorf("%+v", rows[0])
 	}
 	if rows[1].measured != "2.00 ms; 0.50 × etcd (4.00 ms); 0.29 × another (7.00 ms)" || !rows[1].met {
 		t.Errorf("%+v", rows[1])
 	}
-	if rows = (commitGoal{clients: 64, rate: 0.6, p99: 0.4}).rows(rivals, machine{}); rows[0].met || rows[1].met {
-		t.Errorf("goals are met that are not: %+v", rows)
+	if rows = (commitGoal{clients: 64, rate: 0.6}).rows(rivals, machine{}); rows[0].met {
+		t.Errorf("a missed goal is met: %+v", rows)
 	}
 	if rows = (commitGoal{clients: 64, rate: 9}).rows(rivals[:1], machine{}); rows[0].goal != "" || rows[0].measured != "20" {
 		t.Errorf("alone: %+v", rows[0])

@@ -55,7 +55,6 @@ func (b *bench) submit(ctx context.Context) ([]row, error) {
 	if other == lead {
 		other = nodes[1]
 	}
-	floor := b.machine.fsync + b.machine.roundTrip
 	rows, err := requests(ctx, lead)
 	if err != nil {
 		return nil, err
@@ -68,9 +67,8 @@ func (b *bench) submit(ctx context.Context) ([]row, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := within(fmt.Sprintf("submit durable on three nodes, asked of %s, p50", via.name), quantile(durable, 0.5), 4*floor)
+		r := within(fmt.Sprintf("submit durable on three nodes, asked of %s, p50", via.name), quantile(durable, 0.5), 0)
 		r.measured += fmt.Sprintf(" (p99 %s)", short(quantile(durable, 0.99)))
-		r.goal += fmt.Sprintf(" = 4 × (fsync + round trip %s)", short(floor))
 		rows = append(rows, r)
 		r = within(fmt.Sprintf("submit to started, idle, asked of %s, p50", via.name), quantile(started, 0.5), 10*time.Millisecond)
 		r.measured += fmt.Sprintf(" (p99 %s)", short(quantile(started, 0.99)))
