@@ -11,8 +11,13 @@ import (
 	"hb/core/wire"
 )
 
-// leaveRetry is how long a phase of a leave waits before it repeats its action.
-const leaveRetry = time.Second
+const (
+	// leaveRetry is how long a phase of a leave waits before it repeats its action.
+	leaveRetry = time.Second
+	// removalLimit is how long a node that has left waits to see Raft remove it. If it was given a
+	// vote just before it left, it never does: it is sent no more entries.
+	removalLimit = 10 * time.Second
+)
 
 // Leave asks this node to leave its cluster permanently. The answer is nil once it has
 // left, and the node then stops.
@@ -27,6 +32,7 @@ type departure struct {
 	requests.Pending
 	part        *Part
 	phase       leavePhase
+	began       core.Instant // of the phase
 	asked       core.Instant // when the action of the phase was last tried, or 0
 	oldVote     ledger.Vote  // the node's vote setting before the leave
 	yielded     bool         // the node has proposed to give up its vote
@@ -120,7 +126,7 @@ func (p *Part) proposeVote(v ledger.Vote, done func(commit.Result)) {
 func (p *Part) advanceLeave() {
 	l := p.leaving
 	for l.done() {
-		l.phase, l.asked = l.phase+1, 0
+		l.phase, l.began, l.asked = l.phase+1, p.view.Now(), 0
 	}
 	switch phase := l.phase; {
 	case phase == leaveDone:
@@ -174,7 +180,7 @@ func (l *departure) done() bool {
 		// The ledger cannot be asked: a member that has left is sent no more entries.
 		return l.committed
 	case leaveShrinking:
-		return p.view.Log().Role(p.view.Self().Raft) == "member"
+		return p.view.Log().Role(p.view.Self().Raft) == "member" || p.view.Now() >= l.began.Add(removalLimit)
 	case leaveAnnouncing:
 		return p.leaveAnnounced
 	}

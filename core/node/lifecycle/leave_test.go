@@ -37,6 +37,19 @@ func TestALeaveGivesUpTasksAndVoteBeforeMembership(t *testing.T) {
 	}
 }
 
+func TestALeaveEndsAlthoughTheNodeWasGivenAVoteMeanwhile(t *testing.T) {
+	f := newFixture(4, 2)
+	f.Voters = []core.RaftID{2, 3, 4}
+	f.ask(Leave{})
+	f.Voters = append(f.Voters, 1)
+	if f.commitSent(); f.member(1).State != ledger.Left {
+		t.Fatalf("it has not left: %v", f.member(1))
+	}
+	f.wantCalls(t)
+	f.Pass(removalLimit + leaveRetry)
+	f.wantCalls(t, "announce")
+}
+
 func TestALeaveIsRefused(t *testing.T) {
 	f := newFixture(1, 1)
 	f.wantAnswer(t, f.ask(Leave{}), "this node is the last voter")
