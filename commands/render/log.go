@@ -24,6 +24,9 @@ func EntryText(e *api.Entry) string {
 		case c.Outcome == "unknown" && c.Kind != "note":
 			remark = " (outcome unknown)"
 		}
+		if c.Kind == "requeue" { // a task with --once is not queued again
+			text = strings.Replace(text, "requeue ", "take back ", 1)
+		}
 		if c.Kind == "fire" {
 			text = regexp.MustCompile(`: due at \d{9,}`).ReplaceAllStringFunc(text, func(due string) string {
 				seconds, _ := strconv.ParseInt(strings.TrimPrefix(due, ": due at "), 10, 64) // only digits

@@ -78,7 +78,7 @@ func (p *Part) taskText(c *wire.Command) string {
 	case *wire.Command_Assign:
 		return fmt.Sprintf("assign %s attempt %d to %s", taskIDText(b.Assign.Task), b.Assign.Attempt, p.view.Name(core.NodeID(b.Assign.Node)))
 	case *wire.Command_Finish:
-		return fmt.Sprintf("finish %s: exit %d", taskIDText(b.Finish.Task), b.Finish.Result.GetExit())
+		return fmt.Sprintf("finish %s: %s", taskIDText(b.Finish.Task), resultText(b.Finish.Result))
 	case *wire.Command_Requeue:
 		return fmt.Sprintf("requeue %s: %s", taskIDText(b.Requeue.Task), b.Requeue.Reason)
 	case *wire.Command_Cancel:
@@ -91,6 +91,19 @@ func (p *Part) taskText(c *wire.Command) string {
 		return fmt.Sprintf("expire %d records", len(b.Expire.Tasks))
 	}
 	return "unknown"
+}
+
+// resultText describes how an attempt ended. Only a success is "exit 0".
+func resultText(r *wire.Result) string {
+	switch {
+	case r == nil:
+		return "no result"
+	case r.Exit != 0:
+		return fmt.Sprintf("exit %d", r.Exit)
+	case r.TimedOut:
+		return "timed out"
+	}
+	return ledger.Ending(r)
 }
 
 // taskIDText formats a task ID, or returns "?" if b is not one.

@@ -19,3 +19,14 @@ func TestEveryCommandHasADescription(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyASuccessIsDescribedAsExitZero(t *testing.T) {
+	for want, r := range map[string]*wire.Result{
+		"exit 0": {}, "exit 3": {Exit: 3}, "lost": {Lost: true}, "cancelled": {Cancelled: true}, "timed out": {TimedOut: true},
+		"signal 9": {Signal: 9}, "no such file": {Error: "no such file"}, "no result": nil,
+	} {
+		if got := resultText(r); got != want {
+			t.Errorf("%v is described as %q, want %q", r, got, want)
+		}
+	}
+}

@@ -81,17 +81,17 @@ type counters struct {
 func (p *Part) Applied(o *ledger.Outcome) {
 	p.refusals.add(o)
 	if o.Task != nil && !slices.Contains(o.Also, o.Task) {
-		p.countEnded(o.Task)
+		p.countEnded(o.Task, o.Fence)
 	}
 	for _, t := range o.Also {
-		p.countEnded(t)
+		p.countEnded(t, o.Fence)
 	}
 }
 
-// countEnded counts t if it has ended since this node started. That excludes the entries
-// that are applied again after a restart.
-func (p *Part) countEnded(t *wire.Task) {
-	if t.Final != 0 && t.EndedNanos >= p.view.WallAt(p.view.Self().Started) {
+// countEnded counts t if the command at a position has ended it since this node started. That
+// excludes the entries that are applied again after a restart.
+func (p *Part) countEnded(t *wire.Task, at core.Fence) {
+	if t.Final == uint64(at) && t.EndedNanos >= p.view.WallAt(p.view.Self().Started) {
 		p.counters.ended[t.Status]++
 	}
 }

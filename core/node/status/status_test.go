@@ -104,7 +104,8 @@ func TestFiguresCountOnlyTasksThatEndedSinceTheStart(t *testing.T) {
 	f := newFixture(t)
 	for _, ended := range []int64{f.View.Wall() - 1, f.View.Wall()} {
 		task := &wire.Task{Final: 1, Status: ledger.Cancelled, EndedNanos: ended}
-		f.part.Applied(&ledger.Outcome{Task: task, Also: []*wire.Task{task}})
+		f.part.Applied(&ledger.Outcome{Fence: 1, Task: task, Also: []*wire.Task{task}})
+		f.part.Applied(&ledger.Outcome{Fence: 2, Task: task}) // a late result
 	}
 	f.part.CountRefused("garbage")
 	f.down(4, ledger.Crash)
