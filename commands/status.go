@@ -114,7 +114,7 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 	case s.Cluster.ID == nil:
 		page = append(page, [2]string{"to do", "if it stays so: name a member that answers, under cluster.seeds in hb.toml; hb doctor says more"})
 	case s.Health == "isolated":
-		page = append(page, [2]string{"to do", "if it stays so: hb doctor says why this node hears nobody"})
+		page = append(page, [2]string{"to do", "the other members may be fine, so run hb status on one of them before you recover anything; hb doctor says why this node hears nobody"})
 	case s.Health == "no-quorum" && s.Plight == nil: // it has just started, or nobody answers as it should
 		page = append(page, [2]string{"to do", "wait for an election; if it stays so: hb doctor says more"})
 	}
@@ -172,7 +172,7 @@ func votersLine(s *api.Status) string {
 		}
 		who = append(who, name)
 	}
-	if s.Plight != nil {
+	if s.Plight != nil || s.Health == "no-quorum" || s.Health == "isolated" {
 		return strings.Join(who, ", ") // what they could survive does not matter now
 	}
 	loss := "survives the loss of " + render.Plural(s.Survives, "voter")

@@ -162,6 +162,9 @@ func (v *Facts) outage() string {
 func (v *Facts) describe() string {
 	s := v.status
 	text := fmt.Sprintf("%s: %d of %d members alive", render.Text(s.Cluster.Name), s.MembersAlive, s.Members)
+	if s.Health == "isolated" { // it accuses nobody, so its count is from before
+		text = fmt.Sprintf("%s: the state of the other members is unknown", render.Text(s.Cluster.Name))
+	}
 	if v.led {
 		text += ", leader " + render.Text(s.Leader.Name)
 	}
@@ -241,7 +244,7 @@ func (v *Facts) workFigures() []figure {
 		switch {
 		case s.Paused:
 		case skipped > 0 && lastTaskIsOpen(&s):
-			overlapping = append(overlapping, fmt.Sprintf("%s (%d times skipped, task %s has not ended)", s.Name, skipped, *s.Task))
+			overlapping = append(overlapping, fmt.Sprintf("%s (%s skipped, task %s has not ended)", s.Name, render.Plural(int(skipped), "run"), *s.Task))
 		case e != nil && e.Status != api.Succeeded && e.Status != api.Cancelled:
 			failed = append(failed, fmt.Sprintf("%s (task %s: %s)", s.Name, e.Task, e.Status))
 		case s.Failing:

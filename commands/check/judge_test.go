@@ -59,14 +59,14 @@ func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
 		{"HB WARNING - schedules whose last task failed: backup (task t1: failed); ", func(v *Facts) {
 			v.schedules = []api.Schedule{{Name: "backup", Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t1", Status: "failed"}}}
 		}},
-		{"HB WARNING - schedules that are skipped: backup (3 times skipped, task t2 has not ended); ", func(v *Facts) {
+		{"HB WARNING - schedules that are skipped: backup (3 runs skipped, task t2 has not ended); ", func(v *Facts) {
 			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}}}
 		}},
 		{"HB OK - ", func(v *Facts) { // it was skipped long ago, not for this task
 			v.status.Features.Cluster = int(core.FeaturesJobState)
 			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2")}}
 		}},
-		{"HB WARNING - schedules that are skipped: backup (1 times skipped, ", func(v *Facts) {
+		{"HB WARNING - schedules that are skipped: backup (1 run skipped, ", func(v *Facts) {
 			v.status.Features.Cluster = int(core.FeaturesJobState)
 			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, SkippedSince: 1, Task: new("t2")}}
 		}},

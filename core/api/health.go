@@ -79,9 +79,10 @@ func (s *Status) VotersFit(members []Member) (fit int) {
 
 // works reports whether a member can be counted on for a majority: it is believed to live,
 // the leader reaches it, it keeps up with the log, and it offers slots, which a member does
-// not whose disk is full, read-only or hangs. An isolated node can rely on itself alone.
+// not whose disk is full, read-only or hangs. An isolated node can rely on itself alone,
+// and one without a quorum on no suspect.
 func (s *Status) works(m *Member) bool {
-	lives := (m.Status == "alive" || m.Status == "suspect") && (m.Self || s.Health != "isolated")
+	lives := (m.Status == "alive" || m.Status == "suspect" && s.Health != "no-quorum") && (m.Self || s.Health != "isolated")
 	down := m.Agreed != nil && *m.Agreed == "down"
 	impaired := slices.ContainsFunc(s.Impaired, func(i Impaired) bool { return i.ID == m.ID && !i.Votes })
 	return lives && !down && !impaired && (m.Tasks.Slots == nil || *m.Tasks.Slots > 0)

@@ -83,6 +83,11 @@ func TestAVoterThatCannotWriteIsNoneToRelyOn(t *testing.T) {
 	if got := s.VotersToSpare(all); got != 1 {
 		t.Errorf("%d of three may be lost", got)
 	}
+	all[1].Status, all[2].Status = "suspect", "dead"
+	if s.Health = "no-quorum"; s.VotersToSpare(all) != -1 {
+		t.Errorf("without a quorum, %d voters work beside a suspect and a dead one", s.VotersFit(all))
+	}
+	all[1].Status, all[2].Status = "alive", "alive"
 	if s.Health = "isolated"; s.VotersToSpare(all) != -1 {
 		t.Errorf("a node that hears nobody relies on %d others", s.VotersFit(all)-1)
 	}
