@@ -5,7 +5,7 @@ code, or with 128 plus the signal that ended CMD. Only one client in the cluster
 holds a lock at a time; those who wait get it in the order in which they asked.
 Locks need no setup: one exists while somebody holds it. A waiter that is stopped
 when its turn comes is passed over after one lease, and queues again when it is
-continued.
+continued, unless its -w has run out.
 
     hb lock deploy -- ./deploy.sh
     hb lock -n nightly -- ./backup.sh || echo "another machine does it"
@@ -68,10 +68,10 @@ If the interface is gone or down, has no carrier, or loses the machine's own
 address, hb releases the lock at once, and asks again when that is repaired. The
 kernel removes the address when the lease ends, even if hb and the node are
 killed or stopped. While another machine answers for the address, hb waits, and
-exits 125 after twelve seconds, or five after the wait of -w. When a machine
-fails, another has its address about three seconds later, or four if the failed
-machine was the leader. An IPv6 address takes up to two seconds more, for
-duplicate address detection.
+exits 125 after twelve seconds, or five after the wait of -w if that is earlier.
+When a machine fails, another has its address about three seconds later, or four
+if the failed machine was the leader. An IPv6 address takes up to two seconds
+more, for duplicate address detection.
 
 The COMMAND of --check runs every second (--check-interval), and is killed after
 five (--check-timeout). When it fails twice in a row, hb logs its output, ends

@@ -142,16 +142,19 @@ func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
 		return nil
 	}
 	var names []string
-	newest := ""
+	newest, how := "", " failed"
 	for _, t := range slices.Backward(page.Tasks) {
 		if t.Schedule == nil && t.Ended != nil && now.Sub(*t.Ended) < failedWithin {
 			names, newest = append(names, taskLabel(t.Name, t.ID)), cmp.Or(newest, t.ID)
+			if t.Status == api.Unknown {
+				how = " failed or ended with an unknown result"
+			}
 		}
 	}
 	if len(names) == 0 {
 		return nil
 	}
-	what := render.Plural(len(names), "task") + " failed in the last hour: " + strings.Join(names[:min(len(names), failedNamed)], ", ")
+	what := render.Plural(len(names), "task") + how + " in the last hour: " + strings.Join(names[:min(len(names), failedNamed)], ", ")
 	if more := len(names) - failedNamed; more > 0 {
 		what += fmt.Sprintf(" and %d more", more)
 	}

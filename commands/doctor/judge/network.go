@@ -65,7 +65,7 @@ func (f *Facts) unlinked() bool {
 }
 
 // linkFirst is what to do about what follows from that.
-const linkFirst = "first mend this machine's network interface: see above"
+const linkFirst = "first repair this machine's network interface: see above"
 
 // OnLoopback says that the node is for this machine alone, as one with --dev is.
 func (f *Facts) OnLoopback() bool {

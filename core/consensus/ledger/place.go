@@ -214,7 +214,7 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 }
 
 // thenReload ends a hint that changes a member's hb.toml: the member goes by it only then.
-const thenReload = "; then, on that machine: systemctl reload hb"
+const thenReload = "; then, on that machine: systemctl reload hb, or SIGHUP to hb node"
 
 // remedy is what a member's hb.toml must say for a spec to be run there.
 func remedy(spec *wire.Spec, near int) string {
