@@ -75,7 +75,7 @@ func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) 
 			w.Header()["Connection"] = []string{"close"}
 		}
 		if !placed && want != renewal {
-			refuse(w, core.Faultf(core.CodeBusy, "too many connections to the node (limit %d, and less for one user)", most).
+			refuse(w, core.Faultf(core.CodeBusy, "too many connections to the node (limit %d clients, and fewer for one user)", most).
 				WithHint("try again, or end some of them: ss -xp shows the processes"))
 			return
 		}
