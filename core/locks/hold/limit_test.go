@@ -76,3 +76,11 @@ func TestAStandbyThatIsStillEndingIsStartedAgain(t *testing.T) {
 	b.step(Exited{Role: Standby})
 	b.want("StartStandby@0s Acquire@0s TerminateStandby@0s Release@8s StartStandby@12s Acquire@12s")
 }
+
+func TestOnlyAHolderThatWaitsSaysSo(t *testing.T) {
+	for want, wait := range map[string]bool{"Acquire@0s Impatient@1s": true, "Acquire@0s": false} {
+		b := newBench(t, Options{Command: "job", Wait: wait, Patience: time.Second})
+		b.pass(2 * time.Second)
+		b.want(want)
+	}
+}

@@ -218,7 +218,7 @@ func (m *Machine) watchWait() {
 		m.fail("gave up after %v: %s was not run", core.FormatDuration(m.opt.Timeout), m.opt.Command)
 	case m.phase == waiting && !m.opt.Wait && m.due(m.lease.asked.Add(max(AnswerLimit, m.scaled(AnswerLimit), m.opt.Timeout))):
 		m.end(outcome{exit: Exit{Cause: Failed, Fault: noAnswer()}})
-	case m.phase == waiting && !m.round.impatient && over(m.opt.Patience):
+	case m.phase == waiting && m.opt.Wait && !m.round.impatient && over(m.opt.Patience):
 		m.round.impatient = true
 		m.put(Impatient{})
 	}
