@@ -21,6 +21,8 @@ const (
 	astrayTicks = 2 * electionTicks
 	// Overload stretches that to at most so many (15 s).
 	maxAstrayTicks = 10 * astrayTicks
+	// astrayPause is how many times as long as it has been astray in vain a voter then votes.
+	astrayPause = 4
 	// So often a voter campaigns out of turn, a tick apart: the others may hear
 	// of the leader's death a moment later, and refuse until then.
 	outOfTurnTries = 4
@@ -303,8 +305,14 @@ func (l *Log) heirWhere(may func(core.RaftID) bool) core.RaftID {
 
 // lookAround is for a voter that no leader talks to while others say that more
 // is committed than it knows: it may have been replaced while it was away.
+//
+// If nobody has delivered those entries, it stays a voter for a while before it tries again:
+// voters that went astray by turns would never all be there for one election.
 func (l *Log) lookAround() {
-	if best := l.follow.furthest(); best > l.Commit() {
+	f := &l.follow
+	best := f.furthest()
+	inVain := best == f.target && l.now < f.giveUp.Add(astrayPause*l.opt.ReplaceAfter)
+	if best > l.Commit() && !inVain {
 		if l.lead.unheard == 0 {
 			l.notef("this voter hears no leader, but others have committed up to entry %d: it copies what it lacks first", best)
 		}

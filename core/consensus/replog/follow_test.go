@@ -277,6 +277,30 @@ func TestAVoterAstrayForgetsNothingThatItMayHavePromised(t *testing.T) {
 	}
 }
 
+func TestAVoterThatWentAstrayInVainVotesForAWhile(t *testing.T) {
+	snap := Genesis(1, nil)
+	snap.Metadata.ConfState.Voters = []uint64{1, 2, 3}
+	l := New(Options{Self: 1, Node: 1, Rand: rand.New(rand.NewPCG(1, 1))}, Restored{Snapshot: snap})
+	now := core.Instant(1)
+	l.Step(now, Heard{Node: 2, Commit: 9}) // which is then gone for good
+	var spans []time.Duration              // voting, astray, voting
+	for since, astray := now, false; len(spans) < 3 && now < core.Instant(time.Hour); {
+		now = now.Add(l.opt.Tick)
+		for _, e := range l.Step(now, Tick{}) {
+			if a, ok := e.(Append); ok {
+				l.Step(now, Synced{a.Seq})
+				break
+			}
+		}
+		if l.follow.astray != astray {
+			spans, since, astray = append(spans, now.Sub(since)), now, !astray
+		}
+	}
+	if len(spans) < 3 || spans[2] < 3*spans[1] {
+		t.Errorf("it votes and is astray by turns for %v", spans)
+	}
+}
+
 func TestPullsAreAnsweredWithWhatIsAppliedWithinTheLimit(t *testing.T) {
 	w := newWorld(t, 11)
 	s := w.found()
