@@ -31,7 +31,7 @@ func (s *solo) hearConnect(from core.NodeID) {
 // As where a firewall lets a member out, but nobody in.
 func TestWhoCannotBeDialledIsAskedToDial(t *testing.T) {
 	s := connectors(t)
-	row, _ := s.n.rowAt(s.n.membership.Table().Rows()[1].Addr)
+	row, _ := s.n.paths.MemberAt(s.n.membership.Table().Rows()[1].Addr)
 	asked := func(when string, want int) {
 		t.Helper()
 		count := 0

@@ -34,7 +34,7 @@ func TestPathsToManySilentNewcomersAreSoughtInTurn(t *testing.T) {
 
 func TestATableIsAnsweredOnItsOwnStream(t *testing.T) {
 	s := crowded(t)
-	asker, _ := s.n.rowAt(netip.MustParseAddrPort("10.0.0.2:7117"))
+	asker, _ := s.n.paths.MemberAt(netip.MustParseAddrPort("10.0.0.2:7117"))
 	data := wire.EncodeEnvelope(&wire.Envelope{
 		From: uint64(asker.ID), Instance: 1, Cluster: s.n.self.Cluster[:],
 		Body: &wire.Envelope_Rows{Rows: &wire.Rows{Reply: true}},

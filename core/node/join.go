@@ -75,7 +75,8 @@ func (n *Node) carryDiscover(f discover.Effect) {
 // askJoin asks a node to be let in, or to be known again. Whom a member hears
 // anyway cannot tell it of others.
 func (n *Node) askJoin(to netip.AddrPort) {
-	if row, known := n.rowAt(to); n.self.Joined && known && row.Living() && !n.membership.Isolated() {
+	row, known := n.paths.MemberAt(to)
+	if heard := known && row.Living() || to == n.membership.Table().Self().Addr; n.self.Joined && heard && !n.membership.Isolated() {
 		n.discover(discover.Refused{Addr: to})
 		return
 	}

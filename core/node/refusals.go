@@ -40,7 +40,7 @@ func (n *Node) datagramRefused(to netip.AddrPort) {
 		n.memberships.Do(n.now, membership.Refused{Addr: to})
 		return
 	}
-	if row, known := n.rowAt(to); known && row.Living() && row.ID != n.self.ID {
+	if row, known := n.paths.MemberAt(to); known && row.Living() {
 		n.tryConnection(row.ID)
 	}
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -70,7 +69,7 @@ func (n *Node) carryView(f membership.Effect) {
 		n.cast(f.Data)
 	case membership.SendRows:
 		e := &wire.Envelope{Body: &wire.Envelope_Rows{Rows: f.Wire()}}
-		switch row, known := n.rowAt(f.To); {
+		switch row, known := n.paths.MemberAt(f.To); {
 		case !known:
 			n.sendFrame(f.To, e)
 		case n.questions.now.IsValid() && n.questions.by[row.ID] == n.questions.now:
@@ -233,7 +232,7 @@ func (n *Node) streamLost(ev StreamLost) {
 		n.memberships.Do(n.now, membership.Refused{Addr: ev.To})
 	}
 	n.discover(discover.Refused{Addr: ev.To, Reason: "no answer from there"})
-	if row, ok := n.rowAt(ev.To); ok && row.Raft != 0 {
+	if row, ok := n.paths.MemberAt(ev.To); ok && row.Raft != 0 {
 		if ev.Refused {
 			n.refusals.seen[row.ID] = n.now
 			n.paths.StreamRefused(row.ID)
@@ -241,18 +240,6 @@ func (n *Node) streamLost(ev StreamLost) {
 		n.replogStep(replog.Lost{Raft: row.Raft, Refused: ev.Refused})
 	}
 	n.probe.StreamLost(ev.To, ev.Refused)
-}
-
-// rowAt finds the member at an address.
-func (n *Node) rowAt(addr netip.AddrPort) (member.Row, bool) {
-	var found member.Row
-	n.membership.Table().Each(func(r member.Row) bool {
-		if r.Addr == addr {
-			found = r
-		}
-		return found.ID == 0
-	})
-	return found, found.ID != 0
 }
 
 // raftTaken says whether a raft ID is another member's, as the log knows: what a

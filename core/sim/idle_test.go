@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
 	"hb/core/wire"
 )
 
@@ -86,5 +88,29 @@ func TestALeaderKilledAfterALongSilenceIsReplacedAtOnce(t *testing.T) {
 	until(t, w, 10*time.Second, func() bool { return w.Leader() >= 0 && w.Leader() != old })
 	if took := w.now - from; took > 500*time.Millisecond {
 		t.Errorf("the next leader took %v", took)
+	}
+}
+
+// The table keeps the dead, so two of its rows may have one address.
+func TestALeaderAtTheAddressOfADeadMemberIsReplacedAtOnce(t *testing.T) {
+	for seed := range uint64(4) { // either row may come first
+		w := startCluster(t, 740+seed, 5)
+		host := nonvoter(t, w, w.Leader())
+		w.Wipe(host)
+		pass(t, w, 20*time.Second)
+		w.Restart(host)
+		pass(t, w, 20*time.Second)
+		id := w.Node(host).ID()
+		w.Ask(w.Leader(), node.SetVote{Node: id, Vote: ledger.VoteWanted})
+		pass(t, w, 20*time.Second)
+		w.Ask(w.Leader(), lifecycle.TransferLeader{To: id})
+		until(t, w, 10*time.Second, func() bool { return w.Leader() == host })
+		pass(t, w, 10*time.Second)
+		w.Kill(host)
+		from := w.now
+		until(t, w, 10*time.Second, func() bool { return w.Leader() >= 0 && w.Leader() != host })
+		if took := w.now - from; took > 500*time.Millisecond {
+			t.Errorf("seed %d: the next leader took %v", seed, took)
+		}
 	}
 }
