@@ -28,7 +28,7 @@ func (c *crowd) starts(ctx context.Context) (rows []row, err error) {
 		if err != nil {
 			return rows, err
 		}
-		worked := c.busy()
+		asked, worked := time.Now(), c.busy()
 		if _, err := leader(ctx, c.nodes); err != nil {
 			return rows, err
 		}
@@ -36,7 +36,7 @@ func (c *crowd) starts(ctx context.Context) (rows []row, err error) {
 		if err != nil {
 			return rows, err
 		}
-		seen, led := told.complete(len(c.nodes)-1).Sub(from), told.last("leader").Sub(from)
+		seen, led := told.complete(len(c.nodes)-1, asked).Sub(from), told.last("leader").Sub(from)
 		r := within(fmt.Sprintf("%d started at once %s: each sees all", len(c.nodes), when), seen, goal)
 		r.measured = c.besideSerf("start", r.measured)
 		if serf := c.serf["start"].took; serf != 0 && len(c.nodes) >= 100 {
@@ -57,8 +57,9 @@ func (c *crowd) besideSerf(part, measured string) string {
 	return measured
 }
 
-// complete is when the last member had seen so many others alive at once.
-func (t told) complete(others int) (at time.Time) {
+// complete returns when the last member had seen so many others alive at once. It returns
+// otherwise if the events of a member do not show that, as when it has read the others from its log.
+func (t told) complete(others int, otherwise time.Time) (at time.Time) {
 	for _, events := range t {
 		alive := map[string]bool{}
 		for _, e := range events {
@@ -74,6 +75,9 @@ func (t told) complete(others int) (at time.Time) {
 				}
 				break
 			}
+		}
+		if len(alive) != others {
+			return otherwise
 		}
 	}
 	return at

@@ -22,7 +22,10 @@ func TestWhatACrowdTellsIsCounted(t *testing.T) {
 			happened(4, "leader", "b", "term 2"), happened(7, "member-alive", "b", ""), happened(9, "member-dead", "b", "")},
 		b: {happened(5, "member-alive", "a", ""), happened(6, "member-alive", "c", ""), happened(8, "leader", "b", "term 2")},
 	}
-	if at := all.complete(2); at.UnixMilli() != 7 {
+	if at := all.complete(3, time.UnixMilli(99)); at.UnixMilli() != 99 {
+		t.Errorf("members that have not seen all count as complete at %v", at.UnixMilli())
+	}
+	if at := all.complete(2, time.Time{}); at.UnixMilli() != 7 {
 		t.Errorf("all were seen after %v", at)
 	}
 	if at := all.last("leader"); at.UnixMilli() != 8 {
