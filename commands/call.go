@@ -70,7 +70,7 @@ func action(max int, run func(*call) error) cli.ActionFunc {
 				own := cmdline.OwnArgs(c.Command, k.name())
 				line := append(strings.Fields(k.name()), k.words[:own]...)
 				if len(c.LocalFlagNames()) > 0 {
-					line = append(line, "FLAGS") // the line must not work without them
+					line = append(line, "FLAGS") // a placeholder, so that pasting the hint does not drop them
 				}
 				return fault.WithHint("put the command after --: %s -- %s", render.CommandLine(line), follow.AsCommand(k.words[own:]))
 			}

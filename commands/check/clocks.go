@@ -12,7 +12,7 @@ import (
 	"hb/core/text/hostlist"
 )
 
-// wrongClocks returns the clocks that disagree with most voters, or nil if the node does not say.
+// wrongClocks returns the clocks that disagree with most voters, or nil if the request fails.
 func wrongClocks(ctx context.Context, cl *client.Client) []api.WrongClock {
 	voters, err := cl.Voters(ctx)
 	if err != nil {

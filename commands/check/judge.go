@@ -162,7 +162,7 @@ func (v *Facts) outage() string {
 func (v *Facts) describe() string {
 	s := v.status
 	text := fmt.Sprintf("%s: %d of %d members alive", render.Text(s.Cluster.Name), s.MembersAlive, s.Members)
-	if s.Health == "isolated" { // it accuses nobody, so its count is from before
+	if s.Health == "isolated" { // an isolated node suspects no member, so its count is stale
 		text = fmt.Sprintf("%s: the state of the other members is unknown", render.Text(s.Cluster.Name))
 	}
 	if v.led {

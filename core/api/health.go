@@ -77,10 +77,9 @@ func (s *Status) VotersFit(members []Member) (fit int) {
 	return fit
 }
 
-// works reports whether a member can be counted on for a majority: it is believed to live,
-// the leader reaches it, it keeps up with the log, and it offers slots, which a member does
-// not whose disk is full, read-only or hangs. An isolated node can rely on itself alone,
-// and one without a quorum on no suspect.
+// works reports whether m counts toward a majority. It must be believed alive, be reachable from
+// the leader, keep up with the log, and offer slots; a member with a full, read-only or hung disk
+// offers none. An isolated node counts only itself, and a node without a quorum counts no suspects.
 func (s *Status) works(m *Member) bool {
 	lives := (m.Status == "alive" || m.Status == "suspect" && s.Health != "no-quorum") && (m.Self || s.Health != "isolated")
 	down := m.Agreed != nil && *m.Agreed == "down"

@@ -80,8 +80,8 @@ func (n *Node) departed() func(core.NodeID, core.Instance) bool {
 	}
 }
 
-// sayLeft tells the weak view of a member that has left. With credentials it believes nobody
-// else, and after a restart it may never have heard.
+// sayLeft marks m as left in the membership table if the log says so. Gossip is not enough:
+// a node with credentials does not trust it for this, and a restarted node may have missed it.
 func (n *Node) sayLeft(m *wire.Agreed) {
 	id := core.NodeID(m.Row.Id)
 	row, known := n.membership.Table().Get(id)

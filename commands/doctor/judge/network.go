@@ -67,7 +67,7 @@ func (f *Facts) unlinked() bool {
 // linkFirst is what to do about what follows from that.
 const linkFirst = "first repair this machine's network interface: see above"
 
-// OnLoopback says that the node is for this machine alone, as one with --dev is.
+// OnLoopback reports whether the node answers and advertises a loopback address, as with --dev.
 func (f *Facts) OnLoopback() bool {
 	return f.answers() && f.Address != nil && f.Address.Advertised.Addr().IsLoopback()
 }

@@ -38,8 +38,8 @@ const (
 	batchOverhead = 128
 	// A checkpoint is due after as many bytes of batches as the last one has, within these bounds.
 	minInterval, maxInterval = 128 << 10, MaxCommandsBytes / 4
-	// While all machines together use less than roomyBytes for batches, it is due after twice as
-	// many. That halves the cost of checkpoints, and idle machines still cannot take all the room.
+	// While the batches of all machines total less than roomyBytes, the interval doubles. This
+	// halves the cost of checkpoints without letting idle machines fill the shared limit.
 	roomyBytes = MaxAllCommandsBytes / 4
 )
 

@@ -21,7 +21,7 @@ const (
 	astrayTicks = 2 * electionTicks
 	// Overload stretches that to at most so many (15 s).
 	maxAstrayTicks = 10 * astrayTicks
-	// astrayPause is how many times as long as it has been astray in vain a voter then votes.
+	// astrayPause is the delay after a failed catch-up, as a multiple of Options.ReplaceAfter.
 	astrayPause = 4
 	// So often a voter campaigns out of turn, a tick apart: the others may hear
 	// of the leader's death a moment later, and refuse until then.
@@ -306,8 +306,8 @@ func (l *Log) heirWhere(may func(core.RaftID) bool) core.RaftID {
 // lookAround is for a voter that no leader talks to while others say that more
 // is committed than it knows: it may have been replaced while it was away.
 //
-// If nobody has delivered those entries, it stays a voter for a while before it tries again:
-// voters that went astray by turns would never all be there for one election.
+// After a failed attempt to fetch those entries, the voter keeps its engine running for a while.
+// Otherwise voters could stop their engines in turn, and never form a quorum for an election.
 func (l *Log) lookAround() {
 	f := &l.follow
 	best := f.furthest()

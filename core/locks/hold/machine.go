@@ -14,8 +14,8 @@ const (
 	// AnswerLimit is how long a holder that does not wait for a taken lock waits for the
 	// node's answer, unless its lease or Options.Timeout asks for more.
 	AnswerLimit = 30 * time.Second
-	// Overtime is how long after Options.WaitLimit the node may still answer, the standby
-	// end, and another machine give up the address.
+	// Overtime is the grace period after Options.WaitLimit. It bounds the wait for the node's
+	// first answer, for the standby to exit, and for an address that is in use.
 	Overtime = 5 * time.Second
 )
 
@@ -224,7 +224,7 @@ func (m *Machine) watchWait() {
 	}
 }
 
-// bounded returns the earlier of at and the end of the overtime of a limited wait.
+// bounded caps the deadline at to Overtime after the wait limit, if there is one.
 func (m *Machine) bounded(at core.Instant) core.Instant {
 	if m.opt.WaitLimit == 0 {
 		return at

@@ -14,8 +14,8 @@ import (
 const (
 	// leaveRetry is how long a phase of a leave waits before it repeats its action.
 	leaveRetry = time.Second
-	// removalLimit is how long a node that has left waits to see Raft remove it. If it was given a
-	// vote just before it left, it never does: it is sent no more entries.
+	// removalLimit bounds the wait for Raft to remove a node that has left. A node that was promoted
+	// just before it left never sees its removal, because it receives no more entries.
 	removalLimit = 10 * time.Second
 )
 

@@ -88,8 +88,8 @@ func (p *Part) Applied(o *ledger.Outcome) {
 	}
 }
 
-// countEnded counts t if the command at a position has ended it since this node started. That
-// excludes the entries that are applied again after a restart.
+// countEnded counts t if the command at log position at ended it. It ignores tasks that ended
+// before this node started, whose entries are replayed after a restart.
 func (p *Part) countEnded(t *wire.Task, at core.Fence) {
 	if t.Final == uint64(at) && t.EndedNanos >= p.view.WallAt(p.view.Self().Started) {
 		p.counters.ended[t.Status]++

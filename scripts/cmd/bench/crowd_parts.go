@@ -57,8 +57,8 @@ func (c *crowd) besideSerf(part, measured string) string {
 	return measured
 }
 
-// complete returns when the last member had seen so many others alive at once. It returns
-// otherwise if the events of a member do not show that, as when it has read the others from its log.
+// complete returns the time by which every member had reported the given number of others
+// alive. If some member never reported that many, it returns the fallback time otherwise.
 func (t told) complete(others int, otherwise time.Time) (at time.Time) {
 	for _, events := range t {
 		alive := map[string]bool{}

@@ -186,7 +186,7 @@ func (b *bench) simulator(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
-// within makes the row of a duration that should not pass a goal; 0 is none.
+// within returns a row that compares measured with the upper limit goal. A zero goal means no limit.
 func within(name string, measured, goal time.Duration) row {
 	if goal == 0 {
 		return row{name, short(measured), "", true}
