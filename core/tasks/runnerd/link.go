@@ -33,7 +33,7 @@ const (
 // Link is a stream of messages between a daemon and its runner process: frames
 // of netutil, each a message of wire.
 type Link struct {
-	conn   net.Conn
+	conn   *net.UnixConn
 	frames *netutil.FrameReader
 
 	mu      sync.Mutex
@@ -43,7 +43,7 @@ type Link struct {
 	written chan struct{} // closed when the writer has ended
 }
 
-func newLink(conn net.Conn) *Link {
+func newLink(conn *net.UnixConn) *Link {
 	l := &Link{conn: conn, frames: netutil.NewFrameReader(conn), wake: make(chan struct{}, 1), written: make(chan struct{})}
 	go l.write()
 	return l
@@ -76,7 +76,8 @@ func (l *Link) write() {
 		l.mu.Unlock()
 		if len(out) > 0 {
 			if _, err := l.conn.Write(out); err != nil {
-				l.conn.Close() // the reader finds that out, too
+				// Receive returns what has arrived and then fails. Close would discard it.
+				_ = l.conn.CloseRead()
 				return
 			}
 		}
@@ -149,7 +150,7 @@ func dial(dataDir, name, build string) (l *Link, hello *wire.RunnerHello, err er
 	err = inDir(dataDir, name, func(path string) error {
 		conn, err := net.DialTimeout("unix", path, helloTime)
 		if err == nil {
-			l = newLink(conn)
+			l = newLink(conn.(*net.UnixConn))
 		}
 		return err
 	})
@@ -163,7 +164,7 @@ func dial(dataDir, name, build string) (l *Link, hello *wire.RunnerHello, err er
 		err = fmt.Errorf("it begins with %T", first.Body)
 	}
 	if err != nil {
-		peer, _ := netutil.PeerOf(l.conn.(*net.UnixConn)) // without it the PID is 0
+		peer, _ := netutil.PeerOf(l.conn) // without it the PID is 0
 		l.Abort()
 		return nil, &wire.RunnerHello{Pid: int64(peer.PID)}, fmt.Errorf("what listens on %s is no runner process: %w", filepath.Join(dataDir, name), err)
 	}

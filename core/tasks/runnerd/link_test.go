@@ -4,6 +4,9 @@ import (
 	"net"
 	"os"
 	"testing"
+
+	"hb/core/wire"
+	"hb/netutil"
 )
 
 func TestARunnerThatDoesNotAnswerIsKnownByItsPID(t *testing.T) {
@@ -24,5 +27,39 @@ func TestARunnerThatDoesNotAnswerIsKnownByItsPID(t *testing.T) {
 	}()
 	if _, hello, err := Dial(dir, ""); err == nil || hello.GetPid() != int64(os.Getpid()) {
 		t.Errorf("Dial = %v, %v; want this process and an error", hello, err)
+	}
+}
+
+func TestAFailedWriteKeepsWhatThePeerSent(t *testing.T) {
+	listener, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = listener.Close() }()
+	conn, err := net.DialUnix("unix", nil, listener.Addr().(*net.UnixAddr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	link := newLink(conn)
+	defer link.Abort()
+	accepted, err := listener.AcceptUnix()
+	if err != nil {
+		t.Fatal(err)
+	}
+	peer := newLink(accepted)
+	peer.Send(&wire.FromRunner{Body: &wire.FromRunner_Hello{Hello: ourHello("last", 0)}})
+	peer.Close()
+
+	link.Send(&wire.ToRunner{})
+	<-link.written
+	if got, err := netutil.PeerOf(conn); err != nil || int(got.PID) != os.Getpid() {
+		t.Errorf("PeerOf = %+v, %v; want this process", got, err)
+	}
+	var m wire.FromRunner
+	if err := link.Receive(&m); err != nil || m.GetHello().GetBuild() != "last" {
+		t.Errorf("Receive = %v, %v; want the peer's last message", &m, err)
+	}
+	if err := link.Receive(&m); err == nil {
+		t.Error("Receive succeeded after the peer's last message")
 	}
 }
