@@ -61,6 +61,7 @@ EOT`)
 	if order[2] != "web1" {
 		t.Errorf("they rebooted as %v; the leader was web1", order)
 	}
+	web1.sh("hb wait ready --timeout 60s") // a machine is up before its node is
 	web1.want("hb task wait "+task+" --timeout 60s && hb tasks --name reboot -o plain", "succeeded")
 	for name, m := range machines {
 		if now := m.sh("cat /proc/sys/kernel/random/boot_id"); now == before[name] {
