@@ -19,7 +19,7 @@ func lockCommand() *cli.Command {
 		Description: lockHelp,
 		Flags: inGroups([][2]string{
 			{"The lock", "nonblock wait conflict-exit-code lease"},
-			{"A service", "address check standby ready check-interval check-timeout prefer"},
+			{"A service", "address check standby standby-timeout ready check-interval check-timeout prefer"},
 			{"Administration", "list move force forget"},
 		}, []cli.Flag{
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait for the lock"},
@@ -27,6 +27,7 @@ func lockCommand() *cli.Command {
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: 1, Usage: "exit with `CODE` if another has the lock (default: 1)"},
 			&cli.DurationFlag{Name: "lease", Usage: "if this machine fails, keep the lock for `DURATION`: 2s to 10s (default: 10s, with --address 2.5s)"},
 			&cli.StringFlag{Name: "standby", Usage: "run `COMMAND`, split at spaces, until this machine has the lock"},
+			&cli.DurationFlag{Name: "standby-timeout", Usage: "kill the standby if it still runs `DURATION` after SIGTERM (default: 30s)"},
 			&cli.BoolFlag{Name: "list", Usage: "list the locks that are held, and who waits for them"},
 			&cli.StringSliceFlag{Name: "address", Usage: "while this machine holds the lock, give it `ADDRESS/BITS@INTERFACE`; can be repeated"},
 			&cli.StringFlag{Name: "check", Usage: "release the lock when `COMMAND` fails twice in a row"},

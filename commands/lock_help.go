@@ -84,11 +84,11 @@ sh -c runs it.
 
 The COMMAND of --standby, split at spaces, runs while another has the lock, like
 a replica that follows its primary. When this machine gets the lock, hb ends
-COMMAND, with SIGTERM and after 30 seconds SIGKILL, and then runs CMD. If
-COMMAND ends by itself, hb does not wait any longer, and exits 125. With -w,
-SIGKILL comes at the latest five seconds after the wait; with -n, COMMAND does
-not run. From the moment hb ends COMMAND it is the holder, and the kernel kills
-it if it is stopped for a lease.
+COMMAND, with SIGTERM and after 30 seconds (--standby-timeout) SIGKILL, and then
+runs CMD. From the moment hb ends COMMAND it is the holder, and the kernel kills
+it if it is stopped for a lease. If COMMAND ends by itself, hb does not wait any
+longer, and exits 125. When -w runs out, hb ends COMMAND in the same way before
+it exits. With -n, COMMAND does not run.
 
 The COMMAND of --ready runs like a check while this machine waits, and says
 whether it could take over, for example whether its replica has caught up. The

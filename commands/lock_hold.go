@@ -53,6 +53,13 @@ func (c *call) addService(cfg *holdd.Config) (err error) {
 			return usage("--%s needs --check or --ready", name)
 		}
 	}
+	switch o.StandbyTimeout = c.Duration("standby-timeout"); {
+	case !c.IsSet("standby-timeout"):
+	case o.StandbyTimeout <= 0:
+		return usage("--standby-timeout must be greater than 0, like 5s")
+	case o.Standby == "":
+		return usage("--standby-timeout needs --standby")
+	}
 	if c.IsSet("ready") && o.Checks.Ready == "" {
 		return usage("--ready needs a command")
 	}

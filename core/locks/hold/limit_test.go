@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -27,12 +28,26 @@ func TestAQueuedWaiterWhoseNodeHangsIsNoConflict(t *testing.T) {
 	b.want("Acquire@0s Release@2s ExitFailed@7s")
 }
 
-func TestTheWaitLimitBoundsTheEndOfTheStandby(t *testing.T) {
-	o := Options{Command: "db", Standby: "replica", Wait: true, WaitLimit: 2 * time.Second}
+func TestTheWaitLimitWarnsOfASlowStandbyAndDoesNotKillIt(t *testing.T) {
+	b := newBench(t, Options{Command: "db", Standby: "replica", Wait: true, WaitLimit: 2 * time.Second})
+	b.keep(6 * time.Second)
+	if len(b.warnings) != 0 {
+		t.Errorf("warnings within the limit: %q", b.warnings)
+	}
+	b.keep(25 * time.Second)
+	b.step(Exited{Role: Standby, Failure: "killed"})
+	b.want("StartStandby@0s Acquire@0s TerminateStandby@1s KillStandby@31s StartCommand@31s")
+	if len(b.warnings) != 1 || !strings.Contains(b.warnings[0], "--standby-timeout") {
+		t.Errorf("warnings = %q, want one that names --standby-timeout", b.warnings)
+	}
+}
+
+func TestTheStandbyTimeoutBoundsTheEndOfTheStandby(t *testing.T) {
+	o := Options{Command: "db", Standby: "replica", Wait: true, WaitLimit: 2 * time.Second, StandbyTimeout: 5 * time.Second}
 	granted := newBench(t, o)
-	granted.keep(7 * time.Second)
+	granted.keep(6 * time.Second)
 	granted.step(Exited{Role: Standby, Failure: "killed"})
-	granted.want("StartStandby@0s Acquire@0s TerminateStandby@1s KillStandby@7s StartCommand@7s")
+	granted.want("StartStandby@0s Acquire@0s TerminateStandby@1s KillStandby@6s StartCommand@6s")
 
 	refused := newBench(t, o)
 	refused.step(Queued{})

@@ -15,7 +15,7 @@ const (
 	// node's answer, unless its lease or Options.Timeout asks for more.
 	AnswerLimit = 30 * time.Second
 	// Overtime is the grace period after Options.WaitLimit. It bounds the wait for the node's
-	// first answer, for the standby to exit, and for an address that is in use.
+	// first answer, and for an address that is in use.
 	Overtime = 5 * time.Second
 )
 
@@ -27,6 +27,8 @@ type Options struct {
 
 	// Lease is the length of the lease; 0 means core.Lease.
 	Lease time.Duration
+	// StandbyTimeout is how long the standby may take to exit after SIGTERM; 0 means 30 seconds.
+	StandbyTimeout time.Duration
 	// Wait makes the holder wait for a lock that is taken.
 	Wait bool
 	// Service makes the holder ask again after it has lost the lock.
@@ -59,6 +61,7 @@ type process struct {
 	running bool
 	ending  bool         // it was sent SIGTERM or SIGKILL
 	killAt  core.Instant // 0: no SIGKILL is due
+	warnAt  core.Instant // when to warn that it outlasts the wait limit; 0: never
 }
 
 // outcome is how a session ends.
@@ -185,6 +188,10 @@ func (m *Machine) advance() {
 		if at := m.procs[role].killAt; at != 0 && m.due(at) {
 			m.kill(role)
 		}
+	}
+	if p := &m.procs[Standby]; p.warnAt != 0 && p.warnAt < p.killAt && m.due(p.warnAt) {
+		p.warnAt = 0
+		m.put(Note{Warn: true, Text: "the wait of -w is over, but " + m.opt.Standby + " has not ended yet; --standby-timeout limits how long it may take"})
 	}
 }
 
@@ -379,8 +386,11 @@ func (m *Machine) start(role Role) {
 // terminate asks a running process to end, once.
 func (m *Machine) terminate(role Role) {
 	if p := &m.procs[role]; p.running && !p.ending {
-		if p.ending, p.killAt = true, m.now.Add(stopWithin); role == Standby {
-			p.killAt = m.bounded(p.killAt)
+		p.ending, p.killAt = true, m.now.Add(stopWithin)
+		if role == Standby && m.opt.StandbyTimeout > 0 {
+			p.killAt = m.now.Add(m.opt.StandbyTimeout)
+		} else if role == Standby {
+			p.warnAt = m.bounded(p.killAt)
 		}
 		m.put(Terminate{Role: role})
 	}

@@ -13,6 +13,7 @@ const start = core.Instant(time.Hour)
 
 // bench drives a machine, and records its effects with the time since its start.
 type bench struct {
+	warnings []string
 	*testing.T
 	m    *Machine
 	now  core.Instant
@@ -33,7 +34,12 @@ func (b *bench) step(ev Event) {
 		case CheckLink:
 			defer b.step(Link{Problem: b.link})
 			continue
-		case Deadline, Renew, Announce, Note:
+		case Note:
+			if f.Warn {
+				b.warnings = append(b.warnings, f.Text)
+			}
+			continue
+		case Deadline, Renew, Announce:
 			continue
 		case Start:
 			text += roleName(f.Role)
