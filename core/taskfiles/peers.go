@@ -3,6 +3,7 @@ package taskfiles
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -93,15 +94,33 @@ func rank(id blobs.ID, peers []Peer, n int, voters bool) (first, rest []Peer) {
 	return first, rest
 }
 
-// sources returns the members to ask for a blob, the likeliest first, and reports whether no
-// other member can have it.
-func (c cluster) sources(id blobs.ID) (addrs []netip.AddrPort, complete bool) {
+// sources returns the members to ask for a blob, the likeliest first, and the others that are up.
+func (c cluster) sources(id blobs.ID) (likely, others []netip.AddrPort) {
 	peers, rest := rank(id, withoutSelf(c.up), c.largeCopies(), true)
-	peers = append(peers, rest...)
-	for _, p := range peers[:min(maxAsked, len(peers))] {
+	var addrs []netip.AddrPort
+	for _, p := range append(peers, rest...) {
 		addrs = append(addrs, p.Addr)
 	}
-	return addrs, !c.isolated && len(addrs) == c.members-1
+	n := min(maxAsked, len(addrs))
+	return addrs[:n:n], addrs[n:]
+}
+
+// search calls get with the likely sources of a blob. If the error is a *blobs.Absent, its Sure
+// means that every member has denied having the blob. An unlikely member that has it is not
+// fetched from: its next repair copies the blob to the likely ones.
+func (m *Manager) search(ctx context.Context, c cluster, id blobs.ID, get func(sources []netip.AddrPort) error) error {
+	likely, others := c.sources(id)
+	err := get(likely)
+	absent, ok := errors.AsType[*blobs.Absent](err)
+	switch {
+	case !ok || !absent.Sure:
+	case c.isolated || len(likely)+len(others) != c.members-1:
+		absent.Sure = false
+	default:
+		rest, ok := errors.AsType[*blobs.Absent](m.Fetcher.Locate(ctx, id, others))
+		absent.Sure = ok && rest.Sure
+	}
+	return err
 }
 
 // Call calls do with a context that ends when the peer is no longer up.

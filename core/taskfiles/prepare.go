@@ -2,7 +2,6 @@ package taskfiles
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -80,12 +79,7 @@ func (m *Manager) withSources(ctx context.Context, id blobs.ID, get func(sources
 	if err != nil {
 		return err
 	}
-	sources, complete := c.sources(id)
-	err = get(sources)
-	if absent, ok := errors.AsType[*blobs.Absent](err); ok && !complete {
-		absent.Sure = false
-	}
-	return err
+	return m.search(ctx, c, id, get)
 }
 
 // unpack creates the directory of an attempt from a bundle of the given size, or empty if r is

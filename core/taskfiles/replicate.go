@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -229,10 +230,9 @@ func (m *Manager) audit(ctx context.Context, c cluster, id blobs.ID, confirmed m
 		}
 		find = m.Fetcher.Locate
 	}
-	sources, complete := c.sources(id)
-	var absent *blobs.Absent
-	if errors.As(find(ctx, id, sources), &absent) {
-		if !absent.Sure || !complete {
+	err := m.search(ctx, c, id, func(sources []netip.AddrPort) error { return find(ctx, id, sources) })
+	if absent, ok := errors.AsType[*blobs.Absent](err); ok {
+		if !absent.Sure {
 			return // a member that could not be asked may have it; look again next time
 		}
 		m.o.Lost(m.store.Path(id))

@@ -3,6 +3,7 @@ package taskfiles
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -273,6 +274,54 @@ func TestALossIsReportedOnceTheLastMemberCanBeAsked(t *testing.T) {
 		away.start()
 		if pass(3 * cleanEvery); reports() != 2 {
 			t.Errorf("%d of the two members that had it report the loss", reports())
+		}
+	})
+}
+
+func TestALargeClusterAsksEveryMemberBeforeItReportsALoss(t *testing.T) {
+	withSites(t, maxAsked+4, 3, func(t *testing.T, s *sites) {
+		contents := noise(1, 5*blobs.PieceSize)
+		id, _ := s.submit(contents)
+		pass(2 * cleanEvery)
+		remove := func() {
+			for _, one := range s.all {
+				if err := os.RemoveAll(one.node.store.Path(id)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		reported := func() bool {
+			return slices.ContainsFunc(s.all, func(one *site) bool { return one.lost.Load() > 0 })
+		}
+
+		// The only copy is on a member that a voter does not ask first.
+		voter := s.all[0].node
+		c, err := voter.cluster(t.Context(), false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, others := c.sources(id)
+		unlikely := s.all[slices.IndexFunc(s.all, func(one *site) bool { return one.at == others[len(others)-1] })]
+		remove()
+		if _, err := unlikely.node.Keep(bytes.NewReader(contents), int64(len(contents))); err != nil {
+			t.Fatal(err)
+		}
+		if absent, ok := errors.AsType[*blobs.Absent](voter.fetch(t.Context(), id)); !ok || absent.Sure {
+			t.Errorf("fetch = %+v, want an Absent that is not sure", absent)
+		}
+		if pass(3 * cleanEvery); reported() {
+			t.Error("reported as lost while a member has it")
+		}
+		if err := voter.fetch(t.Context(), id); err != nil {
+			t.Errorf("after the repair: %v", err)
+		}
+
+		remove()
+		if absent, ok := errors.AsType[*blobs.Absent](voter.fetch(t.Context(), id)); !ok || !absent.Sure {
+			t.Errorf("fetch = %+v, want an Absent that is sure", absent)
+		}
+		if pass(3 * cleanEvery); !reported() {
+			t.Error("no member reports the loss")
 		}
 	})
 }
