@@ -15,6 +15,9 @@ func EntryText(e *api.Entry) string {
 	text, remark := e.Text, ""
 	var refused []string
 	for _, c := range e.Commands {
+		if c.Kind == "requeue" { // a task with --once is not queued again
+			text = strings.Replace(text, "requeue "+Text(c.Task), "take back "+Text(c.Task), 1)
+		}
 		if c.Element != "" {
 			text = strings.ReplaceAll(text, Text(c.Task), c.Element) // which has the ID of the whole task
 		}
@@ -23,9 +26,6 @@ func EntryText(e *api.Entry) string {
 			refused = append(refused, c.Kind)
 		case c.Outcome == "unknown" && c.Kind != "note":
 			remark = " (outcome unknown)"
-		}
-		if c.Kind == "requeue" { // a task with --once is not queued again
-			text = strings.Replace(text, "requeue ", "take back ", 1)
 		}
 		if c.Kind == "fire" {
 			text = regexp.MustCompile(`: due at \d{9,}`).ReplaceAllStringFunc(text, func(due string) string {
