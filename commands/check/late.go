@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,14 +10,11 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/tasks/dispatch"
 )
 
 // lateSearch bounds the search for late runs, which asks about each schedule with an open task.
 const lateSearch = 2 * time.Second
-
-// lacksSlot matches the reasons for which a task waits when its members are full. They have no
-// cause of their own.
-var lacksSlot = regexp.MustCompile(`^(\S+ has no free slot|all \d+ slots of |needs )`)
 
 // lateRuns returns the schedules whose oldest queued task has waited too long for a slot.
 func lateRuns(ctx context.Context, cl *client.Client, v *Facts) (late []string) {
@@ -32,7 +28,7 @@ func lateRuns(ctx context.Context, cl *client.Client, v *Facts) (late []string) 
 		if err != nil || len(page.Tasks) == 0 {
 			continue
 		}
-		if t, err := cl.Task(ctx, page.Tasks[0].ID); err == nil && t.Submitted != nil && t.Waiting != nil && lacksSlot.MatchString(*t.Waiting) {
+		if t, err := cl.Task(ctx, page.Tasks[0].ID); err == nil && t.Submitted != nil && t.Waiting != nil && dispatch.LacksSlot(*t.Waiting) {
 			late = append(late, fmt.Sprintf("%s (task %s, due %s ago)", s.Name, t.ID, render.Duration(v.now.Sub(*t.Submitted))))
 		}
 	}

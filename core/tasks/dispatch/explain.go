@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -94,6 +95,12 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	m.forgetEstimates()
 	return e
 }
+
+var lacksSlot = regexp.MustCompile(`^(\S+ has no free slot|all \d+ slots of |needs )`)
+
+// LacksSlot reports whether a task waits for this reason because its members are full. Such
+// reasons have no core.Cause of their own.
+func LacksSlot(reason string) bool { return lacksSlot.MatchString(reason) }
 
 // waits says why a task waits.
 func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates []Candidate) (string, core.Cause) {
