@@ -51,6 +51,9 @@ func NewServer(b Backend) http.Handler {
 func nothing(mux *http.ServeMux) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		f := core.Faultf(core.CodeUnheard, "the local API has no %s %s", r.Method, r.URL.Path).WithHint("hb-api(7) lists what it has")
+		if slices.Contains(strings.Split(strings.ToUpper(r.URL.EscapedPath()), "/"), "%2F") { // ServeMux matches no wildcard to it
+			f = core.Faultf(core.CodeUnheard, `"/" is not a valid name`)
+		}
 		var allowed []string
 		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost} {
 			if _, pattern := mux.Handler(&http.Request{Method: method, URL: r.URL}); pattern != "/" {
