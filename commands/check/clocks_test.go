@@ -1,11 +1,16 @@
 package check
 
 import (
+	"io"
+	"net"
+	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"hb/core/api"
+	"hb/core/client"
 )
 
 func TestCheckWarnsOfWrongClocksAndWhatTheyLeft(t *testing.T) {
@@ -26,5 +31,28 @@ func TestCheckWarnsOfWrongClocksAndWhatTheyLeft(t *testing.T) {
 		if got := v.Judge(DefaultLimits()); (got.Code == int(Warning)) != (want != "") || !strings.Contains(got.Summary, want) {
 			t.Errorf("want %q, got %s: %s", want, got.Status, got.Summary)
 		}
+	}
+}
+
+func TestWorkFindsWrongClocks(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "s")
+	listener, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	answers := map[string]string{
+		"/v1/status":  `{"schema":"hb.status/1"}`,
+		"/v1/members": `{"schema":"hb.members/1"}`,
+		"/v1/voters":  `{"schema":"hb.voters/1","wrong_clocks":[{"name":"b","ahead_seconds":120}]}`,
+	}
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, answers[r.URL.Path])
+	})}
+	go func() { _ = server.Serve(listener) }()
+	defer func() { _ = server.Close() }()
+
+	found, err := Work(t.Context(), client.New(socket), nil)
+	if err != nil || len(found) != 1 || found[0].What != "wrong clocks: b is 2m ahead" {
+		t.Errorf("Work = %+v, %v; want the clock of b", found, err)
 	}
 }

@@ -38,7 +38,7 @@ func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
 		{"HB CRITICAL - no answer in time", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeTimeout, "no answer in time")} }},
 		{"HB UNKNOWN - closed to you", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeDenied, "closed to you")} }},
 		{"HB CRITICAL - the node is in no cluster yet; ", func(v *Facts) { v.status.Cluster.ID = nil }},
-		{"HB CRITICAL - the node hears none of the others; ", func(v *Facts) { v.status.Health = "isolated" }},
+		{"HB CRITICAL - the node hears none of the others; lab: the state of the other members is unknown", func(v *Facts) { v.status.Health = "isolated" }},
 		{"HB CRITICAL - no leader: 2 are needed; ", func(v *Facts) { v.led, v.status.Plight = false, new("2 are needed") }},
 		{"HB CRITICAL - no leader that a quorum confirms; lab: 3 of 3 members alive |", func(v *Facts) { v.led = false }},
 		{"HB WARNING - dead: b/c; ", func(v *Facts) { v.members.Members[1].Status, v.members.Members[1].Name = "dead", "b|c" }},
