@@ -82,13 +82,15 @@ it exits 125 at the second failure. COMMAND is split at spaces; if one of its
 words is a shell operator (| || & && ; < > >> 2> 2>> 2>&1 >&2, or ! in front),
 sh -c runs it.
 
-The COMMAND of --standby, split at spaces, runs while another has the lock, like
-a replica that follows its primary. When this machine gets the lock, hb ends
-COMMAND, with SIGTERM and after 30 seconds (--standby-timeout) SIGKILL, and then
-runs CMD. From the moment hb ends COMMAND it is the holder, and the kernel kills
-it if it is stopped for a lease. If COMMAND ends by itself, hb does not wait any
-longer, and exits 125. When -w runs out, hb ends COMMAND in the same way before
-it exits. With -n, COMMAND does not run.
+The COMMAND of --standby, split at spaces, runs until this machine has the lock,
+like a replica that follows its primary. Then hb ends COMMAND, with SIGTERM and
+after 30 seconds (--standby-timeout) SIGKILL, and runs CMD. Processes that
+outlive COMMAND get only two seconds, so a wrapper script should use exec. From
+the moment hb ends COMMAND it is the holder, and the kernel kills it if it is
+stopped for a lease. If COMMAND ends by itself, hb does not wait any longer, and
+exits 125. When -w runs out, hb ends COMMAND in the same way before it exits;
+without --standby-timeout it warns if that takes more than five seconds. With
+-n, COMMAND does not run.
 
 The COMMAND of --ready runs like a check while this machine waits, and says
 whether it could take over, for example whether its replica has caught up. The

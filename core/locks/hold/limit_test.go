@@ -42,6 +42,16 @@ func TestTheWaitLimitWarnsOfASlowStandbyAndDoesNotKillIt(t *testing.T) {
 	}
 }
 
+func TestAHangingNodeIsNotBlamedOnTheStandby(t *testing.T) {
+	b := newBench(t, Options{Command: "db", Standby: "replica", Wait: true, WaitLimit: 2 * time.Second})
+	b.pass(8 * time.Second)
+	b.step(Exited{Role: Standby})
+	b.want("StartStandby@0s Acquire@0s TerminateStandby@7s ExitFailed@8s")
+	if len(b.warnings) != 0 {
+		t.Errorf("warnings = %q, want none", b.warnings)
+	}
+}
+
 func TestTheStandbyTimeoutBoundsTheEndOfTheStandby(t *testing.T) {
 	o := Options{Command: "db", Standby: "replica", Wait: true, WaitLimit: 2 * time.Second, StandbyTimeout: 5 * time.Second}
 	granted := newBench(t, o)

@@ -390,7 +390,7 @@ func (m *Machine) terminate(role Role) {
 		if role == Standby && m.opt.StandbyTimeout > 0 {
 			p.killAt = m.now.Add(m.opt.StandbyTimeout)
 		} else if role == Standby {
-			p.warnAt = m.bounded(p.killAt)
+			p.warnAt = max(m.bounded(p.killAt), m.now.Add(Overtime))
 		}
 		m.put(Terminate{Role: role})
 	}
