@@ -2,54 +2,75 @@ package daemon
 
 import (
 	"fmt"
+	"hb/core/overload"
 	"math"
 	"os"
-	"runtime"
-	"strings"
+	"time"
 )
 
-// A runQueue measures how many threads wait for a processor. The kernel counts them for the
-// whole machine, so they are divided by all its cores, also in a container that may use few.
+const (
+	// listEvery is after how many samples a runQueue looks for new threads.
+	listEvery = 8
+	// maxThreads bounds the threads that it samples, each of which takes a file descriptor.
+	maxThreads = 16
+)
+
+// A runQueue measures how long the threads of this process wait for a processor. Unlike the
+// load average, that says nothing of work on cores that the process does not use.
 type runQueue struct {
-	loadavg procFile
-	last    int // the previous sample
-	cores   int // 0 if /proc/loadavg cannot be read
+	threads map[string]*threadTimes // by thread ID
+	samples int
+	at      time.Time // of the previous sample
+	last    int       // its result
+}
+
+// threadTimes holds a thread's schedstat file, and the totals that it last showed.
+type threadTimes struct {
+	file        procFile
+	ran, waited time.Duration
 }
 
 func openRunQueue() runQueue {
-	f, err := openProc("/proc/loadavg")
-	if err != nil {
-		return runQueue{}
-	}
-	stat, _ := os.ReadFile("/proc/stat") // without it, the cores of this process count
-	return runQueue{loadavg: f, last: math.MaxInt, cores: max(strings.Count(string(stat), "\ncpu"), runtime.NumCPU())}
+	return runQueue{threads: map[string]*threadTimes{}, at: time.Now(), last: math.MaxInt}
 }
 
-// waiting returns the number of threads that wait for each core, or 0 if it is unknown. It is
-// the lesser of two samples in a row, because one may fall into a burst that woke this node.
+// waiting returns how many times longer this process has lately waited for a processor than
+// it has run, or 0 if the kernel does not tell. It is the lesser of two samples in a row,
+// because one may fall into a burst.
 func (q *runQueue) waiting() int {
-	if q.cores == 0 {
-		return 0
+	if q.samples%listEvery == 0 || q.last > 0 {
+		q.listThreads()
 	}
-	text, _ := q.loadavg.head() // empty on error
-	before := q.last
-	q.last = waitingPerCore(text, q.cores)
+	var ran, waited time.Duration
+	for id, t := range q.threads {
+		before := *t
+		text, _ := t.file.head()                                      // empty on error
+		if _, err := fmt.Sscan(text, &t.ran, &t.waited); err != nil { // the thread has ended
+			t.file.close()
+			delete(q.threads, id)
+			continue
+		}
+		ran, waited = ran+t.ran-before.ran, waited+t.waited-before.waited
+	}
+	before, now := q.last, time.Now()
+	q.samples, q.at, q.last = q.samples+1, now, overload.WaitRatio(ran, waited, now.Sub(q.at))
 	return min(before, q.last)
 }
 
-// waitingPerCore parses a line such as "0.20 0.18 0.12 3/80 11206", in which 3 threads run
-// or could.
-func waitingPerCore(loadavg string, cores int) int {
-	var average float64
-	var runnable int
-	if _, err := fmt.Sscanf(loadavg, "%f %f %f %d/", &average, &average, &average, &runnable); err != nil {
-		return 0
+func (q *runQueue) listThreads() {
+	entries, _ := os.ReadDir("/proc/self/task") // without it, late timers still show overload
+	for _, e := range entries {
+		if q.threads[e.Name()] != nil || len(q.threads) == maxThreads {
+			continue
+		}
+		if f, err := openProc("/proc/self/task/" + e.Name() + "/schedstat"); err == nil {
+			q.threads[e.Name()] = &threadTimes{file: f}
+		}
 	}
-	return max(runnable/cores-1, 0)
 }
 
 func (q *runQueue) close() {
-	if q.cores != 0 {
-		q.loadavg.close()
+	for _, t := range q.threads {
+		t.file.close()
 	}
 }

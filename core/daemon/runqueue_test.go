@@ -1,17 +1,23 @@
 package daemon
 
-import "testing"
+import (
+	"os"
+	"testing"
+	"time"
+)
 
-func TestTheRunQueueIsCountedForEachCore(t *testing.T) {
-	for text, want := range map[string]int{
-		"0.20 0.18 0.12 1/80 11206\n":   0,
-		"0.20 0.18 0.12 4/80 11206\n":   0,
-		"99.00 9.18 0.12 84/900 112\n":  20,
-		"0.20 0.18 0.12 -50/80 11206\n": 0,
-		"":                              0,
-	} {
-		if got := waitingPerCore(text, 4); got != want {
-			t.Errorf("%q: %d, want %d", text, got, want)
-		}
+func TestTheRunQueueReadsTheThreadsOfThisProcess(t *testing.T) {
+	if _, err := os.Stat("/proc/self/schedstat"); err != nil {
+		t.Skip("SKIPPED: this kernel has no schedstat files, so reading them is NOT tested")
+	}
+	q := openRunQueue()
+	defer q.close()
+	q.waiting()
+	var ran time.Duration
+	for _, thread := range q.threads {
+		ran += thread.ran
+	}
+	if len(q.threads) < 2 || ran == 0 {
+		t.Errorf("%d threads have run for %v", len(q.threads), ran)
 	}
 }

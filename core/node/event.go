@@ -96,8 +96,8 @@ type (
 	// Clock tells the wall clock: Unix time minus the Instant of Step.
 	Clock struct{ Offset time.Duration }
 
-	// Measured brings a fresh sample of this machine's load. Waiting is how many threads
-	// wait for each of its cores.
+	// Measured brings a fresh sample of this machine's load. Waiting is how many times longer
+	// this process has lately waited for a processor than it has run.
 	Measured struct {
 		Load    core.Load
 		Waiting int

@@ -7,7 +7,7 @@
 // optional work, is longer by the gauge's slack. Commits and answers never wait for it.
 //
 // The slack is ten times the recent delay, for which there are three kinds of evidence. Late
-// timers show a CPU quota or a crowded hypervisor. A long run queue shows a crowded kernel,
+// timers show a CPU quota or a crowded hypervisor. Time spent in the run queue shows a crowded kernel,
 // which wakes idle processes on time while busy ones, such as a leader, starve. Datagrams
 // that wait for the node show that it takes in more than it can handle. There is no
 // slack on a machine that is merely busy, nor after a single pause, however long: the
@@ -25,6 +25,9 @@ const (
 	onTime = 15 * time.Millisecond
 	// perWaiting is the delay that each thread causes that waits for the same core.
 	perWaiting = 5 * time.Millisecond
+	// usualWaitShare is the part of the time for which a node may wait for a processor on a
+	// machine that is merely busy.
+	usualWaitShare = 20
 	// factor is the ratio of slack to delay.
 	factor = 10
 	// MaxSlack is the greatest slack.
@@ -49,7 +52,7 @@ func (g *Gauge) Observe(now, due core.Instant) {
 	}
 }
 
-// ObserveQueue records how many threads wait for each core of the machine.
+// ObserveQueue records the [WaitRatio] of this process.
 func (g *Gauge) ObserveQueue(now core.Instant, waiting int) {
 	g.raise(now, time.Duration(waiting)*perWaiting)
 }
@@ -77,4 +80,10 @@ func (g *Gauge) Slack() time.Duration {
 		return 0
 	}
 	return factor * g.late
+}
+
+// WaitRatio returns the ratio of waiting to running in an interval, without the usual waiting.
+// Under a fair scheduler it is the number of threads that compete for each core.
+func WaitRatio(ran, waited, interval time.Duration) int {
+	return int(max(0, waited-max(interval, time.Second)/usualWaitShare) / max(ran, 2*time.Millisecond))
 }

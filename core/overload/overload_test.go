@@ -62,3 +62,21 @@ func TestABacklogCountsIfItLasts(t *testing.T) {
 		t.Errorf("slack %v, want 20s", g.Slack())
 	}
 }
+
+func TestOnlyUnusualWaitingCounts(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name        string
+		ran, waited time.Duration
+		want        int
+	}{
+		{"asleep", 0, 0, 0},
+		{"idle on a busy machine", 2 * ms, 40 * ms, 0},
+		{"working on a busy machine", 400 * ms, 500 * ms, 1},
+		{"one of 200 that start on two cores", 8 * ms, 610 * ms, 70},
+	} {
+		if got := WaitRatio(c.ran, c.waited, time.Second); got != c.want {
+			t.Errorf("%s: %d, want %d", c.name, got, c.want)
+		}
+	}
+}

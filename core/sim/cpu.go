@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hb/core/node"
+	"hb/core/overload"
 )
 
 // What things cost on one core. The figures are rounded from a profile of 100 real nodes
@@ -36,6 +37,9 @@ type process struct {
 	debt   time.Duration // charged, and not yet paid for by turns
 	queued bool          // it has a turn, or waits for one
 	used   time.Duration
+
+	since       moment        // when it began to wait for its turn
+	ran, waited time.Duration // since the last call of waiting
 }
 
 func newCPU(w *World) *cpu {
@@ -53,7 +57,7 @@ func (c *cpu) wake(h *host) *process {
 		c.tasks[h] = p
 	}
 	if !p.queued {
-		p.queued, c.ready = true, append(c.ready, h)
+		p.queued, p.since, c.ready = true, c.w.now, append(c.ready, h)
 	}
 	if !c.busy {
 		c.busy = true
@@ -118,20 +122,24 @@ func (c *cpu) turn() {
 	}
 	used := costWakeUp + min(p.debt, timeSlice)
 	p.debt, p.used = p.debt-min(p.debt, timeSlice), p.used+used
+	p.ran, p.waited = p.ran+time.Duration(float64(used)/min(c.cores, 1)), p.waited+c.w.now-p.since
 	c.w.after(time.Duration(float64(used)/c.cores), func() {
 		if p.queued = p.debt > 0 || len(p.work) > 0; p.queued {
-			c.ready = append(c.ready, h)
+			p.since, c.ready = c.w.now, append(c.ready, h)
 		}
 		c.turn()
 	})
 }
 
-// waiting returns how many hosts wait for each core.
-func (c *cpu) waiting() int {
+// waiting returns the ratio of waiting to running of a host since the last call.
+func (c *cpu) waiting(h *host) int {
 	if c == nil {
 		return 0
 	}
-	return int(float64(len(c.ready)) / max(c.cores, 1))
+	p := c.tasks[h]
+	ratio := overload.WaitRatio(p.ran, p.waited, measureEvery)
+	p.ran, p.waited = 0, 0
+	return ratio
 }
 
 // CPUTime returns the processor time that all hosts have used; 0 without Options.Cores.

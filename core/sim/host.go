@@ -301,7 +301,7 @@ func (h *host) measure() {
 	busy := uint16(h.luck.IntN(300))
 	load := core.Load{Stress: busy, BusyPermille: busy, FreeMemoryMiB: 2048 + uint32(h.luck.IntN(2048))}
 	load.Slots = uint16(h.w.options.Slots)
-	h.deliver(h.life, node.Measured{Load: load, Waiting: h.w.cpu.waiting()})
+	h.deliver(h.life, node.Measured{Load: load, Waiting: h.w.cpu.waiting(h)})
 	next := measureEvery
 	if h.w.cpu != nil { // hosts that measured in step would always find each other in the run queue
 		next += time.Duration(h.luck.Int64N(int64(measureEvery / 2)))
