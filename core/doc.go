@@ -28,6 +28,7 @@
 //	fetch, items, bundle, delta, metric   formats that the API's users share
 //	wire, config, enroll, proc            messages, hb.toml, joining, processes
 //	agenda, overload                      virtual time; slowing down when short of CPU
+//	mark                                  rare branches that the simulator must reach
 //	platform                              what the Go library needs of Linux
 //	retention                             deleting the results of tasks
 //

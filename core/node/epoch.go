@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/mark"
 	"hb/core/wire"
 )
 
@@ -83,6 +84,7 @@ func (n *Node) superseded(from netip.AddrPort, theirs core.Epoch) {
 	ours := n.self.Epoch
 	switch {
 	case theirs.Number() > ours.Number() && n.view.Leaderless() >= abandonAfter:
+		n.opts.Marks.Hit(mark.EpochSuperseded)
 		n.stop(core.Faultf(core.CodeBadInput, "the cluster %s was recovered without this node: it is in epoch %v, and this node's log in epoch %v (according to %v)",
 			n.self.ClusterName, theirs, ours, from).
 			WithHint("hb recover --rejoin moves the old log aside, without deleting it, and lets the node join again"))

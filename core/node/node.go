@@ -49,6 +49,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/links/clocks"
+	"hb/core/mark"
 	"hb/core/membership"
 	"hb/core/membership/detect/kinds"
 	"hb/core/membership/discover"
@@ -194,6 +195,7 @@ func (n *Node) identify(from Restored) {
 	}
 	if n.self.Joined && from.Damaged != nil {
 		// What was promised under the old raft ID may be forgotten.
+		n.opts.Marks.Hit(mark.NewRaftID)
 		n.self.Raft = core.RaftID(nonzero(n.opts.Rand))
 		n.saveIdentity(n.self.Cluster, n.self.ClusterName)
 		n.log(true, fmt.Sprintf("this node's log is damaged: %v; copying it from the other members, as raft ID %s", from.Damaged, n.self.Raft))
@@ -228,10 +230,10 @@ func (n *Node) makeMachines(from Restored) {
 		Seeds: n.opts.Seeds, Beacons: n.opts.Beacons, Rand: n.fork(), Overload: n.opts.Overload,
 	})
 	n.replog = replog.New(replog.Options{
-		Self: n.self.Raft, Node: n.self.ID, Rand: n.fork(), Limits: n.opts.Log, Overload: n.opts.Overload,
+		Self: n.self.Raft, Node: n.self.ID, Rand: n.fork(), Limits: n.opts.Log, Marks: n.opts.Marks, Overload: n.opts.Overload,
 	}, replog.Restored{
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,
-		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex, Damaged: from.Damaged != nil,
+		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex,
 	})
 	n.clocks = clocks.New(n.self.ID)
 	n.clocks.Resume(lastWall(from, n.ledger.Wall()))

@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
+	"hb/core/mark"
 	"hb/core/membership/detect/kinds"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
@@ -44,6 +45,8 @@ type Options struct {
 	Period time.Duration
 	// Overload is the gauge that the node keeps up to date, for a driver that reads it too.
 	Overload *overload.Gauge
+	// Marks records the rare branches that were taken; nil outside the simulator.
+	Marks *mark.Set
 	// Slots is how many tasks run here at once; default 1.
 	Slots int
 	// Boot is the kernel's boot ID, by which a reboot is told from a new start of the node.

@@ -19,6 +19,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/admission"
+	"hb/core/node/commit"
 	"hb/core/node/keys"
 	"hb/core/node/lifecycle"
 	"hb/core/node/locks"
@@ -114,11 +115,15 @@ func TestEveryRequestEndsWithItsTimeOrItsClientOrItsNode(t *testing.T) {
 				return s
 			}
 
+			limit := 12 * time.Second
+			if world == "disk hangs" {
+				limit = commit.SlowCommitLimit + time.Second
+			}
 			s := ask()
-			s.pass(12 * time.Second)
+			s.pass(limit)
 			_, held := q.(locks.Hold) // its part keeps it, not the table
 			if s.open() > 0 && !(endless && (len(s.waiters()) == 1 || held && s.n.locks.Next() != core.Never)) {
-				t.Errorf("%s: no last answer after 12 seconds", name)
+				t.Errorf("%s: no last answer after %v", name, limit)
 			}
 			if got := s.replies[9999]; s.open() == 0 && (len(got) == 0 || !got[len(got)-1].Last) {
 				t.Errorf("%s: dropped without a last answer", name)
@@ -126,7 +131,7 @@ func TestEveryRequestEndsWithItsTimeOrItsClientOrItsNode(t *testing.T) {
 
 			s = ask()
 			s.tell(Gone{ID: 9999})
-			s.pass(12 * time.Second)
+			s.pass(limit)
 			if s.open() > 0 || len(s.waiters()) > 0 || s.proposals() > 0 || s.n.following && !strings.HasSuffix(world, "leader") && s.stopped == nil {
 				t.Errorf("%s: of a client that has gone there is still %v, and %d proposals", name, s.waiters(), s.proposals())
 			}

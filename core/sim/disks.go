@@ -30,6 +30,18 @@ func (w *World) Wipe(i int) {
 	delete(w.referee.who, i)
 }
 
+// DelaySyncs adds d to each sync of a host's disk from now on.
+func (w *World) DelaySyncs(i int, d time.Duration) {
+	w.trace.note(w.hosts[i], "its syncs take %s longer", d)
+	w.hosts[i].storage.delay = d
+}
+
+// StallDisk holds back the syncs that a host begins within d until d has passed.
+func (w *World) StallDisk(i int, d time.Duration) {
+	w.trace.note(w.hosts[i], "its disk stalls for %s", d)
+	w.hosts[i].storage.stalled = w.now + d
+}
+
 // FailSync makes the next sync of a host's disk fail, with EIO.
 func (w *World) FailSync(i int) {
 	w.trace.note(w.hosts[i], "the next sync fails")

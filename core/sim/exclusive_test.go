@@ -87,11 +87,12 @@ func cutFrom(w *World, host int) {
 	}
 }
 
-// minority cuts off the holder together with whoever leads, or with one more.
+// minority cuts off the holder together with the leader or, if the holder votes itself, with a
+// member that does not.
 func minority(w *World, holder int) {
 	with := w.Leader()
-	if with == holder {
-		with = (holder + 1) % 5
+	for w.votes(holder) && w.votes(with) {
+		with = (with + 1) % 5
 	}
 	var rest []int
 	for i := range 5 {

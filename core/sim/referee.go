@@ -200,6 +200,9 @@ func (r *referee) frame(h *host, f frameHead) {
 	if f.leads {
 		r.raft[f.raft] = h.i
 		r.check("one leader a term", r.leaders.claim(f.term, f.raft))
+		if f.term > h.storage.term {
+			r.w.fail("a leader's term is on its disk", "%s leads term %d, and has synced term %d", h.name, f.term, h.storage.term)
+		}
 	}
 }
 

@@ -53,6 +53,7 @@ func submit(id core.TaskID) *wire.Command {
 }
 
 func leads(w *World, host int, term uint64) {
+	w.hosts[host].storage.term = term
 	kind, raft := raftpb.MsgHeartbeat, uint64(100+host)
 	m, err := proto.Marshal(&raftpb.Message{Type: &kind, Term: &term, From: &raft})
 	if err != nil {
@@ -183,4 +184,13 @@ func TestTheEndOfARunSeesTasksThatDoNotEnd(t *testing.T) {
 	w.crowd.tasks = []core.TaskID{id}
 	w.eachEnded()
 	broken(t, w, "no acknowledged task is lost")
+}
+
+func TestTheRefereeSeesALeaderWhoseTermIsNotOnDisk(t *testing.T) {
+	w := watched(t, 3, nil)
+	w.hosts[0].storage.term = 3
+	w.referee.frame(w.hosts[0], frameHead{from: 1, leads: true, term: 4, raft: 100})
+	if w.broken == nil || w.broken.Invariant != "a leader's term is on its disk" {
+		t.Errorf("got %v", w.Err())
+	}
 }

@@ -28,7 +28,10 @@ type storage struct {
 	cutting bool // the power goes in the middle of what it does next
 	jobs    []node.Effect
 	busy    bool
-	snapped uint64 // the index of the last snapshot of this process
+	snapped uint64        // the index of the last snapshot of this process
+	term    uint64        // the highest Raft term that is synced
+	stalled moment        // until when no sync ends
+	delay   time.Duration // added to each sync
 }
 
 func newStorage(h *host) *storage {
@@ -42,6 +45,7 @@ func (s *storage) open() (*store.Restored, error) {
 		return nil, err
 	}
 	s.store, s.jobs, s.busy, s.snapped = opened, nil, false, 0
+	s.term = restored.Hard.GetTerm()
 	return restored, nil
 }
 
@@ -54,11 +58,11 @@ func (s *storage) abandon() {
 	s.store, s.jobs, s.busy = nil, nil, false
 }
 
-// latency draws the time of one sync.
-func (s *storage) latency() time.Duration {
+// latency draws the time that n syncs in a row take.
+func (s *storage) latency(n int) time.Duration {
 	o := s.h.w.options.Disk
 	d := o.Sync + time.Duration(s.h.luck.ExpFloat64()*float64(o.Jitter))
-	return d * time.Duration(s.slow)
+	return max(0, s.stalled-s.h.w.now) + time.Duration(n)*(s.delay+d*time.Duration(s.slow))
 }
 
 // put adds a job for the writer.
@@ -78,7 +82,7 @@ type drafted struct {
 // draft writes a snapshot of the node's own beside the log, and hands it to the
 // writer.
 func (s *storage) draft(e node.SaveSnapshot) {
-	s.h.ifRunning(s.latency()*3, func() {
+	s.h.ifRunning(s.latency(3), func() {
 		s.h.w.referee.snapshot(s.h, e.Index, e.Ledger.Bytes()) // now, to see that it is what it was
 		d, err := store.NewDraft(s.disk, metaOf(e), e.Ledger)
 		switch {
@@ -111,12 +115,12 @@ func (s *storage) work() {
 	if len(group) == 0 {
 		job := s.jobs[0]
 		s.jobs = s.jobs[1:]
-		s.h.ifRunning(s.latency()*3, func() { s.alone(job) })
+		s.h.ifRunning(s.latency(3), func() { s.alone(job) })
 		return
 	}
 	g := gather(group)
 	s.patiently(func() error { return g.write(s.store) }, func() {
-		s.h.ifRunning(s.latency(), func() { s.sync(g) })
+		s.h.ifRunning(s.latency(1), func() { s.sync(g) })
 	})
 }
 
@@ -148,6 +152,7 @@ func groupLength(jobs []node.Effect) int {
 type group struct {
 	log, journal       []*wire.Record
 	logSeq, journalSeq uint64
+	term               uint64 // of the last hard state in log, or 0
 }
 
 func gather(jobs []node.Effect) (g group) {
@@ -157,6 +162,11 @@ func gather(jobs []node.Effect) (g group) {
 			g.log, g.logSeq = append(g.log, e.Records...), e.Seq
 		case node.Journal:
 			g.journal, g.journalSeq = append(g.journal, e.Records...), e.Seq
+		}
+	}
+	for _, r := range g.log {
+		if hard := (&raftpb.HardState{}); r.GetHardState() != nil && wire.Unmarshal(r.GetHardState(), hard) == nil {
+			g.term = hard.GetTerm()
 		}
 	}
 	return g
@@ -181,6 +191,7 @@ func (s *storage) sync(g group) {
 	s.patiently(func() error { return s.syncFiles(g) }, func() {
 		life := s.h.life
 		if g.logSeq != 0 {
+			s.term = max(s.term, g.term)
 			s.h.deliver(life, node.Synced{Seq: g.logSeq})
 		}
 		if g.journalSeq != 0 {

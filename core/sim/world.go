@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/agenda"
+	"hb/core/mark"
 	"hb/core/node"
 )
 
@@ -33,6 +34,7 @@ type World struct {
 	calls   uint64
 	broken  *Violation
 	steps   uint64
+	marks   mark.Set
 	restore func()
 	// build makes the machine of a host; tests put toys here.
 	build func(*host) (machine, error)

@@ -88,7 +88,7 @@ func TestANodeWhoseDiskIsFullWaitsForRoomAndLosesNothing(t *testing.T) {
 		if _, ok := c.Answer().(tasks.Submitted); ok {
 			ids = append(ids, id)
 		}
-		if w.Leader() != full {
+		if pass(t, w, 20*time.Millisecond); w.Leader() != full {
 			break
 		}
 	}

@@ -5,7 +5,7 @@ package tidy
 // Floors 1 and 2 are pure state machines; commands and scripts are above all floors.
 func floors() [][]string {
 	return [][]string{
-		0: {"core", "agenda", "bundle", "delta", "fetch", "items", "metric", "overload", "platform", "wire", "text", "files", "links/quorum"},
+		0: {"core", "agenda", "bundle", "delta", "fetch", "items", "mark", "metric", "overload", "platform", "wire", "text", "files", "links/quorum"},
 		1: {"membership", "links", "consensus", "tasks", "locks", "trust"},
 		2: {"node"},
 		3: {

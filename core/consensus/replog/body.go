@@ -5,6 +5,8 @@ import (
 	"io"
 
 	"hb/core/wire"
+
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 // Body is what a snapshot holds, for those who pull it. A ledger's version is one:
@@ -34,4 +36,9 @@ func (r Restored) body() Body {
 		return r.Body
 	}
 	return plainBody(r.Snapshot.GetData())
+}
+
+// bodiless returns s without its body.
+func bodiless(s *raftpb.Snapshot) *raftpb.Snapshot {
+	return &raftpb.Snapshot{Metadata: s.GetMetadata()}
 }

@@ -15,8 +15,8 @@ func (w *world) describe() string {
 			continue
 		}
 		leader, term := s.log.Leader()
-		fmt.Fprintf(&b, "site %d: term %d leader %d last %d commit %d applied %d conf %v engine %v astray %v doubt %v\n", s.n, term, leader, s.log.LastIndex(),
-			s.log.Commit(), s.log.Applied(), s.log.state.conf, s.log.engine != nil, s.log.follow.astray, s.log.doubt.held)
+		fmt.Fprintf(&b, "site %d: term %d leader %d last %d commit %d applied %d conf %v engine %v pulls %v doubt %v\n", s.n, term, leader, s.log.LastIndex(),
+			s.log.Commit(), s.log.Applied(), s.log.state.conf, s.log.engine != nil, s.log.pulls(), s.log.doubt.held)
 	}
 	b.WriteString(strings.Join(w.notes[max(0, len(w.notes)-10):], "\n"))
 	return b.String()

@@ -1,7 +1,10 @@
 package replog
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"time"
 
 	"hb/core"
 	"hb/core/wire"
@@ -14,8 +17,11 @@ import (
 type disk struct {
 	seq     uint64
 	pending []pending // in order of their seq
-	durable uint64    // entries up to here are on disk
 	wrote   *raftpb.HardState
+
+	since core.Instant  // when the disk last finished an append, or ceased to be idle
+	took  time.Duration // how long its last sync took
+	probe diskProbe     // since then
 
 	// installing is the index of a snapshot that replaces the log and is not
 	// saved yet; until then nothing is appended behind it.
@@ -35,10 +41,21 @@ type disk struct {
 // before it, are durable.
 type pending struct {
 	seq     uint64
-	at      core.Instant
-	last    uint64 // the log's last index with this append
+	vote    bool   // it has a new vote
+	first   uint64 // the index of its first entry, or 0
 	records []*wire.Record
 	replies []*raftpb.Message
+}
+
+// writesVote reports whether a vote is on its way to the disk.
+func (d *disk) writesVote() bool {
+	return slices.ContainsFunc(d.pending, func(p pending) bool { return p.vote })
+}
+
+// Stored reports whether the log up to index is applied, and on this member's own disk.
+func (l *Log) Stored(index uint64) bool {
+	return index <= l.state.applied && l.disk.installing == 0 &&
+		!slices.ContainsFunc(l.disk.pending, func(p pending) bool { return 0 < p.first && p.first <= index })
 }
 
 // write hands entries, and the hard state if it says more than what the disk
@@ -49,8 +66,9 @@ type pending struct {
 // again after a restart.
 func (l *Log) write(entries []*raftpb.Entry, replies []*raftpb.Message) {
 	l.tail.append(entries)
-	p := pending{at: l.now, last: l.tail.last(), replies: replies}
+	p := pending{replies: replies, vote: l.state.hard.GetVote() != 0 && promises(l.state.hard, l.disk.wrote)}
 	for _, e := range entries {
+		p.first = cmp.Or(p.first, e.GetIndex())
 		p.records = append(p.records, &wire.Record{Body: &wire.Record_Entry{Entry: marshal(e)}})
 	}
 	if len(entries) > 0 || promises(l.state.hard, l.disk.wrote) {
@@ -90,6 +108,9 @@ func (l *Log) unwritten() bool {
 }
 
 func (l *Log) issue(p pending) {
+	if !l.Unsynced() {
+		l.disk.since = l.now
+	}
 	l.disk.seq++
 	p.seq = l.disk.seq
 	l.emit(Append{Seq: p.seq, Records: p.records})
@@ -97,13 +118,14 @@ func (l *Log) issue(p pending) {
 	l.disk.pending = append(l.disk.pending, p)
 }
 
-// flushCommit writes a commit index that found nothing to ride on.
+// flushCommit writes a commit index that found nothing to ride on. It waits until the disk has
+// been idle for as long as a sync takes, so that it does not delay the next entry.
 func (l *Log) flushCommit() {
-	if len(l.disk.pending) > 0 || l.disk.installing != 0 || l.state.hard.GetTerm() == 0 {
+	if len(l.disk.pending) > 0 || l.disk.installing != 0 || l.Term() == 0 || l.now.Sub(l.disk.since) < min(l.disk.took, slowestSync) {
 		return
 	}
 	if records := l.hardRecord(); len(records) > 0 {
-		l.issue(pending{at: l.now, last: l.tail.last(), records: records})
+		l.issue(pending{records: records})
 	}
 }
 
@@ -114,8 +136,11 @@ func (l *Log) synced(seq uint64) {
 	}
 	done := l.disk.pending[:n:n]
 	l.disk.pending = l.disk.pending[n:]
+	l.disk.since, l.disk.took, l.disk.probe = l.now, l.now.Sub(l.disk.since), diskProbe{}
 	for _, p := range done {
-		l.disk.durable = max(l.disk.durable, p.last)
+		if e := &l.election; p.vote {
+			e.voted, e.voteTime = l.now, max(e.voteTime, l.disk.took)
+		}
 		l.deliver(p.replies)
 	}
 }
@@ -131,40 +156,27 @@ func (l *Log) deliver(replies []*raftpb.Message) {
 	}
 }
 
-// install makes a snapshot from elsewhere the ground that the log stands on,
-// with entries behind it. Everything promised before waits for it, too.
-func (l *Log) install(s *raftpb.Snapshot, entries []*raftpb.Entry, replies []*raftpb.Message) {
+// install replaces the log by a snapshot that was pulled. Later appends wait until it is saved.
+func (l *Log) install(s *raftpb.Snapshot, body Body) {
 	at := s.GetMetadata()
-	l.tail.reset(s, l.follow.arrived(s))
-	l.state.applied = at.GetIndex()
-	l.state.conf = at.GetConfState()
-	term, vote := l.state.hard.GetTerm(), l.state.hard.GetVote()
-	if term < at.GetTerm() {
-		term, vote = at.GetTerm(), 0
-	}
-	l.state.hard = hardState(term, vote, max(l.Commit(), at.GetIndex()))
-
-	var waiting []*raftpb.Message
-	for _, p := range l.disk.blocked {
-		waiting = append(waiting, p.replies...)
-	}
+	l.commitPulled(position{at.GetTerm(), at.GetIndex()})
+	l.tail.reset(s, body)
+	l.state.applied, l.state.conf = at.GetIndex(), at.GetConfState()
 	l.disk.installing, l.disk.blocked = at.GetIndex(), nil
 	l.disk.made, l.disk.madeBody, l.disk.asked, l.disk.grown = nil, nil, 0, 0
 	// The log may be written anew under the snapshot: say the hard state again.
 	l.disk.wrote = nil
 	l.emit(Install{Snapshot: s})
 	l.noteConf()
-	l.write(entries, append(waiting, replies...))
+	l.write(nil, nil)
 }
 
 func (l *Log) saved(index uint64) {
 	if l.disk.installing != 0 && index >= l.disk.installing {
-		l.disk.durable = l.disk.installing
 		l.disk.installing = 0
 		blocked := l.disk.blocked
 		l.disk.blocked = nil
 		for _, p := range blocked {
-			p.at = l.now
 			if len(p.records) > 0 {
 				l.issue(p)
 				continue

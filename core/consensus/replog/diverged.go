@@ -2,6 +2,7 @@ package replog
 
 import (
 	"hb/core"
+	"hb/core/mark"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -24,6 +25,7 @@ func (l *Log) contradicts(m *raftpb.Message) bool {
 		differs = l.rulesOut(at)
 	}
 	if differs {
+		l.opt.Marks.Hit(mark.AppendContradicts)
 		l.emit(Diverged{Leader: core.RaftID(m.GetFrom()), Index: min(at.index, l.Commit())})
 	}
 	return differs

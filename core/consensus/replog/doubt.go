@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/mark"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -49,6 +50,7 @@ func (l *Log) startDoubt(held position) {
 	if held.index == 0 || !l.tail.lastPosition().less(held) {
 		return
 	}
+	l.opt.Marks.Hit(mark.TornLog)
 	h := l.state.hard
 	if h.GetTerm() < held.term {
 		l.state.hard = hardState(held.term, uint64(l.opt.Self), h.GetCommit())
@@ -70,6 +72,7 @@ func (l *Log) doubts() bool {
 		return false
 	}
 	if len(l.Witnesses()) == 1 {
+		l.opt.Marks.Hit(mark.OnlyVoterTorn)
 		l.warnf("a crash cut short the last write to this node's log, up to entry %d; as the only voter, this node continues from entry %d",
 			d.held.index, l.tail.last())
 		*d = doubt{void: d.void, asking: d.asking}
@@ -114,7 +117,10 @@ func (l *Log) doubtTakes(m *raftpb.Message) bool {
 	}
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
-		return position{m.GetLogTerm(), m.GetIndex()}.less(l.doubt.held)
+		if (position{m.GetLogTerm(), m.GetIndex()}).less(l.doubt.held) {
+			l.opt.Marks.Hit(mark.VoteWithheld)
+			return true
+		}
 	case raftpb.MsgTimeoutNow:
 		return true
 	}
@@ -178,11 +184,15 @@ func (l *Log) censusCame(m *raftpb.Message) {
 		if !answered && !l.isVoid(id) {
 			return
 		}
+		if !answered {
+			l.opt.Marks.Hit(mark.CensusSkipsVoid)
+		}
 		if best.less(p) {
 			best = p
 		}
 	}
 	if best.less(d.held) {
+		l.opt.Marks.Hit(mark.CensusLowersDoubt)
 		l.warnf("a crash cut short the last write to this node's log, up to entry %d, and no other voter has what it contained; the voters continue from the longest log, which ends at entry %d",
 			d.held.index, best.index)
 		d.held = best

@@ -250,7 +250,7 @@ func TestADamagedMemberFollowsUnderANewID(t *testing.T) {
 	s := w.follower()
 	old := s.raft
 	w.crash(s, true)
-	s.disk.entries, s.disk.damaged = s.disk.entries[:3:3], true
+	s.disk.entries = s.disk.entries[:3:3]
 	s.raft = core.RaftID(200)
 	w.start(s)
 	w.until("it follows", 10*time.Second, w.level)
@@ -259,18 +259,6 @@ func TestADamagedMemberFollowsUnderANewID(t *testing.T) {
 		return w.votersAre(3)() && w.leader().log.Role(s.raft) == "voter" && w.leader().log.Role(old) == "member"
 	})
 	w.commit("x")
-}
-
-func TestADamagedMemberWhoseIDVotesRunsNoEngine(t *testing.T) {
-	snap := Genesis(1, nil)
-	l := New(Options{Self: 1, Node: 1, Rand: newWorld(t, 1).rng}, Restored{Snapshot: snap, Damaged: true})
-	for i := range core.Instant(100) {
-		for _, e := range l.Step(1+i*core.Instant(200*time.Millisecond), Tick{}) {
-			if _, ok := e.(Send); ok || l.Leading() {
-				t.Fatalf("it takes part: %v", e)
-			}
-		}
-	}
 }
 
 func TestAVoterThatLostWhatItHadConfirmedFetchesItAgain(t *testing.T) {

@@ -1,11 +1,12 @@
 package replog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"hb/core"
+	"hb/core/mark"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -26,48 +27,29 @@ type lead struct {
 	told  LeaderIs
 	ready uint64 // the term of Led; 0: not leading, or not ready to plan
 
-	// What shows that a leader is gone, or unfit (failover.go).
-	lost      map[core.RaftID]*loss
-	early     early
-	outOfTurn int          // ticks until this voter campaigns out of turn; 0: it does not
-	retries   int          // how often it still does so
-	silent    int          // ticks since a leader said something
-	waited    int          // the same, in ticks that overload does not stretch
-	unheard   core.Instant // when this voter last gave a leader up that others hear; 0: long ago
-	stalled   bool
-	snapping  map[core.RaftID]snapping
+	heard   core.Instant // when a leader last sent something
+	silent  int          // the engine's ticks since then
+	unheard core.Instant // when this voter last pulled for want of a leader; 0 if long ago
+
+	// These belong to a leader.
+	snapshots map[core.RaftID]sentSnapshot
+	transfer  transfer
 	news      news
 }
 
-// snapping is a snapshot that a peer was told to pull.
-type snapping struct {
-	index uint64 // of the first that it was told of: it goes on with what it began
-	ticks int    // since it was told last
-}
-
-// electionTimeout is the shortest time after which this member elects anew, and as a leader
-// takes its disk for stalled: both may only seem so to one that is late itself.
-func (l *Log) electionTimeout() time.Duration {
-	return electionTicks * (l.opt.Tick + l.late.extra())
-}
-
-// switchEngine starts the engine when the applied log makes this member a voter
-// or learner, and stops it when it does not any more.
+// switchEngine starts or stops the engine so that it runs on voters and learners, and reports
+// whether it did.
 func (l *Log) switchEngine() bool {
-	wanted := runsEngine(l.state.conf, l.opt.Self) && !l.state.barred && !l.follow.astray && l.disk.installing == 0
-	if l.engine == nil && wanted {
+	switch wanted := runsEngine(l.state.conf, l.opt.Self); {
+	case wanted && l.engine == nil:
 		l.startEngine()
-		return true
-	}
-	if l.engine != nil && !runsEngine(l.state.conf, l.opt.Self) && l.disk.installing == 0 {
+	case !wanted && l.engine != nil:
 		l.stopEngine()
-		// What was not committed is not needed: it was counted, if at all,
-		// under voters whose majority has it without us.
-		l.tail.truncate(l.Commit())
 		l.notef("this member no longer votes; it still follows the log")
-		return true
+	default:
+		return false
 	}
-	return false
+	return true
 }
 
 func (l *Log) startEngine() {
@@ -94,9 +76,6 @@ func (l *Log) startEngine() {
 		panic(fmt.Sprintf("replog: the engine does not start: %v", err))
 	}
 	l.engine = engine
-	l.follow.stop()
-	l.lead.soft = raft.SoftState{}
-	l.lead.silent, l.lead.waited, l.lead.outOfTurn, l.lead.snapping = 0, 0, 0, nil
 }
 
 // stopEngine forgets the engine. What it wanted to say once the disk is done is
@@ -107,11 +86,6 @@ func (l *Log) stopEngine() {
 	}
 	for i := range l.disk.blocked {
 		l.disk.blocked[i].replies = nil
-	}
-	l.disk.durable = l.tail.last()
-	if n := len(l.disk.pending); n > 0 {
-		l.disk.durable = l.state.applied
-		l.disk.pending[n-1].last = l.tail.last()
 	}
 	l.engine, l.lead.soft = nil, raft.SoftState{}
 	l.noteLeader(0)
@@ -124,15 +98,23 @@ func (l *Log) drain() {
 		if !raft.IsEmptyHardState(rd.HardState) {
 			l.state.hard = rd.HardState
 		}
+		var requests []*raftpb.Message
 		for _, m := range rd.Messages {
-			switch m.GetTo() {
-			case raft.LocalAppendThread:
+			switch m.GetType() {
+			case raftpb.MsgStorageAppend:
 				l.appendThread(m)
-			case raft.LocalApplyThread:
+			case raftpb.MsgStorageApply:
 				l.applyThread(m)
+			case raftpb.MsgVote:
+				requests = append(requests, m)
 			default:
 				l.send(m)
 			}
+		}
+		if len(requests) > 0 {
+			// Vote requests wait for the disk. Otherwise the others could elect this voter
+			// in a term that it forgets in a crash, and then leads a second time.
+			l.write(nil, requests)
 		}
 		if rd.SoftState != nil {
 			l.lead.soft = *rd.SoftState
@@ -142,13 +124,21 @@ func (l *Log) drain() {
 	}
 }
 
-// appendThread is the engine's order to write: raft calls it the append thread.
+// appendThread writes what the engine wants stored. Two kinds of its responses promise nothing,
+// and do not wait for the disk: the one that lets the engine apply the entries once a majority
+// has them, and a granted pre-vote, unless this voter is still writing a real vote.
 func (l *Log) appendThread(m *raftpb.Message) {
-	if !raft.IsEmptySnap(m.GetSnapshot()) {
-		l.install(m.GetSnapshot(), m.GetEntries(), m.GetResponses())
-		return
+	var early, late []*raftpb.Message
+	for _, r := range m.GetResponses() {
+		preVote := r.GetType() == raftpb.MsgPreVoteResp && !r.GetReject() && !l.disk.writesVote()
+		if preVote || r.GetType() == raftpb.MsgStorageAppendResp {
+			early = append(early, r)
+		} else {
+			late = append(late, r)
+		}
 	}
-	l.write(m.GetEntries(), m.GetResponses())
+	l.write(m.GetEntries(), late)
+	l.deliver(early)
 }
 
 // applyThread is the engine's order to apply.
@@ -205,6 +195,9 @@ func (l *Log) noteLeader(id core.RaftID) {
 		}
 		l.lead.told = now
 		l.emit(now)
+		if l.Leading() && l.Joint() {
+			l.opt.Marks.Hit(mark.JointElection)
+		}
 	}
 	if id != l.opt.Self || l.lead.ready == now.Term {
 		return
@@ -218,24 +211,13 @@ func (l *Log) noteLeader(id core.RaftID) {
 
 func (l *Log) endLeading() {
 	l.failReads()
-	l.lead.snapping = nil
+	l.lead.transfer, l.disk.probe = transfer{}, diskProbe{}
+	clear(l.lead.snapshots)
 	clear(l.lead.news.held)
 	if l.lead.ready != 0 {
 		l.lead.ready = 0
 		l.emit(Deposed{})
 	}
-}
-
-// campaignAlone makes a voter that decides alone leader without waiting.
-func (l *Log) campaignAlone() bool {
-	if l.engine == nil || !onlyVoter(l.state.conf, l.opt.Self) || l.doubts() {
-		return false
-	}
-	if l.lead.soft.RaftState != raft.StateFollower || l.state.applied < l.Commit() {
-		return false
-	}
-	_ = l.engine.Campaign()
-	return l.engine.HasReady()
 }
 
 func (l *Log) propose(p Propose) {
@@ -275,35 +257,45 @@ func (l *Log) received(m *raftpb.Message) {
 		l.peers.blame(l, fmt.Sprintf("messages of raft ID %v", core.RaftID(m.GetFrom())), why)
 		return
 	}
-	from := core.RaftID(m.GetFrom())
-	if l.fromTheDead(m) || l.contradicts(m) {
+	if l.fromDeadLeader(m) {
+		l.opt.Marks.Hit(mark.DeadLeaderMessage)
 		return
+	}
+	if l.contradicts(m) {
+		return
+	}
+	current := fromLeader(m) && m.GetTerm() >= l.Term()
+	if current {
+		l.heardLeader()
 	}
 	if l.engine == nil {
-		l.nudged(from, m)
+		if current { // this member may have become a learner
+			l.follow.nudge = l.peers.node(core.RaftID(m.GetFrom()))
+		}
 		return
 	}
-	if m.GetType() == raftpb.MsgHeartbeat && m.GetCommit() > l.tail.last() {
-		l.forgot(m)
+	if current && l.mustPull(m) || l.doubtTakes(m) {
 		return
 	}
+	_ = l.engine.Step(m)
 	switch m.GetType() {
 	case raftpb.MsgAppResp:
 		if slices.Contains(l.state.conf.GetLearners(), m.GetFrom()) {
 			l.voters.due = true // perhaps it has caught up
 		}
-	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
-		if m.GetTerm() >= l.Term() {
-			l.lead.silent, l.lead.waited = 0, 0
+	case raftpb.MsgPreVote:
+		l.preVoteAsked(m)
+	case raftpb.MsgVoteResp:
+		if e := &l.election; e.voted != 0 {
+			e.voteTime = max(e.voteTime, l.now.Sub(e.voted))
 		}
 	}
-	if l.doubtTakes(m) || m.GetType() == raftpb.MsgSnap && l.invited(m) {
-		return
-	}
-	_ = l.engine.Step(m)
-	if m.GetType() == raftpb.MsgPreVote {
-		l.preVoteAsked(m)
-	}
+}
+
+// fromLeader reports whether m replicates a leader's log.
+func fromLeader(m *raftpb.Message) bool {
+	t := m.GetType()
+	return t == raftpb.MsgApp || t == raftpb.MsgHeartbeat || t == raftpb.MsgSnap
 }
 
 // malformed says what is wrong with a message, if anything is. The engine takes
@@ -345,20 +337,9 @@ func malformed(m *raftpb.Message, self core.RaftID) string {
 
 // send lets a message out.
 func (l *Log) send(m *raftpb.Message) {
-	if l.mute(m) {
-		return
-	}
 	to := core.RaftID(m.GetTo())
 	if m.GetType() == raftpb.MsgSnap {
-		if l.lead.snapping == nil {
-			l.lead.snapping = map[core.RaftID]snapping{}
-		}
-		this := snapping{index: m.GetSnapshot().GetMetadata().GetIndex()}
-		if before, again := l.lead.snapping[to]; again {
-			this.index = before.index
-		}
-		l.lead.snapping[to] = this
-		m.Snapshot = bodiless(m.Snapshot)
+		l.lead.snapshots[to] = sentSnapshot{index: cmp.Or(l.lead.snapshots[to].index, m.GetSnapshot().GetMetadata().GetIndex())}
 	}
 	if onlyNews(m) {
 		l.hold(m)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/mark"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/confchange"
@@ -16,7 +17,7 @@ import (
 
 const (
 	pullTimeout   = 2 * time.Second        // silence after which a pull goes elsewhere, at first
-	lenderTimeout = 10 * time.Second       // the same for the lender
+	lenderTimeout = 10 * time.Second       // the same for a lender that may be slow
 	liveWait      = 10 * time.Second       // how long a pull for news stays open
 	lateNews      = 500 * time.Millisecond // and how much longer once others tell the news
 	shyAtFirst    = 500 * time.Millisecond
@@ -31,8 +32,8 @@ const (
 	maxUnsynced   = 4                      // pages on their way to the disk while the next is pulled
 )
 
-// follow is the log of a member that runs no engine: it pulls what is committed
-// from whoever has more.
+// follow pulls what is committed from whoever has more: always on a member that runs no
+// engine, and at times on the others (catchup.go).
 type follow struct {
 	live  bool // somebody here waits for news
 	heard map[core.NodeID]uint64
@@ -51,11 +52,9 @@ type follow struct {
 	piece     *raftpb.Snapshot
 	pieceFrom core.NodeID
 
-	// whole is one that has come in and is being examined, or was: body is what
-	// came of that.
+	// whole is one that has come in and is being examined.
 	whole *raftpb.Snapshot
 	from  core.NodeID // whoever gave it
-	body  Body
 
 	// lender is who gave the snapshot that was installed last, until this member is
 	// level with it: others may have dropped the entries behind that, and have it pull
@@ -68,20 +67,15 @@ type follow struct {
 	rest  core.Instant
 	began core.Instant
 
-	// invitation is the leader's message to a voter that shall pull a snapshot
-	// (fetch.go).
-	invitation *raftpb.Message
-
-	// astray is a voter that must catch up before it runs its engine again.
-	astray bool
-	target uint64
-	giveUp core.Instant
+	target      uint64          // up to where a voter must pull, according to its leader
+	snapshotMsg *raftpb.Message // the leader's, to be answered then
 }
 
 // asked is the one pull in flight; to is 0 when there is none.
 type asked struct {
 	to       core.NodeID
 	nonce    uint64
+	commit   uint64 // this member's, when it asked
 	at       core.Instant
 	deadline core.Instant
 	news     bool // that one had no more by then, and was to answer once it has
@@ -91,10 +85,6 @@ type asked struct {
 type shy struct {
 	failures int
 	until    core.Instant
-}
-
-func (f *follow) stop() {
-	f.asked, f.late, f.piece, f.whole, f.body, f.nudge, f.invitation, f.lender = asked{}, nil, nil, nil, nil, 0, nil, 0
 }
 
 func (f *follow) forget(node core.NodeID) {
@@ -125,19 +115,14 @@ func (l *Log) heard(node core.NodeID, commit uint64) {
 	}
 }
 
-// nudged is a leader's message to an engine that does not run: most likely this
-// member has just become a learner and does not know it yet.
-func (l *Log) nudged(from core.RaftID, m *raftpb.Message) {
-	switch m.GetType() {
-	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
-		l.follow.nudge = l.peers.node(from)
-	}
-}
-
 // pullMore sends the next pull when there is reason for one and none in flight.
 func (l *Log) pullMore() {
 	f := &l.follow
-	if l.engine != nil && !l.inviting() || f.asked.to != 0 || f.whole != nil || l.disk.installing != 0 || len(l.disk.pending) >= maxUnsynced || l.engine == nil && f.resting(l.now) {
+	if !l.pulls() {
+		f.asked, f.late, f.piece, f.nudge, f.lender = asked{}, nil, nil, 0, 0
+		return
+	}
+	if f.asked.to != 0 || f.whole != nil || l.disk.installing != 0 || len(l.disk.pending) >= maxUnsynced || l.engine == nil && f.resting(l.now) {
 		return
 	}
 	wait := time.Duration(0)
@@ -145,11 +130,8 @@ func (l *Log) pullMore() {
 	if to == 0 && f.piece == nil {
 		to, f.nudge = l.unlessShy(f.nudge), 0
 	}
-	if to == 0 && f.piece == nil && f.live {
+	if to == 0 && f.piece == nil && f.live && l.engine == nil {
 		to, wait = l.newsroom(), liveWait
-	}
-	if l.engine != nil {
-		to, wait = l.lender(), 0
 	}
 	if to == 0 {
 		return
@@ -158,22 +140,22 @@ func (l *Log) pullMore() {
 		wait = max(wait, usualWait)
 	}
 	f.nonce++
-	p := &wire.Pull{Nonce: f.nonce, From: l.Commit() + 1, Least: l.least(), MaxBytes: uint32(f.pace.bytes(l.opt.Limits.MessageBytes)), WaitMillis: uint32(wait.Milliseconds())}
+	p := &wire.Pull{Nonce: f.nonce, From: l.Commit() + 1, MaxBytes: uint32(f.pace.bytes(l.opt.Limits.MessageBytes)), WaitMillis: uint32(wait.Milliseconds())}
 	if f.piece != nil {
 		p.SnapshotIndex, p.SnapshotOffset = f.piece.GetMetadata().GetIndex(), uint64(len(f.piece.Data))
 	}
 	timeout := f.pace.timeout() + l.opt.Overload.Slack()
-	if to == f.lender { // it would be asked again, and the same pull would wait in its queue twice
+	if to == f.lender && !f.pace.quick { // it would be asked again, and the same pull would wait in its queue twice
 		timeout = max(timeout, lenderTimeout)
 	}
-	f.asked = asked{to: to, nonce: f.nonce, at: l.now, deadline: l.now.Add(timeout + wait), news: wait == liveWait}
+	f.asked = asked{to: to, nonce: f.nonce, commit: l.Commit(), at: l.now, deadline: l.now.Add(timeout + wait), news: wait == liveWait}
 	l.emit(Pull{To: to, Pull: p})
 }
 
 // resting reports whether the next pull is put off. One large page costs both sides much less
 // than many small ones, and leaves the processors to the leader.
 func (f *follow) resting(now core.Instant) bool {
-	return now < f.rest && !f.live && !f.astray && f.nudge == 0
+	return now < f.rest && !f.live && f.nudge == 0
 }
 
 // source picks the usual one, or else one of those who have more, at random, so that
@@ -256,11 +238,8 @@ func (l *Log) takePiece(from core.NodeID, p *wire.Page) string {
 	case p.GetSnapshotSize() > uint64(l.opt.Limits.SnapshotPull):
 		return "a snapshot is too large"
 	}
-	if t, ok := l.tail.term(meta.GetIndex()); ok && t == meta.GetTerm() && l.engine == nil {
-		// A voter astray holds all this; what stands behind it, it may have
-		// promised.
+	if l.commitIfHeld(position{meta.GetTerm(), meta.GetIndex()}) {
 		f.piece = nil
-		l.state.hard = hardState(l.Term(), l.state.hard.GetVote(), meta.GetIndex())
 		return ""
 	}
 	if f.piece == nil || f.piece.GetMetadata().GetIndex() != meta.GetIndex() {
@@ -287,6 +266,17 @@ func (l *Log) takePiece(from core.NodeID, p *wire.Page) string {
 	return ""
 }
 
+// commitIfHeld commits up to the end of a snapshot if the log has that entry, and reports whether
+// it has. Installing the snapshot would drop later entries, which a voter may have acknowledged.
+func (l *Log) commitIfHeld(at position) bool {
+	if term, ok := l.tail.term(at.index); !ok || term != at.term {
+		return false
+	}
+	l.opt.Marks.Hit(mark.SnapshotNotNeeded)
+	l.commitPulled(at)
+	return true
+}
+
 // examined installs a snapshot that has come in, if it is sound and still needed.
 func (l *Log) examined(ev Examined) {
 	f := &l.follow
@@ -300,29 +290,19 @@ func (l *Log) examined(ev Examined) {
 		l.pullFailed(f.from)
 		return
 	}
-	if ev.Index <= l.Commit() || l.engine != nil && !l.inviting() {
+	if ev.Index <= l.Commit() || !l.pulls() || l.commitIfHeld(position{ev.Term, ev.Index}) {
 		return // it came another way
 	}
-	if f.body = ev.Body; f.body == nil {
-		f.body = plainBody(whole.GetData())
+	if ev.Body == nil {
+		ev.Body = plainBody(whole.GetData())
+	}
+	if len(whole.GetData()) > l.opt.Limits.MessageBytes {
+		f.lender = f.from
 	}
 	if l.engine != nil {
-		l.accept(whole)
-	} else {
-		if len(whole.GetData()) > l.opt.Limits.MessageBytes {
-			f.lender = f.from
-		}
-		l.install(whole, nil, nil)
+		l.opt.Marks.Hit(mark.VoterInstallsSnapshot)
 	}
-}
-
-// arrived is the body of a snapshot that is installed.
-func (f *follow) arrived(s *raftpb.Snapshot) Body {
-	body := f.body
-	if f.body = nil; body == nil {
-		return plainBody(s.GetData())
-	}
-	return body
+	l.install(whole, ev.Body)
 }
 
 // soundConf says whether the engine could start from a snapshot.
@@ -339,7 +319,7 @@ func soundConf(meta *raftpb.SnapshotMetadata) bool {
 // idle reports whether this member runs no engine, has written and applied all that it
 // has, and owes nobody an answer. A tick can then only send a pull, or give one up.
 func (l *Log) idle() bool {
-	return l.engine == nil && !l.follow.astray && l.follow.whole == nil && l.state.applied == l.Commit() &&
+	return l.engine == nil && l.follow.whole == nil && l.state.applied == l.Commit() &&
 		l.disk.installing == 0 && len(l.disk.pending) == 0 && (l.Term() == 0 || !l.unwritten()) && len(l.serve.waiting) == 0
 }
 
@@ -352,9 +332,6 @@ func (l *Log) tickFollow() {
 	f := &l.follow
 	if f.asked.to != 0 && l.now >= f.asked.deadline {
 		l.giveUpPull()
-	}
-	if f.astray && l.now >= f.giveUp {
-		f.astray = false // nobody has it: rather vote than wait for ever
 	}
 }
 
@@ -385,16 +362,9 @@ func (l *Log) pullFailed(from core.NodeID) {
 	}
 }
 
-// applyFollowed applies what is committed and durable. It stops at the entry
-// that makes this member a voter or learner: from there on the engine applies.
+// applyFollowed applies what is committed while no engine does.
 func (l *Log) applyFollowed() {
-	if l.engine != nil || l.disk.installing != 0 {
-		return
-	}
-	for to := min(l.Commit(), l.disk.durable); l.state.applied < to; {
-		if runsEngine(l.state.conf, l.opt.Self) && !l.state.barred && !l.follow.astray {
-			return
-		}
+	for to := l.Commit(); l.engine == nil && l.state.applied < to; {
 		from := l.state.applied + 1
 		end := from
 		for end < to && !changesConf(l.tail.entry(end)) {
@@ -408,11 +378,7 @@ func (l *Log) applyFollowed() {
 				panic(fmt.Sprintf("replog: committed %v", err)) // takeEntries has tried it
 			}
 			l.state.conf = conf
-			l.state.barred = l.state.barred && runsEngine(l.state.conf, l.opt.Self)
 			l.noteConf()
 		}
-	}
-	if l.follow.astray && (l.Commit() >= l.follow.target || !runsEngine(l.state.conf, l.opt.Self)) {
-		l.follow.astray = false
 	}
 }

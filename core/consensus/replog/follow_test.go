@@ -127,7 +127,7 @@ func TestALostSnapshotMessageIsSentAgain(t *testing.T) {
 	w.run(2 * time.Second)
 	w.write("a", 60)
 	w.start(away)
-	w.until("the leader sends a snapshot", 5*time.Second, func() bool { return leader.log.lead.snapping != nil })
+	w.until("the leader sends a snapshot", 5*time.Second, func() bool { return leader.log.lead.snapshots != nil })
 	w.cut = func(a, b int) bool { return a == away.n || b == away.n }
 	w.run(500 * time.Millisecond)
 	w.cut = nil
@@ -258,7 +258,7 @@ func TestAVoterAstrayForgetsNothingThatItMayHavePromised(t *testing.T) {
 				Snapshot: snap, Entries: entries, Hard: &raftpb.HardState{Term: &term, Vote: &vote, Commit: &commit}})
 			now := core.Instant(1)
 			l.Step(now, Tick{})
-			l.goAstray(7)
+			l.follow.target = 7
 			for _, e := range l.Step(now, Heard{Node: 2, Commit: 8}) {
 				if p, ok := e.(Pull); ok {
 					c.page.Nonce = p.Pull.GetNonce()
@@ -277,27 +277,21 @@ func TestAVoterAstrayForgetsNothingThatItMayHavePromised(t *testing.T) {
 	}
 }
 
-func TestAVoterThatWentAstrayInVainVotesForAWhile(t *testing.T) {
-	snap := Genesis(1, nil)
-	snap.Metadata.ConfState.Voters = []uint64{1, 2, 3}
-	l := New(Options{Self: 1, Node: 1, Rand: rand.New(rand.NewPCG(1, 1))}, Restored{Snapshot: snap})
-	now := core.Instant(1)
-	l.Step(now, Heard{Node: 2, Commit: 9}) // which is then gone for good
-	var spans []time.Duration              // voting, astray, voting
-	for since, astray := now, false; len(spans) < 3 && now < core.Instant(time.Hour); {
-		now = now.Add(l.opt.Tick)
-		for _, e := range l.Step(now, Tick{}) {
-			if a, ok := e.(Append); ok {
-				l.Step(now, Synced{a.Seq})
-				break
-			}
-		}
-		if l.follow.astray != astray {
-			spans, since, astray = append(spans, now.Sub(since)), now, !astray
-		}
+func TestVotersThatPullInVainElectALeader(t *testing.T) {
+	w := newWorld(t, 1)
+	w.cluster(3)
+	old := w.leader()
+	w.cut = func(a, b int) bool { return true }
+	w.crash(old, false)
+	for _, s := range w.sites {
+		s.pulls = 0
+		w.step(s, Heard{Node: old.node, Commit: 99})
 	}
-	if len(spans) < 3 || spans[2] < 3*spans[1] {
-		t.Errorf("it votes and is astray by turns for %v", spans)
+	w.run(3 * time.Second)
+	w.cut = nil
+	w.until("a leader", 3*time.Second, func() bool { return w.leader() != nil })
+	if w.leader().pulls == 0 {
+		t.Error("the new leader has not tried to pull")
 	}
 }
 

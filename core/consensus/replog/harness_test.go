@@ -87,7 +87,6 @@ type medium struct {
 	snap    *raftpb.Snapshot
 	entries []*raftpb.Entry
 	doubt   position
-	damaged bool
 	before  *medium // as it was before its last frame; nil: no frame, or a snapshot since
 	frame   []*wire.Record
 }
@@ -152,8 +151,7 @@ func (w *world) start(s *site) {
 		s.at, s.data = d.snap.GetMetadata().GetIndex(), unpack(d.snap.GetData())
 	}
 	s.log = New(opt, Restored{Hard: d.hard, Snapshot: d.snap, Entries: slices.Clone(d.entries),
-		DoubtTerm: d.doubt.term, DoubtIndex: d.doubt.index, Damaged: d.damaged})
-	s.disk.damaged = false
+		DoubtTerm: d.doubt.term, DoubtIndex: d.doubt.index})
 	s.seen = true
 	w.step(s, Tick{})
 	if !w.silent {

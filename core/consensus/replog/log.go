@@ -12,25 +12,25 @@ import (
 
 // Log is one member's part in the replicated log. Not for concurrent use.
 type Log struct {
-	opt  Options
-	now  core.Instant
-	next core.Instant // of the next tick; 0 before the first Step
-	due  core.Instant // when the caller was told to come for it, which may be later
-	late lateness
-	out  []Effect
+	opt   Options
+	now   core.Instant
+	next  core.Instant // of the next tick; 0 before the first Step
+	clock clock
+	out   []Effect
 
 	// engine is nil while this member neither votes nor learns.
-	engine *raft.RawNode
-	tail   *tail
-	state  state
-	disk   disk
-	lead   lead
-	reads  reads
-	peers  peers
-	voters voters
-	follow follow
-	serve  serve
-	doubt  doubt
+	engine   *raft.RawNode
+	tail     *tail
+	state    state
+	disk     disk
+	lead     lead
+	election election
+	reads    reads
+	peers    peers
+	voters   voters
+	follow   follow
+	serve    serve
+	doubt    doubt
 }
 
 // state is what is known of the log, whichever way it comes.
@@ -41,7 +41,6 @@ type state struct {
 	hard    *raftpb.HardState // never changed in place
 	applied uint64
 	conf    *raftpb.ConfState
-	barred  bool // damaged: no engine under this ID
 }
 
 // New starts from what the disk gave back. The first Step must follow at once:
@@ -67,9 +66,8 @@ func New(opt Options, from Restored) *Log {
 	}
 	l.state.hard = hardState(term, vote, commit)
 	l.disk.wrote = from.Hard
-	l.disk.durable = l.tail.last()
 	l.follow.heard, l.follow.shy = map[core.NodeID]uint64{}, map[core.NodeID]shy{}
-	l.state.barred = from.Damaged && runsEngine(l.state.conf, opt.Self)
+	l.election.lost, l.lead.snapshots = map[core.RaftID]*loss{}, map[core.RaftID]sentSnapshot{}
 	l.startDoubt(position{from.DoubtTerm, from.DoubtIndex})
 	return l
 }
@@ -93,7 +91,6 @@ func (l *Log) Step(now core.Instant, ev Event) []Effect {
 	}
 	l.settle()
 	l.tellNews()
-	l.due = max(l.now, l.nextTick())
 	return l.out
 }
 
@@ -102,10 +99,6 @@ func (l *Log) Step(now core.Instant, ev Event) []Effect {
 // along, the one after it is due as well.
 func (l *Log) takeInTime(ev Event) {
 	spare := l.patient()
-	l.late.overloaded(l.opt.Overload.Slack(), l.opt.Tick, l.Term(), l.lead.told.Raft != 0)
-	if l.now >= l.due {
-		l.late.note(l.now, l.due, l.opt.Tick)
-	}
 	if spare && l.now >= l.next && l.now < l.next.Add(l.opt.Tick) {
 		l.tick()
 	}
@@ -145,20 +138,16 @@ func (l *Log) nextTick() core.Instant {
 func (l *Log) patient() bool {
 	leader := core.RaftID(l.lead.soft.Lead)
 	return l.engine != nil && leader != 0 && leader != l.opt.Self && l.lead.silent <= 1 &&
-		l.lead.lost[leader] == nil && l.lead.outOfTurn == 0 && l.doubt.held == position{}
+		l.election.lost[leader] == nil && l.doubt.held == position{}
 }
 
 // begin starts the clock, at a random phase: voters that tick in step would
 // often campaign in the same tick and share the votes.
 func (l *Log) begin() {
-	l.follow.began, l.late.firstTerm = l.now, l.Term()
+	l.follow.began, l.lead.heard, l.clock.firstTerm = l.now, l.now, l.Term()
 	l.next = l.now.Add(1 + time.Duration(l.opt.Rand.Int64N(int64(l.opt.Tick))))
 	l.noteConf()
 	l.settle()
-	if !runsEngine(l.state.conf, l.opt.Self) {
-		l.tail.truncate(l.Commit()) // what a former voter had not seen committed
-		l.disk.durable = l.tail.last()
-	}
 }
 
 func (l *Log) take(ev Event) {
@@ -192,7 +181,7 @@ func (l *Log) take(ev Event) {
 	case Transfer:
 		l.transfer(ev.To)
 	case RoundTrip:
-		l.late.stretch = l.stretchFor(ev.Quorum)
+		l.clock.stretch = l.stretchFor(ev.Quorum)
 	case Lost:
 		l.streamLost(ev)
 	default:
@@ -208,11 +197,8 @@ func (l *Log) tick() {
 	if l.next <= l.now {
 		l.next = l.now.Add(l.opt.Tick)
 	}
-	if l.engine != nil && l.late.ticks(l.opt.Tick) {
+	if l.engine != nil {
 		l.tickEngine()
-	}
-	if l.lead.waited++; l.lead.waited >= maxAstrayTicks && l.engine != nil && !l.Leading() {
-		l.lookAround()
 	}
 	l.flushCommit()
 	l.tickFollow()
@@ -225,7 +211,7 @@ func (l *Log) settle() {
 	for again := true; again; {
 		l.drain()
 		l.applyFollowed()
-		again = l.switchEngine() || l.campaignAlone() || l.askReads() || l.manageVoters()
+		again = l.switchEngine() || l.answerSnapshot() || l.campaignAlone() || l.askReads() || l.manageVoters()
 	}
 	l.pullMore()
 	l.servePages()
@@ -302,9 +288,12 @@ func (l *Log) Claimed(node core.NodeID) uint64 { return l.follow.heard[node] }
 // yet what it may have held.
 func (l *Log) Doubts() bool { return l.doubt.held != (position{}) }
 
-// Unsynced says that an append of ours is on its way to the disk: proposals
-// that come now are better batched until it is there.
+// Unsynced says that an append of ours is on its way to the disk.
 func (l *Log) Unsynced() bool { return len(l.disk.pending) > 0 }
+
+// Committing reports whether the last entry is neither on this disk nor committed. Proposals
+// are better batched until it is one or the other.
+func (l *Log) Committing() bool { return l.Unsynced() && l.Commit() < l.tail.last() }
 
 // HandsOver says that this leader waits for another voter to take over, and
 // would refuse every proposal until that is decided.

@@ -1,6 +1,7 @@
 package replog
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -52,15 +53,8 @@ func (l *Log) tellNews() {
 	if l.now < l.nextNews() {
 		return
 	}
-	var to []core.RaftID
-	for id := range l.lead.news.held {
-		to = append(to, id)
-	}
-	slices.Sort(to)
-	for _, id := range to {
-		if m := l.lead.news.held[id]; !l.mute(m) {
-			l.emit(Send{To: id, Msg: m})
-		}
+	for _, id := range slices.Sorted(maps.Keys(l.lead.news.held)) {
+		l.emit(Send{To: id, Msg: l.lead.news.held[id]})
 	}
 	clear(l.lead.news.held)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/mark"
 	"hb/core/overload"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -35,6 +36,8 @@ type Options struct {
 
 	// Overload lengthens the timeouts of elections and pulls; nil if there is no gauge.
 	Overload *overload.Gauge
+	// Marks records the rare branches that were taken; nil outside the simulator.
+	Marks *mark.Set
 
 	Limits Limits
 }
@@ -55,7 +58,8 @@ type Limits struct {
 	SnapshotPull int
 }
 
-// Restored is what the disk gave back at the start.
+// Restored is what the disk gave back at the start. If synced records are lost, the caller
+// must take a new raft ID.
 type Restored struct {
 	Hard     *raftpb.HardState // nil: none
 	Snapshot *raftpb.Snapshot  // the newest one; nil: none
@@ -68,9 +72,6 @@ type Restored struct {
 	// was in it is accounted for in Hard. The store says so again at the next
 	// start, until the log has got there.
 	DoubtTerm, DoubtIndex uint64
-	// Damaged says that synced records are lost. The engine then never runs
-	// under a raft ID that the log knows: the caller mints a new one before New.
-	Damaged bool
 }
 
 // Genesis is the snapshot at index 1, term 1 from which a founder starts, the

@@ -19,6 +19,7 @@ const (
 type pace struct {
 	size  int // of the next page; 0: firstPage
 	slack int
+	quick bool // the last page that was asked for came quickly
 }
 
 // bytes is the size of the next page, unless more than most would be too large.
@@ -35,6 +36,7 @@ func (p *pace) timeout() time.Duration { return pullTimeout << p.slack }
 
 // came notes how long a page of so many bytes took.
 func (p *pace) came(bytes int, took time.Duration) {
+	p.quick = 0 < took && took < quick
 	switch {
 	case took >= pullTimeout:
 		p.size = max(p.size/2, leastPage)

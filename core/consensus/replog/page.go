@@ -3,6 +3,7 @@ package replog
 import (
 	"slices"
 
+	"hb/core/mark"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -17,23 +18,20 @@ func (l *Log) pageCame(ev PageCame) {
 		f.lender = ev.From
 	}
 	if i := l.cameLate(ev); i >= 0 {
+		l.opt.Marks.Hit(mark.LatePage)
 		f.asked, f.late[i] = f.late[i], f.asked
 	}
 	if ev.From != f.asked.to || ev.Page.GetNonce() != f.asked.nonce {
 		return // not needed any more
 	}
-	at := f.asked.at
+	at, overtaken := f.asked.at, f.asked.commit != l.Commit()
 	f.asked = asked{}
-	if l.engine != nil && !l.inviting() {
+	if !l.pulls() || overtaken {
 		return
 	}
 	p := ev.Page
 	why := ""
 	switch {
-	case l.engine != nil && len(p.GetSnapshotMeta()) == 0:
-		// It has none that serves yet.
-		l.pullFailed(ev.From)
-		return
 	case len(p.GetEntries()) > 0:
 		f.piece = nil
 		if why = l.takeEntries(p); len(l.peers.list) > allKept && !l.votes(ev.From) {
@@ -64,7 +62,6 @@ func (l *Log) pageCame(ev PageCame) {
 	if l.Commit() >= p.GetCommit() {
 		f.rest = l.now.Add(min(restSlacks*l.opt.Overload.Slack(), l.now.Sub(f.began)/restShare, maxRest))
 	}
-	f.giveUp = l.now.Add(l.opt.ReplaceAfter)
 }
 
 // cameLate finds the pull that was given up and is answered now with what comes next; -1:
@@ -86,7 +83,7 @@ func (l *Log) cameLate(ev PageCame) int {
 }
 
 // takeEntries puts committed entries behind what is committed here. Entries of
-// our own that agree with them stay: a voter astray may have promised more than
+// our own that agree with them stay: a voter may have promised more than
 // is committed yet, and only a different committed entry releases it.
 func (l *Log) takeEntries(p *wire.Page) string {
 	commit := l.Commit()
@@ -108,14 +105,9 @@ func (l *Log) takeEntries(p *wire.Page) string {
 	if !l.confsFollow(entries) {
 		return "an entry changes the voters in a way that cannot be"
 	}
-	term, vote := l.Term(), l.state.hard.GetVote()
-	if term < before.term {
-		term, vote = before.term, 0
-	}
-	l.state.hard = hardState(term, vote, before.index)
+	l.commitPulled(before)
 	for len(entries) > 0 {
 		if t, ok := l.tail.term(entries[0].GetIndex()); !ok || t != entries[0].GetTerm() {
-			l.disk.durable = min(l.disk.durable, entries[0].GetIndex()-1)
 			break
 		}
 		entries = entries[1:]
@@ -127,12 +119,8 @@ func (l *Log) takeEntries(p *wire.Page) string {
 // confsFollow tries the changes of the voters in entries that are to follow what
 // is committed here.
 func (l *Log) confsFollow(entries []*raftpb.Entry) bool {
-	if !slices.ContainsFunc(entries, changesConf) {
-		return true
-	}
 	conf := l.state.conf
-	before, _ := l.tail.Entries(l.state.applied+1, l.Commit()+1, ^uint64(0))
-	for _, e := range append(before, entries...) {
+	for _, e := range entries {
 		if !changesConf(e) {
 			continue
 		}

@@ -90,8 +90,7 @@ func (l *Log) Beginning(newcomer core.NodeID) *wire.Page {
 	return l.page(newcomer, &wire.Pull{From: 1, MaxBytes: firstPage})
 }
 
-// page makes the answer to a pull. Only what is applied here is given away: it
-// is committed, and it is on this disk.
+// page makes the answer to a pull. Only what is applied here is given away.
 func (l *Log) page(to core.NodeID, pull *wire.Pull) *wire.Page {
 	p := &wire.Page{Nonce: pull.GetNonce(), Commit: l.Commit()}
 	from, room := pull.GetFrom(), l.opt.Limits.MessageBytes
@@ -99,7 +98,7 @@ func (l *Log) page(to core.NodeID, pull *wire.Pull) *wire.Page {
 		room = min(room, asked)
 	}
 	switch {
-	case pull.GetLeast() > 0:
+	case pull.GetLeast() > 0: // from a voter of hb 0.4 or earlier
 		if l.serve.loans[to].goesOn(pull) || pull.GetLeast() <= l.SnapshotIndex() {
 			l.addPiece(p, l.lend(to, pull), pull, room)
 		}
@@ -168,7 +167,7 @@ func (l *Log) needed() uint64 {
 		return need
 	}
 	for id, p := range l.progress() {
-		has := max(p.Match, l.lead.snapping[id].index)
+		has := max(p.Match, l.lead.snapshots[id].index)
 		if l.peers.up(id) && has+1 >= l.tail.first() {
 			need = min(need, has+1)
 		}

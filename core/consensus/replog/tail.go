@@ -19,9 +19,8 @@ func (p position) less(q position) bool {
 func positionOf(e *raftpb.Entry) position { return position{e.GetTerm(), e.GetIndex()} }
 
 // tail is the end of the log in memory, and the engine's raft.Storage. It is
-// extended when an append is handed out, before that is durable: the engine
-// reads here only what it believes stable, and everything that is promised to
-// anybody waits for the disk elsewhere (disk.go).
+// extended when an append is handed out, before that is durable: everything that
+// is promised to anybody waits for the disk elsewhere (disk.go).
 //
 // Invariant: entries follow `before` without a gap, and snap, if there is one,
 // lies within [before.index, last()].

@@ -64,6 +64,8 @@ type Log interface {
 	Leading() bool
 	HandsOver() bool
 	Unsynced() bool
+	Stored(index uint64) bool
+	Committing() bool
 	Term() uint64
 	Commit() uint64
 	Voters() []core.RaftID

@@ -87,7 +87,7 @@ func (p *Pipeline) Enqueue(c *wire.Command) {
 			return
 		}
 	}
-	if c.Id != 0 && core.NodeID(c.Proposer) != p.view.ID() {
+	if c.Id != 0 {
 		p.pending.add(p.view.Log().Term(), c)
 	}
 	p.batch.commands = append(p.batch.commands, c)
@@ -102,8 +102,8 @@ func (p *Pipeline) expiresTooEarly(x *wire.Expire) bool {
 		x.DoubtNanos > 0 && state.Features() < core.FeaturesClockDoubt
 }
 
-// Flush passes the batch to the log. It waits while an append is on its way to the
-// disk, so that more commands share the next one, and while leadership is transferred.
+// Flush passes the batch to the log. It waits while the last entry is on its way to the
+// disks, so that more commands share the next one, and while leadership is transferred.
 func (p *Pipeline) Flush() {
 	if len(p.batch.commands) == 0 {
 		return
@@ -111,7 +111,7 @@ func (p *Pipeline) Flush() {
 	switch log := p.view.Log(); {
 	case !log.Leading():
 		p.returnBatch()
-	case log.Unsynced() && p.batch.bytes < batchBytes, log.HandsOver(), p.view.ClockPending():
+	case log.Committing() && p.batch.bytes < batchBytes, log.HandsOver(), p.view.ClockPending():
 	default:
 		p.offer(p.batch.take())
 	}

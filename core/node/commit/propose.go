@@ -14,6 +14,9 @@ const (
 	proposeRetry = time.Second
 	// ProposeLimit is how long a command waits for its result on a local network.
 	ProposeLimit = 5 * time.Second
+	// SlowCommitLimit is how long it waits if the leader that has it stays in office, as
+	// one does whose voters have slow disks.
+	SlowCommitLimit = 20 * time.Second
 	// proposeTick is how often open proposals are checked.
 	proposeTick = 100 * time.Millisecond
 )
@@ -44,11 +47,14 @@ func (r Result) Err() *core.Fault {
 type proposal struct {
 	command    *wire.Command
 	done       func(Result)
-	client     uint64       // the request that it is for, or 0
-	sent       core.Instant // when a leader last got it, or 0
-	deadline   core.Instant
-	copies     int  // how many that were sent may be in the log
-	repeatable bool // applying it twice does no harm
+	client     uint64        // the request that it is for, or 0
+	sent       core.Instant  // when a leader last got it, or 0
+	term       uint64        // of that leader
+	deadline   core.Instant  // after which it is not sent again
+	extension  time.Duration // how much longer it waits for its result
+	confirming bool          // extend waits for the leader
+	copies     int           // how many that were sent may be in the log
+	repeatable bool          // applying it twice does no harm
 }
 
 type proposals struct {
@@ -100,7 +106,9 @@ func (p *Pipeline) propose(client uint64, c *wire.Command, done func(Result)) {
 // send passes a proposal to the leader, if there is one.
 func (p *Pipeline) send(pr *proposal) {
 	switch leader := p.view.Leader().ID; {
-	case leader == 0:
+	case leader == 0 || p.view.Now() >= pr.deadline:
+		return
+	case p.view.Log().Leading() && p.pending.has(p.view.Log().Term(), pr.command):
 		return
 	case p.view.Log().Leading():
 		p.host.Screen(pr.command)
@@ -109,7 +117,7 @@ func (p *Pipeline) send(pr *proposal) {
 	default:
 		p.out.Send(leader, &wire.Envelope{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: pr.command.Id, Command: pr.command}}})
 	}
-	pr.sent = p.view.Now()
+	pr.sent, pr.term = p.view.Now(), p.view.Leader().Term
 	pr.copies++
 }
 
@@ -149,8 +157,8 @@ func (p *Pipeline) Applied(o *ledger.Outcome) {
 
 // Answer delivers r to the proposer of c, on this node or another.
 func (p *Pipeline) Answer(c *wire.Command, r Result) {
+	p.pending.remove(c)
 	if id := core.NodeID(c.Proposer); id != p.view.ID() {
-		p.pending.remove(c)
 		p.out.Answer(id, &wire.Envelope{Body: &wire.Envelope_Proposed{Proposed: &wire.Proposed{
 			Id: c.Id, Index: r.Fence.Index(), Position: uint32(r.Fence) & (1<<20 - 1), Verdict: r.Verdict,
 			Node: uint64(r.Node), Task: r.Task,
@@ -191,7 +199,7 @@ func (p *Pipeline) advanceProposals() {
 		case all.open[pr.command.Id] == nil:
 		case pr.client != 0 && !p.clients.IsOpen(pr.client):
 			delete(all.open, pr.command.Id)
-		case now >= pr.deadline:
+		case now >= pr.deadline.Add(pr.extension):
 			late = append(late, pr)
 			delete(all.open, pr.command.Id)
 		default:
@@ -206,10 +214,25 @@ func (p *Pipeline) advanceProposals() {
 		if pr.sent == 0 || pr.repeatable && now >= pr.sent.Add(proposeRetry+2*p.view.RoundTrip()+p.view.Overload.Slack()) {
 			p.send(pr)
 		}
+		p.extend(pr)
 	}
 	for _, pr := range late {
 		pr.done(Result{Unanswered: p.timeout(pr)})
 	}
+}
+
+// extend lets a proposal that is about to time out wait longer, if a quorum confirms that the
+// leader that has it still leads.
+func (p *Pipeline) extend(pr *proposal) {
+	if pr.sent == 0 || pr.confirming || ProposeLimit+pr.extension >= SlowCommitLimit || p.view.Deadline(time.Second) < pr.deadline.Add(pr.extension) {
+		return
+	}
+	pr.confirming = true
+	p.Confirm(func(r ReadIndex) {
+		if r.OK && r.Term == pr.term {
+			pr.confirming, pr.extension = false, pr.extension+ProposeLimit
+		}
+	})
 }
 
 // timeout returns the error for a proposal that no leader has answered.

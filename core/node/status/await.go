@@ -25,7 +25,7 @@ type Condition struct {
 	//	ready    quorum holds, and this node has caught up, is up, and its offer is committed
 	//	members  N members are alive
 	//	voters   N members vote, and the configuration is not joint
-	//	applied  this node has applied entry N
+	//	applied  this node has applied and stored entry N
 	//	gone     Node is down, has left or was forgotten
 	Kind string
 	// N is the minimum for members, voters and applied.
@@ -70,7 +70,8 @@ func (p *Part) allHold(a *awaitWaiter) bool {
 func (p *Part) holds(a *awaitWaiter, c Condition) bool {
 	switch c.Kind {
 	case "ready":
-		return p.confirmQuorum(a) && p.view.IsUp() && p.view.Ledger().Applied() >= a.target && p.host.OfferCommitted()
+		m, _ := p.view.Ledger().Member(p.view.ID())
+		return p.confirmQuorum(a) && p.view.IsUp() && p.view.Log().Stored(max(a.target, m.GetIndex())) && p.host.OfferCommitted()
 	case "leader":
 		return p.confirmQuorum(a) && p.view.Leader().ID != 0
 	case "quorum":
@@ -81,7 +82,7 @@ func (p *Part) holds(a *awaitWaiter, c Condition) bool {
 	case "voters":
 		return !p.view.Log().Joint() && uint64(len(p.view.Log().Voters())) >= c.N
 	case "applied":
-		return p.view.Ledger().Applied() >= c.N
+		return p.view.Log().Stored(c.N)
 	case "gone":
 		return p.gone(c.Node)
 	}

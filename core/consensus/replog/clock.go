@@ -1,0 +1,84 @@
+package replog
+
+import (
+	"time"
+
+	"hb/core/mark"
+)
+
+// electionTrips is how many round trips to a quorum the shortest election timeout lasts at
+// least. A vote takes one, or up to three if a stream must be opened first.
+const electionTrips = 3
+
+// maxElectionSlack bounds, in ticks, what overload adds to each tick of an election.
+const maxElectionSlack = 8
+
+// A clock slows the engine's ticks down on long links and under overload.
+type clock struct {
+	stretch   time.Duration // what long links add to each tick
+	owed      time.Duration // elapsed time that the engine has not been given yet
+	firstTerm uint64        // the term in which this process began
+}
+
+// RoundTrip reports the round trip within which this voter reaches a majority.
+type RoundTrip struct{ Quorum time.Duration }
+
+func (RoundTrip) event() {}
+
+// stretchFor returns how much longer than usual a tick is at a round trip.
+func (l *Log) stretchFor(rtt time.Duration) time.Duration {
+	return max(0, electionTrips*rtt/electionTicks-l.opt.Tick)
+}
+
+// WantsRoundTrip reports whether a RoundTrip event would change anything.
+func (l *Log) WantsRoundTrip(rtt time.Duration) bool { return l.stretchFor(rtt) != l.clock.stretch }
+
+// engineTick returns the length of the engine's tick. A known leader gets all the slack for
+// overload, and an election some. A voter that has just started uses none, because its
+// pre-votes disturb nobody.
+func (l *Log) engineTick() time.Duration {
+	tick, slack := l.opt.Tick+l.clock.stretch, l.opt.Overload.Slack()/electionTicks
+	switch {
+	case l.lead.told.Raft != 0:
+		return tick + slack
+	case l.Term() > l.clock.firstTerm:
+		return tick + min(slack, maxElectionSlack*l.opt.Tick)
+	}
+	return tick
+}
+
+// electionTimeout returns the shortest silence of a leader after which this voter campaigns.
+func (l *Log) electionTimeout() time.Duration { return electionTicks * l.engineTick() }
+
+// tickEngine counts one Options.Tick, and ticks the engine if that completes its tick.
+func (l *Log) tickEngine() {
+	c := &l.clock
+	if c.owed += l.opt.Tick; c.owed < l.engineTick() {
+		l.opt.Marks.Hit(mark.LongTicks)
+		return
+	}
+	c.owed = min(c.owed-l.engineTick(), l.opt.Tick)
+	switch {
+	case l.doubts():
+		l.tickDoubt()
+	case l.awaitsVotes():
+		if l.election.voteTime > l.electionTimeout() {
+			l.opt.Marks.Hit(mark.SlowVote)
+		}
+		return
+	default:
+		l.engine.Tick()
+	}
+	l.drain()
+	if l.Leading() {
+		l.heardLeader()
+		l.tickSnapshots()
+		l.tickTransfer()
+		l.checkDisk()
+		return
+	}
+	l.tickElection()
+	if l.lead.silent++; l.lead.silent >= 2*electionTicks {
+		_ = l.engine.ForgetLeader() // a learner's engine never would
+	}
+}

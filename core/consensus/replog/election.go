@@ -1,0 +1,136 @@
+package replog
+
+import (
+	"time"
+
+	"hb/core"
+	"hb/core/mark"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// fastCampaigns is how often a voter campaigns before its timeout, a tick apart: the others
+// may learn of the leader's death a moment later, and refuse until then.
+const fastCampaigns = 4
+
+// An election holds what lets a voter campaign sooner than the engine's timeout when the leader
+// is known to be dead, and later when disks are slow.
+type election struct {
+	lost      map[core.RaftID]*loss
+	countdown int // ticks until the next early campaign; 0 if there is none
+	campaigns int // how many of those are left
+
+	// preVote is the latest that came while this voter still had a leader. The engine ignores
+	// it then (Ongaro, section 4.2.3).
+	preVote   *raftpb.Message
+	preVoteAt core.Instant
+
+	// These are zero while there is a leader.
+	voted    core.Instant  // when this voter's last vote reached its disk
+	voteTime time.Duration // the longest that a vote has taken, here or at another voter
+}
+
+// A loss is a broken stream to a peer that has sent nothing since.
+type loss struct {
+	at      core.Instant
+	refused bool
+}
+
+// awaitsVotes reports whether the election timer stands still: while this voter's vote is on its
+// way to the disk, and then for as long as the others may need for theirs. With syncs that
+// outlast the timeout, each election would otherwise be cut short by the next.
+func (l *Log) awaitsVotes() bool {
+	e := &l.election
+	return l.lead.soft.Lead == 0 && (l.disk.writesVote() || l.now < e.voted.Add(min(2*e.voteTime, slowestSync)))
+}
+
+// streamLost handles the possible loss of messages to a peer.
+func (l *Log) streamLost(ev Lost) {
+	if to := l.follow.asked.to; to != 0 && to == l.peers.node(ev.Raft) {
+		l.giveUpPull()
+	}
+	switch {
+	case l.Leading():
+		l.engine.ReportUnreachable(uint64(ev.Raft))
+		l.engine.ReportSnapshot(uint64(ev.Raft), raft.SnapshotFailure)
+	case l.engine != nil:
+		l.election.lost[ev.Raft] = &loss{refused: ev.Refused, at: l.now}
+		l.judgeLeader()
+	}
+}
+
+// fromDeadLeader reports whether m was already under way when its sender's host refused a
+// connection, and would make a dead leader the leader again. A living one repeats it within a
+// tick. A later message, or one of a higher term, shows that the peer is back.
+func (l *Log) fromDeadLeader(m *raftpb.Message) bool {
+	from := core.RaftID(m.GetFrom())
+	if loss := l.election.lost[from]; loss == nil || !loss.refused || m.GetTerm() > l.Term() || l.now.Sub(loss.at) >= l.opt.Tick {
+		delete(l.election.lost, from)
+		return false
+	}
+	return fromLeader(m)
+}
+
+// judgeLeader forgets the leader if the stream to it has broken, and its host has refused the
+// connection or the failure detector has given it up. The voters then campaign in the order of
+// their IDs. A false alarm does no harm: voters that still hear the leader refuse the pre-vote.
+func (l *Log) judgeLeader() {
+	e, leader := &l.election, core.RaftID(l.lead.soft.Lead)
+	if loss := e.lost[leader]; loss == nil || leader == 0 || leader == l.opt.Self || !loss.refused && l.peers.up(leader) {
+		return
+	}
+	_ = l.engine.ForgetLeader()
+	if !isVoter(l.state.conf, l.opt.Self) {
+		return
+	}
+	rank := len(l.votersWhere(func(id core.RaftID) bool { return id < l.opt.Self && id != leader && l.peers.up(id) }))
+	e.countdown, e.campaigns = 2*rank, fastCampaigns
+	l.drain()
+	if m := e.preVote; m != nil && l.now.Sub(e.preVoteAt) < l.opt.Tick {
+		l.opt.Marks.Hit(mark.PreVoteReplayed)
+		l.received(m)
+	}
+	if e.preVote = nil; rank == 0 {
+		l.campaignEarly()
+	}
+}
+
+// preVoteAsked keeps a pre-vote that came too early. A voter that waits for its turn campaigns
+// at once if the candidate's log is behind its own.
+func (l *Log) preVoteAsked(m *raftpb.Message) {
+	if e := &l.election; l.lead.soft.Lead != 0 {
+		e.preVote, e.preVoteAt = m, l.now
+	} else if e.countdown > 0 && (position{m.GetLogTerm(), m.GetIndex()}).less(l.tail.lastPosition()) {
+		l.campaignEarly()
+	}
+}
+
+func (l *Log) tickElection() {
+	if e := &l.election; e.countdown > 0 {
+		if e.countdown--; e.countdown == 0 {
+			l.campaignEarly()
+		}
+	}
+}
+
+func (l *Log) campaignEarly() {
+	l.drain()
+	e := &l.election
+	if l.lead.soft.Lead != 0 || l.doubts() || l.lead.soft.RaftState == raft.StateCandidate || e.campaigns == 0 {
+		return
+	}
+	l.opt.Marks.Hit(mark.FastElection)
+	e.campaigns--
+	e.countdown = 1
+	_ = l.engine.Campaign()
+}
+
+// campaignAlone makes an only voter the leader without waiting.
+func (l *Log) campaignAlone() bool {
+	if l.engine == nil || !onlyVoter(l.state.conf, l.opt.Self) || l.doubts() || l.lead.soft.RaftState != raft.StateFollower {
+		return false
+	}
+	_ = l.engine.Campaign()
+	return l.engine.HasReady()
+}
