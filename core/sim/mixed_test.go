@@ -7,29 +7,38 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"hb/core"
 	"hb/core/node/status"
 	"hb/core/wire"
 )
 
-// A member of 3efe48be stops at an entry or a snapshot with a field that it does not know.
+// A member of a release stops at an entry or a snapshot with a field that it does not know.
 func TestUnderFaultsAMixedClusterWritesOnlyWhat3efe48beReads(t *testing.T) {
+	writesOnlyWhatIsRead(t, "3efe48be", 5)
+}
+
+func TestUnderFaultsAMixedClusterWritesOnlyWhatC8919887Reads(t *testing.T) {
+	writesOnlyWhatIsRead(t, "c8919887", 7)
+}
+
+func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {
 	for seed := uint64(1); seed <= 3; seed += 2 { // odd seeds keep their whole log
 		w := New(Options{Seed: seed, Time: 45 * time.Second, Faults: AllFaults()})
 		t.Cleanup(w.Close)
 		for _, old := range []int{0, 2, 3} { // the operator removes two members at the end
-			w.Install(old, 5)
+			w.Install(old, level)
 		}
 		if _, err := w.run(); err != nil {
 			t.Fatal(err)
 		}
 		known := func(m proto.Message, data []byte) {
 			t.Helper()
-			old := dynamicpb.NewMessage(releasedSchema(t, "3efe48be", m.ProtoReflect().Descriptor().Name()))
+			old := dynamicpb.NewMessage(releasedSchema(t, release, m.ProtoReflect().Descriptor().Name()))
 			if err := proto.Unmarshal(data, old); err != nil {
 				t.Fatal(err)
 			}
 			if more := strange(old); len(more) > 0 {
-				t.Errorf("seed %d: 3efe48be does not know all of %v", seed, more)
+				t.Errorf("seed %d: %s does not know all of %v", seed, release, more)
 			}
 		}
 		log := w.Ask(w.Leader(), status.FollowLog{})

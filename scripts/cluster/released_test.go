@@ -243,5 +243,6 @@ func onDisk(path string) bool {
 	return slices.Contains(strings.Fields(`schema id name address drained tags argv args status exit signal key node on where
 		once retries time_limit_seconds cwd env term submitted ended attempt cron event zone overlap catch_up
 		paused set fired last task created expires uses used generation since why target wish text commands code cluster
-		size_bytes written voters members tasks open_tasks stdout_tail stderr_tail value base64 secret item`), key)
+		size_bytes written voters members tasks open_tasks stdout_tail stderr_tail value base64 secret item
+		history position checkpoint command_bytes checkpoint_bytes writer number data`), key)
 }
