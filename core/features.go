@@ -29,7 +29,8 @@ type Features uint16
 //		values are shared, and secrets; a command that comes twice is carried out once
 //	6	hb 0.3: the constants of that level below
 //	7	hb 0.4: likewise
-const FeaturesNow Features = 7
+//	8	hb 0.5: likewise
+const FeaturesNow Features = 8
 
 // What came with which level: what is of a higher one than the cluster's is neither
 // proposed nor applied otherwise than before.
