@@ -34,8 +34,15 @@ type leader struct {
 	waiting  [][]sent // by member: for a slot, the oldest first
 	granted  map[core.Fence]bool
 	runs     []run
-	ended    int
 	progress func(float64)
+	// attempt returns how long a task takes on a member, and its result.
+	attempt func(task, member int, start time.Duration) (time.Duration, *wire.Result)
+	counts
+}
+
+// counts are the tasks that have ended, and those of them that have failed.
+type counts struct {
+	ended, failed int
 }
 
 // sent is a grant on its way or at its member, and when it was sent.
@@ -47,8 +54,8 @@ type sent struct {
 // begins is when virtual time does: a clock that is not zero.
 const begins = core.Instant(time.Hour)
 
-func dispatched(c *Case, w *workload, progress func(float64)) []run {
-	l := &leader{c: c, w: w, now: begins, running: make([]int, len(w.members)), waiting: make([][]sent, len(w.members)), granted: map[core.Fence]bool{}, progress: progress}
+func newLeader(c *Case, w *workload) *leader {
+	l := &leader{c: c, w: w, now: begins, running: make([]int, len(w.members)), waiting: make([][]sent, len(w.members)), granted: map[core.Fence]bool{}}
 	l.ledger = ledger.New(core.ClusterID{1}, "laboratory")
 	l.machine = dispatch.New(dispatch.Options{
 		Self: 1, Ledger: func() *ledger.State { return l.ledger }, Rand: rand.New(rand.NewPCG(c.Seed, 0xd15)),
@@ -58,6 +65,17 @@ func dispatched(c *Case, w *workload, progress func(float64)) []run {
 	for i := range w.members {
 		l.report(i)
 		l.at(begins.Add(w.members[i].phase), func() { l.reportFrom(i) })
+	}
+	return l
+}
+
+func dispatched(c *Case, w *workload, progress func(float64)) []run {
+	l := newLeader(c, w)
+	l.progress = progress
+	l.attempt = func(i, member int, start time.Duration) (time.Duration, *wire.Result) {
+		m := &w.members[member]
+		took := m.done(start, w.tasks[i].size) - start
+		return took, &wire.Result{CpuNanos: int64(float64(took) * (1 - m.spells[m.at(start)].others))}
 	}
 	for i := range w.tasks {
 		l.at(begins.Add(w.tasks[i].arrives), func() { l.submit(i) })
@@ -105,20 +123,26 @@ func (l *leader) at(t core.Instant, do func()) {
 
 func (l *leader) submit(i int) {
 	t := &l.w.tasks[i]
+	l.submitSpec(i, &wire.Spec{Name: t.name, Argv: []string{t.name}, Weight: t.weight, Need: l.c.wants(t.need)})
+}
+
+// submitSpec submits task i of the workload, or an array of the tasks from i on.
+func (l *leader) submitSpec(i int, spec *wire.Spec) {
 	id := idOf(i)
-	l.propose(&wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{
-		Task: id[:], Spec: &wire.Spec{Name: t.name, Argv: []string{t.name}, Weight: t.weight, Need: l.c.wants(t.need)},
-	}}})
+	l.propose(&wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: id[:], Spec: spec}}})
 }
 
 // idOf is the ID of a task of the workload, indexOf its inverse.
 func idOf(i int) core.TaskID {
 	id := core.TaskID{0: 1}
-	binary.BigEndian.PutUint32(id[12:], uint32(i))
+	binary.BigEndian.PutUint32(id[8:], uint32(i))
 	return id
 }
 
-func indexOf(task []byte) int { return int(binary.BigEndian.Uint32(task[12:])) }
+func indexOf(task []byte) int {
+	element := max(1, binary.BigEndian.Uint32(task[12:])) // see ledger.ElementID
+	return int(binary.BigEndian.Uint32(task[8:]) + element - 1)
+}
 
 // reportFrom sends a member's reports, each after the one before.
 func (l *leader) reportFrom(i int) {
@@ -172,6 +196,17 @@ func (l *leader) sync() {
 
 func (l *leader) apply(commands []*wire.Command) {
 	outcomes := l.ledger.Apply(l.ledger.Applied()+1, &wire.Entry{WallNanos: int64(l.now), Commands: commands})
+	for _, o := range outcomes {
+		if o.Command.GetFinish() == nil || o.Task.Final == 0 {
+			continue
+		}
+		if l.ended++; o.Task.Status != ledger.Succeeded {
+			l.failed++
+		}
+		if l.progress != nil && l.ended%64 == 0 {
+			l.progress(float64(l.ended) / float64(len(l.w.tasks)))
+		}
+	}
 	l.tell(dispatch.Applied{Outcomes: outcomes})
 }
 
@@ -208,22 +243,18 @@ func (l *leader) begin(k int) {
 	l.waiting[k] = l.waiting[k][1:]
 	i := indexOf(g.grant.Task)
 	start := l.now.Add(hopTime).Sub(begins)
-	end := l.w.members[k].done(start, l.w.tasks[i].size)
+	took, result := l.attempt(i, k, start)
+	end := start + took
+	result.StartedNanos, result.EndedNanos = int64(start)+1, int64(end)+1
 	l.runs = append(l.runs, run{task: i, member: k, sent: g.at, start: start, end: end})
 	l.running[k]++
-	l.at(begins.Add(end+hopTime), func() { l.finish(k, g.grant, start, end) })
+	l.at(begins.Add(end+hopTime), func() { l.finish(k, g.grant, result) })
 }
 
-func (l *leader) finish(k int, g *wire.Grant, start, end time.Duration) {
+func (l *leader) finish(k int, g *wire.Grant, r *wire.Result) {
 	l.running[k]--
-	l.ended++
-	defer l.begin(k)
-	if l.progress != nil && l.ended%64 == 0 {
-		l.progress(float64(l.ended) / float64(len(l.w.tasks)))
-	}
-	l.propose(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{
-		Task: g.Task, Fence: g.Fence, Result: &wire.Result{StartedNanos: int64(start) + 1, EndedNanos: int64(end) + 1},
-	}}})
+	l.propose(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: g.Task, Fence: g.Fence, Result: r}}})
+	l.begin(k)
 }
 
 // agenda is what is to come, earliest first.

@@ -22,6 +22,9 @@
 // Tasks may also need several things of their member (Case.Needs), of which every
 // member has the same, and have them for as long as they run.
 //
+// A Scenario breaks these assumptions: its tasks wait instead of computing, one program has very
+// different lengths, or a member is broken. scripts/bench runs the same scenarios on real nodes.
+//
 // # What it is compared with
 //
 // Bound is what no choice can beat (bound.go), and Possible, for learned loads, what none

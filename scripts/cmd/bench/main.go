@@ -41,6 +41,7 @@ type bench struct {
 	sized          bool          // somebody has chosen that
 	parts          *regexp.Regexp
 	serf           string // the program, to measure beside the crowd; empty: none
+	plot           string // the file for the chart of balance; empty: none
 	machine        machine
 }
 
@@ -91,6 +92,7 @@ func figures() []figure {
 		{name: "idle", measure: (*bench).idle},
 		{name: "queue", measure: (*bench).queue},
 		{name: "spawn", measure: (*bench).spawn},
+		{name: "balance", measure: (*bench).balance, long: true},
 		{name: "files", measure: (*bench).files},
 		{name: "transfer", measure: (*bench).transfer, long: true},
 		{name: "files20", measure: (*bench).slowLinks, long: true},
@@ -130,7 +132,8 @@ func main() {
 	idler := flag.String("idler", "", "internal: be a node whose tasks are nothing, as this `JSON` says")
 	kind := flag.String("appender", "", "internal: be a log of this `KIND` in the directory named, as told on standard input")
 	flag.StringVar(&b.serf, "serf", os.Getenv("SERF"), "put as many agents of serf, this `PROGRAM`, beside the crowd (default: $SERF)")
-	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table that match this `REGEXP`")
+	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, or the workloads of balance, that match this `REGEXP`")
+	flag.StringVar(&b.plot, "plot", "", "draw the figure balance into this SVG `FILE`")
 	flag.Usage = tellUsage
 	flag.Parse()
 	if *idler != "" || *kind != "" {
