@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -28,6 +30,7 @@ type fileKind struct {
 
 var fileKinds = []fileKind{
 	{"log", "wal/*.wal", "wal", true},
+	{"covered", "wal/*.wal", "wal", true}, // a segment with only entries that the snapshot has
 	{"snapshot", "snap/*.snap", "snap", true},
 	{"id", "id", "id", true},
 	{"instance", "instance", "instance", true},
@@ -57,11 +60,13 @@ var harms = []harm{
 	{"flipped", flipBit},
 	{"deleted", func(_, _ []byte) []byte { return nil }},
 	{"older", func(_, older []byte) []byte { return older }}, // which lacks the newer files
+	{"unreadable", nil}, // every read fails with EIO
 }
 
 // noOlderCopy says of which kinds no older copy can be made, and why. Any other cell fails if its
 // harm changes nothing.
 var noOlderCopy = map[string]string{
+	"covered":     "it does not change any more",
 	"key":         "it is written once",
 	"machine":     "it is written once for a machine",
 	"strength":    "it is written once for a machine",
@@ -88,6 +93,7 @@ var sampleCells = []string{
 	"log/deleted/running/only", "log/zeroed/running/three", "log/older/stopped/three",
 	"log/flipped/stopped/only", "id/deleted/stopped/only", "key/zeroed/stopped/only",
 	"log/older/stopped/only", "output/flipped/stopped/only",
+	"log/unreadable/stopped/three", "covered/flipped/stopped/only",
 }
 
 // TestDamage damages each kind of file in each way, under a node that runs or not, and that is the
@@ -105,6 +111,10 @@ func TestDamage(t *testing.T) {
 				}
 				if why := noOlderCopy[kind.name]; why != "" && h.name == "older" {
 					t.Logf("%-36s not applicable: %s", strings.ReplaceAll(name, "/", "-"), why)
+					continue
+				}
+				if h.do == nil && strings.HasPrefix(where, "running") {
+					t.Logf("%-36s not applicable: a read error shows when the file is next opened", strings.ReplaceAll(name, "/", "-"))
 					continue
 				}
 				t.Run(strings.ReplaceAll(name, "/", "-"), func(t *testing.T) {
@@ -165,7 +175,7 @@ func newCell(t *testing.T, kind fileKind, h harm, three bool) *cell {
 		_, settled := c.voters(c.victim)
 		return settled && slices.Contains([]string{"voter", "leader"}, c.status(c.victim).Role)
 	})
-	if h.name == "older" && kind.name == "snapshot" {
+	if h.name == "older" && kind.name == "snapshot" || kind.name == "covered" {
 		c.snapshotLog(c.victim)
 	}
 	c.work()
@@ -230,6 +240,22 @@ func (c *cell) damage() {
 	paths, _ := filepath.Glob(filepath.Join(data, c.kind.glob))
 	if len(paths) == 0 {
 		c.t.Fatalf("there is no %s", c.kind.glob)
+	}
+	if c.kind.name == "covered" {
+		if len(paths) < 2 {
+			c.t.Fatal("the log has no older segment")
+		}
+		paths = paths[:1]
+	}
+	if c.harm.do == nil {
+		spoil := failReads(c.t, data)
+		for _, path := range paths {
+			c.check(spoil(path))
+			if text, err := os.ReadFile(path); !errors.Is(err, syscall.EIO) {
+				c.t.Fatalf("%d bytes of %s can be read: %v", len(text), path, err)
+			}
+		}
+		return
 	}
 	changed := false
 	for _, path := range paths {
@@ -346,6 +372,9 @@ func (c *cell) verdict() string {
 		works = c.hb(c.victim, "wait", "ready", "leader", "--timeout", "3s").code == 0
 		return works || c.ended() || len(c.nodes) == 1 && c.silent() == ""
 	})
+	if c.kind.name == "covered" && (!works || c.lost() != "" || strings.Contains(c.victim.Log.String(), "as raft ID")) {
+		c.t.Fatal("the node has given up its log, although the snapshot has what was damaged")
+	}
 	if !works {
 		return c.reported()
 	}
@@ -366,7 +395,7 @@ func (c *cell) verdict() string {
 		return "reported: " + lost
 	}
 	switch {
-	case c.kind.named == "":
+	case c.kind.named == "", c.kind.name == "covered" && c.harm.name == "deleted": // as compaction does
 		return "harmless"
 	case !c.names(c.said + c.victim.Log.String() + c.hb(c.victim, "status", "--json").out):
 		c.t.Fatal("it works, but has not named the file")
@@ -402,7 +431,7 @@ func (c *cell) reported(flags ...string) string {
 	}
 	if c.ended() {
 		code := c.victim.Cmd.ProcessState.ExitCode()
-		if code != 65 && code != 78 {
+		if code != 65 && code != 78 && (code != 74 || c.harm.do != nil) { // a read error may pass
 			c.t.Fatalf("it exits %d, after which systemd starts it again and again", code)
 		}
 		return fmt.Sprint("reported: exit ", code)

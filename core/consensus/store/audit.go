@@ -143,17 +143,12 @@ func (s *Store) Rewrite(meta *raftpb.SnapshotMetadata, body wire.Body) error {
 	if lock.inspect(s.fs.Path(LockName), &was); lock.altered != nil {
 		return errors.Join(w.altered, s.journal.altered, lock.altered)
 	}
-	w.forget(at.index)
-	records := []*wire.Record{markRecord(at)}
-	for _, e := range w.entries {
-		records = append(records, &wire.Record{Body: &wire.Record_Entry{Entry: e.raw}})
-	}
 	for _, step := range []func() error{
 		s.makeDirs,
 		func() error { return writeSealed(s.fs, idName, wire.Marshal(s.id)) },
 		func() error { return writeSealed(s.fs, instanceName, encodeInstance(s.instance)) },
 		func() error { return saveSnapshot(s.fs, meta, body) },
-		w.restart, func() error { return w.write(records) }, w.sync,
+		func() error { return w.rewrite(at) },
 		s.journal.restart, func() error { return s.journal.write(nil) }, s.journal.sync,
 	} {
 		if err := step(); err != nil {

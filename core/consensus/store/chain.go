@@ -24,6 +24,9 @@ type chain struct {
 	buf    []byte    // the last frame, as it was written
 	at     int64     // where it begins
 
+	// skipped, if set, lets load go on behind damage, which may have included a base.
+	skipped func(base bool)
+
 	// A file system that never writes in place (btrfs, ZFS), or that compresses, may
 	// find no room for bytes that a file already has.
 	heir    heir

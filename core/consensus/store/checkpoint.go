@@ -56,7 +56,7 @@ func (s *Store) writeCheckpoint() {
 		return
 	}
 	open := s.fs.Open
-	if len(has) != len(want) {
+	if len(has) != len(want) || readError(has, 0) != "" {
 		open = s.fs.Create
 	}
 	if f, err := open(checkpointName); err == nil { // or else the next audit tries again

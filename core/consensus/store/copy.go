@@ -115,7 +115,10 @@ func Backup(fsys FS) (string, error) {
 		if missing(err) {
 			continue
 		}
-		if err == nil {
+		// A link keeps what cannot be read now. The store does not append to such a file.
+		if _, real := fsys.(realFS); real && name != checkpointName && readError(data, 0) != "" && os.Link(fsys.Path(name), fsys.Path(path.Join(to, name))) == nil {
+			err = fsys.SyncDir(path.Join(to, path.Dir(name)))
+		} else if err == nil {
 			err = replaceFile(fsys, path.Join(to, path.Dir(name)), path.Join(to, name), data)
 		}
 		if err != nil {

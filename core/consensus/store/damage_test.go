@@ -180,7 +180,7 @@ func TestNoMissingFileIsTakenForAnEmptyOne(t *testing.T) {
 func TestDamageAndDoubtAreSaidAgainAtEveryStart(t *testing.T) {
 	m := smallLog(t)
 	segments := slices.DeleteFunc(m.names(), func(n string) bool { return !strings.HasPrefix(n, walDir) })
-	for _, name := range []string{segments[0], segments[len(segments)-1]} {
+	for _, name := range segments[len(segments)-2:] { // the snapshot covers earlier ones
 		// The last frame of the segment that is not a seal.
 		data := slices.Clone(m.files[name].data)
 		var seg segment
@@ -261,7 +261,7 @@ func damageLast(t *testing.T, m *memFS) {
 
 func TestANewRaftIDEndsDamageAndVoidsTheVotes(t *testing.T) {
 	m := smallLog(t)
-	name := m.names()[slices.IndexFunc(m.names(), func(n string) bool { return strings.HasPrefix(n, walDir) })+1]
+	name := m.names()[slices.IndexFunc(m.names(), func(n string) bool { return strings.HasPrefix(n, walDir) })+2]
 	m.files[name].data[sector+headSize] ^= 1
 	s, r := mustOpen(t, m)
 	if r.Damaged == nil || !strings.Contains(r.Damaged.Error(), name) || !strings.Contains(r.Damaged.Error(), "byte 512") {

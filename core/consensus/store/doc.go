@@ -23,6 +23,9 @@
 // may have promised what is not known any more. An empty or missing log never
 // counts as "I have nothing", as long as there is an identity.
 //
+// A block that cannot be read is damage, too (read.go). Damage in frames that a
+// snapshot and later frames have made obsolete costs nothing (salvage.go).
+//
 // # In the directory
 //
 //	id                     wire.Identity, written once             sealed.go

@@ -153,7 +153,7 @@ func FuzzSealed(f *testing.F) {
 	f.Add([]byte("hb-seal"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m := newMemFS()
-		m.files["file"] = &memFile{m, b}
+		m.files["file"] = &memFile{fs: m, data: b}
 		var content []byte
 		var err error
 		alloctest.Within(t, 1024+len(b), func() { content, _, err = readSealed(m, "file") })

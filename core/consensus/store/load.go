@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 
@@ -17,11 +16,12 @@ type visitor func(s *segment, h head, payload []byte) error
 
 // fate is what loading a chain found beyond its good frames.
 type fate struct {
-	torn    bool
-	lost    bool   // the checkpoint proves that what is torn was synced
-	claim   head   // of the torn frame, zero when not even its header is there
-	why     string // where it is torn
-	damaged string // not empty: something that was synced is missing or changed
+	torn     bool
+	lost     bool   // the checkpoint proves that what is torn was synced
+	claim    head   // of the torn frame, zero when not even its header is there
+	why      string // where it is torn
+	damaged  string // not empty: something that was synced is missing or changed
+	salvaged bool   // damage was skipped, and nothing is lost
 }
 
 // raw is a segment as it was read.
@@ -122,13 +122,13 @@ func (c *chain) walk(raws []raw, visit visitor) (at int, r scan, damaged string)
 	if raws[0].damage == "" {
 		c.seq = raws[0].first - 1
 	}
-	for i := 0; ; {
+	for i, off := 0, sector; ; {
 		s := &raws[i]
 		r = scan{end: endBad, good: c.seq, why: s.damage}
 		if s.damage == "" {
-			r = s.read(s.data, c.seq, func(h head, p []byte) error { return visit(&s.segment, h, p) })
+			r = s.read(s.data, off, c.seq, func(h head, p []byte) error { return visit(&s.segment, h, p) })
 		}
-		c.seq, s.from, s.off = r.good, r.from, r.off
+		c.seq, s.from, s.off, off = r.good, r.from, r.off, sector
 		next := i + 1
 		missing := ""
 		if r.end == endSealed {
@@ -152,7 +152,14 @@ func (c *chain) walk(raws []raw, visit visitor) (at int, r scan, damaged string)
 		case next+n < len(raws):
 			damaged = fmt.Sprintf("%s: the log ends at byte %d, but %s goes on", c.name(s.number), r.off, c.name(raws[next+n].number))
 		}
-		return i, r, damaged
+		if damaged == "" {
+			return i, r, ""
+		}
+		j, behind, ok := c.skip(raws, i, r)
+		if !ok {
+			return i, r, damaged
+		}
+		i, off, damaged = j, behind, ""
 	}
 }
 
@@ -168,7 +175,7 @@ func (c *chain) abandoned(rest []raw, r *scan) int {
 		if s.damage != "" || s.first != c.seq+1 {
 			return i
 		}
-		begun := s.read(s.data, c.seq, func(head, []byte) error { return errRecord })
+		begun := s.read(s.data, sector, c.seq, func(head, []byte) error { return errRecord })
 		if begun.end != endTorn {
 			return i
 		}
@@ -268,23 +275,4 @@ func (c *chain) readAll() ([]raw, error) {
 func tooNew(path string, found uint32) error {
 	return core.Faultf(core.CodeConfig, "%s has format %d, but this hb reads only up to %d", path, found, format).
 		WithHint("use the newer hb that wrote it")
-}
-
-// readFile reads a whole file. Nothing is allocated but what the file has.
-func readFile(fs FS, name string) ([]byte, error) {
-	f, err := fs.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return nil, err
-	}
-	data := make([]byte, size)
-	n, err := f.ReadAt(data, 0)
-	if err == io.EOF {
-		err = nil
-	}
-	return data[:n], err
 }

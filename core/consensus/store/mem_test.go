@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"syscall"
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -26,6 +27,7 @@ type memFS struct {
 type memFile struct {
 	fs   *memFS
 	data []byte
+	bad  []int64 // offsets that cannot be read
 }
 
 func newMemFS() *memFS { return &memFS{files: map[string]*memFile{}} }
@@ -35,7 +37,7 @@ func (m *memFS) with(name string, data []byte) *memFS {
 	c := newMemFS()
 	c.salt = m.salt
 	for n, f := range m.files {
-		c.files[n] = &memFile{c, slices.Clone(f.data)}
+		c.files[n] = &memFile{fs: c, data: slices.Clone(f.data)}
 	}
 	if data == nil {
 		delete(c.files, name)
@@ -100,6 +102,9 @@ func (m *memFS) SyncDir(string) error { return nil }
 func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	if off >= int64(len(f.data)) {
 		return 0, io.EOF
+	}
+	if slices.ContainsFunc(f.bad, func(at int64) bool { return off <= at && at < off+int64(len(p)) }) {
+		return 0, syscall.EIO
 	}
 	n := copy(p, f.data[off:])
 	if n < len(p) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -250,6 +251,12 @@ func (s *Store) restoreLog(r *Restored, c checkpoint) error {
 	if len(bad) == 0 && s.snap.index < c.Snapshot {
 		bad = append(bad, s.fs.Path(snapDir)+": the newest snapshot is missing")
 	}
+	if f.damaged != "" && snap != nil {
+		if again, ok := w.salvaged(s.snap, c.Log); ok {
+			r.Remarks = append(r.Remarks, f.damaged+"; nothing is lost, because a snapshot covers that part of the log")
+			f = again
+		}
+	}
 	rest, superseded, gap := w.settle(s.snap)
 	w.entries = slices.Clone(rest)
 	s.attached = len(rest) > 0
@@ -262,7 +269,7 @@ func (s *Store) restoreLog(r *Restored, c checkpoint) error {
 		s.damaged = strings.Join(append(bad, s.fs.Path(snapDir)+": "+gap), "; ")
 	}
 	if s.damaged != "" {
-		r.Damaged = core.Faultf(core.CodeIO, "%s", s.damaged)
+		r.Damaged = core.Faultf(core.CodeIO, "%s%s", s.damaged, s.keepUnreadable())
 	} else if len(bad) > 0 {
 		r.Remarks = append(r.Remarks, strings.Join(bad, "; ")+"; the log was complete without it")
 	}
@@ -284,6 +291,19 @@ func (s *Store) restoreLog(r *Restored, c checkpoint) error {
 	return s.hand(r, rest)
 }
 
+// keepUnreadable backs up a log that is about to be given up for a read error, which may pass.
+// It returns a clause that says where, or "".
+func (s *Store) keepUnreadable() string {
+	if _, real := s.fs.(realFS); !real || !strings.Contains(s.damaged, syscall.EIO.Error()) {
+		return ""
+	}
+	to, err := Backup(s.fs)
+	if err != nil {
+		return fmt.Sprintf(" (the old files cannot be kept: %v)", err)
+	}
+	return " (the old files are kept in " + to + ")"
+}
+
 // goOn makes the log ready for its next frame, unless it is damaged: then it
 // stays as it is until the node has a new raft ID.
 func (s *Store) goOn(f fate, superseded bool) error {
@@ -295,6 +315,8 @@ func (s *Store) goOn(f fate, superseded bool) error {
 	switch {
 	case s.damaged != "":
 		return nil
+	case f.salvaged:
+		return s.whole(w.rewrite(s.snap))
 	case len(w.segs) == 0:
 		return s.whole(w.open(0, doubtSize))
 	case !f.torn && !superseded:

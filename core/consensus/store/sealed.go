@@ -20,7 +20,7 @@ const (
 	sealHead  = 16
 )
 
-var errUnreadable = errors.New("damaged: no copy in it has a good checksum")
+var errUnreadable = errors.New("damaged: no copy in it can be read and has a good checksum")
 
 // writeSealed replaces a sealed file; durable when it returns. A crash leaves
 // the old or the new one.

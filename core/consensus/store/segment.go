@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 )
@@ -60,6 +61,8 @@ func decodeSegment(data []byte, magic string, number uint64) (s segment, newer u
 	switch {
 	case len(data) < sector:
 		return segment{number: number}, 0, fmt.Sprintf("only %d bytes long", len(data))
+	case readError(data[:sector], 0) != "":
+		return segment{number: number}, 0, readError(data, 0)
 	case le.Uint32(data) != castagnoli(data[4:sector]):
 		return segment{number: number}, 0, "bad checksum of the header at byte 0"
 	case string(data[4:12]) != magic:
@@ -98,10 +101,10 @@ type scan struct {
 	why   string // of endBad and endTorn
 }
 
-// read visits the good frames of a segment in order, the first of which must
+// read visits the good frames of a segment in order, from an offset on. The first must
 // be number good+1. A frame that visit refuses is a bad one.
-func (s *segment) read(data []byte, good uint64, visit func(h head, payload []byte) error) scan {
-	off, from := sector, 0
+func (s *segment) read(data []byte, off int, good uint64, visit func(h head, payload []byte) error) scan {
+	from := 0
 	for {
 		h, payload, known, whole := readFrame(data[off:], s.salt)
 		first := h.kind == kindBase || h.kind == kindResume
@@ -129,6 +132,11 @@ func (s *segment) read(data []byte, good uint64, visit func(h head, payload []by
 // the trailer tells that the frame is there and nothing follows.
 func (s *segment) judge(data []byte, off int, good uint64) scan {
 	bad := scan{end: endBad, off: int64(off), good: good, why: fmt.Sprintf("bad frame at byte %d", off)}
+	unreadable := readError(data, off)
+	if unreadable != "" && !isZero(data[off:min(off+headSize, len(data))]) {
+		bad.why = unreadable // it may hide any number of frames
+		return bad
+	}
 	claim, claimed, blank := head{}, false, true
 	for at := off; at+headSize <= len(data); at += headSize {
 		line := data[at : at+headSize]
@@ -150,7 +158,7 @@ func (s *segment) judge(data []byte, off int, good uint64) scan {
 	case blank:
 		return scan{end: endClean, off: int64(off), good: good}
 	case claimed || off+headSize <= len(data) && isZero(data[off:off+headSize]):
-		return scan{end: endTorn, off: int64(off), good: good, claim: claim, why: fmt.Sprintf("torn frame at byte %d", off)}
+		return scan{end: endTorn, off: int64(off), good: good, claim: claim, why: cmp.Or(unreadable, fmt.Sprintf("torn frame at byte %d", off))}
 	}
 	return bad
 }

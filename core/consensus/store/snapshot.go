@@ -117,6 +117,8 @@ func loadSnapshot(fs FS, found []position) (best *raftpb.Snapshot, bad []string,
 			return snap, bad, nil
 		case err == nil:
 			err = fmt.Errorf("its contents do not match its name")
+		case readError(b, 0) != "":
+			err = errors.New(readError(b, 0))
 		}
 		bad = append(bad, fmt.Sprintf("%s: %v", path, err))
 	}

@@ -25,6 +25,7 @@ type wal struct {
 	// entries are the last ones of the log: all while loading, and later those that Rewrite may need.
 	entries []entry
 	newer   bool // loading has met a record of a later hb
+	salvage salvage
 }
 
 // tip is what the log says at its end.
@@ -155,7 +156,7 @@ func (w *wal) visit(s *segment, h head, payload []byte) error {
 	base := h.kind == kindBase || h.kind == kindResume
 	t, doubt := w.tip, w.doubt
 	// In front of the oldest segment there may have been others.
-	loose := base && len(w.entries) == 0 && w.last == position{} && s.number > 1
+	loose := base && len(w.entries) == 0 && w.last == position{} && s.number > 1 || w.salvage.lostLast
 	if base {
 		if len(payload) < doubtSize {
 			return errRecord
@@ -188,6 +189,7 @@ func (w *wal) visit(s *segment, h head, payload []byte) error {
 		return fmt.Errorf("it ends at entry %d, but its header says %d", t.last.index, h.last.index)
 	}
 	w.tip, w.doubt = t, doubt
+	w.salvage.saw(h)
 	w.note(s, records)
 	for _, r := range records {
 		w.keep(r)
