@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/files/replace"
 	"hb/core/text/textfile"
 )
 
@@ -99,17 +99,10 @@ func writeCursor(file, cursor string, at client.Place) error {
 	if file == "" {
 		return nil
 	}
-	next, err := os.CreateTemp(filepath.Dir(file), ".hb-cursor-")
-	if err == nil {
-		_, err = fmt.Fprintf(next, "%s %d %d\n", cursor, at.Index, at.Seen)
-		err = errors.Join(err, next.Close())
-		if err == nil {
-			err = os.Rename(next.Name(), file)
-		}
-		if err != nil {
-			os.Remove(next.Name())
-		}
-	}
+	err := replace.Swap(file, func(f *os.File) error {
+		_, err := fmt.Fprintf(f, "%s %d %d\n", cursor, at.Index, at.Seen)
+		return err
+	})
 	if err != nil {
 		return core.Faultf(core.CodeIO, "cannot store the cursor: %v", err)
 	}

@@ -26,6 +26,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
 	"hb/core/consensus/store"
+	"hb/core/files/replace"
 	"hb/core/text/textfile"
 )
 
@@ -156,14 +157,14 @@ func runSnapshotSave(c *call) error {
 	if name == "-" {
 		return save(c.stdout)
 	}
-	err = replaceFile(name, func(w io.Writer) error {
+	err = replace.Write(name, func(w io.Writer) error {
 		if err := save(w); err != nil {
 			return err
 		}
 		return keepBetterSnapshot(c, name, s)
 	})
 	if err != nil {
-		return err
+		return fileFault(name, err)
 	}
 	s.Where = name
 	return printSnapshot(c, s)
@@ -203,36 +204,13 @@ func keepBetterSnapshot(c *call, name string, next *recovery.Snapshot) error {
 		kept = fmt.Sprintf("%s.before-%d", name, n)
 		_, err = os.Lstat(kept)
 	}
-	if err := replaceFile(kept, func(w io.Writer) error {
+	if err := replace.Write(kept, func(w io.Writer) error {
 		_, err := io.Copy(w, io.NewSectionReader(file, 0, old.Size))
 		return err
 	}); err != nil {
-		return err
+		return fileFault(kept, err)
 	}
 	fmt.Fprintf(c.stderr, "hb: the earlier snapshot may have records or files that the new one lacks, and is kept as %s\n", render.Safe(kept))
-	return nil
-}
-
-// replaceFile writes a file that is there as a whole or not at all.
-func replaceFile(name string, write func(io.Writer) error) error {
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".part-")
-	if err != nil {
-		return fileFault(name, err)
-	}
-	defer os.Remove(f.Name()) // there only if something failed
-	err = write(f)
-	if err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), name)
-	}
-	if err != nil {
-		return fileFault(name, err)
-	}
 	return nil
 }
 

@@ -8,12 +8,13 @@ import (
 	"maps"
 	"math/bits"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+
 	"golang.org/x/sys/unix"
+	"hb/core/files/replace"
 )
 
 const (
@@ -233,9 +234,5 @@ func (f *file) adopt(path string, m manifest) error {
 	_ = f.release() // it is replaced
 	f.source, f.info, f.verified, f.want = source, info, wholeFile, m
 	f.noteRepairs(m.Repairs)
-	dir, err := os.Open(filepath.Dir(f.path))
-	if err != nil {
-		return err
-	}
-	return cmp.Or(dir.Sync(), dir.Close())
+	return replace.SyncName(f.path)
 }

@@ -5,7 +5,9 @@
 // file the owner, mode, ACL and extended attributes of the target, syncs it and renames it.
 // SyncDir makes the renames in a directory durable.
 //
-// The package follows no symbolic link: the caller opens the directory that it means.
+// Create follows no symbolic link: the caller opens the directory that it means.
+//
+// Write does all of that in one call for hb's own files, which take nothing over from the old one.
 package replace
 
 import (
@@ -49,25 +51,30 @@ func Create(dir *os.Root, name, shown string, perm fs.FileMode) (*File, error) {
 	if old != nil {
 		perm = 0o600 // the old file may be private
 	}
-	stem := strings.ToValidUTF8(name[:min(len(name), maxStem)], "")
-	for n := range maxTries {
-		f.temp = fmt.Sprintf(".%s.hb-%d", stem, n)
-		f.File, err = createLocked(dir, f.temp, perm)
-		if errors.Is(err, fs.ErrExist) && removeAbandoned(dir, f.temp) {
-			f.File, err = createLocked(dir, f.temp, perm)
-		}
-		if !errors.Is(err, fs.ErrExist) {
-			break
-		}
-	}
-	if err != nil {
+	if f.File, f.temp, err = createTemp(dir, name, perm); err != nil {
 		return nil, f.fault(err)
 	}
 	return f, nil
 }
 
+// createTemp creates the temporary file for a name.
+func createTemp(dir directory, name string, perm fs.FileMode) (file *os.File, temp string, err error) {
+	stem := strings.ToValidUTF8(name[:min(len(name), maxStem)], "")
+	for n := range maxTries {
+		temp = fmt.Sprintf(".%s.hb-%d", stem, n)
+		file, err = createLocked(dir, temp, perm)
+		if errors.Is(err, fs.ErrExist) && removeAbandoned(dir, temp) {
+			file, err = createLocked(dir, temp, perm)
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	return file, temp, err
+}
+
 // createLocked creates a file and locks it, which tells other processes that it is in use.
-func createLocked(dir *os.Root, name string, perm fs.FileMode) (*os.File, error) {
+func createLocked(dir directory, name string, perm fs.FileMode) (*os.File, error) {
 	if err := platform.Check(); err != nil {
 		return nil, err
 	}
@@ -84,7 +91,7 @@ func createLocked(dir *os.Root, name string, perm fs.FileMode) (*os.File, error)
 }
 
 // removeAbandoned removes a temporary file whose writer was killed, and reports whether it did.
-func removeAbandoned(dir *os.Root, name string) bool {
+func removeAbandoned(dir directory, name string) bool {
 	if info, err := dir.Lstat(name); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
@@ -96,14 +103,14 @@ func removeAbandoned(dir *os.Root, name string) bool {
 	return platform.TryLock(file) == nil && hasName(file, dir, name) && dir.Remove(name) == nil
 }
 
-func hasName(file *os.File, dir *os.Root, name string) bool {
+func hasName(file *os.File, dir directory, name string) bool {
 	open, err := file.Stat()
 	named, gone := dir.Lstat(name)
 	return err == nil && gone == nil && os.SameFile(open, named)
 }
 
 // openOld opens a file for reading, without blocking if it has become a pipe.
-func openOld(dir *os.Root, name string) (*os.File, error) {
+func openOld(dir directory, name string) (*os.File, error) {
 	return dir.OpenFile(name, os.O_RDONLY|platform.LargeFile|syscall.O_NONBLOCK, 0)
 }
 
@@ -268,8 +275,10 @@ func (f *File) linkOrCopy(name string, old fs.FileInfo) (err error) {
 }
 
 // SyncDir makes the names in a directory durable.
-func SyncDir(dir *os.Root) error {
-	file, err := dir.Open(".")
+func SyncDir(dir *os.Root) error { return syncDir(dir) }
+
+func syncDir(dir directory) error {
+	file, err := dir.OpenFile(".", os.O_RDONLY, 0)
 	if err != nil {
 		return err
 	}

@@ -8,12 +8,14 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
 
 	"hb/core"
+	"hb/core/files/replace"
 )
 
 // The files of credentials, in a directory of their own (0700, files 0600) in the
@@ -107,7 +109,7 @@ func MarkFounded(data string) error { return writePEM(data, markName, "") }
 // KeepToken keeps the token by which a node has joined, durably: it may need it again.
 func KeepToken(data string, t Token) error {
 	dir := filepath.Join(data, dirName)
-	if err := replace(dir, joinName, []byte(t.Reveal()+"\n")); err != nil {
+	if err := writeFile(dir, joinName, []byte(t.Reveal()+"\n")); err != nil {
 		return core.Faultf(core.CodeIO, "cannot store the token in %s: %v", dir, err)
 	}
 	return nil
@@ -138,7 +140,7 @@ func DropToken(data string) error {
 // so that every version of hb removes it or sets it aside with them.
 func KeepMachine(data string, record []byte) error {
 	dir := filepath.Join(data, dirName)
-	if err := replace(dir, hostName, record); err != nil {
+	if err := writeFile(dir, hostName, record); err != nil {
 		return core.Faultf(core.CodeIO, "cannot record this machine in %s: %v", dir, err)
 	}
 	return nil
@@ -174,7 +176,7 @@ func SetAside(data string) (string, error) {
 			return "", nil
 		}
 		if err == nil {
-			err = syncDir(data)
+			err = replace.SyncName(from)
 		}
 		if err != nil {
 			return "", core.Faultf(core.CodeIO, "cannot move the old credentials aside: %v", err)
@@ -205,6 +207,8 @@ func readPEM(path, kind string) (blocks [][]byte, err error) {
 		return nil, err
 	case errors.Is(err, fs.ErrPermission):
 		return nil, core.Faultf(core.CodeDenied, "%v", err).WithHint("only the user who runs the node may read it: as root, chown -R %d %s", os.Getuid(), filepath.Dir(filepath.Dir(path)))
+	case errors.Is(err, syscall.EIO):
+		return nil, core.Faultf(core.CodeIO, "%v", err).WithHint(Remedy)
 	case errors.Is(err, syscall.ENOTDIR):
 		dir := filepath.Dir(path)
 		for _, err := os.Stat(dir); err != nil && len(dir) > 1; _, err = os.Stat(dir) {
@@ -232,47 +236,25 @@ func writePEM(data, name, kind string, blocks ...[]byte) error {
 	for _, b := range blocks {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b})...)
 	}
-	if err := replace(dir, name, text); err != nil {
+	if err := writeFile(dir, name, text); err != nil {
 		return core.Faultf(core.CodeIO, "cannot store credentials in %s: %v", dir, err)
 	}
 	return nil
 }
 
-func replace(dir, name string, text []byte) error {
+func writeFile(dir, name string, text []byte) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	if err := os.Chmod(dir, 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(dir, name+".*.part") // mode 0600
+	err := replace.Write(filepath.Join(dir, name), func(w io.Writer) error {
+		_, err := w.Write(text)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(text)
-	if err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, name))
-	}
-	for _, made := range []string{dir, filepath.Dir(dir)} {
-		if err == nil {
-			err = syncDir(made)
-		}
-	}
-	return err
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
+	return replace.SyncName(dir)
 }
