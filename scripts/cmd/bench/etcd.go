@@ -100,6 +100,30 @@ func (m *etcd) put(size int) putter {
 
 // call is one unary call; what it answers is not looked at.
 func (m *etcd) call(ctx context.Context, method string, message []byte) error {
+	return m.exchange(ctx, method, message, io.Discard)
+}
+
+// term returns the member's term, which is field 6 of etcdserverpb.StatusResponse.
+func (m *etcd) term(ctx context.Context) (uint64, error) {
+	var answer bytes.Buffer
+	if err := m.exchange(ctx, "/etcdserverpb.Maintenance/Status", nil, &answer); err != nil {
+		return 0, err
+	}
+	answer.Next(5) // the header of the frame
+	for {
+		number, _, n := protowire.ConsumeField(answer.Bytes())
+		if n < 0 {
+			return 0, fmt.Errorf("etcd's status has no term: %w", protowire.ParseError(n))
+		}
+		if field := answer.Next(n); number == 6 {
+			term, _ := protowire.ConsumeVarint(field[1:])
+			return term, nil
+		}
+	}
+}
+
+// exchange is one unary call, whose framed answer goes to out.
+func (m *etcd) exchange(ctx context.Context, method string, message []byte, out io.Writer) error {
 	framed := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, m.url+method, bytes.NewReader(framed))
 	if err != nil {
@@ -112,7 +136,7 @@ func (m *etcd) call(ctx context.Context, method string, message []byte) error {
 		return err
 	}
 	defer answer.Body.Close()
-	if _, err := io.Copy(io.Discard, answer.Body); err != nil {
+	if _, err := io.Copy(out, answer.Body); err != nil {
 		return err
 	}
 	status := answer.Trailer.Get("Grpc-Status")

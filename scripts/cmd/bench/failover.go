@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"hb/core/control"
@@ -21,6 +22,9 @@ type away struct {
 // refused by its kernel at once; a frozen one is silent, like a machine that
 // lost its power; one that hands over is there all the time.
 func (b *bench) nextLeader(ctx context.Context) ([]row, error) {
+	if b.parts != nil && b.parts.String() == "syncs" {
+		return b.slowSyncs(ctx)
+	}
 	nodes, end, err := b.cluster(3)
 	if err != nil {
 		return nil, err
@@ -29,7 +33,7 @@ func (b *bench) nextLeader(ctx context.Context) ([]row, error) {
 	still := func(*instance) error { return nil }
 	var rows []row
 	for _, way := range []away{
-		{"leader killed", b.kills, 150 * time.Millisecond, (*instance).kill, (*instance).start},
+		{"leader killed", b.kills, 50 * time.Millisecond, (*instance).kill, (*instance).start},
 		{"leader frozen", (b.kills + 1) / 2, 0, (*instance).freeze, (*instance).thaw},
 		{"leader asked to hand over", b.kills, 50 * time.Millisecond, func(i *instance) error { return i.handOver(ctx) }, still},
 	} {
@@ -40,7 +44,11 @@ func (b *bench) nextLeader(ctx context.Context) ([]row, error) {
 		rows = append(rows, r)
 	}
 	stalled, err := b.stalledLeader(ctx)
-	return append(rows, stalled...), err
+	if err != nil {
+		return nil, err
+	}
+	slow, err := b.slowSyncs(ctx)
+	return slices.Concat(rows, stalled, slow), err
 }
 
 // measure takes as many leaders away as the way says.
