@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"hb/core"
 	"hb/core/api"
 )
 
@@ -31,6 +32,9 @@ type memory struct {
 	cursor uint64
 	until  Place // what a node that was started again tells once more
 	again  int   // of Seen
+	// connected is Index when the present answer began, and live what that was when until was set.
+	// Between live and until, the follower has heard only what the node had stored.
+	connected, live uint64
 }
 
 // fresh says whether an event is new, and remembers it.
@@ -40,7 +44,7 @@ func (h *memory) fresh(e *api.Event) (bool, error) {
 		return false, fmt.Errorf("an event with the cursor %q: %w", e.Cursor, err)
 	}
 	if cursor>>api.CursorInstanceBits != h.cursor>>api.CursorInstanceBits {
-		h.until, h.again = h.Place, 0
+		h.until, h.again, h.live = h.Place, 0, h.connected
 	}
 	h.cursor = cursor
 	if e.Index == nil {
@@ -49,6 +53,9 @@ func (h *memory) fresh(e *api.Event) (bool, error) {
 	index, err := strconv.ParseUint(*e.Index, 10, 64)
 	if err != nil {
 		return false, fmt.Errorf("an event with the index %q: %w", *e.Index, err)
+	}
+	if h.live < index && index <= h.until.Index && core.IsFrequentEvent(e.Kind) {
+		return true, nil
 	}
 	if index < h.until.Index {
 		return false, nil
@@ -83,6 +90,7 @@ func (c *Client) Events(ctx context.Context, q EventQuery, each func(*api.Event,
 	known.cursor, _ = strconv.ParseUint(q.Since, 10, 64)
 	path := func() string { return "/v1/events?" + q.words().Encode() }
 	begun := func(h http.Header) error {
+		known.connected = known.Index
 		cursor, behind, is := beginningOf(h)
 		if !is || q.Since != "" {
 			return nil

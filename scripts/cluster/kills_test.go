@@ -58,6 +58,7 @@ func TestWhatIsKilledLosesNoTask(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log(books)
+	k.compareEvents()
 	if !books.good() || books.tasks == 0 {
 		t.Fail()
 	}

@@ -260,6 +260,7 @@ func (l *load) finish(t *testing.T) string {
 		ids[id] = true
 	}
 	l.c.succeed(l.c.nodes[0], ids)
+	l.c.compareEvents()
 	if err := linear.Check(l.history); err != nil {
 		t.Errorf("what the clients saw is not linearizable: %v", err)
 	}

@@ -34,6 +34,7 @@ type Journal struct {
 
 	frequent     []Record
 	lostFrequent loss
+	applied      place // how far this start has followed the log
 
 	stored  []Record // by cursor; one without a kind has moved to a later cursor
 	moved   int      // how many have
@@ -43,6 +44,12 @@ type Journal struct {
 	// earlier has the cursors of events from before this start that a log replay may repeat.
 	earlier map[Record][]uint64
 	damaged string // why stored events are missing; empty: none is
+}
+
+// A place is the index and the time of a log entry.
+type place struct {
+	index uint64
+	wall  int64
 }
 
 // Identify makes the cursors of this start differ from those of other nodes, and of a start with the
@@ -68,6 +75,7 @@ func (j *Journal) foreign(cursor uint64) bool {
 // that entry. It comes before any event. If stored events were lost, it returns a gap to add.
 func (j *Journal) Begin(index uint64, wall, now int64) (gap Record, damaged bool) {
 	j.lostFrequent = loss{Cursor: j.first - 1, Wall: wall}
+	j.applied = place{index, wall}
 	for _, rec := range j.stored {
 		if rec.Index > index || rec.Index > 0 && ledger.IsDeed(rec.Kind, rec.By) {
 			j.earlier[rec.identity()] = append(j.earlier[rec.identity()], rec.Cursor)
@@ -79,15 +87,23 @@ func (j *Journal) Begin(index uint64, wall, now int64) (gap Record, damaged bool
 // Resume tells the journal that the log goes on after a snapshot: the node's own at its start, or a
 // peer's. If the journal lacks events from before it, Resume returns a gap to add.
 func (j *Journal) Resume(epoch core.Epoch, index uint64, wall, now int64) (gap Record, missing bool) {
-	old := j.mark
-	gap = Record{Wall: wall, From: old.Wall, Kind: Gap, Subject: j.name}
+	// The mark outlives a start, and the events of tasks and values do not. It is ahead of them
+	// if the node has lost its log, or has not replayed all of it.
+	old, applied := j.mark, j.applied
+	j.applied = place{index, wall}
+	gap = Record{Wall: wall, From: min(old.Wall, applied.wall), Kind: Gap, Subject: j.name}
 	switch j.mark.Epoch = epoch; {
 	case old.Epoch != epoch && old.Index > 0:
-		gap.Wall, gap.From, gap.Detail = now, min(wall, old.Wall), "the cluster was restored or recovered: what its snapshot lacks is lost"
-	case old.Index >= index || wall == 0: // nothing has happened before a founder's snapshot
+		gap.Wall, gap.From, gap.Detail = now, min(wall, gap.From), "the cluster was restored or recovered: what its snapshot lacks is lost"
+	case min(old.Index, applied.index) >= index || wall == 0: // nothing has happened before a founder's snapshot
 		return Record{}, false
+	case old.Index >= index:
+		gap.OnlyFrequent, gap.Detail = true, "this node has gone on from a snapshot, and lacks earlier events of tasks and values; other members may have them"
+		return gap, true
 	case old.Index == 0:
 		gap.Detail = "this node's history begins here"
+	case applied.index < old.Index:
+		gap.Detail = "this node has gone on from a snapshot, and lacks the events since " + core.Stamp(old.Wall) + ", and earlier ones of tasks and values; other members may have them"
 	default:
 		gap.Detail = "this node has gone on from a snapshot, and lacks the events since " + core.Stamp(old.Wall) + "; other members may have them"
 	}
@@ -98,7 +114,7 @@ func (j *Journal) Resume(epoch core.Epoch, index uint64, wall, now int64) (gap R
 // Reached records that the journal has every event up to a log entry. The node calls it before
 // it makes a snapshot, after which these events cannot be replayed.
 func (j *Journal) Reached(index uint64, wall int64) {
-	j.mark.Index, j.mark.Wall = index, wall
+	j.mark.Index, j.mark.Wall, j.applied = index, wall, place{index, wall}
 	j.save()
 }
 
@@ -106,7 +122,10 @@ func (j *Journal) Reached(index uint64, wall int64) {
 func (j *Journal) Add(rec Record) Record {
 	rec.Cursor = j.next
 	j.next++
-	if Frequent(rec.Kind) {
+	if rec.Index > j.applied.index {
+		j.applied = place{rec.Index, rec.Wall}
+	}
+	if Frequent(rec.Kind) || rec.OnlyFrequent {
 		if len(j.frequent) >= KeepFrequent {
 			for i := range j.frequent[:KeepFrequent/2] {
 				j.lostFrequent.add(&j.frequent[i])

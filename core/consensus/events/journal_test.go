@@ -205,3 +205,19 @@ func TestACursorOfAnotherJournalGetsAGapAndAllEvents(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatRejoinsReportsTheEventsOfTasksAsMissing(t *testing.T) {
+	for snapshot, text := range map[uint64]string{4: "agreed-down@5 task-gap@4", 9: "agreed-down@5 gap@9"} {
+		db := memory{}
+		j := started(db, 1, 0)
+		j.Add(logged(3, "task-done"))
+		j.Add(logged(5, "agreed-down"))
+		j = started(db, 2, 0)
+		gap, missing := j.Resume(0, snapshot, int64(snapshot), 1000)
+		if !missing || gap.From > 3 {
+			t.Fatalf("snapshot at %d: %+v, %v", snapshot, gap, missing)
+		}
+		j.Add(gap)
+		want(t, j, 0, text)
+	}
+}

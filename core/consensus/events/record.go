@@ -1,8 +1,6 @@
 package events
 
-import (
-	"strings"
-)
+import "hb/core"
 
 // Gap is the kind of a record that stands for missing events.
 const Gap = "gap"
@@ -24,9 +22,7 @@ type Record struct {
 }
 
 // Frequent reports whether a busy cluster has events of a kind all the time. They are not stored.
-func Frequent(kind string) bool {
-	return strings.HasPrefix(kind, "task-") || strings.HasPrefix(kind, "value-") || kind == "schedule-fired" || kind == "schedule-skipped"
-}
+func Frequent(kind string) bool { return core.IsFrequentEvent(kind) }
 
 // InstanceBits is the bit offset of the instance number in a cursor.
 const InstanceBits = 40
