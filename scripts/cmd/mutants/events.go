@@ -9,7 +9,7 @@ var eventBugs = []bug{
 	}}}, "core/consensus/ledger.TestAScheduleIsOverdueOnceUntilItSucceeds"},
 	{mutant{"a lost event leaves no gap", []change{{
 		"core/consensus/events/journal.go",
-		"	case old.Index >= index || wall == 0:",
+		"	case min(old.Index, applied.index) >= index || wall == 0:",
 		"	case true:",
 	}}}, "core/consensus/events.TestWhatTheLogCannotTellAgainIsAGap"},
 }
