@@ -18,6 +18,8 @@ const (
 	DiskTransfer
 	LongTicks
 	JointElection
+	LearnerStuck
+	LeaderGivesUpVote
 	VoterCatchesUp
 	VoterInstallsSnapshot
 	SnapshotNotNeeded
@@ -52,6 +54,8 @@ func (m Mark) String() string {
 		DiskTransfer:            "a leader whose disk hangs hands over",
 		LongTicks:               "overload or distance lengthens the ticks",
 		JointElection:           "a leader is elected in a joint configuration",
+		LearnerStuck:            "a learner that does not catch up is passed over",
+		LeaderGivesUpVote:       "a leader hands over so that its vote can move",
 		VoterCatchesUp:          "a voter takes committed entries from a peer",
 		VoterInstallsSnapshot:   "a voter installs a snapshot",
 		SnapshotNotNeeded:       "a pulled snapshot ends within the log",

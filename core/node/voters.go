@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/placement"
 	"hb/core/consensus/replog"
 	"hb/core/links/health"
 	"hb/core/membership/member"
@@ -60,11 +61,12 @@ func (n *Node) tellPeers() {
 		row, ok := n.membership.Table().Get(id)
 		verdict := n.fitness.Verdict(id)
 		inTurn := m.Drained && len(m.Turn) > 0 // a rolling run may reboot it
+		credential, _ := n.ledger.Credential(id)
 		list = append(list, replog.Peer{
-			Raft: core.RaftID(m.Row.Raft), Node: id,
+			Raft: core.RaftID(m.Row.Raft), Node: id, Name: m.Row.Name, Joined: credential.GetIndex(),
 			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,
 			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0 || cutOff[m.Row.Id] || inTurn,
-			Zone: m.Row.Tags["zone"], Wish: replog.Wish(m.Vote), Transient: n.view.Transient(m) != "",
+			Zone: m.Row.Tags["zone"], Wish: placement.Wish(m.Vote), Ephemeral: credential.GetForgetAfterNanos() != 0, Intermittent: n.view.Transient(m) != "",
 		})
 		if until, wall := ledger.FlapsUntil(m), n.view.ClusterWall(); until > wall {
 			n.voters.review = core.Earlier(n.voters.review, n.now.Add(min(time.Duration(until-wall), time.Minute))) // the clock may be set

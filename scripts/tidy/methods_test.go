@@ -19,7 +19,7 @@ func largeTypes() map[string]int {
 	return map[string]int{
 		"core/node.Node":              197,
 		"core/consensus/ledger.State": 310,
-		"core/consensus/replog.Log":   156,
+		"core/consensus/replog.Log":   140,
 	}
 }
 

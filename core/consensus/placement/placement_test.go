@@ -2,9 +2,11 @@ package placement
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -12,65 +14,108 @@ import (
 )
 
 // parse reads members, numbered from 1. Each is its zone, in upper case for a voter; v and V
-// have none. Marks follow: * leader, ! fixed, ~ transient, - unhealthy.
-func parse(text string) (members []Member) {
+// have none. The first leads. Marks follow: ! promoted, / demoted, # excluded, $ ephemeral,
+// ~ intermittent, % impaired, ? just up, - just down, _ failed, 0 wiped, and + for each hour down.
+func parse(text string) (all set) {
 	for i, word := range strings.Fields(text) {
+		has := func(marks string) bool { return strings.ContainsAny(word, marks) }
 		zone := strings.ToLower(word[:1])
-		members = append(members, Member{
-			ID: core.RaftID(i + 1), Zone: strings.TrimPrefix(zone, "v"), Voter: zone != word[:1], Leader: strings.Contains(word, "*"),
-			Fixed: strings.Contains(word, "!"), Transient: strings.Contains(word, "~"), Healthy: !strings.Contains(word, "-"),
-		})
+		c := &candidate{
+			Member: Member{
+				Raft: core.RaftID(i + 1), Node: core.NodeID(i + 1), Name: fmt.Sprint("n", i+1), Zone: strings.TrimPrefix(zone, "v"), Up: !has("-_0"),
+				Impaired: has("%"), Ephemeral: has("$"), Intermittent: has("~"), Downtime: time.Duration(strings.Count(word, "+")) * time.Hour,
+			},
+			voter: zone != word[:1], leader: i == 0, steady: !has("?-_0"), failed: has("_0"), wiped: has("0"),
+		}
+		if at := strings.IndexAny(word, "!/#"); at >= 0 {
+			c.Wish = Wish(1 + strings.IndexByte("!/#", word[at]))
+		}
+		all = append(all, c)
 	}
-	return members
+	return all
 }
 
-func TestNext(t *testing.T) {
+func (s set) String() (text string) {
+	for _, id := range slices.Sorted(slices.Values(s.ids())) {
+		text += fmt.Sprint(int(id))
+	}
+	return text
+}
+
+func TestChoose(t *testing.T) {
 	for _, c := range []struct {
 		name, members string
-		from, to      core.RaftID
+		target        int
+		want, says    string
 	}{
-		{"to an empty zone", "X* X Y x y z", 2, 6},
-		{"to a second zone", "X* X X y", 2, 4},
-		{"two zones are as even as they get", "X* X Y y", 0, 0},
-		{"the leader's vote moves last", "X* X! Y z", 1, 4},
-		{"fixed voters stay", "X*! X! Y z", 0, 0},
-		{"a fixed member gets no vote", "X* X Y z!", 0, 0},
-		{"an unhealthy member gets no vote", "X* X Y z-", 0, 0},
-		{"an unhealthy voter stops moves", "X* X Y- z", 0, 0},
-		{"even its own", "X* X- Y z", 0, 0},
-		{"unless it is transient", "V* V~- V v", 2, 4},
-		{"and the only one", "V* V~- V~- v", 0, 0},
-		{"no zone is not another zone", "X* X X v", 0, 0},
-		{"nor one zone", "V* V V x y", 0, 0},
-		{"not to a transient member for a zone", "X* X Y z~", 0, 0},
-		{"a transient voter's successor is in its zone", "X* Y Z~ v x z", 3, 6},
-		{"a transient voter keeps a majority from a zone", "X* Y Z~ x", 0, 0},
-		{"but transient voters keep no majority", "X* Y~ Z~ x", 2, 4},
-		{"a single voter stays", "X*~ y", 0, 0},
+		{"equal sets", "V V+ V v v", 3, "123", ""},
+		{"growth spreads over zones", "X x x y y z?", 3, "146", "n6 gets a vote: the cluster is set to 3"},
+		{"no even number", "V v", 3, "1", ""},
+		{"to an empty zone", "X X Y x y z", 3, "136", "n6 takes the vote of n2: this spreads the voters better over the zones (hb voters promote n2 prevents this)"},
+		{"to a second zone", "X X X y", 3, "124", ""},
+		{"two equal zones", "X X Y y", 3, "123", ""},
+		{"back to the larger zone", "X Y Y x x", 3, "124", "most permanent members"},
+		{"members that are down count", "X X Y x_ x_ y y", 3, "123", ""},
+		{"workers and laptops do not", "X X Y y y$ y~", 3, "123", ""},
+		{"the leader's vote moves last", "X X! Y z", 3, "234", ""},
+		{"promoted voters stay", "X! X! Y z", 3, "123", ""},
+		{"no vote for the demoted, new or impaired", "X X Y z/ z? z%", 3, "123", ""},
+		{"an unhealthy voter stops moves", "X X Y- z", 3, "123", ""},
+		{"even its own", "X X- Y z", 3, "123", ""},
+		{"unless it is intermittent", "V V~- V v", 3, "134", "down several times"},
+		{"no zone is not another zone", "X X X v", 3, "123", ""},
+		{"nor one zone", "V V V x y", 3, "123", ""},
+		{"back from a member without a zone", "X Y V z", 3, "124", ""},
+		{"permanence comes before zones", "X Y Z~ x", 3, "124", ""},
+		{"a successor from the same zone", "X Y Z~ v x z", 3, "126", ""},
+		{"hours down", "V V++ V v", 3, "134", "n2 was down for about 2h"},
+		{"a single voter stays", "X~ y y", 1, "1", ""},
+		{"unless it is ephemeral", "V$ v", 1, "2", "--forget-after"},
+		{"workers yield together", "V V$ V$- v v", 3, "145", ""},
+		{"workers fill the set number", "V v$ v$", 3, "123", ""},
+		{"a worker stands in", "V V V_ v$", 3, "124", "n3 is down (hb voters demote n4 prevents this)"},
+		{"but not for a majority", "V V$ V_ v$", 3, "123", ""},
+		{"unless it is promoted", "V V$ V_ v$!", 3, "124", ""},
+		{"or the voter is demoted", "V V$ V/ v$", 3, "124", "n3 is demoted"},
+		{"a failed voter waits for a steady member", "V V V_ v?", 3, "123", ""},
+		{"a wiped one does not", "V V V0 v?", 3, "124", "lost its log"},
+		{"nor is it just removed", "V V V0", 3, "123", ""},
+		{"shrinking drops the dead", "V V V V!- V!_", 3, "123", "n4 loses its vote"},
+		{"and workers", "V$ V$ V", 1, "3", ""},
+		{"but keeps a quorum", "V$ V$ V_", 1, "1", ""},
+		{"the dead inherit no majority", "V V# V# V_ V_", 5, "1", "too few members"},
 	} {
-		if m := Next(parse(c.members)); m.From.ID != c.from || m.To.ID != c.to {
-			t.Errorf("%s: in %s the vote of %d moves to %d, want %d to %d", c.name, c.members, m.From.ID, m.To.ID, c.from, c.to)
+		p := choose(parse(c.members), c.target, true)
+		if said := fmt.Sprint(p.moves(c.target)); p.next.String() != c.want || !strings.Contains(said, c.says) {
+			t.Errorf("%s: %s becomes %v, want %s; %s", c.name, c.members, p.next, c.want, said)
 		}
 	}
 }
 
+func majorityOf(all set) (string, int) {
+	var members []Member
+	for _, c := range all {
+		members = append(members, c.Member)
+	}
+	return Majority(members, all.filter(func(c *candidate) bool { return c.voter }).ids())
+}
+
 func TestMajority(t *testing.T) {
 	for members, want := range map[string]string{
-		"X X X y z": "x3", "X X Y z!~": "x2", "X X V y": "x2", "X X X Y Y y z": "x3",
+		"X X X y z": "x3", "X X Y z/~": "x2", "X X V y": "x2", "X X X Y Y y z": "x3",
 		"X X Y x y": "0", "X X Y z-": "0", "X X X v v": "0", "V V V x y z": "0", "X y z": "0", "X Y Z x": "0", "": "0",
 	} {
-		if zone, votes := Majority(parse(members)); fmt.Sprintf("%s%d", zone, votes) != want {
+		if zone, votes := majorityOf(parse(members)); fmt.Sprintf("%s%d", zone, votes) != want {
 			t.Errorf("Majority(%s) = %q, %d, want %s", members, zone, votes, want)
 		}
 	}
 }
 
 // draw returns a cluster whose first members vote. Each mark is on about a quarter of them.
-func draw(t *rapid.T, zones []string, marks string) []Member {
-	voters := rapid.SampledFrom([]int{1, 3, 5, 7}).Draw(t, "voters")
+func draw(t *rapid.T, voters int, zones, marks string) set {
 	var words []string
-	for i := range voters + rapid.IntRange(0, 8).Draw(t, "others") {
-		word := rapid.SampledFrom(zones).Draw(t, "zone")
+	for i := range voters + rapid.IntRange(0, 5).Draw(t, "others") {
+		word := rapid.SampledFrom(strings.Split(zones, "")).Draw(t, "zone")
 		if i < voters {
 			word = strings.ToUpper(word)
 		}
@@ -81,106 +126,55 @@ func draw(t *rapid.T, zones []string, marks string) []Member {
 		}
 		words = append(words, word)
 	}
-	words[0] += "*"
+	t.Log(words)
 	return parse(strings.Join(words, " "))
 }
 
-// settle carries out moves until there is none, and calls check after each. A leader whose
-// vote is to move hands over to any other voter, who decides anew.
-func settle(t *rapid.T, members []Member, check func(before []Member, m Move)) {
-	seen := map[string]bool{}
-	for m := Next(members); m != (Move{}); m = Next(members) {
-		if seen[fmt.Sprint(members)] {
-			t.Fatalf("the moves come back to %v", members)
+// settle carries out plans until one changes nothing, and returns that.
+func settle(t *rapid.T, all set, target int, check func(plan)) plan {
+	for range 50 {
+		p := choose(all, target, true)
+		if !p.changes() {
+			return p
 		}
-		seen[fmt.Sprint(members)] = true
-		if m.From.Leader {
-			heirs := slices.DeleteFunc(slices.Clone(members), func(v Member) bool { return !v.Voter || v.Leader })
-			members[m.From.ID-1].Leader, members[rapid.SampledFrom(heirs).Draw(t, "heir").ID-1].Leader = false, true
-			if again := Next(members); again.From.ID != m.From.ID {
-				t.Fatalf("the leader handed over for %v, but the next wants %v", m, again)
-			}
-			continue
+		check(p)
+		leader := rapid.IntRange(0, len(p.next)-1).Draw(t, "leader")
+		for _, c := range all {
+			c.voter, c.leader = slices.Contains(p.next, c), c == p.next[leader]
 		}
-		before := slices.Clone(members)
-		members[m.From.ID-1].Voter, members[m.To.ID-1].Voter = false, true
-		check(before, m)
 	}
+	t.Fatal("the moves do not end")
+	return plan{}
 }
 
-// count returns how many voters match.
-func count(members []Member, match func(Member) bool) (n int) {
-	for _, m := range members {
-		n += btoi(m.Voter && match(m))
-	}
-	return n
-}
-
-func voting(members []Member) int { return count(members, func(Member) bool { return true }) }
-
-// spare returns how many more voters may fail.
-func spare(members []Member) int {
-	return count(members, func(m Member) bool { return m.Healthy }) - voting(members)/2 - 1
-}
-
-// survivesAnyZone reports whether a majority is left when any one zone fails.
-func survivesAnyZone(members []Member) bool {
-	return !slices.ContainsFunc(members, func(lost Member) bool {
-		return lost.Zone != "" && count(members, func(m Member) bool { return m.Zone != lost.Zone }) <= voting(members)/2
-	})
-}
-
-func TestMovesEndAndNeverMakeTheClusterLessSafe(t *testing.T) {
-	transient := func(m Member) bool { return m.Transient }
+func TestMovesEndAndKeepAWorkingMajority(t *testing.T) {
+	sizes := rapid.SampledFrom([]int{1, 3, 5, 7})
+	works := func(s set) bool { return len(s.filter((*candidate).working)) >= s.majority() }
 	rapid.Check(t, func(t *rapid.T) {
-		members := draw(t, []string{"x", "x", "y", "z", "v"}, rapid.SampledFrom([]string{"~", "~!", "~!-"}).Draw(t, "marks"))
-		settle(t, members, func(before []Member, m Move) {
-			switch {
-			case m.From.Fixed || m.To.Fixed:
-				t.Fatalf("%v changes a fixed member", m)
-			case voting(members) != voting(before):
-				t.Fatalf("%v changes the number of voters", m)
-			case spare(members) < spare(before): // a joint change needs a majority of both
-				t.Fatalf("after %v, fewer voters may fail", m)
-			case spare(members) != voting(members)/2:
-				t.Fatalf("%v is made beside an unhealthy voter", m)
-			case count(members, transient) > count(before, transient):
-				t.Fatalf("%v adds a transient voter", m)
-			case survivesAnyZone(before) && !survivesAnyZone(members) && count(before, transient) <= voting(before)/2:
-				t.Fatalf("%v gives a zone the majority", m)
+		all, target := draw(t, sizes.Draw(t, "voters"), "xxyzv", "!/$~%?-_++"), sizes.Draw(t, "target")
+		settle(t, all, target, func(p plan) {
+			if works(p.old) && !works(p.next) || len(p.next) < min(target, len(p.old)) {
+				t.Fatalf("%v becomes %v", p.old, p.next)
 			}
 		})
 	})
 }
 
-func TestAZoneKeepsAMajorityOnlyIfItMust(t *testing.T) {
+func TestHealthyMembersEndAtTheBestOfAllSets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		members := draw(t, []string{"x", "x", "x", "y", "z", "w"}, "")
-		exposed, possible := !survivesAnyZone(members), false
-		for set := range 1 << len(members) {
-			other := slices.Clone(members)
-			for i := range other {
-				other[i].Voter = set>>i&1 == 1
+		n, marks := rapid.SampledFrom([]int{3, 5, 7}).Draw(t, "voters"), rapid.SampledFrom([]string{"", "!$~"}).Draw(t, "marks")
+		all := draw(t, n, rapid.SampledFrom([]string{"xy", "xxxyzw"}).Draw(t, "zones"), marks)
+		p := settle(t, all, n, func(plan) {})
+		for mask := range uint(1) << len(all) {
+			if bits.OnesCount(mask) != n {
+				continue
 			}
-			if possible = voting(other) == voting(members) && survivesAnyZone(other); possible {
-				break
+			if other := all.filter(func(c *candidate) bool { return mask>>(c.Raft-1)&1 == 1 }); p.cost(other).less(p.cost(p.next)) {
+				t.Fatalf("the moves end at %v, but %v is better", p.next, other)
 			}
 		}
-		if zone, _ := Majority(members); (zone != "") != (exposed && possible) {
-			t.Fatalf("Majority is %q; a zone has one: %v, none need: %v", zone, exposed, possible)
-		}
-		settle(t, members, func([]Member, Move) {})
-		if survivesAnyZone(members) != possible {
-			t.Fatalf("the moves end at %v", members)
-		}
-	})
-}
-
-func TestWithoutZonesAndTransientMembersNothingMoves(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		zone := rapid.SampledFrom([]string{"v", "x"}).Draw(t, "the only zone")
-		if m := Next(draw(t, []string{zone}, "!-")); m != (Move{}) {
-			t.Fatalf("got %v", m)
+		if zone, _ := majorityOf(all); zone != "" && marks == "" {
+			t.Fatalf("zone %s keeps a majority", zone)
 		}
 	})
 }

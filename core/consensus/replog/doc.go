@@ -40,8 +40,18 @@
 //
 // # Voters
 //
-// The leader keeps their number odd. It adds members as learners, and changes voters by joint
-// consensus. It never removes itself, but hands over first (voters.go).
+// Package placement chooses them, and voters.go carries that out: members become learners, and
+// then voters by joint consensus. These rules are switched off in turn, too:
+//
+//   - A configuration is proposed only after a majority of it has stored a new entry. Otherwise
+//     voters that have just died could take the quorum with them.
+//   - A voter that is down for ten seconds is replaced, and one that has lost its log at once,
+//     so that the next failure finds a full set.
+//   - The number of voters is odd: two lose their quorum with either.
+//   - Votes move to a better set, or they would stay wherever a passing fault has left them.
+//     A leader hands over first, since removing itself would cost an election timeout.
+//   - A learner that does not catch up is passed over, or it would hold up every repair.
+//   - The leader ends a joint configuration that a failed transfer has left in place.
 //
 // # Limits
 //

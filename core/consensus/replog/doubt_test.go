@@ -141,7 +141,7 @@ func TestTheCensusGivesUpNothingThatAVoterHoldsWhole(t *testing.T) {
 	})
 	w.cut = func(a, b int) bool { return a == best.n || b == best.n }
 	w.run(30 * time.Second)
-	if w.leader() != nil {
+	if l := w.leader(); l != nil && !slices.Contains(l.data, "a-8") { // it may have copied that before the cut
 		t.Fatalf("elected without the best log:\n%s", w.describe())
 	}
 	w.cut = nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/placement"
 	"hb/core/overload"
 )
 
@@ -284,7 +285,7 @@ func TestAnOverloadedVoterSoonLearnsThatItWasReplaced(t *testing.T) {
 	s.log.opt.Overload = &overload.Gauge{}
 	s.log.opt.Overload.ObserveQueue(0, 1000) // 50 s of slack
 	w.cut = func(a, b int) bool { return a == s.n || b == s.n }
-	w.wish(s, WishYield)
+	w.wish(s, placement.Demoted)
 	w.until("it is replaced", time.Minute, func() bool { return w.leader().log.Role(s.raft) == "member" })
 	w.cut = nil
 	w.until("it has caught up", 20*time.Second, w.level)

@@ -3,7 +3,6 @@ package replog
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"hb/core"
 	"hb/core/mark"
@@ -279,9 +278,9 @@ func (l *Log) received(m *raftpb.Message) {
 	}
 	_ = l.engine.Step(m)
 	switch m.GetType() {
-	case raftpb.MsgAppResp:
-		if slices.Contains(l.state.conf.GetLearners(), m.GetFrom()) {
-			l.voters.due = true // perhaps it has caught up
+	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
+		if l.voters.Answered(l.now, core.RaftID(m.GetFrom())) {
+			l.voters.due = true
 		}
 	case raftpb.MsgPreVote:
 		l.preVoteAsked(m)

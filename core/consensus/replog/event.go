@@ -2,6 +2,7 @@ package replog
 
 import (
 	"hb/core"
+	"hb/core/consensus/placement"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -120,31 +121,5 @@ func (Saved) event()        {}
 func (Transfer) event()     {}
 func (Lost) event()         {}
 
-// Peer is one member of the agreed directory.
-type Peer struct {
-	Raft core.RaftID // 0: not known yet, no candidate
-	Node core.NodeID
-	Up   bool   // agreed up, and believed alive here
-	Left bool   // left on purpose, or was forgotten
-	Zone string // voters are spread over zones where they are given
-	Wish Wish
-	// Impaired says that it is up, but relayed or not fully working: others are
-	// preferred as new voters.
-	Impaired bool
-	// Transient says that it comes and goes: votes move away from it.
-	Transient bool
-}
-
-// Wish is what people want of a member's vote.
-type Wish uint8
-
-// The wishes.
-const (
-	WishNothing Wish = iota
-	// WishVote: it votes, in the place of one without a wish.
-	WishVote
-	// WishYield: it gives its vote to another as soon as there is one.
-	WishYield
-	// WishGo: it gives its vote up even if nobody can take it.
-	WishGo
-)
+// A Peer is a member of the agreed directory.
+type Peer = placement.Member

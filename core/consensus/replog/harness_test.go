@@ -13,6 +13,7 @@ import (
 
 	"hb/core"
 	"hb/core/agenda"
+	"hb/core/consensus/placement"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -61,7 +62,7 @@ type site struct {
 	life  int // grows at each crash; events of an earlier life are void
 	left  bool
 	seen  bool // the directory knows it
-	wish  Wish
+	wish  placement.Wish
 	zone  string
 	flaps bool
 	data  []string
@@ -79,6 +80,8 @@ type site struct {
 	snaps int
 	apps  int // appends it sent, with entries or without
 	wake  core.Instant
+
+	noticed core.Instant // until when it counts as up after a crash
 }
 
 // medium is what a crash leaves.
@@ -187,7 +190,7 @@ func (w *world) tellPeers(d time.Duration) {
 			var list []Peer
 			for _, o := range w.sites {
 				if o.seen {
-					list = append(list, Peer{Raft: o.raft, Node: o.node, Up: o.log != nil && !o.left, Left: o.left, Wish: o.wish, Zone: o.zone, Transient: o.flaps})
+					list = append(list, Peer{Raft: o.raft, Node: o.node, Name: fmt.Sprint(o.n), Up: (o.log != nil || w.now < o.noticed) && !o.left, Left: o.left, Wish: o.wish, Zone: o.zone, Intermittent: o.flaps})
 				}
 			}
 			w.step(s, Peers{List: list, Voters: w.target})

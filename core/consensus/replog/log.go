@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/placement"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -52,6 +53,7 @@ func New(opt Options, from Restored) *Log {
 		panic(fmt.Sprintf("replog: Options without Self (%v), Node (%v) or Rand", opt.Self, opt.Node))
 	}
 	l := &Log{opt: opt, tail: restoreTail(from)}
+	l.voters.Controller = placement.NewController(opt.Self, opt.ReplaceAfter)
 	l.state.conf = &raftpb.ConfState{}
 	if from.Snapshot != nil {
 		l.state.applied = from.Snapshot.GetMetadata().GetIndex()
@@ -162,8 +164,7 @@ func (l *Log) take(ev Event) {
 	case Read:
 		l.reads.waiting = append(l.reads.waiting, ev.Ticket)
 	case Peers:
-		l.setPeers(ev.List, ev.Voters)
-		l.doubt.void = ev.Void
+		l.setPeers(ev)
 	case Heard:
 		l.heard(ev.Node, ev.Commit)
 	case PullAsked:

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hb/core"
+	"hb/core/consensus/placement"
 )
 
 // zoned returns a cluster whose first three sites vote, with a zone for each site.
@@ -128,7 +129,7 @@ func TestMovesAndWishesComeToRestTogether(t *testing.T) {
 		for _, s := range w.sites {
 			s.zone = rapid.SampledFrom([]string{"x", "y", "z", ""}).Draw(rt, "zone")
 			s.flaps = rapid.Bool().Draw(rt, "transient")
-			s.wish = rapid.SampledFrom([]Wish{WishNothing, WishNothing, WishNothing, WishVote, WishYield}).Draw(rt, "wish")
+			s.wish = rapid.SampledFrom([]placement.Wish{placement.Auto, placement.Auto, placement.Auto, placement.Promoted, placement.Demoted}).Draw(rt, "wish")
 		}
 		w.tellPeers(0)
 		w.run(2 * time.Minute)
@@ -150,7 +151,7 @@ func BenchmarkReviewOfVoters(b *testing.B) {
 			for i := range 500 {
 				list = append(list, Peer{Raft: core.RaftID(101 + i), Node: core.NodeID(1 + i), Up: true, Zone: zones[i%3]})
 			}
-			l.setPeers(list, 3)
+			l.setPeers(Peers{List: list})
 			l.now = l.now.Add(time.Minute)
 			for b.Loop() {
 				l.voters.due = true

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/placement"
 	"hb/core/mark"
 	"hb/core/overload"
 
@@ -33,6 +34,8 @@ type Options struct {
 	// ReplaceAfter is how long a voter must have been down, and its successor
 	// up, before it is replaced. 10 s: longer than a restart.
 	ReplaceAfter time.Duration
+	// Annotate returns the context of a configuration change that moves votes. It may be nil.
+	Annotate func([]placement.Move) []byte
 
 	// Overload lengthens the timeouts of elections and pulls; nil if there is no gauge.
 	Overload *overload.Gauge

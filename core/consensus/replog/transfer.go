@@ -77,17 +77,12 @@ func (l *Log) checkDisk() {
 }
 
 // heir returns the voter that could lead soonest, or 0.
-func (l *Log) heir() core.RaftID {
-	return l.heirWhere(func(core.RaftID) bool { return true })
-}
-
-// heirWhere is like heir, but considers only the voters that may accepts.
-func (l *Log) heirWhere(may func(core.RaftID) bool) (best core.RaftID) {
+func (l *Log) heir() (best core.RaftID) {
 	progress := l.progress()
 	for _, id := range l.Voters() {
 		p, q := progress[id], progress[best]
 		better := p.RecentActive && !q.RecentActive || p.RecentActive == q.RecentActive && p.Match > q.Match
-		if better && id != l.opt.Self && may(id) && !l.peers.down(id) {
+		if better && id != l.opt.Self && !l.peers.down(id) {
 			best = id
 		}
 	}

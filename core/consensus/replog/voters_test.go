@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"testing"
 	"time"
-
-	"hb/core"
 )
 
 // roles counts the roles of those who are up.
@@ -119,20 +117,6 @@ func TestARecruitThatCannotBeReachedGivesWayToAnother(t *testing.T) {
 	w.commit("x")
 }
 
-func TestVotersAreSpreadOverZones(t *testing.T) {
-	zones := []string{"a", "a", "a", "b", "b", "c"}
-	w := newWorld(t, 6)
-	l := New(Options{Self: 1, Node: 1, Rand: w.rng}, Restored{Snapshot: Genesis(1, nil)})
-	var list []Peer
-	for i, z := range zones {
-		list = append(list, Peer{Raft: core.RaftID(i + 1), Node: core.NodeID(i + 1), Up: true, Zone: z})
-	}
-	l.Step(1, Peers{List: list})
-	if got := fmt.Sprint(l.candidates([]core.RaftID{1})[:2]); got != fmt.Sprint([]core.RaftID{4, 6}) {
-		t.Errorf("the best candidates are %v", got)
-	}
-}
-
 func TestTheNumberOfVotersIsTheLargestOddOneThatTheMembersAllow(t *testing.T) {
 	for _, c := range []struct{ target, members, voters int }{
 		{1, 5, 1}, {3, 1, 1}, {3, 2, 1}, {3, 3, 3}, {3, 6, 3}, {5, 4, 3}, {5, 5, 5}, {7, 7, 7},
@@ -157,9 +141,7 @@ func TestALoweredTargetGivesUpVotersButNotTheLeader(t *testing.T) {
 	w := newWorld(t, 8)
 	w.cluster(3)
 	leader := w.leader()
-	for _, s := range w.sites {
-		s.log.opt.Voters = 1
-	}
+	w.aim(1)
 	w.until("one voter", 5*time.Second, w.votersAre(1))
 	if w.leader() != leader {
 		t.Errorf("site %d leads", w.leader().n)

@@ -9,10 +9,11 @@ import (
 	"pgregory.net/rapid"
 
 	"hb/core"
+	"hb/core/consensus/placement"
 )
 
 // wish tells everybody what people want of a member's vote.
-func (w *world) wish(s *site, is Wish) {
+func (w *world) wish(s *site, is placement.Wish) {
 	s.wish = is
 	w.tellPeers(0)
 }
@@ -65,7 +66,7 @@ func TestAPromotedMemberTakesTheVoteOfOneWithoutAWish(t *testing.T) {
 	w.cluster(5)
 	w.run(15 * time.Second)
 	leader, promoted := w.leader(), w.member()
-	w.wish(promoted, WishVote)
+	w.wish(promoted, placement.Promoted)
 	w.until("it votes", 5*time.Second, func() bool { return w.isVoter(promoted) && w.votersAre(3)() })
 	if w.leader() != leader {
 		t.Errorf("site %d leads, not %d", w.leader().n, leader.n)
@@ -90,7 +91,7 @@ func TestALeaderMakesRoomWhenAllPlacesAreWanted(t *testing.T) {
 			leader, n := w.leader(), 0
 			for _, s := range w.sites {
 				if s != leader && n < target {
-					w.wish(s, WishVote)
+					w.wish(s, placement.Promoted)
 					n++
 				}
 			}
@@ -107,7 +108,7 @@ func TestADemotedVoterKeepsItsVoteUntilAnotherCanTakeIt(t *testing.T) {
 	w.cluster(3)
 	w.run(time.Second)
 	demoted := w.follower()
-	w.wish(demoted, WishYield)
+	w.wish(demoted, placement.Demoted)
 	w.run(20 * time.Second)
 	if !w.isVoter(demoted) || !w.votersAre(3)() {
 		t.Fatal(w.describe())
@@ -133,7 +134,7 @@ func TestAVoterDemotedByForceGoesWithoutAnHeir(t *testing.T) {
 	w := newWorld(t, 24)
 	w.cluster(3)
 	w.run(time.Second)
-	w.wish(w.follower(), WishGo)
+	w.wish(w.follower(), placement.Excluded)
 	w.until("one votes", 10*time.Second, w.votersAre(1))
 	w.commit("alone")
 }
@@ -145,7 +146,7 @@ func TestADemotedLeaderHandsOverFirst(t *testing.T) {
 			w.cluster(members)
 			w.run(time.Second)
 			leader := w.leader()
-			w.wish(leader, WishYield)
+			w.wish(leader, placement.Demoted)
 			w.until("another leads", 10*time.Second, func() bool {
 				return w.leader() != nil && w.leader() != leader && !w.isVoter(leader) && w.votersAre(voters)()
 			})
@@ -164,7 +165,7 @@ func TestWhateverPeopleWishComesToRest(t *testing.T) {
 		for range rapid.IntRange(1, 3).Draw(rt, "rounds") {
 			w.target = rapid.SampledFrom([]int{1, 3, 5, 7}).Draw(rt, "target")
 			for _, s := range w.sites {
-				s.wish = Wish(rapid.IntRange(0, 3).Draw(rt, "wish"))
+				s.wish = placement.Wish(rapid.IntRange(0, 3).Draw(rt, "wish"))
 			}
 			w.tellPeers(0)
 			w.run(20 * time.Second)
@@ -185,9 +186,9 @@ func (w *world) places() int {
 	able, keep := 0, 0
 	for _, s := range w.sites {
 		switch {
-		case s.wish < WishYield:
+		case s.wish < placement.Demoted:
 			able++
-		case s.wish == WishYield && w.isVoter(s):
+		case s.wish == placement.Demoted && w.isVoter(s):
 			keep++ // only if nobody else can
 		}
 	}
@@ -199,9 +200,9 @@ func (w *world) checkWishes(rt *rapid.T) {
 	want, spare := 0, 0
 	for _, s := range w.sites {
 		switch votes := w.isVoter(s); {
-		case s.wish == WishVote && !votes:
+		case s.wish == placement.Promoted && !votes:
 			want++
-		case s.wish == WishNothing && votes:
+		case s.wish == placement.Auto && votes:
 			spare++
 		}
 	}

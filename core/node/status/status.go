@@ -31,7 +31,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/events"
-	"hb/core/consensus/replog"
+	"hb/core/consensus/placement"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
@@ -81,7 +81,7 @@ type Log interface {
 	Applied() uint64
 	EntryAt(index uint64) *raftpb.Entry
 	Settled() bool
-	Standings() []replog.Standing
+	Standings() []placement.Standing
 	Doubtful() []core.RaftID
 	Void() []core.RaftID
 	Witnesses() []core.RaftID

@@ -9,7 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/consensus/replog"
+	"hb/core/consensus/placement"
 	"hb/core/membership/member"
 	"hb/core/node/part/parttest"
 	"hb/core/wire"
@@ -62,7 +62,7 @@ func (l *fakeLog) SnapshotIndex() uint64              { return l.first - 1 }
 func (l *fakeLog) Applied() uint64                    { return l.last }
 func (l *fakeLog) EntryAt(index uint64) *raftpb.Entry { return &raftpb.Entry{Index: &index} }
 func (l *fakeLog) Settled() bool                      { return false }
-func (l *fakeLog) Standings() []replog.Standing       { return nil }
+func (l *fakeLog) Standings() []placement.Standing    { return nil }
 func (l *fakeLog) Doubtful() []core.RaftID            { return l.doubtful }
 func (l *fakeLog) Void() []core.RaftID                { return l.void }
 func (l *fakeLog) Witnesses() []core.RaftID           { return l.witnesses }

@@ -78,9 +78,16 @@ func (p *Part) votersView(answers positions) VotersView {
 		}
 	}
 	for _, raft := range p.view.Log().Voters() {
-		if !seen[raft] { // the ledger has no row for it yet, or no longer
-			id, _ := p.view.NodeOf(raft)
-			v.Members = append(v.Members, p.voterView(&wire.Agreed{Row: &wire.Row{Id: uint64(id), Raft: uint64(raft), Name: p.view.Name(id)}}, standings[raft], answers[id]))
+		if seen[raft] {
+			continue
+		}
+		// The ledger has no row for it yet, or its node has taken another Raft ID.
+		id, _ := p.view.NodeOf(raft)
+		seat := p.voterView(&wire.Agreed{Row: &wire.Row{Id: uint64(id), Raft: uint64(raft), Name: p.view.Name(id)}}, standings[raft], answers[id])
+		if i := slices.IndexFunc(v.Members, func(m VoterView) bool { return m.ID == id }); i < 0 || id == 0 {
+			v.Members = append(v.Members, seat)
+		} else if m := &v.Members[i]; !cluster.IsVoter(m.Role) {
+			m.Why = "has lost its log: its vote is missing until a member has copied the log"
 		}
 	}
 	for i := range v.Members {
@@ -128,16 +135,15 @@ func (p *Part) zoneMajority() (zone string, votes int) {
 	var members []placement.Member
 	voters, known := p.view.Log().Voters(), 0
 	for _, m := range p.view.Ledger().Members() {
-		member := placement.Member{Zone: m.Row.Tags["zone"], Healthy: m.State == ledger.Up}
-		if member.Voter = slices.Contains(voters, core.RaftID(m.Row.Raft)); member.Voter {
+		if slices.Contains(voters, core.RaftID(m.Row.Raft)) {
 			known++
 		}
-		members = append(members, member)
+		members = append(members, placement.Member{Raft: core.RaftID(m.Row.Raft), Zone: m.Row.Tags["zone"], Up: m.State == ledger.Up})
 	}
 	if known != len(voters) || p.view.Log().Joint() {
 		return "", 0
 	}
-	return placement.Majority(members)
+	return placement.Majority(members, voters)
 }
 
 // appliedBy returns the last index that a member is known to have applied.
