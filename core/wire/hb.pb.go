@@ -28,14 +28,15 @@ const (
 // Envelope is one frame of a stream between two nodes. Streams are one-way and
 // carry no state: every frame says who sent it and for which cluster.
 type Envelope struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Version  uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of the stream protocol
-	Cluster  []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`  // 16 bytes; empty only with join and refusal
-	From     uint64                 `protobuf:"fixed64,3,opt,name=from,proto3" json:"from,omitempty"`      // NodeID
-	Instance uint32                 `protobuf:"varint,4,opt,name=instance,proto3" json:"instance,omitempty"`
-	ReplyTo  string                 `protobuf:"bytes,5,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"` // ADDRESS:PORT at which the sender hears, for join and probe
-	Epoch    uint64                 `protobuf:"fixed64,72,opt,name=epoch,proto3" json:"epoch,omitempty"`                 // of the cluster, as the sender has it
-	To       uint64                 `protobuf:"fixed64,180,opt,name=to,proto3" json:"to,omitempty"`                      // NodeID for whom it is; 0: for whoever hears at the address
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Version      uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of the stream protocol
+	Cluster      []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`  // 16 bytes; empty only with join and refusal
+	From         uint64                 `protobuf:"fixed64,3,opt,name=from,proto3" json:"from,omitempty"`      // NodeID
+	Instance     uint32                 `protobuf:"varint,4,opt,name=instance,proto3" json:"instance,omitempty"`
+	ReplyTo      string                 `protobuf:"bytes,5,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"` // ADDRESS:PORT at which the sender hears, for join and probe
+	Epoch        uint64                 `protobuf:"fixed64,72,opt,name=epoch,proto3" json:"epoch,omitempty"`                 // of the cluster, as the sender has it
+	To           uint64                 `protobuf:"fixed64,180,opt,name=to,proto3" json:"to,omitempty"`                      // NodeID for whom it is; 0: for whoever hears at the address
+	Endorsements []*Endorsement         `protobuf:"bytes,1500,rep,name=endorsements,proto3" json:"endorsements,omitempty"`   // the sender's, with a pre-vote
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Envelope_Join
@@ -155,6 +156,13 @@ func (x *Envelope) GetTo() uint64 {
 		return x.To
 	}
 	return 0
+}
+
+func (x *Envelope) GetEndorsements() []*Endorsement {
+	if x != nil {
+		return x.Endorsements
+	}
+	return nil
 }
 
 func (x *Envelope) GetBody() isEnvelope_Body {
@@ -2014,6 +2022,7 @@ func (x *Proposed) GetTask() []byte {
 type ReadIndex struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Applied       uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"` // how far the asker has applied the log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2055,6 +2064,13 @@ func (x *ReadIndex) GetId() uint64 {
 	return 0
 }
 
+func (x *ReadIndex) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
 // ReadIndexed answers it; index 0 means "I do not lead".
 type ReadIndexed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2062,6 +2078,8 @@ type ReadIndexed struct {
 	Index         uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	Term          uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
 	Leader        uint64                 `protobuf:"fixed64,4,opt,name=leader,proto3" json:"leader,omitempty"`
+	Sum           uint64                 `protobuf:"fixed64,5,opt,name=sum,proto3" json:"sum,omitempty"`     // the leader's digest at index; 0: unknown
+	Digest        *Digest                `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"` // its digest where the asker was; absent: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2122,6 +2140,20 @@ func (x *ReadIndexed) GetLeader() uint64 {
 		return x.Leader
 	}
 	return 0
+}
+
+func (x *ReadIndexed) GetSum() uint64 {
+	if x != nil {
+		return x.Sum
+	}
+	return 0
+}
+
+func (x *ReadIndexed) GetDigest() *Digest {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
 }
 
 // PositionAsk asks a member how far its log is.
@@ -7199,6 +7231,7 @@ type Entrust struct {
 	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
 	WrapKey       []byte                 `protobuf:"bytes,2,opt,name=wrap_key,json=wrapKey,proto3" json:"wrap_key,omitempty"` // to which it is sealed
 	Sealed        []byte                 `protobuf:"bytes,3,opt,name=sealed,proto3" json:"sealed,omitempty"`                  // empty: taken away
+	Endorsements  []*Endorsement         `protobuf:"bytes,4,rep,name=endorsements,proto3" json:"endorsements,omitempty"`      // since feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7250,6 +7283,13 @@ func (x *Entrust) GetWrapKey() []byte {
 func (x *Entrust) GetSealed() []byte {
 	if x != nil {
 		return x.Sealed
+	}
+	return nil
+}
+
+func (x *Entrust) GetEndorsements() []*Endorsement {
+	if x != nil {
+		return x.Endorsements
 	}
 	return nil
 }
@@ -7637,6 +7677,7 @@ type Credential struct {
 	Authority        []byte                 `protobuf:"bytes,8,opt,name=authority,proto3" json:"authority,omitempty"`                                           // of a voter: the authority's private key, sealed to wrap_key
 	Index            uint64                 `protobuf:"varint,9,opt,name=index,proto3" json:"index,omitempty"`                                                  // of the entry that let it in
 	ForgetAfterNanos int64                  `protobuf:"varint,10,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"` // of its token, which may be gone by then
+	Endorsements     []*Endorsement         `protobuf:"bytes,11,rep,name=endorsements,proto3" json:"endorsements,omitempty"`                                    // of a voter; since feature level 8
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7741,6 +7782,91 @@ func (x *Credential) GetForgetAfterNanos() int64 {
 	return 0
 }
 
+func (x *Credential) GetEndorsements() []*Endorsement {
+	if x != nil {
+		return x.Endorsements
+	}
+	return nil
+}
+
+// Endorsement is a voter's signed statement that the log has admitted a node. In a list, each
+// is by the node that the one before it names.
+type Endorsement struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	By            uint64                 `protobuf:"fixed64,1,opt,name=by,proto3" json:"by,omitempty"`
+	Node          uint64                 `protobuf:"fixed64,2,opt,name=node,proto3" json:"node,omitempty"`
+	SignKey       []byte                 `protobuf:"bytes,3,opt,name=sign_key,json=signKey,proto3" json:"sign_key,omitempty"` // of node
+	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`                   // of the entry that admitted it
+	Signature     []byte                 `protobuf:"bytes,5,opt,name=signature,proto3" json:"signature,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Endorsement) Reset() {
+	*x = Endorsement{}
+	mi := &file_hb_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Endorsement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Endorsement) ProtoMessage() {}
+
+func (x *Endorsement) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
+func (*Endorsement) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *Endorsement) GetBy() uint64 {
+	if x != nil {
+		return x.By
+	}
+	return 0
+}
+
+func (x *Endorsement) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *Endorsement) GetSignKey() []byte {
+	if x != nil {
+		return x.SignKey
+	}
+	return nil
+}
+
+func (x *Endorsement) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Endorsement) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 // Note is a user's own entry in the log.
 type Note struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7751,7 +7877,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7763,7 +7889,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7776,7 +7902,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Note) GetText() []byte {
@@ -7804,7 +7930,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7816,7 +7942,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7829,7 +7955,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *StateMachine) GetName() string {
@@ -7908,7 +8034,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7920,7 +8046,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7933,7 +8059,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -7979,7 +8105,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7991,7 +8117,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8004,7 +8130,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -8065,7 +8191,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8077,7 +8203,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8090,7 +8216,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -8176,7 +8302,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8188,7 +8314,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8201,7 +8327,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -8286,7 +8412,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8298,7 +8424,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8311,7 +8437,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Unable) GetWhy() string {
@@ -8355,7 +8481,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8367,7 +8493,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8380,7 +8506,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Definition) GetName() string {
@@ -8468,7 +8594,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8480,7 +8606,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8493,7 +8619,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -8589,7 +8715,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8601,7 +8727,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8614,7 +8740,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Spec) GetName() string {
@@ -8931,7 +9057,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8943,7 +9069,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8956,7 +9082,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -9001,7 +9127,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9013,7 +9139,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9026,7 +9152,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Turns) GetBare() bool {
@@ -9069,7 +9195,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9081,7 +9207,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9094,7 +9220,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Amount) GetName() string {
@@ -9124,7 +9250,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9136,7 +9262,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9149,7 +9275,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Share) GetName() string {
@@ -9187,7 +9313,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9199,7 +9325,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9212,7 +9338,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Place) GetTo() string {
@@ -9262,7 +9388,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9274,7 +9400,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9287,7 +9413,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Blob) GetId() []byte {
@@ -9319,7 +9445,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9331,7 +9457,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9344,7 +9470,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -9401,7 +9527,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9413,7 +9539,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9426,7 +9552,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -9465,7 +9591,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9477,7 +9603,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9490,7 +9616,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -9541,7 +9667,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9553,7 +9679,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9566,7 +9692,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -9608,7 +9734,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9620,7 +9746,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9633,7 +9759,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -9662,7 +9788,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9674,7 +9800,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9687,7 +9813,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -9714,7 +9840,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9726,7 +9852,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9739,7 +9865,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -9775,7 +9901,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9787,7 +9913,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9800,7 +9926,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Result) GetExit() int32 {
@@ -9942,7 +10068,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9954,7 +10080,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9967,7 +10093,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -10097,7 +10223,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10109,7 +10235,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10122,7 +10248,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -10150,7 +10276,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10162,7 +10288,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10175,7 +10301,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -10206,7 +10332,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10218,7 +10344,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10231,7 +10357,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -10288,7 +10414,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10300,7 +10426,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10313,7 +10439,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -10428,7 +10554,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10440,7 +10566,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10453,7 +10579,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -10689,7 +10815,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10701,7 +10827,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10714,7 +10840,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -10781,7 +10907,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10793,7 +10919,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10806,7 +10932,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Lock) GetName() string {
@@ -10862,7 +10988,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10874,7 +11000,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10887,7 +11013,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -10922,7 +11048,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10934,7 +11060,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10947,7 +11073,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -11026,7 +11152,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11038,7 +11164,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11051,7 +11177,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -11103,7 +11229,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11115,7 +11241,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11128,7 +11254,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -11228,7 +11354,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11240,7 +11366,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11253,7 +11379,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -11321,7 +11447,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11333,7 +11459,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11346,7 +11472,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Task) GetId() []byte {
@@ -11558,7 +11684,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11570,7 +11696,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11583,7 +11709,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -11633,7 +11759,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11645,7 +11771,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11658,7 +11784,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -11757,7 +11883,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11769,7 +11895,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11782,7 +11908,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -11982,7 +12108,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11994,7 +12120,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12007,7 +12133,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -12138,7 +12264,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12150,7 +12276,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12163,7 +12289,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -12206,7 +12332,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12218,7 +12344,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12231,7 +12357,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -12270,7 +12396,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12282,7 +12408,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12295,7 +12421,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -12408,7 +12534,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12420,7 +12546,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12433,7 +12559,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -12470,7 +12596,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12482,7 +12608,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12495,7 +12621,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -12536,7 +12662,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12548,7 +12674,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12561,7 +12687,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -12589,7 +12715,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12601,7 +12727,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12614,7 +12740,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -12644,7 +12770,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12656,7 +12782,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12669,7 +12795,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -12721,7 +12847,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12733,7 +12859,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12746,7 +12872,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -12801,7 +12927,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12813,7 +12939,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12826,7 +12952,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -12847,7 +12973,7 @@ var File_hb_proto protoreflect.FileDescriptor
 
 const file_hb_proto_rawDesc = "" +
 	"\n" +
-	"\bhb.proto\x12\x02hb\"\xc9\f\n" +
+	"\bhb.proto\x12\x02hb\"\xff\f\n" +
 	"\bEnvelope\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x12\n" +
@@ -12855,7 +12981,8 @@ const file_hb_proto_rawDesc = "" +
 	"\binstance\x18\x04 \x01(\rR\binstance\x12\x19\n" +
 	"\breply_to\x18\x05 \x01(\tR\areplyTo\x12\x14\n" +
 	"\x05epoch\x18H \x01(\x06R\x05epoch\x12\x0f\n" +
-	"\x02to\x18\xb4\x01 \x01(\x06R\x02to\x12\x1e\n" +
+	"\x02to\x18\xb4\x01 \x01(\x06R\x02to\x124\n" +
+	"\fendorsements\x18\xdc\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\x12\x1e\n" +
 	"\x04join\x18\n" +
 	" \x01(\v2\b.hb.JoinH\x00R\x04join\x12'\n" +
 	"\awelcome\x18\v \x01(\v2\v.hb.WelcomeH\x00R\awelcome\x12'\n" +
@@ -13011,14 +13138,18 @@ const file_hb_proto_rawDesc = "" +
 	"\bposition\x18\x03 \x01(\rR\bposition\x12%\n" +
 	"\averdict\x18\x04 \x01(\v2\v.hb.VerdictR\averdict\x12\x12\n" +
 	"\x04node\x18\x05 \x01(\x06R\x04node\x12\x12\n" +
-	"\x04task\x18\x06 \x01(\fR\x04task\"\x1b\n" +
+	"\x04task\x18\x06 \x01(\fR\x04task\"5\n" +
 	"\tReadIndex\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"_\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
+	"\aapplied\x18\x02 \x01(\x04R\aapplied\"\x95\x01\n" +
 	"\vReadIndexed\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x16\n" +
-	"\x06leader\x18\x04 \x01(\x06R\x06leader\"U\n" +
+	"\x06leader\x18\x04 \x01(\x06R\x06leader\x12\x10\n" +
+	"\x03sum\x18\x05 \x01(\x06R\x03sum\x12\"\n" +
+	"\x06digest\x18\x06 \x01(\v2\n" +
+	".hb.DigestR\x06digest\"U\n" +
 	"\vPositionAsk\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x15\n" +
 	"\x05asked\x18\xa0\x06 \x01(\x03R\x05asked\x12\x19\n" +
@@ -13445,11 +13576,12 @@ const file_hb_proto_rawDesc = "" +
 	"\tRecertify\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x1f\n" +
 	"\vuntil_nanos\x18\x02 \x01(\x03R\n" +
-	"untilNanos\"P\n" +
+	"untilNanos\"\x85\x01\n" +
 	"\aEntrust\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x19\n" +
 	"\bwrap_key\x18\x02 \x01(\fR\awrapKey\x12\x16\n" +
-	"\x06sealed\x18\x03 \x01(\fR\x06sealed\"}\n" +
+	"\x06sealed\x18\x03 \x01(\fR\x06sealed\x123\n" +
+	"\fendorsements\x18\x04 \x03(\v2\x0f.hb.EndorsementR\fendorsements\"}\n" +
 	"\tRotateKey\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\rR\n" +
@@ -13485,7 +13617,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04uses\x18\x05 \x01(\rR\x04uses\x12\x12\n" +
 	"\x04used\x18\x06 \x01(\rR\x04used\x12\x18\n" +
 	"\arevoked\x18\a \x01(\bR\arevoked\x12,\n" +
-	"\x12forget_after_nanos\x18\b \x01(\x03R\x10forgetAfterNanos\"\xa5\x02\n" +
+	"\x12forget_after_nanos\x18\b \x01(\x03R\x10forgetAfterNanos\"\xda\x02\n" +
 	"\n" +
 	"Credential\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
@@ -13499,7 +13631,14 @@ const file_hb_proto_rawDesc = "" +
 	"\tauthority\x18\b \x01(\fR\tauthority\x12\x14\n" +
 	"\x05index\x18\t \x01(\x04R\x05index\x12,\n" +
 	"\x12forget_after_nanos\x18\n" +
-	" \x01(\x03R\x10forgetAfterNanos\"\x1a\n" +
+	" \x01(\x03R\x10forgetAfterNanos\x123\n" +
+	"\fendorsements\x18\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\"\x80\x01\n" +
+	"\vEndorsement\x12\x0e\n" +
+	"\x02by\x18\x01 \x01(\x06R\x02by\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x19\n" +
+	"\bsign_key\x18\x03 \x01(\fR\asignKey\x12\x14\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x1c\n" +
+	"\tsignature\x18\x05 \x01(\fR\tsignature\"\x1a\n" +
 	"\x04Note\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\fR\x04text\"\xaf\x02\n" +
 	"\fStateMachine\x12\x12\n" +
@@ -13995,7 +14134,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 141)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -14083,241 +14222,246 @@ var file_hb_proto_goTypes = []any{
 	(*DatagramKey)(nil),        // 83: hb.DatagramKey
 	(*JoinToken)(nil),          // 84: hb.JoinToken
 	(*Credential)(nil),         // 85: hb.Credential
-	(*Note)(nil),               // 86: hb.Note
-	(*StateMachine)(nil),       // 87: hb.StateMachine
-	(*Batch)(nil),              // 88: hb.Batch
-	(*Checkpoint)(nil),         // 89: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 90: hb.ChangeStateMachine
-	(*Offer)(nil),              // 91: hb.Offer
-	(*Unable)(nil),             // 92: hb.Unable
-	(*Definition)(nil),         // 93: hb.Definition
-	(*Submit)(nil),             // 94: hb.Submit
-	(*Spec)(nil),               // 95: hb.Spec
-	(*FetchPlan)(nil),          // 96: hb.FetchPlan
-	(*Turns)(nil),              // 97: hb.Turns
-	(*Amount)(nil),             // 98: hb.Amount
-	(*Share)(nil),              // 99: hb.Share
-	(*Place)(nil),              // 100: hb.Place
-	(*Blob)(nil),               // 101: hb.Blob
-	(*Assign)(nil),             // 102: hb.Assign
-	(*Finish)(nil),             // 103: hb.Finish
-	(*Requeue)(nil),            // 104: hb.Requeue
-	(*Drain)(nil),              // 105: hb.Drain
-	(*Cancel)(nil),             // 106: hb.Cancel
-	(*Expire)(nil),             // 107: hb.Expire
-	(*DeleteTask)(nil),         // 108: hb.DeleteTask
-	(*Result)(nil),             // 109: hb.Result
-	(*Record)(nil),             // 110: hb.Record
-	(*Mark)(nil),               // 111: hb.Mark
-	(*Intent)(nil),             // 112: hb.Intent
-	(*Started)(nil),            // 113: hb.Started
-	(*Identity)(nil),           // 114: hb.Identity
-	(*Ledger)(nil),             // 115: hb.Ledger
-	(*HeldKey)(nil),            // 116: hb.HeldKey
-	(*Lock)(nil),               // 117: hb.Lock
-	(*Succession)(nil),         // 118: hb.Succession
-	(*LockSession)(nil),        // 119: hb.LockSession
-	(*Tombstone)(nil),          // 120: hb.Tombstone
-	(*Agreed)(nil),             // 121: hb.Agreed
-	(*TurnState)(nil),          // 122: hb.TurnState
-	(*Task)(nil),               // 123: hb.Task
-	(*Missing)(nil),            // 124: hb.Missing
-	(*Attempt)(nil),            // 125: hb.Attempt
-	(*ToRunner)(nil),           // 126: hb.ToRunner
-	(*FromRunner)(nil),         // 127: hb.FromRunner
-	(*RunnerHello)(nil),        // 128: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 129: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 130: hb.RunnerExec
-	(*RunnerUser)(nil),         // 131: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 132: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 133: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 134: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 135: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 136: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 137: hb.RunnerNote
-	nil,                        // 138: hb.Row.TagsEntry
-	nil,                        // 139: hb.Identity.TagsEntry
+	(*Endorsement)(nil),        // 86: hb.Endorsement
+	(*Note)(nil),               // 87: hb.Note
+	(*StateMachine)(nil),       // 88: hb.StateMachine
+	(*Batch)(nil),              // 89: hb.Batch
+	(*Checkpoint)(nil),         // 90: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 91: hb.ChangeStateMachine
+	(*Offer)(nil),              // 92: hb.Offer
+	(*Unable)(nil),             // 93: hb.Unable
+	(*Definition)(nil),         // 94: hb.Definition
+	(*Submit)(nil),             // 95: hb.Submit
+	(*Spec)(nil),               // 96: hb.Spec
+	(*FetchPlan)(nil),          // 97: hb.FetchPlan
+	(*Turns)(nil),              // 98: hb.Turns
+	(*Amount)(nil),             // 99: hb.Amount
+	(*Share)(nil),              // 100: hb.Share
+	(*Place)(nil),              // 101: hb.Place
+	(*Blob)(nil),               // 102: hb.Blob
+	(*Assign)(nil),             // 103: hb.Assign
+	(*Finish)(nil),             // 104: hb.Finish
+	(*Requeue)(nil),            // 105: hb.Requeue
+	(*Drain)(nil),              // 106: hb.Drain
+	(*Cancel)(nil),             // 107: hb.Cancel
+	(*Expire)(nil),             // 108: hb.Expire
+	(*DeleteTask)(nil),         // 109: hb.DeleteTask
+	(*Result)(nil),             // 110: hb.Result
+	(*Record)(nil),             // 111: hb.Record
+	(*Mark)(nil),               // 112: hb.Mark
+	(*Intent)(nil),             // 113: hb.Intent
+	(*Started)(nil),            // 114: hb.Started
+	(*Identity)(nil),           // 115: hb.Identity
+	(*Ledger)(nil),             // 116: hb.Ledger
+	(*HeldKey)(nil),            // 117: hb.HeldKey
+	(*Lock)(nil),               // 118: hb.Lock
+	(*Succession)(nil),         // 119: hb.Succession
+	(*LockSession)(nil),        // 120: hb.LockSession
+	(*Tombstone)(nil),          // 121: hb.Tombstone
+	(*Agreed)(nil),             // 122: hb.Agreed
+	(*TurnState)(nil),          // 123: hb.TurnState
+	(*Task)(nil),               // 124: hb.Task
+	(*Missing)(nil),            // 125: hb.Missing
+	(*Attempt)(nil),            // 126: hb.Attempt
+	(*ToRunner)(nil),           // 127: hb.ToRunner
+	(*FromRunner)(nil),         // 128: hb.FromRunner
+	(*RunnerHello)(nil),        // 129: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 130: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 131: hb.RunnerExec
+	(*RunnerUser)(nil),         // 132: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 133: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 134: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 135: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 136: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 137: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 138: hb.RunnerNote
+	nil,                        // 139: hb.Row.TagsEntry
+	nil,                        // 140: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	8,   // 0: hb.Envelope.join:type_name -> hb.Join
-	9,   // 1: hb.Envelope.welcome:type_name -> hb.Welcome
-	10,  // 2: hb.Envelope.refusal:type_name -> hb.Refusal
-	14,  // 3: hb.Envelope.pull:type_name -> hb.Pull
-	15,  // 4: hb.Envelope.page:type_name -> hb.Page
-	16,  // 5: hb.Envelope.propose:type_name -> hb.Propose
-	17,  // 6: hb.Envelope.proposed:type_name -> hb.Proposed
-	18,  // 7: hb.Envelope.read_index:type_name -> hb.ReadIndex
-	19,  // 8: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
-	30,  // 9: hb.Envelope.grant:type_name -> hb.Grant
-	31,  // 10: hb.Envelope.kill:type_name -> hb.Kill
-	41,  // 11: hb.Envelope.done:type_name -> hb.Done
-	42,  // 12: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	43,  // 13: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	44,  // 14: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
-	13,  // 15: hb.Envelope.echo:type_name -> hb.Echo
-	11,  // 16: hb.Envelope.rows:type_name -> hb.Rows
-	29,  // 17: hb.Envelope.transfer:type_name -> hb.Transfer
-	40,  // 18: hb.Envelope.refused:type_name -> hb.Refused
-	32,  // 19: hb.Envelope.running:type_name -> hb.Running
-	35,  // 20: hb.Envelope.explain:type_name -> hb.Explain
-	36,  // 21: hb.Envelope.explained:type_name -> hb.Explained
-	33,  // 22: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
-	34,  // 23: hb.Envelope.runs:type_name -> hb.Runs
-	38,  // 24: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	39,  // 25: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
-	20,  // 26: hb.Envelope.position_ask:type_name -> hb.PositionAsk
-	22,  // 27: hb.Envelope.position:type_name -> hb.Position
-	24,  // 28: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
-	25,  // 29: hb.Envelope.mesh:type_name -> hb.Mesh
-	3,   // 30: hb.Envelope.watch:type_name -> hb.Watch
-	1,   // 31: hb.Envelope.key_ask:type_name -> hb.KeyAsk
-	2,   // 32: hb.Envelope.key_given:type_name -> hb.KeyGiven
-	4,   // 33: hb.Envelope.path_probe:type_name -> hb.PathProbe
-	5,   // 34: hb.PathProbe.links:type_name -> hb.BrokenLink
-	5,   // 35: hb.Health.links:type_name -> hb.BrokenLink
-	6,   // 36: hb.Health.members:type_name -> hb.Impaired
-	12,  // 37: hb.Join.rows:type_name -> hb.Row
-	12,  // 38: hb.Welcome.rows:type_name -> hb.Row
-	2,   // 39: hb.Welcome.key:type_name -> hb.KeyGiven
-	15,  // 40: hb.Welcome.log:type_name -> hb.Page
-	12,  // 41: hb.Rows.rows:type_name -> hb.Row
-	138, // 42: hb.Row.tags:type_name -> hb.Row.TagsEntry
-	21,  // 43: hb.Page.digest:type_name -> hb.Digest
-	48,  // 44: hb.Propose.command:type_name -> hb.Command
-	53,  // 45: hb.Proposed.verdict:type_name -> hb.Verdict
-	23,  // 46: hb.Position.standings:type_name -> hb.Standing
-	21,  // 47: hb.Position.digest:type_name -> hb.Digest
-	26,  // 48: hb.Mesh.views:type_name -> hb.MeshView
-	27,  // 49: hb.MeshView.counts:type_name -> hb.LinkCounts
-	28,  // 50: hb.LinkCounts.out:type_name -> hb.LinkDirection
-	28,  // 51: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	95,  // 52: hb.Grant.spec:type_name -> hb.Spec
-	99,  // 53: hb.Grant.has:type_name -> hb.Share
-	95,  // 54: hb.Explain.spec:type_name -> hb.Spec
-	37,  // 55: hb.Explained.candidates:type_name -> hb.Candidate
-	109, // 56: hb.Done.result:type_name -> hb.Result
-	53,  // 57: hb.Enrolled.refused:type_name -> hb.Verdict
-	48,  // 58: hb.Entry.commands:type_name -> hb.Command
-	54,  // 59: hb.Command.member_up:type_name -> hb.MemberUp
-	55,  // 60: hb.Command.member_down:type_name -> hb.MemberDown
-	94,  // 61: hb.Command.submit:type_name -> hb.Submit
-	102, // 62: hb.Command.assign:type_name -> hb.Assign
-	103, // 63: hb.Command.finish:type_name -> hb.Finish
-	106, // 64: hb.Command.cancel:type_name -> hb.Cancel
-	86,  // 65: hb.Command.note:type_name -> hb.Note
-	104, // 66: hb.Command.requeue:type_name -> hb.Requeue
-	107, // 67: hb.Command.expire:type_name -> hb.Expire
-	105, // 68: hb.Command.drain:type_name -> hb.Drain
-	56,  // 69: hb.Command.set_voters:type_name -> hb.SetVoters
-	57,  // 70: hb.Command.set_vote:type_name -> hb.SetVote
-	59,  // 71: hb.Command.forget:type_name -> hb.Forget
-	58,  // 72: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	65,  // 73: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	66,  // 74: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	68,  // 75: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	69,  // 76: hb.Command.fire:type_name -> hb.Fire
-	71,  // 77: hb.Command.release:type_name -> hb.Release
-	91,  // 78: hb.Command.offer:type_name -> hb.Offer
-	74,  // 79: hb.Command.create_token:type_name -> hb.CreateToken
-	75,  // 80: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	76,  // 81: hb.Command.admit:type_name -> hb.Admit
-	77,  // 82: hb.Command.certify:type_name -> hb.Certify
-	78,  // 83: hb.Command.recertify:type_name -> hb.Recertify
-	79,  // 84: hb.Command.entrust:type_name -> hb.Entrust
-	80,  // 85: hb.Command.rotate_key:type_name -> hb.RotateKey
-	81,  // 86: hb.Command.wrap_key:type_name -> hb.WrapKey
-	60,  // 87: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	64,  // 88: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	62,  // 89: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	63,  // 90: hb.Command.move_lock:type_name -> hb.MoveLock
-	52,  // 91: hb.Command.set_value:type_name -> hb.SetValue
-	49,  // 92: hb.Command.deed:type_name -> hb.Deed
-	70,  // 93: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 94: hb.Command.set_health:type_name -> hb.Health
-	108, // 95: hb.Command.delete_task:type_name -> hb.DeleteTask
-	67,  // 96: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	90,  // 97: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	12,  // 98: hb.MemberUp.rows:type_name -> hb.Row
-	61,  // 99: hb.AcquireLock.service:type_name -> hb.LockService
-	72,  // 100: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	65,  // 101: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	95,  // 102: hb.Schedule.spec:type_name -> hb.Spec
-	73,  // 103: hb.Schedule.ended:type_name -> hb.LastEnd
-	73,  // 104: hb.Schedule.runs:type_name -> hb.LastEnd
-	82,  // 105: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	82,  // 106: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	82,  // 107: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	89,  // 108: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	88,  // 109: hb.StateMachine.batches:type_name -> hb.Batch
-	88,  // 110: hb.StateMachine.writers:type_name -> hb.Batch
-	89,  // 111: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	88,  // 112: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	89,  // 113: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	93,  // 114: hb.Offer.tasks:type_name -> hb.Definition
-	92,  // 115: hb.Offer.unable:type_name -> hb.Unable
-	98,  // 116: hb.Offer.has:type_name -> hb.Amount
-	98,  // 117: hb.Definition.need:type_name -> hb.Amount
-	95,  // 118: hb.Submit.spec:type_name -> hb.Spec
-	101, // 119: hb.Spec.files:type_name -> hb.Blob
-	101, // 120: hb.Spec.input:type_name -> hb.Blob
-	100, // 121: hb.Spec.place:type_name -> hb.Place
-	98,  // 122: hb.Spec.need:type_name -> hb.Amount
-	98,  // 123: hb.Spec.at_most:type_name -> hb.Amount
-	101, // 124: hb.Spec.items:type_name -> hb.Blob
-	97,  // 125: hb.Spec.turns:type_name -> hb.Turns
-	96,  // 126: hb.Spec.fetch:type_name -> hb.FetchPlan
-	109, // 127: hb.Finish.result:type_name -> hb.Result
-	112, // 128: hb.Record.intent:type_name -> hb.Intent
-	113, // 129: hb.Record.started:type_name -> hb.Started
-	41,  // 130: hb.Record.ended:type_name -> hb.Done
-	111, // 131: hb.Record.mark:type_name -> hb.Mark
-	30,  // 132: hb.Intent.grant:type_name -> hb.Grant
-	139, // 133: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	121, // 134: hb.Ledger.members:type_name -> hb.Agreed
-	123, // 135: hb.Ledger.tasks:type_name -> hb.Task
-	120, // 136: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	72,  // 137: hb.Ledger.schedules:type_name -> hb.Schedule
-	84,  // 138: hb.Ledger.tokens:type_name -> hb.JoinToken
-	85,  // 139: hb.Ledger.credentials:type_name -> hb.Credential
-	83,  // 140: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	117, // 141: hb.Ledger.locks:type_name -> hb.Lock
-	51,  // 142: hb.Ledger.values:type_name -> hb.Value
-	50,  // 143: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 144: hb.Ledger.health:type_name -> hb.Health
-	116, // 145: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	87,  // 146: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	119, // 147: hb.Lock.sessions:type_name -> hb.LockSession
-	118, // 148: hb.Lock.succession:type_name -> hb.Succession
-	63,  // 149: hb.Lock.move:type_name -> hb.MoveLock
-	61,  // 150: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 151: hb.Agreed.row:type_name -> hb.Row
-	91,  // 152: hb.Agreed.offer:type_name -> hb.Offer
-	122, // 153: hb.Agreed.turn_state:type_name -> hb.TurnState
-	95,  // 154: hb.Task.spec:type_name -> hb.Spec
-	125, // 155: hb.Task.attempts:type_name -> hb.Attempt
-	109, // 156: hb.Task.result:type_name -> hb.Result
-	124, // 157: hb.Task.missing:type_name -> hb.Missing
-	109, // 158: hb.Attempt.result:type_name -> hb.Result
-	99,  // 159: hb.Attempt.has:type_name -> hb.Share
-	128, // 160: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	129, // 161: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	130, // 162: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	133, // 163: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	134, // 164: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	135, // 165: hb.ToRunner.read:type_name -> hb.RunnerRead
-	128, // 166: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	113, // 167: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 168: hb.FromRunner.ended:type_name -> hb.Done
-	136, // 169: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	137, // 170: hb.FromRunner.note:type_name -> hb.RunnerNote
-	113, // 171: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	131, // 172: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	132, // 173: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	174, // [174:174] is the sub-list for method output_type
-	174, // [174:174] is the sub-list for method input_type
-	174, // [174:174] is the sub-list for extension type_name
-	174, // [174:174] is the sub-list for extension extendee
-	0,   // [0:174] is the sub-list for field type_name
+	86,  // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	8,   // 1: hb.Envelope.join:type_name -> hb.Join
+	9,   // 2: hb.Envelope.welcome:type_name -> hb.Welcome
+	10,  // 3: hb.Envelope.refusal:type_name -> hb.Refusal
+	14,  // 4: hb.Envelope.pull:type_name -> hb.Pull
+	15,  // 5: hb.Envelope.page:type_name -> hb.Page
+	16,  // 6: hb.Envelope.propose:type_name -> hb.Propose
+	17,  // 7: hb.Envelope.proposed:type_name -> hb.Proposed
+	18,  // 8: hb.Envelope.read_index:type_name -> hb.ReadIndex
+	19,  // 9: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
+	30,  // 10: hb.Envelope.grant:type_name -> hb.Grant
+	31,  // 11: hb.Envelope.kill:type_name -> hb.Kill
+	41,  // 12: hb.Envelope.done:type_name -> hb.Done
+	42,  // 13: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	43,  // 14: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	44,  // 15: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	13,  // 16: hb.Envelope.echo:type_name -> hb.Echo
+	11,  // 17: hb.Envelope.rows:type_name -> hb.Rows
+	29,  // 18: hb.Envelope.transfer:type_name -> hb.Transfer
+	40,  // 19: hb.Envelope.refused:type_name -> hb.Refused
+	32,  // 20: hb.Envelope.running:type_name -> hb.Running
+	35,  // 21: hb.Envelope.explain:type_name -> hb.Explain
+	36,  // 22: hb.Envelope.explained:type_name -> hb.Explained
+	33,  // 23: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
+	34,  // 24: hb.Envelope.runs:type_name -> hb.Runs
+	38,  // 25: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	39,  // 26: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	20,  // 27: hb.Envelope.position_ask:type_name -> hb.PositionAsk
+	22,  // 28: hb.Envelope.position:type_name -> hb.Position
+	24,  // 29: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
+	25,  // 30: hb.Envelope.mesh:type_name -> hb.Mesh
+	3,   // 31: hb.Envelope.watch:type_name -> hb.Watch
+	1,   // 32: hb.Envelope.key_ask:type_name -> hb.KeyAsk
+	2,   // 33: hb.Envelope.key_given:type_name -> hb.KeyGiven
+	4,   // 34: hb.Envelope.path_probe:type_name -> hb.PathProbe
+	5,   // 35: hb.PathProbe.links:type_name -> hb.BrokenLink
+	5,   // 36: hb.Health.links:type_name -> hb.BrokenLink
+	6,   // 37: hb.Health.members:type_name -> hb.Impaired
+	12,  // 38: hb.Join.rows:type_name -> hb.Row
+	12,  // 39: hb.Welcome.rows:type_name -> hb.Row
+	2,   // 40: hb.Welcome.key:type_name -> hb.KeyGiven
+	15,  // 41: hb.Welcome.log:type_name -> hb.Page
+	12,  // 42: hb.Rows.rows:type_name -> hb.Row
+	139, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	21,  // 44: hb.Page.digest:type_name -> hb.Digest
+	48,  // 45: hb.Propose.command:type_name -> hb.Command
+	53,  // 46: hb.Proposed.verdict:type_name -> hb.Verdict
+	21,  // 47: hb.ReadIndexed.digest:type_name -> hb.Digest
+	23,  // 48: hb.Position.standings:type_name -> hb.Standing
+	21,  // 49: hb.Position.digest:type_name -> hb.Digest
+	26,  // 50: hb.Mesh.views:type_name -> hb.MeshView
+	27,  // 51: hb.MeshView.counts:type_name -> hb.LinkCounts
+	28,  // 52: hb.LinkCounts.out:type_name -> hb.LinkDirection
+	28,  // 53: hb.LinkCounts.back:type_name -> hb.LinkDirection
+	96,  // 54: hb.Grant.spec:type_name -> hb.Spec
+	100, // 55: hb.Grant.has:type_name -> hb.Share
+	96,  // 56: hb.Explain.spec:type_name -> hb.Spec
+	37,  // 57: hb.Explained.candidates:type_name -> hb.Candidate
+	110, // 58: hb.Done.result:type_name -> hb.Result
+	53,  // 59: hb.Enrolled.refused:type_name -> hb.Verdict
+	48,  // 60: hb.Entry.commands:type_name -> hb.Command
+	54,  // 61: hb.Command.member_up:type_name -> hb.MemberUp
+	55,  // 62: hb.Command.member_down:type_name -> hb.MemberDown
+	95,  // 63: hb.Command.submit:type_name -> hb.Submit
+	103, // 64: hb.Command.assign:type_name -> hb.Assign
+	104, // 65: hb.Command.finish:type_name -> hb.Finish
+	107, // 66: hb.Command.cancel:type_name -> hb.Cancel
+	87,  // 67: hb.Command.note:type_name -> hb.Note
+	105, // 68: hb.Command.requeue:type_name -> hb.Requeue
+	108, // 69: hb.Command.expire:type_name -> hb.Expire
+	106, // 70: hb.Command.drain:type_name -> hb.Drain
+	56,  // 71: hb.Command.set_voters:type_name -> hb.SetVoters
+	57,  // 72: hb.Command.set_vote:type_name -> hb.SetVote
+	59,  // 73: hb.Command.forget:type_name -> hb.Forget
+	58,  // 74: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	65,  // 75: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	66,  // 76: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	68,  // 77: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	69,  // 78: hb.Command.fire:type_name -> hb.Fire
+	71,  // 79: hb.Command.release:type_name -> hb.Release
+	92,  // 80: hb.Command.offer:type_name -> hb.Offer
+	74,  // 81: hb.Command.create_token:type_name -> hb.CreateToken
+	75,  // 82: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	76,  // 83: hb.Command.admit:type_name -> hb.Admit
+	77,  // 84: hb.Command.certify:type_name -> hb.Certify
+	78,  // 85: hb.Command.recertify:type_name -> hb.Recertify
+	79,  // 86: hb.Command.entrust:type_name -> hb.Entrust
+	80,  // 87: hb.Command.rotate_key:type_name -> hb.RotateKey
+	81,  // 88: hb.Command.wrap_key:type_name -> hb.WrapKey
+	60,  // 89: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	64,  // 90: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	62,  // 91: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	63,  // 92: hb.Command.move_lock:type_name -> hb.MoveLock
+	52,  // 93: hb.Command.set_value:type_name -> hb.SetValue
+	49,  // 94: hb.Command.deed:type_name -> hb.Deed
+	70,  // 95: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 96: hb.Command.set_health:type_name -> hb.Health
+	109, // 97: hb.Command.delete_task:type_name -> hb.DeleteTask
+	67,  // 98: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	91,  // 99: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	12,  // 100: hb.MemberUp.rows:type_name -> hb.Row
+	61,  // 101: hb.AcquireLock.service:type_name -> hb.LockService
+	72,  // 102: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	65,  // 103: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	96,  // 104: hb.Schedule.spec:type_name -> hb.Spec
+	73,  // 105: hb.Schedule.ended:type_name -> hb.LastEnd
+	73,  // 106: hb.Schedule.runs:type_name -> hb.LastEnd
+	86,  // 107: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	82,  // 108: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	82,  // 109: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	82,  // 110: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	86,  // 111: hb.Credential.endorsements:type_name -> hb.Endorsement
+	90,  // 112: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	89,  // 113: hb.StateMachine.batches:type_name -> hb.Batch
+	89,  // 114: hb.StateMachine.writers:type_name -> hb.Batch
+	90,  // 115: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	89,  // 116: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	90,  // 117: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	94,  // 118: hb.Offer.tasks:type_name -> hb.Definition
+	93,  // 119: hb.Offer.unable:type_name -> hb.Unable
+	99,  // 120: hb.Offer.has:type_name -> hb.Amount
+	99,  // 121: hb.Definition.need:type_name -> hb.Amount
+	96,  // 122: hb.Submit.spec:type_name -> hb.Spec
+	102, // 123: hb.Spec.files:type_name -> hb.Blob
+	102, // 124: hb.Spec.input:type_name -> hb.Blob
+	101, // 125: hb.Spec.place:type_name -> hb.Place
+	99,  // 126: hb.Spec.need:type_name -> hb.Amount
+	99,  // 127: hb.Spec.at_most:type_name -> hb.Amount
+	102, // 128: hb.Spec.items:type_name -> hb.Blob
+	98,  // 129: hb.Spec.turns:type_name -> hb.Turns
+	97,  // 130: hb.Spec.fetch:type_name -> hb.FetchPlan
+	110, // 131: hb.Finish.result:type_name -> hb.Result
+	113, // 132: hb.Record.intent:type_name -> hb.Intent
+	114, // 133: hb.Record.started:type_name -> hb.Started
+	41,  // 134: hb.Record.ended:type_name -> hb.Done
+	112, // 135: hb.Record.mark:type_name -> hb.Mark
+	30,  // 136: hb.Intent.grant:type_name -> hb.Grant
+	140, // 137: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	122, // 138: hb.Ledger.members:type_name -> hb.Agreed
+	124, // 139: hb.Ledger.tasks:type_name -> hb.Task
+	121, // 140: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	72,  // 141: hb.Ledger.schedules:type_name -> hb.Schedule
+	84,  // 142: hb.Ledger.tokens:type_name -> hb.JoinToken
+	85,  // 143: hb.Ledger.credentials:type_name -> hb.Credential
+	83,  // 144: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	118, // 145: hb.Ledger.locks:type_name -> hb.Lock
+	51,  // 146: hb.Ledger.values:type_name -> hb.Value
+	50,  // 147: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 148: hb.Ledger.health:type_name -> hb.Health
+	117, // 149: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	88,  // 150: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	120, // 151: hb.Lock.sessions:type_name -> hb.LockSession
+	119, // 152: hb.Lock.succession:type_name -> hb.Succession
+	63,  // 153: hb.Lock.move:type_name -> hb.MoveLock
+	61,  // 154: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 155: hb.Agreed.row:type_name -> hb.Row
+	92,  // 156: hb.Agreed.offer:type_name -> hb.Offer
+	123, // 157: hb.Agreed.turn_state:type_name -> hb.TurnState
+	96,  // 158: hb.Task.spec:type_name -> hb.Spec
+	126, // 159: hb.Task.attempts:type_name -> hb.Attempt
+	110, // 160: hb.Task.result:type_name -> hb.Result
+	125, // 161: hb.Task.missing:type_name -> hb.Missing
+	110, // 162: hb.Attempt.result:type_name -> hb.Result
+	100, // 163: hb.Attempt.has:type_name -> hb.Share
+	129, // 164: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	130, // 165: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	131, // 166: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	134, // 167: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	135, // 168: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	136, // 169: hb.ToRunner.read:type_name -> hb.RunnerRead
+	129, // 170: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	114, // 171: hb.FromRunner.started:type_name -> hb.Started
+	41,  // 172: hb.FromRunner.ended:type_name -> hb.Done
+	137, // 173: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	138, // 174: hb.FromRunner.note:type_name -> hb.RunnerNote
+	114, // 175: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	132, // 176: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	133, // 177: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	178, // [178:178] is the sub-list for method output_type
+	178, // [178:178] is the sub-list for method input_type
+	178, // [178:178] is the sub-list for extension type_name
+	178, // [178:178] is the sub-list for extension extendee
+	0,   // [0:178] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -14403,12 +14547,12 @@ func file_hb_proto_init() {
 		(*Command_ChangeSchedules)(nil),
 		(*Command_ChangeStateMachine)(nil),
 	}
-	file_hb_proto_msgTypes[90].OneofWrappers = []any{
+	file_hb_proto_msgTypes[91].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 	}
-	file_hb_proto_msgTypes[110].OneofWrappers = []any{
+	file_hb_proto_msgTypes[111].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -14417,7 +14561,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[126].OneofWrappers = []any{
+	file_hb_proto_msgTypes[127].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -14430,7 +14574,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[127].OneofWrappers = []any{
+	file_hb_proto_msgTypes[128].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -14445,7 +14589,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   140,
+			NumMessages:   141,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
