@@ -68,6 +68,18 @@ func (n *notary) SealFor(wrap []byte) ([]byte, error) {
 	return n.authority.SealFor(wrap)
 }
 
+const endorsementContext = "endorsement"
+
+// Sign signs an endorsement.
+func (n *notary) Sign(statement []byte) []byte { return n.keys.Prove(endorsementContext, statement) }
+
+// Verify checks the signature of an endorsement.
+func (n *notary) Verify(key, statement, signature []byte) bool {
+	public := n.keys.Public() // Proven wants a wrapping key, but does not use it
+	public.Sign = key
+	return pki.Proven(public, endorsementContext, statement, signature)
+}
+
 var errNoKey = core.Faultf(core.CodeInternal, "this node does not hold the key of the cluster's certificate authority")
 
 // until is when the node's certificate ends, in Unix time; 0 without one.

@@ -255,3 +255,6 @@ func TestATokenEndsByTheLeadersClock(t *testing.T) {
 		t.Errorf("the log went from %d to %d", before, now)
 	}
 }
+
+func (*clerk) Sign([]byte) []byte         { return nil }
+func (*clerk) Verify(_, _, _ []byte) bool { return false }

@@ -42,7 +42,11 @@ func (n *Node) sendRaft(f replog.Send) {
 	if err != nil {
 		panic(fmt.Sprintf("node: a message of the engine does not encode: %v", err))
 	}
-	n.sendTo(id, &wire.Envelope{Body: &wire.Envelope_Raft{Raft: b}})
+	e := &wire.Envelope{Body: &wire.Envelope_Raft{Raft: b}}
+	if f.Msg.GetType() == raftpb.MsgPreVote {
+		e.Endorsements, e.ReplyTo = n.admission.Endorsements(), n.self.Addr.String()
+	}
+	n.sendTo(id, e)
 }
 
 // sendBeat sends a datagram of the engine, sealed so that nobody else can have

@@ -61,6 +61,7 @@ func (n *Node) frame(ev Frame) {
 		return
 	}
 	from := core.NodeID(e.From)
+	endorsed := n.admission.AcceptEndorsed(from, e.Endorsements)
 	if why := n.whyNotHear(ev, e); why != nil {
 		if errors.Is(why, errNoRight) && n.bidsFarewell(from, e.GetPropose()) {
 			return
@@ -69,6 +70,11 @@ func (n *Node) frame(ev Frame) {
 			n.complainOnce(ev.From.Addr(), why)
 		}
 		return
+	}
+	if endorsed {
+		if addr, err := netip.ParseAddrPort(e.ReplyTo); err == nil {
+			n.askJoin(addr) // for its table and its log
+		}
 	}
 	n.questions.now = ev.From
 	defer func() { n.questions.now = netip.AddrPort{} }()

@@ -143,6 +143,9 @@ func (n *Node) whyNotHear(ev Frame, e *wire.Envelope) error {
 	if c, known := n.ledger.Credential(from); known && !n.opts.Plain && !bytes.Equal(c.SignKey, ev.Key[:]) {
 		return errOtherKey
 	}
+	if key := n.admission.Endorsed(from); key != nil && !bytes.Equal(key, ev.Key[:]) {
+		return errOtherKey
+	}
 	switch {
 	case n.has(from, frameRight(e)):
 		return nil
@@ -189,7 +192,8 @@ type doubtful struct {
 // mayBelong reports whether the log has admitted a node, as far as it is applied here.
 // A certificate does not show that: the disk of a former voter may hold the authority's
 // key, and the certificate of a member that has left stays valid. So a node that lags
-// fetches the log from members that it knows. There are two exceptions. A node that has not
+// fetches the log from members that it knows, or that those have endorsed.
+// There are two exceptions. A node that has not
 // read its own admission knows nobody yet, and believes certificates. One that is still
 // copying the log goes on believing the member from which it is copying it.
 func (n *Node) mayBelong(id core.NodeID) bool {
@@ -198,7 +202,7 @@ func (n *Node) mayBelong(id core.NodeID) bool {
 	}
 	_, admitted := n.ledger.Credential(id)
 	_, own := n.ledger.Credential(n.self.ID)
-	return admitted || !own || id == n.joining.source && copiesLog(n.ledger, n.self.Self) && !hasLeft(n.ledger, id)
+	return admitted || !own || n.admission.Endorsed(id) != nil || id == n.joining.source && copiesLog(n.ledger, n.self.Self) && !hasLeft(n.ledger, id)
 }
 
 // copiesLog reports whether a node that began with an empty log has yet to read of its own

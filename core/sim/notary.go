@@ -1,12 +1,15 @@
 package sim
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"time"
 
 	"hb/core/node/admission"
 	"hb/core/wire"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 const (
@@ -59,6 +62,16 @@ func (n *notary) Certify(c *wire.Credential, wall int64) ([]byte, int64, error) 
 // SealFor seals the key to another voter.
 func (n *notary) SealFor(wrap []byte) ([]byte, error) {
 	return n.vault.Seal(wrap, notaryContext, []byte(authorityKey))
+}
+
+// Sign returns a text that stands for a signature.
+func (n *notary) Sign(statement []byte) []byte {
+	return fmt.Appendf(nil, "signed %x", xxhash.Sum64(statement))
+}
+
+// Verify checks such a text; all hosts have the same signing key.
+func (n *notary) Verify(_, statement, signature []byte) bool {
+	return bytes.Equal(signature, n.Sign(statement))
 }
 
 const authorityKey = "the authority's key"

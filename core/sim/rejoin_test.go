@@ -72,3 +72,40 @@ func TestAMemberThatSleptWhileAllWereReplacedSaysToJoin(t *testing.T) {
 		w.Close()
 	}
 }
+
+func TestAVoterFormsAMajorityWithOneThatJoinedWhileItWasOff(t *testing.T) {
+	for replaced := 1; replaced <= 2; replaced++ { // the second new voter may be endorsed by the first
+		w := New(Options{Seed: uint64(replaced), Nodes: 3 + replaced, Sealed: true, Tokens: true})
+		t.Cleanup(w.Close)
+		join := func(at, i int) {
+			enroll(t, w, at, i)
+			w.Restart(i)
+			reach(t, w, time.Minute, node.Condition{Kind: "ready"})
+		}
+		w.Start(1)
+		reach(t, w, time.Minute, node.Condition{Kind: "ready"})
+		join(0, 1)
+		join(0, 2)
+		reach(t, w, time.Minute, node.Condition{Kind: "voters", N: 3})
+		pass(t, w, time.Second)
+		const sleeper = 2
+		w.Kill(sleeper)
+		for old := range replaced {
+			join(old, 3+old)
+			w.hosts[old].asked = true
+			w.Ask(old, lifecycle.Leave{})
+			until(t, w, time.Minute, func() bool { return !w.hosts[old].up() })
+			pass(t, w, time.Second)
+		}
+		last := 2 + replaced
+		setValue(t, w, last, "before")
+		for _, i := range others(w, last) {
+			w.Kill(i)
+		}
+		pass(t, w, 10*time.Second)
+		w.Restart(sleeper)
+		reach(t, w, 20*time.Second, node.Condition{Kind: "ready"})
+		setValue(t, w, sleeper, "after")
+		w.Close()
+	}
+}

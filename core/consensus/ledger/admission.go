@@ -79,6 +79,9 @@ func (s *State) Authority() []byte { return s.admission.authority }
 // Tokens are all join tokens that are remembered, in the order of their making.
 func (s *State) Tokens() []*wire.JoinToken { return s.admission.tokens }
 
+// MaxEndorsements bounds the endorsements of a voter.
+const MaxEndorsements = 8
+
 // Credential finds what is kept of a member that was let in.
 func (s *State) Credential(id core.NodeID) (*wire.Credential, bool) {
 	c, ok := s.admission.credentials[id]
@@ -437,8 +440,10 @@ func (s *State) entrust(c *wire.Entrust) *wire.Verdict {
 		return refuse(core.CodeUnheard, "nobody with this key was let in as %v", core.NodeID(c.GetNode()))
 	case len(c.Sealed) > maxSealBytes:
 		return refuse(core.CodeBadInput, "a sealed key of %d bytes", len(c.Sealed))
+	case len(c.Endorsements) > MaxEndorsements || proto.Size(c) > maxSealBytes+MaxEndorsements*256:
+		return refuse(core.CodeBadInput, "too many or too large endorsements")
 	}
-	s.change(old, func(n *wire.Credential) { n.Authority = c.Sealed })
+	s.change(old, func(n *wire.Credential) { n.Authority, n.Endorsements = c.Sealed, c.Endorsements })
 	return nil
 }
 

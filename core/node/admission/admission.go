@@ -41,8 +41,9 @@ type Part struct {
 	host    Host
 	notary  Notary
 
-	due core.Instant // when Advance checks the CA key and the certificates
-	own ownCertificate
+	due      core.Instant // when Advance checks the CA key and the certificates
+	own      ownCertificate
+	endorsed map[core.NodeID]*wire.Endorsement // accepted ones
 
 	openKey   []byte // the CA key that the notary has open, as sealed in the log, or nil
 	lastError string // the last error of the notary that was logged
@@ -53,7 +54,7 @@ type Part struct {
 func New(env part.Env, host Host, o Options) *Part {
 	return &Part{
 		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host, notary: o.Notary,
-		own: ownCertificate{expires: o.CertifiedUntil, renewBefore: o.RenewBefore},
+		own: ownCertificate{expires: o.CertifiedUntil, renewBefore: o.RenewBefore}, endorsed: map[core.NodeID]*wire.Endorsement{},
 	}
 }
 

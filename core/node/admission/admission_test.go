@@ -176,3 +176,9 @@ func TestATokenThatOlderMembersCannotApplyIsNotProposed(t *testing.T) {
 	s.wantFault(createToken(day), core.CodeBusy, "forget members automatically")
 	s.wantNothingCommitted()
 }
+
+func (*fakeNotary) Sign(statement []byte) []byte { return statement }
+
+func (*fakeNotary) Verify(key, statement, signature []byte) bool {
+	return bytes.Equal(signature, slices.Concat(key, statement))
+}

@@ -27,6 +27,10 @@ type Notary interface {
 	Certify(c *wire.Credential, wall int64) (certificate []byte, until int64, err error)
 	// SealFor encrypts the key for another voter's wrapping key.
 	SealFor(wrap []byte) ([]byte, error)
+	// Sign signs an endorsement with this node's own key.
+	Sign(statement []byte) []byte
+	// Verify reports whether the owner of a public key has signed an endorsement.
+	Verify(key, statement, signature []byte) bool
 }
 
 // updateCAKey keeps the CA key open exactly while this node votes and the log has a copy for it.
@@ -115,7 +119,7 @@ func (p *Part) entrustVoters() {
 				p.notaryFailed("this node cannot encrypt the key of the cluster's certificate authority for "+c.Name, err)
 				continue
 			}
-			entrust.Sealed = sealed
+			entrust.Sealed, entrust.Endorsements = sealed, p.endorse(c)
 		}
 		p.proposeAsSigner(&wire.Command{Body: &wire.Command_Entrust{Entrust: entrust}})
 	}
