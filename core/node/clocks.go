@@ -147,14 +147,18 @@ func (n *Node) describeSelf(p *wire.Position, q *wire.PositionAsk) *wire.Positio
 	if n.self.Features >= core.FeaturesRewind && n.clock != 0 {
 		p.Asked, p.WallNanos = q.Asked, n.view.Wall()
 	}
-	p.Digest = n.digestAt(min(q.Applied, n.ledger.Applied()))
+	p.Digest = n.commit.DigestAt(min(q.Applied, n.ledger.Applied()))
 	return p
 }
 
 // compareWith compares this node's clock and history with those in a member's answer.
 func (n *Node) compareWith(from core.NodeID, p *wire.Position) {
-	if p.Role == "leader" && p.Term >= n.replog.Term() && n.differs(p.Digest) && n.has(from, voters) {
-		n.stopDiverged(from, p.Digest.Index)
+	if p.Role == "leader" && n.commit.Differs(p.Digest) && n.has(from, voters) {
+		if p.Term < n.replog.Term() { // it may have been deposed
+			n.commit.Verify(from)
+		} else {
+			n.stopDiverged(from, p.Digest.Index)
+		}
 		return
 	}
 	if p.Asked != 0 && n.clock != 0 {

@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/links/health"
+	"hb/core/mark"
 	"hb/core/membership"
 	"hb/core/membership/member"
 	"hb/core/node/status"
@@ -25,6 +26,11 @@ type commitHost struct{ n *Node }
 
 func (h commitHost) StepLog(ev replog.Event) { h.n.replogStep(ev) }
 func (h commitHost) NoQuorum() *core.Fault   { return h.n.status.NoQuorum() }
+
+func (h commitHost) Diverged(leader core.NodeID, index uint64) {
+	h.n.opts.Marks.Hit(mark.ReadContradicts)
+	h.n.stopDiverged(leader, index)
+}
 
 func (h commitHost) MayPropose(from core.NodeID, c *wire.Command) bool {
 	return h.n.has(from, commandRight(from, c))
@@ -122,6 +128,9 @@ func (h tasksHost) CheckMember(word string) *core.Fault {
 }
 
 func (h tasksHost) Labels(id core.NodeID) *wire.Row {
+	if m, ok := h.n.ledger.Member(id); ok && m.State == ledger.Up {
+		return m.Row
+	}
 	if m, ok := h.n.status.Member(id); ok && m.Status != core.Left {
 		return &wire.Row{Id: uint64(m.ID), Name: m.Name, Tags: m.Tags}
 	}

@@ -24,35 +24,19 @@ func (n *Node) stopDiverged(leader core.NodeID, index uint64) {
 		WithHint("hb recover --rejoin moves this log aside, without deleting it, and lets the node join again"))
 }
 
-// digestAt returns the digest of this node's history at an index, or nil if it is not known.
-func (n *Node) digestAt(index uint64) *wire.Digest {
-	sum, known := n.ledger.Digest(index)
-	if !known {
-		return nil
-	}
-	return &wire.Digest{Index: index, Sum: sum}
-}
-
-// differs reports whether a member's digest proves that its history is not this node's.
-func (n *Node) differs(theirs *wire.Digest) bool {
-	ours := n.digestAt(theirs.GetIndex())
-	return theirs != nil && ours != nil && ours.Sum != theirs.Sum
-}
-
 // addDigest says in a page of entries which history they continue.
 func (n *Node) addDigest(p *wire.Page) {
 	if p.First > 0 {
-		p.Digest = n.digestAt(p.First - 1)
+		p.Digest = n.commit.DigestAt(p.First - 1)
 	}
 }
 
-// continuesOwnLog reports whether a page may be taken. If it continues another history, this
-// node asks the leader which of the two is the cluster's.
+// continuesOwnLog reports whether a page may be taken.
 func (n *Node) continuesOwnLog(from core.NodeID, p *wire.Page) bool {
-	if !n.differs(p.Digest) {
+	if n.commit.Continues(p) {
 		return true
 	}
-	if leader := n.leader().ID; leader != 0 && leader != n.self.ID {
+	if leader := n.leader().ID; leader != 0 && leader != n.self.ID && n.ledger.Features() < core.FeaturesReadDigest {
 		n.askPosition(leader, 0)
 	}
 	if addr, known := n.view.Addr(from); known {
@@ -62,15 +46,6 @@ func (n *Node) continuesOwnLog(from core.NodeID, p *wire.Page) bool {
 }
 
 var errOtherHistory = errors.New("log entries of another history than this node's")
-
-// heardLeader has a member that does not vote ask a new leader for its history if that
-// leader has committed less than the member, which would then pull nothing from anybody.
-func (n *Node) heardLeader(leader core.NodeID, term, commit uint64) {
-	own, _ := n.replog.TermAt(n.replog.Commit())
-	if term > own && commit < n.replog.Commit() && !n.view.Votes() && n.clocks.Ask(n.now) {
-		n.askPosition(leader, 0)
-	}
-}
 
 // askPosition asks a member for the state of its log, its history and its clock.
 func (n *Node) askPosition(id core.NodeID, nonce uint64) {

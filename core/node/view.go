@@ -190,7 +190,7 @@ func (n *Node) heard(f membership.Heard) {
 		}
 	}
 	if f.Node == f.Leader && n.mayBelong(f.Node) {
-		n.heardLeader(f.Leader, f.Term, f.Commit)
+		n.commit.HeardLeader(f.Leader, f.Term, f.Commit)
 	}
 	if n.mayBelong(f.Node) {
 		n.replogStep(replog.Heard{Node: f.Node, Commit: f.Commit})

@@ -100,3 +100,16 @@ func TestACrashLeavesOneOfTwoTags(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeHasTheAgreedTagsRightAfterARestart(t *testing.T) {
+	w := startCluster(t, 42, 3)
+	answer[node.TagsView](t, w, w.Ask(0, node.SetTags{Set: map[string]string{"gpu": "yes"}}))
+	pass(t, w, 30*time.Second) // gossip has stopped repeating it
+	w.Kill(1)
+	w.Restart(1)
+	submit := w.Ask(1, tasks.Submit{Task: w.mintTask(), Spec: &wire.Spec{Argv: []string{Work, "1ms"}, Where: []string{"gpu=yes"}}})
+	if m := answer[status.MembersView](t, w, w.Ask(1, status.GetMembers{})).Members[0]; m.Tags["gpu"] != "yes" {
+		t.Errorf("it shows %s with the tags %v", m.Name, m.Tags)
+	}
+	answer[tasks.Submitted](t, w, submit)
+}

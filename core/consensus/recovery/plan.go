@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/consensus/store"
+	"hb/core/mark"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -73,6 +74,7 @@ func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, e
 	number := newest
 	for _, s := range all {
 		if told := core.Epoch(s.Identity.Epoch); told.Number() > number.Number() {
+			p.Own.Marks.Hit(mark.RecoverUnfinished)
 			number = told // of a recovery that was not finished
 		}
 		switch {
@@ -88,6 +90,7 @@ func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, e
 	p.From = p.All[0]
 	for _, s := range p.All {
 		if p.From.behind(s) {
+			p.Own.Marks.Hit(mark.RecoverFromPeer)
 			p.From = s
 		}
 	}
@@ -102,6 +105,9 @@ func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, e
 	if here := p.votersHere((*Survivor).elects); len(here) > len(p.From.Voters)/2 && !force {
 		return nil, core.Faultf(core.CodeNo, "%d of the %d voters are here (%s): a majority, with which nothing is lost", len(here), len(p.From.Voters), strings.Join(here, ", ")).
 			WithHint("start these voters; --force recovers without them")
+	}
+	if p.From.Index > p.From.Commit {
+		p.Own.Marks.Hit(mark.RecoverUncommitted)
 	}
 	p.Epoch = number.Next(r.Uint64())
 	p.Index = beginIndex(p.From.Ledger, p.From.Index, now)

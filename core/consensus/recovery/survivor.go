@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/consensus/store"
+	"hb/core/mark"
 	"hb/core/wire"
 )
 
@@ -33,6 +34,8 @@ type Survivor struct {
 	DoubtTerm, DoubtIndex uint64
 	// Remarks say what is wrong with the directory.
 	Remarks []string
+	// Marks records the rare branches of a recovery of this survivor; nil outside the simulator.
+	Marks *mark.Set
 }
 
 // Voter is one of those who vote.

@@ -10,7 +10,8 @@
 //   - The callback of a proposal or read runs at most once, and within a time limit
 //     unless its client has gone away.
 //   - A proposal fails with "nothing was written" only if no leader can have it.
-//   - A read is confirmed only by a round that began after it.
+//   - A read is confirmed only by a round that began after it, and only if the leader has
+//     this node's history.
 //
 // A callback may run before the call that registered it returns, and may itself propose
 // or read. A caller must therefore update its own state before it calls.
@@ -41,6 +42,8 @@ type Host interface {
 	// SeeksRelay reports whether this node has just lost its link to a living leader,
 	// and may soon reach it through a relay.
 	SeeksRelay() bool
+	// Diverged stops the node, because the leader's history differs at index or before.
+	Diverged(leader core.NodeID, index uint64)
 	// NoQuorum returns an error that explains why no quorum answers.
 	NoQuorum() *core.Fault
 }
@@ -52,10 +55,11 @@ type Pipeline struct {
 	clients *requests.Table
 	host    Host
 
-	proposals proposals
-	batch     batch
-	pending   pending
-	reads     reads
+	proposals    proposals
+	batch        batch
+	pending      pending
+	reads        reads
+	verification verification
 }
 
 // New returns an empty Pipeline.

@@ -25,6 +25,8 @@ type ReadIndex struct {
 	Index  uint64
 	Term   uint64
 	Leader core.NodeID
+
+	sum uint64 // the digest of another leader's log at Index, or 0
 }
 
 // A read is one question that a quorum must confirm.
@@ -44,6 +46,7 @@ type reads struct {
 
 	// The current round has used the tickets from first to ticket, which is 0 between rounds.
 	first, ticket uint64
+	commit        uint64 // this node's commit index when the round began
 	retry         core.Instant
 	remote        map[uint64]remoteRead // rounds of other members at this leader, by ticket
 	last          uint64                // the last ticket used
@@ -51,7 +54,7 @@ type reads struct {
 
 type remoteRead struct {
 	from core.NodeID
-	id   uint64
+	*wire.ReadIndex
 }
 
 // Confirm has a quorum confirm the leader and its commit index, and calls done with them.
@@ -94,7 +97,7 @@ func (p *Pipeline) WhenApplied(index uint64, done func()) {
 // startRound begins a round for all waiting reads.
 func (p *Pipeline) startRound() {
 	r := &p.reads
-	r.asked, r.waiting, r.first = r.waiting, nil, r.last+1
+	r.asked, r.waiting, r.first, r.commit = r.waiting, nil, r.last+1, p.view.Log().Commit()
 	p.askRound()
 }
 
@@ -107,8 +110,17 @@ func (p *Pipeline) askRound() {
 	case p.view.Log().Leading():
 		p.host.StepLog(replog.Read{Ticket: r.ticket})
 	case leader != 0 && leader != p.view.ID():
-		p.out.Send(leader, &wire.Envelope{Body: &wire.Envelope_ReadIndex{ReadIndex: &wire.ReadIndex{Id: r.ticket}}})
+		p.askReadIndex(leader, r.ticket)
 	}
+}
+
+func (p *Pipeline) askReadIndex(leader core.NodeID, ticket uint64) {
+	p.out.Send(leader, &wire.Envelope{Body: &wire.Envelope_ReadIndex{ReadIndex: &wire.ReadIndex{Id: ticket, Applied: p.view.Ledger().Applied()}}})
+}
+
+// inRound reports whether a ticket belongs to the current round.
+func (r *reads) inRound(ticket uint64) bool {
+	return r.ticket != 0 && r.first <= ticket && ticket <= r.ticket
 }
 
 // ReadAnswered takes the outcome of a round, this node's or another member's.
@@ -117,11 +129,12 @@ func (p *Pipeline) ReadAnswered(ticket uint64, result ReadIndex) {
 	if remote, ok := r.remote[ticket]; ok {
 		delete(r.remote, ticket)
 		p.out.Answer(remote.from, &wire.Envelope{Body: &wire.Envelope_ReadIndexed{ReadIndexed: &wire.ReadIndexed{
-			Id: remote.id, Index: result.Index, Term: result.Term, Leader: uint64(result.Leader),
+			Id: remote.Id, Index: result.Index, Term: result.Term, Leader: uint64(result.Leader),
+			Sum: p.DigestAt(result.Index).GetSum(), Digest: p.DigestAt(remote.Applied),
 		}}})
 		return
 	}
-	if r.ticket == 0 || ticket < r.first || ticket > r.ticket || !result.OK {
+	if !r.inRound(ticket) || !result.OK {
 		return // advanceReads asks again
 	}
 	asked := r.asked
@@ -132,7 +145,7 @@ func (p *Pipeline) ReadAnswered(ticket uint64, result ReadIndex) {
 			r.lagging = append(r.lagging, q)
 			continue
 		}
-		q.done(result)
+		p.finishRead(q)
 	}
 	if len(r.waiting) > 0 && r.ticket == 0 {
 		p.startRound()
@@ -146,13 +159,15 @@ func (p *Pipeline) HandleReadIndex(from core.NodeID, m *wire.ReadIndex) {
 		return
 	}
 	p.reads.last++
-	p.reads.remote[p.reads.last] = remoteRead{from: from, id: m.Id}
+	p.reads.remote[p.reads.last] = remoteRead{from, m}
 	p.host.StepLog(replog.Read{Ticket: p.reads.last})
 }
 
 // HandleReadIndexed takes the leader's answer.
 func (p *Pipeline) HandleReadIndexed(m *wire.ReadIndexed) {
-	p.ReadAnswered(m.Id, ReadIndex{OK: m.Index != 0, Index: m.Index, Term: m.Term, Leader: core.NodeID(m.Leader)})
+	if p.checkHistory(m) {
+		p.ReadAnswered(m.Id, ReadIndex{OK: m.Index != 0, Index: m.Index, Term: m.Term, Leader: core.NodeID(m.Leader), sum: m.Sum})
+	}
 }
 
 // advanceReads completes the reads that this node has caught up with, fails those that have
@@ -162,7 +177,7 @@ func (p *Pipeline) advanceReads() {
 	for len(r.lagging) > 0 && p.view.Ledger().Applied() >= r.lagging[0].result.Index {
 		q := r.lagging[0]
 		r.lagging = r.lagging[1:]
-		q.done(q.result)
+		p.finishRead(q)
 	}
 	r.lagging = p.expire(r.lagging)
 	r.asked = p.expire(r.asked)

@@ -165,6 +165,9 @@ func (p *Part) memberView(row member.Row) MemberView {
 	v.Blame = cmp.Or(v.Blame, p.doubtAbout(row.ID))
 	if m, ok := p.view.Ledger().Member(row.ID); ok {
 		v.Agreed, v.Drained, v.Offer, v.Taken = m.State, m.Drained, m.Offer, p.view.Ledger().Taken(row.ID)
+		if cmp.Or(cmp.Compare(m.Row.Instance, uint32(row.Instance)), cmp.Compare(m.Row.Incarnation, uint32(row.Incarnation))) >= 0 && !v.Self {
+			v.Tags = m.Row.Tags // gossip has nothing newer
+		}
 		if v.Status == core.Left && m.State == ledger.Left {
 			v.Since = m.SinceNanos // the table has it only since this node started
 		}

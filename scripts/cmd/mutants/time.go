@@ -59,8 +59,8 @@ var scriptedBugs = []bug{
 		"	if true {\n",
 	}}}, "TestMembersWithAnotherHistoryStop"},
 	{mutant{"a member overlooks another digest", []change{{
-		"core/node/rollback.go",
-		" && ours.Sum != theirs.Sum\n",
+		"core/node/commit/history.go",
+		" && ours != theirs.Sum\n",
 		" && false\n",
 	}}}, "TestMembersWithAnotherHistoryStop"},
 	{mutant{"a node shows values while it copies the log", []change{{

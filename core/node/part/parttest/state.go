@@ -98,6 +98,7 @@ func (h host) StepLog(ev replog.Event)                           { h.c.log = app
 func (host) MayPropose(core.NodeID, *wire.Command) bool          { return true }
 func (host) WithGrants(commands []*wire.Command) []*wire.Command { return commands }
 func (host) Dropped([]*wire.Command)                             {}
+func (h host) Diverged(core.NodeID, uint64)                      { h.c.Lines = append(h.c.Lines, "diverged") }
 func (host) SeeksRelay() bool                                    { return false }
 func (host) NoQuorum() *core.Fault                               { return core.Faultf(core.CodeNoQuorum, "no quorum") }
 
