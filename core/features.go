@@ -87,4 +87,5 @@ const (
 	FeaturesLargeSpecs  Features = 7 // the spec of a task may have 64 KiB
 	FeaturesOutages     Features = 7 // the directory counts the recent outages of each member
 	FeaturesAlarms      Features = 7 // missed and interrupted runs are failures, retries count for their schedule, alarms have reserve slots
+	FeaturesStarts      Features = 8 // a command that cannot start is tried elsewhere; attempts say that they were lost, or killed for memory
 )
