@@ -3340,6 +3340,7 @@ type Explained struct {
 	Waits         string                 `protobuf:"bytes,150,opt,name=waits,proto3" json:"waits,omitempty"`                               // why the task waits
 	Once          string                 `protobuf:"bytes,152,opt,name=once,proto3" json:"once,omitempty"`                                 // why it is run at most once; empty: it may run again
 	WaitsCause    string                 `protobuf:"bytes,153,opt,name=waits_cause,json=waitsCause,proto3" json:"waits_cause,omitempty"`   // a core.Cause for waits; empty from a leader before 0.3
+	Problems      []*TaskProblem         `protobuf:"bytes,1260,rep,name=problems,proto3" json:"problems,omitempty"`                        // in answer to an Explain without a spec
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3430,6 +3431,82 @@ func (x *Explained) GetWaitsCause() string {
 	return ""
 }
 
+func (x *Explained) GetProblems() []*TaskProblem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+// TaskProblem is a member that fails a job, or a task that is lost again and again.
+type TaskProblem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Task          string                 `protobuf:"bytes,2,opt,name=task,proto3" json:"task,omitempty"`
+	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	What          string                 `protobuf:"bytes,4,opt,name=what,proto3" json:"what,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaskProblem) Reset() {
+	*x = TaskProblem{}
+	mi := &file_hb_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskProblem) ProtoMessage() {}
+
+func (x *TaskProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskProblem.ProtoReflect.Descriptor instead.
+func (*TaskProblem) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *TaskProblem) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *TaskProblem) GetTask() string {
+	if x != nil {
+		return x.Task
+	}
+	return ""
+}
+
+func (x *TaskProblem) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *TaskProblem) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
 // Candidate is a member as the choice sees it.
 type Candidate struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -3444,13 +3521,15 @@ type Candidate struct {
 	Cost            float64                `protobuf:"fixed64,9,opt,name=cost,proto3" json:"cost,omitempty"`
 	Why             string                 `protobuf:"bytes,10,opt,name=why,proto3" json:"why,omitempty"` // what keeps the task from running there
 	Stress          uint32                 `protobuf:"varint,150,opt,name=stress,proto3" json:"stress,omitempty"`
+	FreeMemoryMib   uint32                 `protobuf:"varint,1260,opt,name=free_memory_mib,json=freeMemoryMib,proto3" json:"free_memory_mib,omitempty"`
+	Evidence        string                 `protobuf:"bytes,1261,opt,name=evidence,proto3" json:"evidence,omitempty"` // how the job has lately fared there
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3462,7 +3541,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3475,7 +3554,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{37}
+	return file_hb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Candidate) GetNode() uint64 {
@@ -3555,6 +3634,20 @@ func (x *Candidate) GetStress() uint32 {
 	return 0
 }
 
+func (x *Candidate) GetFreeMemoryMib() uint32 {
+	if x != nil {
+		return x.FreeMemoryMib
+	}
+	return 0
+}
+
+func (x *Candidate) GetEvidence() string {
+	if x != nil {
+		return x.Evidence
+	}
+	return ""
+}
+
 // LeaseAsk asks the leader to renew the lease of exclusive attempts.
 type LeaseAsk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3568,7 +3661,7 @@ type LeaseAsk struct {
 
 func (x *LeaseAsk) Reset() {
 	*x = LeaseAsk{}
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +3673,7 @@ func (x *LeaseAsk) String() string {
 func (*LeaseAsk) ProtoMessage() {}
 
 func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +3686,7 @@ func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAsk.ProtoReflect.Descriptor instead.
 func (*LeaseAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{38}
+	return file_hb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LeaseAsk) GetId() uint64 {
@@ -3638,7 +3731,7 @@ type LeaseGiven struct {
 
 func (x *LeaseGiven) Reset() {
 	*x = LeaseGiven{}
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3650,7 +3743,7 @@ func (x *LeaseGiven) String() string {
 func (*LeaseGiven) ProtoMessage() {}
 
 func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3663,7 +3756,7 @@ func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGiven.ProtoReflect.Descriptor instead.
 func (*LeaseGiven) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{39}
+	return file_hb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LeaseGiven) GetId() uint64 {
@@ -3706,7 +3799,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3718,7 +3811,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3731,7 +3824,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{40}
+	return file_hb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Refused) GetTask() []byte {
@@ -3767,7 +3860,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3779,7 +3872,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3792,7 +3885,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{41}
+	return file_hb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Done) GetTask() []byte {
@@ -3826,7 +3919,7 @@ type DoneAck struct {
 
 func (x *DoneAck) Reset() {
 	*x = DoneAck{}
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3838,7 +3931,7 @@ func (x *DoneAck) String() string {
 func (*DoneAck) ProtoMessage() {}
 
 func (x *DoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3851,7 +3944,7 @@ func (x *DoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoneAck.ProtoReflect.Descriptor instead.
 func (*DoneAck) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{42}
+	return file_hb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DoneAck) GetFence() uint64 {
@@ -3877,7 +3970,7 @@ type OutputPull struct {
 
 func (x *OutputPull) Reset() {
 	*x = OutputPull{}
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3889,7 +3982,7 @@ func (x *OutputPull) String() string {
 func (*OutputPull) ProtoMessage() {}
 
 func (x *OutputPull) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3902,7 +3995,7 @@ func (x *OutputPull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputPull.ProtoReflect.Descriptor instead.
 func (*OutputPull) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{43}
+	return file_hb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *OutputPull) GetId() uint64 {
@@ -3972,7 +4065,7 @@ type OutputChunk struct {
 
 func (x *OutputChunk) Reset() {
 	*x = OutputChunk{}
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3984,7 +4077,7 @@ func (x *OutputChunk) String() string {
 func (*OutputChunk) ProtoMessage() {}
 
 func (x *OutputChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3997,7 +4090,7 @@ func (x *OutputChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputChunk.ProtoReflect.Descriptor instead.
 func (*OutputChunk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{44}
+	return file_hb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *OutputChunk) GetId() uint64 {
@@ -4079,7 +4172,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4091,7 +4184,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4104,7 +4197,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{45}
+	return file_hb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -4218,7 +4311,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4230,7 +4323,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4243,7 +4336,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{46}
+	return file_hb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -4334,7 +4427,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4346,7 +4439,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4359,7 +4452,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{47}
+	return file_hb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -4433,7 +4526,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4445,7 +4538,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4458,7 +4551,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{48}
+	return file_hb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -5104,7 +5197,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5116,7 +5209,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5129,7 +5222,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Deed) GetSubject() string {
@@ -5162,7 +5255,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5174,7 +5267,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5187,7 +5280,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -5254,7 +5347,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5266,7 +5359,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5279,7 +5372,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Value) GetKey() string {
@@ -5340,7 +5433,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5352,7 +5445,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5365,7 +5458,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetValue) GetKey() string {
@@ -5429,7 +5522,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5441,7 +5534,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5454,7 +5547,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -5488,7 +5581,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5500,7 +5593,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5513,7 +5606,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -5535,7 +5628,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5547,7 +5640,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5560,7 +5653,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -5594,7 +5687,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5606,7 +5699,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5619,7 +5712,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -5640,7 +5733,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5652,7 +5745,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5665,7 +5758,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -5693,7 +5786,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5705,7 +5798,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5718,7 +5811,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -5741,7 +5834,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5753,7 +5846,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5766,7 +5859,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -5813,7 +5906,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5825,7 +5918,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5838,7 +5931,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -5901,7 +5994,7 @@ type LockService struct {
 
 func (x *LockService) Reset() {
 	*x = LockService{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5913,7 +6006,7 @@ func (x *LockService) String() string {
 func (*LockService) ProtoMessage() {}
 
 func (x *LockService) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5926,7 +6019,7 @@ func (x *LockService) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockService.ProtoReflect.Descriptor instead.
 func (*LockService) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *LockService) GetAddresses() []string {
@@ -5957,7 +6050,7 @@ type SetLockReady struct {
 
 func (x *SetLockReady) Reset() {
 	*x = SetLockReady{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5969,7 +6062,7 @@ func (x *SetLockReady) String() string {
 func (*SetLockReady) ProtoMessage() {}
 
 func (x *SetLockReady) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5982,7 +6075,7 @@ func (x *SetLockReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
 func (*SetLockReady) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetLockReady) GetName() string {
@@ -6026,7 +6119,7 @@ type MoveLock struct {
 
 func (x *MoveLock) Reset() {
 	*x = MoveLock{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6038,7 +6131,7 @@ func (x *MoveLock) String() string {
 func (*MoveLock) ProtoMessage() {}
 
 func (x *MoveLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6051,7 +6144,7 @@ func (x *MoveLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
 func (*MoveLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MoveLock) GetName() string {
@@ -6095,7 +6188,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6107,7 +6200,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6120,7 +6213,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -6162,7 +6255,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6174,7 +6267,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6187,7 +6280,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -6214,7 +6307,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6226,7 +6319,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6239,7 +6332,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -6260,7 +6353,7 @@ type ChangeSchedules struct {
 
 func (x *ChangeSchedules) Reset() {
 	*x = ChangeSchedules{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6272,7 +6365,7 @@ func (x *ChangeSchedules) String() string {
 func (*ChangeSchedules) ProtoMessage() {}
 
 func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6285,7 +6378,7 @@ func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSchedules.ProtoReflect.Descriptor instead.
 func (*ChangeSchedules) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ChangeSchedules) GetDrop() []string {
@@ -6313,7 +6406,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6325,7 +6418,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6338,7 +6431,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -6372,7 +6465,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6384,7 +6477,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6397,7 +6490,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Fire) GetName() string {
@@ -6465,7 +6558,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6477,7 +6570,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6490,7 +6583,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -6502,7 +6595,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6514,7 +6607,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6527,7 +6620,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -6570,7 +6663,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6582,7 +6675,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6595,7 +6688,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Schedule) GetName() string {
@@ -6816,7 +6909,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6828,7 +6921,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6841,7 +6934,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -6900,7 +6993,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6912,7 +7005,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6925,7 +7018,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -6973,7 +7066,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6985,7 +7078,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6998,7 +7091,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -7025,7 +7118,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7037,7 +7130,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7050,7 +7143,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -7115,7 +7208,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7127,7 +7220,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7140,7 +7233,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -7183,7 +7276,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7195,7 +7288,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7208,7 +7301,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -7238,7 +7331,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7250,7 +7343,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7263,7 +7356,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -7308,7 +7401,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7320,7 +7413,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7333,7 +7426,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -7375,7 +7468,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7387,7 +7480,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7400,7 +7493,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -7429,7 +7522,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7441,7 +7534,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7454,7 +7547,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -7493,7 +7586,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7505,7 +7598,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7518,7 +7611,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -7580,7 +7673,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7592,7 +7685,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7605,7 +7698,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -7684,7 +7777,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7696,7 +7789,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7709,7 +7802,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -7804,7 +7897,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7816,7 +7909,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7829,7 +7922,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -7877,7 +7970,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7889,7 +7982,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7902,7 +7995,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Note) GetText() []byte {
@@ -7930,7 +8023,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7942,7 +8035,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7955,7 +8048,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StateMachine) GetName() string {
@@ -8034,7 +8127,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8046,7 +8139,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8059,7 +8152,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -8105,7 +8198,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8117,7 +8210,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8130,7 +8223,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -8191,7 +8284,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8203,7 +8296,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8216,7 +8309,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -8302,7 +8395,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8314,7 +8407,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8327,7 +8420,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -8412,7 +8505,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8424,7 +8517,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8437,7 +8530,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Unable) GetWhy() string {
@@ -8481,7 +8574,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8493,7 +8586,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8506,7 +8599,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Definition) GetName() string {
@@ -8594,7 +8687,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8606,7 +8699,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8619,7 +8712,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -8715,7 +8808,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8727,7 +8820,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8740,7 +8833,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Spec) GetName() string {
@@ -9057,7 +9150,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9069,7 +9162,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9082,7 +9175,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -9127,7 +9220,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9139,7 +9232,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9152,7 +9245,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Turns) GetBare() bool {
@@ -9195,7 +9288,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9207,7 +9300,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9220,7 +9313,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Amount) GetName() string {
@@ -9250,7 +9343,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9262,7 +9355,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9275,7 +9368,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Share) GetName() string {
@@ -9313,7 +9406,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9325,7 +9418,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9338,7 +9431,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Place) GetTo() string {
@@ -9388,7 +9481,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9400,7 +9493,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9413,7 +9506,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Blob) GetId() []byte {
@@ -9445,7 +9538,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9457,7 +9550,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9470,7 +9563,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -9527,7 +9620,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9539,7 +9632,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9552,7 +9645,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -9591,7 +9684,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9603,7 +9696,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9616,7 +9709,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -9667,7 +9760,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9679,7 +9772,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9692,7 +9785,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -9734,7 +9827,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9746,7 +9839,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9759,7 +9852,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -9788,7 +9881,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9800,7 +9893,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9813,7 +9906,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -9840,7 +9933,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9852,7 +9945,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9865,7 +9958,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -9877,31 +9970,33 @@ func (x *DeleteTask) GetTask() []byte {
 
 // Result is how an attempt ended.
 type Result struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Exit          int32                  `protobuf:"varint,1,opt,name=exit,proto3" json:"exit,omitempty"`
-	Signal        int32                  `protobuf:"varint,2,opt,name=signal,proto3" json:"signal,omitempty"` // that ended it, or 0
-	TimedOut      bool                   `protobuf:"varint,3,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
-	Cancelled     bool                   `protobuf:"varint,4,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
-	Lost          bool                   `protobuf:"varint,5,opt,name=lost,proto3" json:"lost,omitempty"`                                     // the runner restarted and does not know
-	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`                                    // it could not be started: why
-	StartedNanos  int64                  `protobuf:"varint,7,opt,name=started_nanos,json=startedNanos,proto3" json:"started_nanos,omitempty"` // Unix time of the runner
-	EndedNanos    int64                  `protobuf:"varint,8,opt,name=ended_nanos,json=endedNanos,proto3" json:"ended_nanos,omitempty"`
-	StdoutTail    []byte                 `protobuf:"bytes,9,opt,name=stdout_tail,json=stdoutTail,proto3" json:"stdout_tail,omitempty"` // at most 4 KiB each
-	StderrTail    []byte                 `protobuf:"bytes,10,opt,name=stderr_tail,json=stderrTail,proto3" json:"stderr_tail,omitempty"`
-	Truncated     bool                   `protobuf:"varint,11,opt,name=truncated,proto3" json:"truncated,omitempty"`
-	CpuNanos      int64                  `protobuf:"varint,12,opt,name=cpu_nanos,json=cpuNanos,proto3" json:"cpu_nanos,omitempty"`
-	MaxRssBytes   int64                  `protobuf:"varint,13,opt,name=max_rss_bytes,json=maxRssBytes,proto3" json:"max_rss_bytes,omitempty"`
-	OutputLost    string                 `protobuf:"bytes,145,opt,name=output_lost,json=outputLost,proto3" json:"output_lost,omitempty"`           // why the end of its output was not kept
-	Unlimited     []string               `protobuf:"bytes,450,rep,name=unlimited,proto3" json:"unlimited,omitempty"`                               // limits, by their keys in hb.toml, that did not bind it; since feature level 5
-	EndedChildren uint32                 `protobuf:"varint,451,opt,name=ended_children,json=endedChildren,proto3" json:"ended_children,omitempty"` // processes that it had left behind and that were ended with it; since feature level 5
-	OutOfMemory   bool                   `protobuf:"varint,900,opt,name=out_of_memory,json=outOfMemory,proto3" json:"out_of_memory,omitempty"`     // the kernel killed it at its memory limit; since feature level 6
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Exit            int32                  `protobuf:"varint,1,opt,name=exit,proto3" json:"exit,omitempty"`
+	Signal          int32                  `protobuf:"varint,2,opt,name=signal,proto3" json:"signal,omitempty"` // that ended it, or 0
+	TimedOut        bool                   `protobuf:"varint,3,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
+	Cancelled       bool                   `protobuf:"varint,4,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	Lost            bool                   `protobuf:"varint,5,opt,name=lost,proto3" json:"lost,omitempty"`                                     // the runner restarted and does not know
+	Error           string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`                                    // it could not be started: why
+	StartedNanos    int64                  `protobuf:"varint,7,opt,name=started_nanos,json=startedNanos,proto3" json:"started_nanos,omitempty"` // Unix time of the runner
+	EndedNanos      int64                  `protobuf:"varint,8,opt,name=ended_nanos,json=endedNanos,proto3" json:"ended_nanos,omitempty"`
+	StdoutTail      []byte                 `protobuf:"bytes,9,opt,name=stdout_tail,json=stdoutTail,proto3" json:"stdout_tail,omitempty"` // at most 4 KiB each
+	StderrTail      []byte                 `protobuf:"bytes,10,opt,name=stderr_tail,json=stderrTail,proto3" json:"stderr_tail,omitempty"`
+	Truncated       bool                   `protobuf:"varint,11,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	CpuNanos        int64                  `protobuf:"varint,12,opt,name=cpu_nanos,json=cpuNanos,proto3" json:"cpu_nanos,omitempty"`
+	MaxRssBytes     int64                  `protobuf:"varint,13,opt,name=max_rss_bytes,json=maxRssBytes,proto3" json:"max_rss_bytes,omitempty"`
+	OutputLost      string                 `protobuf:"bytes,145,opt,name=output_lost,json=outputLost,proto3" json:"output_lost,omitempty"`                  // why the end of its output was not kept
+	Unlimited       []string               `protobuf:"bytes,450,rep,name=unlimited,proto3" json:"unlimited,omitempty"`                                      // limits, by their keys in hb.toml, that did not bind it; since feature level 5
+	EndedChildren   uint32                 `protobuf:"varint,451,opt,name=ended_children,json=endedChildren,proto3" json:"ended_children,omitempty"`        // processes that it had left behind and that were ended with it; since feature level 5
+	OutOfMemory     bool                   `protobuf:"varint,900,opt,name=out_of_memory,json=outOfMemory,proto3" json:"out_of_memory,omitempty"`            // the kernel killed it at its memory limit; since feature level 6
+	Unstarted       bool                   `protobuf:"varint,1260,opt,name=unstarted,proto3" json:"unstarted,omitempty"`                                    // it never became a process; with cancelled or timed_out, its start hung; since feature level 8
+	MemoryExhausted bool                   `protobuf:"varint,1261,opt,name=memory_exhausted,json=memoryExhausted,proto3" json:"memory_exhausted,omitempty"` // the kernel killed it because its member ran out of memory; since feature level 8
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9913,7 +10008,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9926,7 +10021,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Result) GetExit() int32 {
@@ -10048,6 +10143,20 @@ func (x *Result) GetOutOfMemory() bool {
 	return false
 }
 
+func (x *Result) GetUnstarted() bool {
+	if x != nil {
+		return x.Unstarted
+	}
+	return false
+}
+
+func (x *Result) GetMemoryExhausted() bool {
+	if x != nil {
+		return x.MemoryExhausted
+	}
+	return false
+}
+
 // Record is one line of a log on disk: of the write-ahead log, or of the
 // runner's journal.
 type Record struct {
@@ -10068,7 +10177,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10080,7 +10189,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10093,7 +10202,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -10223,7 +10332,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10235,7 +10344,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10248,7 +10357,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -10276,7 +10385,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10288,7 +10397,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10301,7 +10410,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -10332,7 +10441,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10344,7 +10453,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10357,7 +10466,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -10414,7 +10523,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10426,7 +10535,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10439,7 +10548,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -10554,7 +10663,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10566,7 +10675,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10579,7 +10688,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -10815,7 +10924,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10827,7 +10936,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10840,7 +10949,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -10907,7 +11016,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10919,7 +11028,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10932,7 +11041,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Lock) GetName() string {
@@ -10988,7 +11097,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11000,7 +11109,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11013,7 +11122,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -11048,7 +11157,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11060,7 +11169,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11073,7 +11182,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -11152,7 +11261,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11164,7 +11273,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11177,7 +11286,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -11229,7 +11338,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11241,7 +11350,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11254,7 +11363,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -11354,7 +11463,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11366,7 +11475,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11379,7 +11488,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -11447,7 +11556,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11459,7 +11568,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11472,7 +11581,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Task) GetId() []byte {
@@ -11684,7 +11793,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11696,7 +11805,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11709,7 +11818,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -11753,13 +11862,14 @@ type Attempt struct {
 	Why           string                 `protobuf:"bytes,40,opt,name=why,proto3" json:"why,omitempty"`            // the leader's reason for choosing this member
 	Has           []*Share               `protobuf:"bytes,41,rep,name=has,proto3" json:"has,omitempty"`            // of what it needs, by name; since feature level 5
 	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"` // an alarm that runs in addition to the member's slots; since feature level 7
+	Lost          bool                   `protobuf:"varint,1260,opt,name=lost,proto3" json:"lost,omitempty"`       // its member crashed or fell silent; since feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11771,7 +11881,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11784,7 +11894,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -11857,6 +11967,13 @@ func (x *Attempt) GetReserve() bool {
 	return false
 }
 
+func (x *Attempt) GetLost() bool {
+	if x != nil {
+		return x.Lost
+	}
+	return false
+}
+
 // ToRunner is an order of a node to its runner process, the process that runs its
 // tasks. core/tasks/runner gives the orders and core/tasks/supervise carries them out; what is
 // between them hands the same value on. Either process may be older than the other:
@@ -11883,7 +12000,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11895,7 +12012,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11908,7 +12025,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -12108,7 +12225,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12120,7 +12237,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12133,7 +12250,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -12264,7 +12381,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12276,7 +12393,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12289,7 +12406,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -12332,7 +12449,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12344,7 +12461,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12357,7 +12474,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -12396,7 +12513,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12408,7 +12525,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12421,7 +12538,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -12534,7 +12651,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12546,7 +12663,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12559,7 +12676,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -12596,7 +12713,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12608,7 +12725,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12621,7 +12738,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -12662,7 +12779,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12674,7 +12791,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12687,7 +12804,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -12715,7 +12832,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12727,7 +12844,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12740,7 +12857,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -12770,7 +12887,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12782,7 +12899,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12795,7 +12912,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -12847,7 +12964,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12859,7 +12976,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12872,7 +12989,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -12927,7 +13044,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12939,7 +13056,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12952,7 +13069,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -13247,7 +13364,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aExplain\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x13\n" +
-	"\x04task\x18\x96\x01 \x01(\fR\x04task\"\xed\x01\n" +
+	"\x04task\x18\x96\x01 \x01(\fR\x04task\"\x9b\x02\n" +
 	"\tExplained\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12-\n" +
@@ -13259,7 +13376,13 @@ const file_hb_proto_rawDesc = "" +
 	"\x05waits\x18\x96\x01 \x01(\tR\x05waits\x12\x13\n" +
 	"\x04once\x18\x98\x01 \x01(\tR\x04once\x12 \n" +
 	"\vwaits_cause\x18\x99\x01 \x01(\tR\n" +
-	"waitsCause\"\xa2\x02\n" +
+	"waitsCause\x12,\n" +
+	"\bproblems\x18\xec\t \x03(\v2\x0f.hb.TaskProblemR\bproblems\"]\n" +
+	"\vTaskProblem\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04task\x18\x02 \x01(\tR\x04task\x12\x12\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\x12\x12\n" +
+	"\x04what\x18\x04 \x01(\tR\x04what\"\xe8\x02\n" +
 	"\tCandidate\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -13272,7 +13395,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x04cost\x18\t \x01(\x01R\x04cost\x12\x10\n" +
 	"\x03why\x18\n" +
 	" \x01(\tR\x03why\x12\x17\n" +
-	"\x06stress\x18\x96\x01 \x01(\rR\x06stress\"`\n" +
+	"\x06stress\x18\x96\x01 \x01(\rR\x06stress\x12'\n" +
+	"\x0ffree_memory_mib\x18\xec\t \x01(\rR\rfreeMemoryMib\x12\x1b\n" +
+	"\bevidence\x18\xed\t \x01(\tR\bevidence\"`\n" +
 	"\bLeaseAsk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x15\n" +
@@ -13826,7 +13951,7 @@ const file_hb_proto_rawDesc = "" +
 	"doubtNanos\" \n" +
 	"\n" +
 	"DeleteTask\x12\x12\n" +
-	"\x04task\x18\x01 \x01(\fR\x04task\"\x8e\x04\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\"\xd9\x04\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04exit\x18\x01 \x01(\x05R\x04exit\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\x05R\x06signal\x12\x1b\n" +
@@ -13849,7 +13974,9 @@ const file_hb_proto_rawDesc = "" +
 	"outputLost\x12\x1d\n" +
 	"\tunlimited\x18\xc2\x03 \x03(\tR\tunlimited\x12&\n" +
 	"\x0eended_children\x18\xc3\x03 \x01(\rR\rendedChildren\x12#\n" +
-	"\rout_of_memory\x18\x84\a \x01(\bR\voutOfMemory\"\xfa\x01\n" +
+	"\rout_of_memory\x18\x84\a \x01(\bR\voutOfMemory\x12\x1d\n" +
+	"\tunstarted\x18\xec\t \x01(\bR\tunstarted\x12*\n" +
+	"\x10memory_exhausted\x18\xed\t \x01(\bR\x0fmemoryExhausted\"\xfa\x01\n" +
 	"\x06Record\x12\x16\n" +
 	"\x05entry\x18\x01 \x01(\fH\x00R\x05entry\x12\x1f\n" +
 	"\n" +
@@ -14023,7 +14150,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
-	"sinceNanos\"\x8a\x02\n" +
+	"sinceNanos\"\x9f\x02\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
@@ -14035,7 +14162,8 @@ const file_hb_proto_rawDesc = "" +
 	"\aoutcome\x18\a \x01(\tR\aoutcome\x12\x10\n" +
 	"\x03why\x18( \x01(\tR\x03why\x12\x1b\n" +
 	"\x03has\x18) \x03(\v2\t.hb.ShareR\x03has\x12\x19\n" +
-	"\areserve\x18\xcc\b \x01(\bR\areserve\"\x95\x03\n" +
+	"\areserve\x18\xcc\b \x01(\bR\areserve\x12\x13\n" +
+	"\x04lost\x18\xec\t \x01(\bR\x04lost\"\x95\x03\n" +
 	"\bToRunner\x12(\n" +
 	"\x05hello\x18\x82\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
 	"\x05adopt\x18\x83\x01 \x01(\v2\x0f.hb.RunnerAdoptH\x00R\x05adopt\x12%\n" +
@@ -14134,7 +14262,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 141)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 142)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -14173,113 +14301,114 @@ var file_hb_proto_goTypes = []any{
 	(*Runs)(nil),               // 34: hb.Runs
 	(*Explain)(nil),            // 35: hb.Explain
 	(*Explained)(nil),          // 36: hb.Explained
-	(*Candidate)(nil),          // 37: hb.Candidate
-	(*LeaseAsk)(nil),           // 38: hb.LeaseAsk
-	(*LeaseGiven)(nil),         // 39: hb.LeaseGiven
-	(*Refused)(nil),            // 40: hb.Refused
-	(*Done)(nil),               // 41: hb.Done
-	(*DoneAck)(nil),            // 42: hb.DoneAck
-	(*OutputPull)(nil),         // 43: hb.OutputPull
-	(*OutputChunk)(nil),        // 44: hb.OutputChunk
-	(*Enroll)(nil),             // 45: hb.Enroll
-	(*Enrolled)(nil),           // 46: hb.Enrolled
-	(*Entry)(nil),              // 47: hb.Entry
-	(*Command)(nil),            // 48: hb.Command
-	(*Deed)(nil),               // 49: hb.Deed
-	(*Act)(nil),                // 50: hb.Act
-	(*Value)(nil),              // 51: hb.Value
-	(*SetValue)(nil),           // 52: hb.SetValue
-	(*Verdict)(nil),            // 53: hb.Verdict
-	(*MemberUp)(nil),           // 54: hb.MemberUp
-	(*MemberDown)(nil),         // 55: hb.MemberDown
-	(*SetVoters)(nil),          // 56: hb.SetVoters
-	(*SetVote)(nil),            // 57: hb.SetVote
-	(*RaiseFeatures)(nil),      // 58: hb.RaiseFeatures
-	(*Forget)(nil),             // 59: hb.Forget
-	(*AcquireLock)(nil),        // 60: hb.AcquireLock
-	(*LockService)(nil),        // 61: hb.LockService
-	(*SetLockReady)(nil),       // 62: hb.SetLockReady
-	(*MoveLock)(nil),           // 63: hb.MoveLock
-	(*ReleaseLock)(nil),        // 64: hb.ReleaseLock
-	(*SetSchedule)(nil),        // 65: hb.SetSchedule
-	(*DropSchedule)(nil),       // 66: hb.DropSchedule
-	(*ChangeSchedules)(nil),    // 67: hb.ChangeSchedules
-	(*PauseSchedule)(nil),      // 68: hb.PauseSchedule
-	(*Fire)(nil),               // 69: hb.Fire
-	(*Unpause)(nil),            // 70: hb.Unpause
-	(*Release)(nil),            // 71: hb.Release
-	(*Schedule)(nil),           // 72: hb.Schedule
-	(*LastEnd)(nil),            // 73: hb.LastEnd
-	(*CreateToken)(nil),        // 74: hb.CreateToken
-	(*RevokeToken)(nil),        // 75: hb.RevokeToken
-	(*Admit)(nil),              // 76: hb.Admit
-	(*Certify)(nil),            // 77: hb.Certify
-	(*Recertify)(nil),          // 78: hb.Recertify
-	(*Entrust)(nil),            // 79: hb.Entrust
-	(*RotateKey)(nil),          // 80: hb.RotateKey
-	(*WrapKey)(nil),            // 81: hb.WrapKey
-	(*WrappedKey)(nil),         // 82: hb.WrappedKey
-	(*DatagramKey)(nil),        // 83: hb.DatagramKey
-	(*JoinToken)(nil),          // 84: hb.JoinToken
-	(*Credential)(nil),         // 85: hb.Credential
-	(*Endorsement)(nil),        // 86: hb.Endorsement
-	(*Note)(nil),               // 87: hb.Note
-	(*StateMachine)(nil),       // 88: hb.StateMachine
-	(*Batch)(nil),              // 89: hb.Batch
-	(*Checkpoint)(nil),         // 90: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 91: hb.ChangeStateMachine
-	(*Offer)(nil),              // 92: hb.Offer
-	(*Unable)(nil),             // 93: hb.Unable
-	(*Definition)(nil),         // 94: hb.Definition
-	(*Submit)(nil),             // 95: hb.Submit
-	(*Spec)(nil),               // 96: hb.Spec
-	(*FetchPlan)(nil),          // 97: hb.FetchPlan
-	(*Turns)(nil),              // 98: hb.Turns
-	(*Amount)(nil),             // 99: hb.Amount
-	(*Share)(nil),              // 100: hb.Share
-	(*Place)(nil),              // 101: hb.Place
-	(*Blob)(nil),               // 102: hb.Blob
-	(*Assign)(nil),             // 103: hb.Assign
-	(*Finish)(nil),             // 104: hb.Finish
-	(*Requeue)(nil),            // 105: hb.Requeue
-	(*Drain)(nil),              // 106: hb.Drain
-	(*Cancel)(nil),             // 107: hb.Cancel
-	(*Expire)(nil),             // 108: hb.Expire
-	(*DeleteTask)(nil),         // 109: hb.DeleteTask
-	(*Result)(nil),             // 110: hb.Result
-	(*Record)(nil),             // 111: hb.Record
-	(*Mark)(nil),               // 112: hb.Mark
-	(*Intent)(nil),             // 113: hb.Intent
-	(*Started)(nil),            // 114: hb.Started
-	(*Identity)(nil),           // 115: hb.Identity
-	(*Ledger)(nil),             // 116: hb.Ledger
-	(*HeldKey)(nil),            // 117: hb.HeldKey
-	(*Lock)(nil),               // 118: hb.Lock
-	(*Succession)(nil),         // 119: hb.Succession
-	(*LockSession)(nil),        // 120: hb.LockSession
-	(*Tombstone)(nil),          // 121: hb.Tombstone
-	(*Agreed)(nil),             // 122: hb.Agreed
-	(*TurnState)(nil),          // 123: hb.TurnState
-	(*Task)(nil),               // 124: hb.Task
-	(*Missing)(nil),            // 125: hb.Missing
-	(*Attempt)(nil),            // 126: hb.Attempt
-	(*ToRunner)(nil),           // 127: hb.ToRunner
-	(*FromRunner)(nil),         // 128: hb.FromRunner
-	(*RunnerHello)(nil),        // 129: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 130: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 131: hb.RunnerExec
-	(*RunnerUser)(nil),         // 132: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 133: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 134: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 135: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 136: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 137: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 138: hb.RunnerNote
-	nil,                        // 139: hb.Row.TagsEntry
-	nil,                        // 140: hb.Identity.TagsEntry
+	(*TaskProblem)(nil),        // 37: hb.TaskProblem
+	(*Candidate)(nil),          // 38: hb.Candidate
+	(*LeaseAsk)(nil),           // 39: hb.LeaseAsk
+	(*LeaseGiven)(nil),         // 40: hb.LeaseGiven
+	(*Refused)(nil),            // 41: hb.Refused
+	(*Done)(nil),               // 42: hb.Done
+	(*DoneAck)(nil),            // 43: hb.DoneAck
+	(*OutputPull)(nil),         // 44: hb.OutputPull
+	(*OutputChunk)(nil),        // 45: hb.OutputChunk
+	(*Enroll)(nil),             // 46: hb.Enroll
+	(*Enrolled)(nil),           // 47: hb.Enrolled
+	(*Entry)(nil),              // 48: hb.Entry
+	(*Command)(nil),            // 49: hb.Command
+	(*Deed)(nil),               // 50: hb.Deed
+	(*Act)(nil),                // 51: hb.Act
+	(*Value)(nil),              // 52: hb.Value
+	(*SetValue)(nil),           // 53: hb.SetValue
+	(*Verdict)(nil),            // 54: hb.Verdict
+	(*MemberUp)(nil),           // 55: hb.MemberUp
+	(*MemberDown)(nil),         // 56: hb.MemberDown
+	(*SetVoters)(nil),          // 57: hb.SetVoters
+	(*SetVote)(nil),            // 58: hb.SetVote
+	(*RaiseFeatures)(nil),      // 59: hb.RaiseFeatures
+	(*Forget)(nil),             // 60: hb.Forget
+	(*AcquireLock)(nil),        // 61: hb.AcquireLock
+	(*LockService)(nil),        // 62: hb.LockService
+	(*SetLockReady)(nil),       // 63: hb.SetLockReady
+	(*MoveLock)(nil),           // 64: hb.MoveLock
+	(*ReleaseLock)(nil),        // 65: hb.ReleaseLock
+	(*SetSchedule)(nil),        // 66: hb.SetSchedule
+	(*DropSchedule)(nil),       // 67: hb.DropSchedule
+	(*ChangeSchedules)(nil),    // 68: hb.ChangeSchedules
+	(*PauseSchedule)(nil),      // 69: hb.PauseSchedule
+	(*Fire)(nil),               // 70: hb.Fire
+	(*Unpause)(nil),            // 71: hb.Unpause
+	(*Release)(nil),            // 72: hb.Release
+	(*Schedule)(nil),           // 73: hb.Schedule
+	(*LastEnd)(nil),            // 74: hb.LastEnd
+	(*CreateToken)(nil),        // 75: hb.CreateToken
+	(*RevokeToken)(nil),        // 76: hb.RevokeToken
+	(*Admit)(nil),              // 77: hb.Admit
+	(*Certify)(nil),            // 78: hb.Certify
+	(*Recertify)(nil),          // 79: hb.Recertify
+	(*Entrust)(nil),            // 80: hb.Entrust
+	(*RotateKey)(nil),          // 81: hb.RotateKey
+	(*WrapKey)(nil),            // 82: hb.WrapKey
+	(*WrappedKey)(nil),         // 83: hb.WrappedKey
+	(*DatagramKey)(nil),        // 84: hb.DatagramKey
+	(*JoinToken)(nil),          // 85: hb.JoinToken
+	(*Credential)(nil),         // 86: hb.Credential
+	(*Endorsement)(nil),        // 87: hb.Endorsement
+	(*Note)(nil),               // 88: hb.Note
+	(*StateMachine)(nil),       // 89: hb.StateMachine
+	(*Batch)(nil),              // 90: hb.Batch
+	(*Checkpoint)(nil),         // 91: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 92: hb.ChangeStateMachine
+	(*Offer)(nil),              // 93: hb.Offer
+	(*Unable)(nil),             // 94: hb.Unable
+	(*Definition)(nil),         // 95: hb.Definition
+	(*Submit)(nil),             // 96: hb.Submit
+	(*Spec)(nil),               // 97: hb.Spec
+	(*FetchPlan)(nil),          // 98: hb.FetchPlan
+	(*Turns)(nil),              // 99: hb.Turns
+	(*Amount)(nil),             // 100: hb.Amount
+	(*Share)(nil),              // 101: hb.Share
+	(*Place)(nil),              // 102: hb.Place
+	(*Blob)(nil),               // 103: hb.Blob
+	(*Assign)(nil),             // 104: hb.Assign
+	(*Finish)(nil),             // 105: hb.Finish
+	(*Requeue)(nil),            // 106: hb.Requeue
+	(*Drain)(nil),              // 107: hb.Drain
+	(*Cancel)(nil),             // 108: hb.Cancel
+	(*Expire)(nil),             // 109: hb.Expire
+	(*DeleteTask)(nil),         // 110: hb.DeleteTask
+	(*Result)(nil),             // 111: hb.Result
+	(*Record)(nil),             // 112: hb.Record
+	(*Mark)(nil),               // 113: hb.Mark
+	(*Intent)(nil),             // 114: hb.Intent
+	(*Started)(nil),            // 115: hb.Started
+	(*Identity)(nil),           // 116: hb.Identity
+	(*Ledger)(nil),             // 117: hb.Ledger
+	(*HeldKey)(nil),            // 118: hb.HeldKey
+	(*Lock)(nil),               // 119: hb.Lock
+	(*Succession)(nil),         // 120: hb.Succession
+	(*LockSession)(nil),        // 121: hb.LockSession
+	(*Tombstone)(nil),          // 122: hb.Tombstone
+	(*Agreed)(nil),             // 123: hb.Agreed
+	(*TurnState)(nil),          // 124: hb.TurnState
+	(*Task)(nil),               // 125: hb.Task
+	(*Missing)(nil),            // 126: hb.Missing
+	(*Attempt)(nil),            // 127: hb.Attempt
+	(*ToRunner)(nil),           // 128: hb.ToRunner
+	(*FromRunner)(nil),         // 129: hb.FromRunner
+	(*RunnerHello)(nil),        // 130: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 131: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 132: hb.RunnerExec
+	(*RunnerUser)(nil),         // 133: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 134: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 135: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 136: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 137: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 138: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 139: hb.RunnerNote
+	nil,                        // 140: hb.Row.TagsEntry
+	nil,                        // 141: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	86,  // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	87,  // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
 	8,   // 1: hb.Envelope.join:type_name -> hb.Join
 	9,   // 2: hb.Envelope.welcome:type_name -> hb.Welcome
 	10,  // 3: hb.Envelope.refusal:type_name -> hb.Refusal
@@ -14291,21 +14420,21 @@ var file_hb_proto_depIdxs = []int32{
 	19,  // 9: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
 	30,  // 10: hb.Envelope.grant:type_name -> hb.Grant
 	31,  // 11: hb.Envelope.kill:type_name -> hb.Kill
-	41,  // 12: hb.Envelope.done:type_name -> hb.Done
-	42,  // 13: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	43,  // 14: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	44,  // 15: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	42,  // 12: hb.Envelope.done:type_name -> hb.Done
+	43,  // 13: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	44,  // 14: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	45,  // 15: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
 	13,  // 16: hb.Envelope.echo:type_name -> hb.Echo
 	11,  // 17: hb.Envelope.rows:type_name -> hb.Rows
 	29,  // 18: hb.Envelope.transfer:type_name -> hb.Transfer
-	40,  // 19: hb.Envelope.refused:type_name -> hb.Refused
+	41,  // 19: hb.Envelope.refused:type_name -> hb.Refused
 	32,  // 20: hb.Envelope.running:type_name -> hb.Running
 	35,  // 21: hb.Envelope.explain:type_name -> hb.Explain
 	36,  // 22: hb.Envelope.explained:type_name -> hb.Explained
 	33,  // 23: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
 	34,  // 24: hb.Envelope.runs:type_name -> hb.Runs
-	38,  // 25: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	39,  // 26: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	39,  // 25: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	40,  // 26: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
 	20,  // 27: hb.Envelope.position_ask:type_name -> hb.PositionAsk
 	22,  // 28: hb.Envelope.position:type_name -> hb.Position
 	24,  // 29: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
@@ -14322,10 +14451,10 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 40: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 41: hb.Welcome.log:type_name -> hb.Page
 	12,  // 42: hb.Rows.rows:type_name -> hb.Row
-	139, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	140, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 44: hb.Page.digest:type_name -> hb.Digest
-	48,  // 45: hb.Propose.command:type_name -> hb.Command
-	53,  // 46: hb.Proposed.verdict:type_name -> hb.Verdict
+	49,  // 45: hb.Propose.command:type_name -> hb.Command
+	54,  // 46: hb.Proposed.verdict:type_name -> hb.Verdict
 	21,  // 47: hb.ReadIndexed.digest:type_name -> hb.Digest
 	23,  // 48: hb.Position.standings:type_name -> hb.Standing
 	21,  // 49: hb.Position.digest:type_name -> hb.Digest
@@ -14333,135 +14462,136 @@ var file_hb_proto_depIdxs = []int32{
 	27,  // 51: hb.MeshView.counts:type_name -> hb.LinkCounts
 	28,  // 52: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 53: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	96,  // 54: hb.Grant.spec:type_name -> hb.Spec
-	100, // 55: hb.Grant.has:type_name -> hb.Share
-	96,  // 56: hb.Explain.spec:type_name -> hb.Spec
-	37,  // 57: hb.Explained.candidates:type_name -> hb.Candidate
-	110, // 58: hb.Done.result:type_name -> hb.Result
-	53,  // 59: hb.Enrolled.refused:type_name -> hb.Verdict
-	48,  // 60: hb.Entry.commands:type_name -> hb.Command
-	54,  // 61: hb.Command.member_up:type_name -> hb.MemberUp
-	55,  // 62: hb.Command.member_down:type_name -> hb.MemberDown
-	95,  // 63: hb.Command.submit:type_name -> hb.Submit
-	103, // 64: hb.Command.assign:type_name -> hb.Assign
-	104, // 65: hb.Command.finish:type_name -> hb.Finish
-	107, // 66: hb.Command.cancel:type_name -> hb.Cancel
-	87,  // 67: hb.Command.note:type_name -> hb.Note
-	105, // 68: hb.Command.requeue:type_name -> hb.Requeue
-	108, // 69: hb.Command.expire:type_name -> hb.Expire
-	106, // 70: hb.Command.drain:type_name -> hb.Drain
-	56,  // 71: hb.Command.set_voters:type_name -> hb.SetVoters
-	57,  // 72: hb.Command.set_vote:type_name -> hb.SetVote
-	59,  // 73: hb.Command.forget:type_name -> hb.Forget
-	58,  // 74: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	65,  // 75: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	66,  // 76: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	68,  // 77: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	69,  // 78: hb.Command.fire:type_name -> hb.Fire
-	71,  // 79: hb.Command.release:type_name -> hb.Release
-	92,  // 80: hb.Command.offer:type_name -> hb.Offer
-	74,  // 81: hb.Command.create_token:type_name -> hb.CreateToken
-	75,  // 82: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	76,  // 83: hb.Command.admit:type_name -> hb.Admit
-	77,  // 84: hb.Command.certify:type_name -> hb.Certify
-	78,  // 85: hb.Command.recertify:type_name -> hb.Recertify
-	79,  // 86: hb.Command.entrust:type_name -> hb.Entrust
-	80,  // 87: hb.Command.rotate_key:type_name -> hb.RotateKey
-	81,  // 88: hb.Command.wrap_key:type_name -> hb.WrapKey
-	60,  // 89: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	64,  // 90: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	62,  // 91: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	63,  // 92: hb.Command.move_lock:type_name -> hb.MoveLock
-	52,  // 93: hb.Command.set_value:type_name -> hb.SetValue
-	49,  // 94: hb.Command.deed:type_name -> hb.Deed
-	70,  // 95: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 96: hb.Command.set_health:type_name -> hb.Health
-	109, // 97: hb.Command.delete_task:type_name -> hb.DeleteTask
-	67,  // 98: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	91,  // 99: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	12,  // 100: hb.MemberUp.rows:type_name -> hb.Row
-	61,  // 101: hb.AcquireLock.service:type_name -> hb.LockService
-	72,  // 102: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	65,  // 103: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	96,  // 104: hb.Schedule.spec:type_name -> hb.Spec
-	73,  // 105: hb.Schedule.ended:type_name -> hb.LastEnd
-	73,  // 106: hb.Schedule.runs:type_name -> hb.LastEnd
-	86,  // 107: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	82,  // 108: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	82,  // 109: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	82,  // 110: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	86,  // 111: hb.Credential.endorsements:type_name -> hb.Endorsement
-	90,  // 112: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	89,  // 113: hb.StateMachine.batches:type_name -> hb.Batch
-	89,  // 114: hb.StateMachine.writers:type_name -> hb.Batch
-	90,  // 115: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	89,  // 116: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	90,  // 117: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	94,  // 118: hb.Offer.tasks:type_name -> hb.Definition
-	93,  // 119: hb.Offer.unable:type_name -> hb.Unable
-	99,  // 120: hb.Offer.has:type_name -> hb.Amount
-	99,  // 121: hb.Definition.need:type_name -> hb.Amount
-	96,  // 122: hb.Submit.spec:type_name -> hb.Spec
-	102, // 123: hb.Spec.files:type_name -> hb.Blob
-	102, // 124: hb.Spec.input:type_name -> hb.Blob
-	101, // 125: hb.Spec.place:type_name -> hb.Place
-	99,  // 126: hb.Spec.need:type_name -> hb.Amount
-	99,  // 127: hb.Spec.at_most:type_name -> hb.Amount
-	102, // 128: hb.Spec.items:type_name -> hb.Blob
-	98,  // 129: hb.Spec.turns:type_name -> hb.Turns
-	97,  // 130: hb.Spec.fetch:type_name -> hb.FetchPlan
-	110, // 131: hb.Finish.result:type_name -> hb.Result
-	113, // 132: hb.Record.intent:type_name -> hb.Intent
-	114, // 133: hb.Record.started:type_name -> hb.Started
-	41,  // 134: hb.Record.ended:type_name -> hb.Done
-	112, // 135: hb.Record.mark:type_name -> hb.Mark
-	30,  // 136: hb.Intent.grant:type_name -> hb.Grant
-	140, // 137: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	122, // 138: hb.Ledger.members:type_name -> hb.Agreed
-	124, // 139: hb.Ledger.tasks:type_name -> hb.Task
-	121, // 140: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	72,  // 141: hb.Ledger.schedules:type_name -> hb.Schedule
-	84,  // 142: hb.Ledger.tokens:type_name -> hb.JoinToken
-	85,  // 143: hb.Ledger.credentials:type_name -> hb.Credential
-	83,  // 144: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	118, // 145: hb.Ledger.locks:type_name -> hb.Lock
-	51,  // 146: hb.Ledger.values:type_name -> hb.Value
-	50,  // 147: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 148: hb.Ledger.health:type_name -> hb.Health
-	117, // 149: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	88,  // 150: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	120, // 151: hb.Lock.sessions:type_name -> hb.LockSession
-	119, // 152: hb.Lock.succession:type_name -> hb.Succession
-	63,  // 153: hb.Lock.move:type_name -> hb.MoveLock
-	61,  // 154: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 155: hb.Agreed.row:type_name -> hb.Row
-	92,  // 156: hb.Agreed.offer:type_name -> hb.Offer
-	123, // 157: hb.Agreed.turn_state:type_name -> hb.TurnState
-	96,  // 158: hb.Task.spec:type_name -> hb.Spec
-	126, // 159: hb.Task.attempts:type_name -> hb.Attempt
-	110, // 160: hb.Task.result:type_name -> hb.Result
-	125, // 161: hb.Task.missing:type_name -> hb.Missing
-	110, // 162: hb.Attempt.result:type_name -> hb.Result
-	100, // 163: hb.Attempt.has:type_name -> hb.Share
-	129, // 164: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	130, // 165: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	131, // 166: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	134, // 167: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	135, // 168: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	136, // 169: hb.ToRunner.read:type_name -> hb.RunnerRead
-	129, // 170: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	114, // 171: hb.FromRunner.started:type_name -> hb.Started
-	41,  // 172: hb.FromRunner.ended:type_name -> hb.Done
-	137, // 173: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	138, // 174: hb.FromRunner.note:type_name -> hb.RunnerNote
-	114, // 175: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	132, // 176: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	133, // 177: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	178, // [178:178] is the sub-list for method output_type
-	178, // [178:178] is the sub-list for method input_type
-	178, // [178:178] is the sub-list for extension type_name
-	178, // [178:178] is the sub-list for extension extendee
-	0,   // [0:178] is the sub-list for field type_name
+	97,  // 54: hb.Grant.spec:type_name -> hb.Spec
+	101, // 55: hb.Grant.has:type_name -> hb.Share
+	97,  // 56: hb.Explain.spec:type_name -> hb.Spec
+	38,  // 57: hb.Explained.candidates:type_name -> hb.Candidate
+	37,  // 58: hb.Explained.problems:type_name -> hb.TaskProblem
+	111, // 59: hb.Done.result:type_name -> hb.Result
+	54,  // 60: hb.Enrolled.refused:type_name -> hb.Verdict
+	49,  // 61: hb.Entry.commands:type_name -> hb.Command
+	55,  // 62: hb.Command.member_up:type_name -> hb.MemberUp
+	56,  // 63: hb.Command.member_down:type_name -> hb.MemberDown
+	96,  // 64: hb.Command.submit:type_name -> hb.Submit
+	104, // 65: hb.Command.assign:type_name -> hb.Assign
+	105, // 66: hb.Command.finish:type_name -> hb.Finish
+	108, // 67: hb.Command.cancel:type_name -> hb.Cancel
+	88,  // 68: hb.Command.note:type_name -> hb.Note
+	106, // 69: hb.Command.requeue:type_name -> hb.Requeue
+	109, // 70: hb.Command.expire:type_name -> hb.Expire
+	107, // 71: hb.Command.drain:type_name -> hb.Drain
+	57,  // 72: hb.Command.set_voters:type_name -> hb.SetVoters
+	58,  // 73: hb.Command.set_vote:type_name -> hb.SetVote
+	60,  // 74: hb.Command.forget:type_name -> hb.Forget
+	59,  // 75: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	66,  // 76: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	67,  // 77: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	69,  // 78: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	70,  // 79: hb.Command.fire:type_name -> hb.Fire
+	72,  // 80: hb.Command.release:type_name -> hb.Release
+	93,  // 81: hb.Command.offer:type_name -> hb.Offer
+	75,  // 82: hb.Command.create_token:type_name -> hb.CreateToken
+	76,  // 83: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	77,  // 84: hb.Command.admit:type_name -> hb.Admit
+	78,  // 85: hb.Command.certify:type_name -> hb.Certify
+	79,  // 86: hb.Command.recertify:type_name -> hb.Recertify
+	80,  // 87: hb.Command.entrust:type_name -> hb.Entrust
+	81,  // 88: hb.Command.rotate_key:type_name -> hb.RotateKey
+	82,  // 89: hb.Command.wrap_key:type_name -> hb.WrapKey
+	61,  // 90: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	65,  // 91: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	63,  // 92: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	64,  // 93: hb.Command.move_lock:type_name -> hb.MoveLock
+	53,  // 94: hb.Command.set_value:type_name -> hb.SetValue
+	50,  // 95: hb.Command.deed:type_name -> hb.Deed
+	71,  // 96: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 97: hb.Command.set_health:type_name -> hb.Health
+	110, // 98: hb.Command.delete_task:type_name -> hb.DeleteTask
+	68,  // 99: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	92,  // 100: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	12,  // 101: hb.MemberUp.rows:type_name -> hb.Row
+	62,  // 102: hb.AcquireLock.service:type_name -> hb.LockService
+	73,  // 103: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	66,  // 104: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	97,  // 105: hb.Schedule.spec:type_name -> hb.Spec
+	74,  // 106: hb.Schedule.ended:type_name -> hb.LastEnd
+	74,  // 107: hb.Schedule.runs:type_name -> hb.LastEnd
+	87,  // 108: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	83,  // 109: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	83,  // 110: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	83,  // 111: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	87,  // 112: hb.Credential.endorsements:type_name -> hb.Endorsement
+	91,  // 113: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	90,  // 114: hb.StateMachine.batches:type_name -> hb.Batch
+	90,  // 115: hb.StateMachine.writers:type_name -> hb.Batch
+	91,  // 116: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	90,  // 117: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	91,  // 118: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	95,  // 119: hb.Offer.tasks:type_name -> hb.Definition
+	94,  // 120: hb.Offer.unable:type_name -> hb.Unable
+	100, // 121: hb.Offer.has:type_name -> hb.Amount
+	100, // 122: hb.Definition.need:type_name -> hb.Amount
+	97,  // 123: hb.Submit.spec:type_name -> hb.Spec
+	103, // 124: hb.Spec.files:type_name -> hb.Blob
+	103, // 125: hb.Spec.input:type_name -> hb.Blob
+	102, // 126: hb.Spec.place:type_name -> hb.Place
+	100, // 127: hb.Spec.need:type_name -> hb.Amount
+	100, // 128: hb.Spec.at_most:type_name -> hb.Amount
+	103, // 129: hb.Spec.items:type_name -> hb.Blob
+	99,  // 130: hb.Spec.turns:type_name -> hb.Turns
+	98,  // 131: hb.Spec.fetch:type_name -> hb.FetchPlan
+	111, // 132: hb.Finish.result:type_name -> hb.Result
+	114, // 133: hb.Record.intent:type_name -> hb.Intent
+	115, // 134: hb.Record.started:type_name -> hb.Started
+	42,  // 135: hb.Record.ended:type_name -> hb.Done
+	113, // 136: hb.Record.mark:type_name -> hb.Mark
+	30,  // 137: hb.Intent.grant:type_name -> hb.Grant
+	141, // 138: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	123, // 139: hb.Ledger.members:type_name -> hb.Agreed
+	125, // 140: hb.Ledger.tasks:type_name -> hb.Task
+	122, // 141: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	73,  // 142: hb.Ledger.schedules:type_name -> hb.Schedule
+	85,  // 143: hb.Ledger.tokens:type_name -> hb.JoinToken
+	86,  // 144: hb.Ledger.credentials:type_name -> hb.Credential
+	84,  // 145: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	119, // 146: hb.Ledger.locks:type_name -> hb.Lock
+	52,  // 147: hb.Ledger.values:type_name -> hb.Value
+	51,  // 148: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 149: hb.Ledger.health:type_name -> hb.Health
+	118, // 150: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	89,  // 151: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	121, // 152: hb.Lock.sessions:type_name -> hb.LockSession
+	120, // 153: hb.Lock.succession:type_name -> hb.Succession
+	64,  // 154: hb.Lock.move:type_name -> hb.MoveLock
+	62,  // 155: hb.LockSession.service:type_name -> hb.LockService
+	12,  // 156: hb.Agreed.row:type_name -> hb.Row
+	93,  // 157: hb.Agreed.offer:type_name -> hb.Offer
+	124, // 158: hb.Agreed.turn_state:type_name -> hb.TurnState
+	97,  // 159: hb.Task.spec:type_name -> hb.Spec
+	127, // 160: hb.Task.attempts:type_name -> hb.Attempt
+	111, // 161: hb.Task.result:type_name -> hb.Result
+	126, // 162: hb.Task.missing:type_name -> hb.Missing
+	111, // 163: hb.Attempt.result:type_name -> hb.Result
+	101, // 164: hb.Attempt.has:type_name -> hb.Share
+	130, // 165: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	131, // 166: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	132, // 167: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	135, // 168: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	136, // 169: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	137, // 170: hb.ToRunner.read:type_name -> hb.RunnerRead
+	130, // 171: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	115, // 172: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 173: hb.FromRunner.ended:type_name -> hb.Done
+	138, // 174: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	139, // 175: hb.FromRunner.note:type_name -> hb.RunnerNote
+	115, // 176: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	133, // 177: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	134, // 178: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	179, // [179:179] is the sub-list for method output_type
+	179, // [179:179] is the sub-list for method input_type
+	179, // [179:179] is the sub-list for extension type_name
+	179, // [179:179] is the sub-list for extension extendee
+	0,   // [0:179] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -14506,7 +14636,7 @@ func file_hb_proto_init() {
 		(*Envelope_KeyGiven)(nil),
 		(*Envelope_PathProbe)(nil),
 	}
-	file_hb_proto_msgTypes[48].OneofWrappers = []any{
+	file_hb_proto_msgTypes[49].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -14547,12 +14677,12 @@ func file_hb_proto_init() {
 		(*Command_ChangeSchedules)(nil),
 		(*Command_ChangeStateMachine)(nil),
 	}
-	file_hb_proto_msgTypes[91].OneofWrappers = []any{
+	file_hb_proto_msgTypes[92].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 	}
-	file_hb_proto_msgTypes[111].OneofWrappers = []any{
+	file_hb_proto_msgTypes[112].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -14561,7 +14691,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[127].OneofWrappers = []any{
+	file_hb_proto_msgTypes[128].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -14574,7 +14704,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[128].OneofWrappers = []any{
+	file_hb_proto_msgTypes[129].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -14589,7 +14719,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   141,
+			NumMessages:   142,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
