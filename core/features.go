@@ -87,5 +87,8 @@ const (
 	FeaturesLargeSpecs  Features = 7 // the spec of a task may have 64 KiB
 	FeaturesOutages     Features = 7 // the directory counts the recent outages of each member
 	FeaturesAlarms      Features = 7 // missed and interrupted runs are failures, retries count for their schedule, alarms have reserve slots
+	FeaturesAbsence     Features = 8 // the directory keeps how long each member was down, and ignores short restarts
+	FeaturesMoves       Features = 8 // the log says why votes and addresses have moved
+	FeaturesRejoin      Features = 8 // a member that has lapsed gets its settings back; one that never started lapses, too
 	FeaturesStarts      Features = 8 // a command that cannot start is tried elsewhere; attempts say that they were lost, or killed for memory
 )

@@ -4166,6 +4166,7 @@ type Enroll struct {
 	WallNanos     int64                  `protobuf:"varint,11,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"` // Unix time, as the machine's clock goes
 	Features      uint32                 `protobuf:"varint,12,opt,name=features,proto3" json:"features,omitempty"`                    // core.Features of its program
 	Trial         bool                   `protobuf:"varint,330,opt,name=trial,proto3" json:"trial,omitempty"`                         // whether it would be let in is asked, and nothing more; there is no proof
+	Previous      uint64                 `protobuf:"fixed64,570,opt,name=previous,proto3" json:"previous,omitempty"`                  // as in Admit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4291,6 +4292,13 @@ func (x *Enroll) GetTrial() bool {
 	return false
 }
 
+func (x *Enroll) GetPrevious() uint64 {
+	if x != nil {
+		return x.Previous
+	}
+	return 0
+}
+
 // Enrolled answers it.
 type Enrolled struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -4305,6 +4313,7 @@ type Enrolled struct {
 	Program          string                 `protobuf:"bytes,330,opt,name=program,proto3" json:"program,omitempty"`                                              // version of the member's program, to a trial
 	ForgetAfterNanos int64                  `protobuf:"varint,331,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"` // as in CreateToken, of the token by which it came
 	Epoch            uint64                 `protobuf:"fixed64,350,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                // of the answering member's log; an older hb sends none
+	Replaced         *MemberSettings        `protobuf:"bytes,570,opt,name=replaced,proto3" json:"replaced,omitempty"`                                            // of the member that Enroll.replace has removed
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4416,6 +4425,13 @@ func (x *Enrolled) GetEpoch() uint64 {
 	return 0
 }
 
+func (x *Enrolled) GetReplaced() *MemberSettings {
+	if x != nil {
+		return x.Replaced
+	}
+	return nil
+}
+
 // Entry is the payload of one log entry: commands applied in order.
 type Entry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4514,6 +4530,7 @@ type Command struct {
 	//	*Command_MoveLock
 	//	*Command_SetValue
 	//	*Command_Deed
+	//	*Command_MoveAddress
 	//	*Command_Unpause
 	//	*Command_SetHealth
 	//	*Command_DeleteTask
@@ -4902,6 +4919,15 @@ func (x *Command) GetDeed() *Deed {
 	return nil
 }
 
+func (x *Command) GetMoveAddress() *AddressMove {
+	if x != nil {
+		if x, ok := x.Body.(*Command_MoveAddress); ok {
+			return x.MoveAddress
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetUnpause() *Unpause {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Unpause); ok {
@@ -5087,6 +5113,10 @@ type Command_Deed struct {
 	Deed *Deed `protobuf:"bytes,500,opt,name=deed,proto3,oneof"`
 }
 
+type Command_MoveAddress struct {
+	MoveAddress *AddressMove `protobuf:"bytes,570,opt,name=move_address,json=moveAddress,proto3,oneof"`
+}
+
 type Command_Unpause struct {
 	Unpause *Unpause `protobuf:"bytes,800,opt,name=unpause,proto3,oneof"`
 }
@@ -5174,6 +5204,8 @@ func (*Command_MoveLock) isCommand_Body() {}
 func (*Command_SetValue) isCommand_Body() {}
 
 func (*Command_Deed) isCommand_Body() {}
+
+func (*Command_MoveAddress) isCommand_Body() {}
 
 func (*Command_Unpause) isCommand_Body() {}
 
@@ -5575,6 +5607,7 @@ func (x *Verdict) GetHint() string {
 type MemberUp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []*Row                 `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
+	UptimeNanos   int64                  `protobuf:"varint,2,opt,name=uptime_nanos,json=uptimeNanos,proto3" json:"uptime_nanos,omitempty"` // the leader's, which has seen no more of an outage; since feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5616,6 +5649,265 @@ func (x *MemberUp) GetRows() []*Row {
 	return nil
 }
 
+func (x *MemberUp) GetUptimeNanos() int64 {
+	if x != nil {
+		return x.UptimeNanos
+	}
+	return 0
+}
+
+// Absence sums up a member's recent outages (core/consensus/ledger/absence.go).
+type Absence struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Outages       uint32                 `protobuf:"varint,1,opt,name=outages,proto3" json:"outages,omitempty"`
+	DownNanos     int64                  `protobuf:"varint,2,opt,name=down_nanos,json=downNanos,proto3" json:"down_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Absence) Reset() {
+	*x = Absence{}
+	mi := &file_hb_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Absence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Absence) ProtoMessage() {}
+
+func (x *Absence) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Absence.ProtoReflect.Descriptor instead.
+func (*Absence) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *Absence) GetOutages() uint32 {
+	if x != nil {
+		return x.Outages
+	}
+	return 0
+}
+
+func (x *Absence) GetDownNanos() int64 {
+	if x != nil {
+		return x.DownNanos
+	}
+	return 0
+}
+
+// AddressMove says why its proposer has changed its address; since feature level 8.
+type AddressMove struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            int64                  `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`    // tells the moves of a member apart; 0: forget the last one
+	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"` // an IP address
+	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`                               // a relative clause about from
+	Fallback      string                 `protobuf:"bytes,5,opt,name=fallback,proto3" json:"fallback,omitempty"`                     // the address to which the member would return; may be empty
+	WallNanos     int64                  `protobuf:"varint,6,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"` // set by the ledger
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddressMove) Reset() {
+	*x = AddressMove{}
+	mi := &file_hb_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddressMove) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddressMove) ProtoMessage() {}
+
+func (x *AddressMove) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddressMove.ProtoReflect.Descriptor instead.
+func (*AddressMove) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *AddressMove) GetId() int64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *AddressMove) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *AddressMove) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *AddressMove) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *AddressMove) GetFallback() string {
+	if x != nil {
+		return x.Fallback
+	}
+	return ""
+}
+
+func (x *AddressMove) GetWallNanos() int64 {
+	if x != nil {
+		return x.WallNanos
+	}
+	return 0
+}
+
+// VoteMoves is the context of a change of the voters; since feature level 8.
+type VoteMoves struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	WallNanos     int64                  `protobuf:"varint,1,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"` // Unix time of the leader
+	Moves         []*Deed                `protobuf:"bytes,2,rep,name=moves,proto3" json:"moves,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VoteMoves) Reset() {
+	*x = VoteMoves{}
+	mi := &file_hb_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VoteMoves) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VoteMoves) ProtoMessage() {}
+
+func (x *VoteMoves) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VoteMoves.ProtoReflect.Descriptor instead.
+func (*VoteMoves) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *VoteMoves) GetWallNanos() int64 {
+	if x != nil {
+		return x.WallNanos
+	}
+	return 0
+}
+
+func (x *VoteMoves) GetMoves() []*Deed {
+	if x != nil {
+		return x.Moves
+	}
+	return nil
+}
+
+// MemberSettings are what administrators have set for a member.
+type MemberSettings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Drained       bool                   `protobuf:"varint,1,opt,name=drained,proto3" json:"drained,omitempty"`
+	Vote          uint32                 `protobuf:"varint,2,opt,name=vote,proto3" json:"vote,omitempty"`
+	Tags          map[string]string      `protobuf:"bytes,3,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // only in Enrolled
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberSettings) Reset() {
+	*x = MemberSettings{}
+	mi := &file_hb_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberSettings) ProtoMessage() {}
+
+func (x *MemberSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberSettings.ProtoReflect.Descriptor instead.
+func (*MemberSettings) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *MemberSettings) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
+}
+
+func (x *MemberSettings) GetVote() uint32 {
+	if x != nil {
+		return x.Vote
+	}
+	return 0
+}
+
+func (x *MemberSettings) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
 // MemberDown marks members down, or removes those who left.
 type MemberDown struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5628,7 +5920,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5640,7 +5932,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5653,7 +5945,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -5687,7 +5979,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5699,7 +5991,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5712,7 +6004,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -5733,7 +6025,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5745,7 +6037,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5758,7 +6050,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -5786,7 +6078,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5798,7 +6090,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5811,7 +6103,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -5834,7 +6126,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5846,7 +6138,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5859,7 +6151,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -5906,7 +6198,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5918,7 +6210,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5931,7 +6223,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -5994,7 +6286,7 @@ type LockService struct {
 
 func (x *LockService) Reset() {
 	*x = LockService{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6006,7 +6298,7 @@ func (x *LockService) String() string {
 func (*LockService) ProtoMessage() {}
 
 func (x *LockService) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6019,7 +6311,7 @@ func (x *LockService) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockService.ProtoReflect.Descriptor instead.
 func (*LockService) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *LockService) GetAddresses() []string {
@@ -6050,7 +6342,7 @@ type SetLockReady struct {
 
 func (x *SetLockReady) Reset() {
 	*x = SetLockReady{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6062,7 +6354,7 @@ func (x *SetLockReady) String() string {
 func (*SetLockReady) ProtoMessage() {}
 
 func (x *SetLockReady) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6075,7 +6367,7 @@ func (x *SetLockReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
 func (*SetLockReady) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SetLockReady) GetName() string {
@@ -6119,7 +6411,7 @@ type MoveLock struct {
 
 func (x *MoveLock) Reset() {
 	*x = MoveLock{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6131,7 +6423,7 @@ func (x *MoveLock) String() string {
 func (*MoveLock) ProtoMessage() {}
 
 func (x *MoveLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6144,7 +6436,7 @@ func (x *MoveLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
 func (*MoveLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *MoveLock) GetName() string {
@@ -6188,7 +6480,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6200,7 +6492,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6213,7 +6505,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -6255,7 +6547,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6267,7 +6559,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6280,7 +6572,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -6307,7 +6599,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6319,7 +6611,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6332,7 +6624,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -6353,7 +6645,7 @@ type ChangeSchedules struct {
 
 func (x *ChangeSchedules) Reset() {
 	*x = ChangeSchedules{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6365,7 +6657,7 @@ func (x *ChangeSchedules) String() string {
 func (*ChangeSchedules) ProtoMessage() {}
 
 func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6378,7 +6670,7 @@ func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSchedules.ProtoReflect.Descriptor instead.
 func (*ChangeSchedules) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ChangeSchedules) GetDrop() []string {
@@ -6406,7 +6698,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6418,7 +6710,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6431,7 +6723,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -6465,7 +6757,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6477,7 +6769,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6490,7 +6782,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Fire) GetName() string {
@@ -6558,7 +6850,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6570,7 +6862,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6583,7 +6875,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -6595,7 +6887,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +6899,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6912,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -6663,7 +6955,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6675,7 +6967,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6688,7 +6980,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Schedule) GetName() string {
@@ -6909,7 +7201,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6921,7 +7213,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6934,7 +7226,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -6993,7 +7285,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7005,7 +7297,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7018,7 +7310,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -7066,7 +7358,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7078,7 +7370,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7091,7 +7383,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -7111,14 +7403,15 @@ type Admit struct {
 	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	SignKey       []byte                 `protobuf:"bytes,5,opt,name=sign_key,json=signKey,proto3" json:"sign_key,omitempty"` // of pki.PublicKeys
 	WrapKey       []byte                 `protobuf:"bytes,6,opt,name=wrap_key,json=wrapKey,proto3" json:"wrap_key,omitempty"`
-	Replace       bool                   `protobuf:"varint,7,opt,name=replace,proto3" json:"replace,omitempty"` // forget the dead holder of the name
+	Replace       bool                   `protobuf:"varint,7,opt,name=replace,proto3" json:"replace,omitempty"`    // forget the dead holder of the name
+	Previous      uint64                 `protobuf:"fixed64,8,opt,name=previous,proto3" json:"previous,omitempty"` // the ID under which the machine has lapsed; since feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7130,7 +7423,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7143,7 +7436,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -7195,6 +7488,13 @@ func (x *Admit) GetReplace() bool {
 	return false
 }
 
+func (x *Admit) GetPrevious() uint64 {
+	if x != nil {
+		return x.Previous
+	}
+	return 0
+}
+
 // Certify hands an admitted member its certificate.
 type Certify struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7208,7 +7508,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7220,7 +7520,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7233,7 +7533,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -7276,7 +7576,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7288,7 +7588,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7301,7 +7601,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -7331,7 +7631,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7343,7 +7643,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7356,7 +7656,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -7401,7 +7701,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7413,7 +7713,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7426,7 +7726,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -7468,7 +7768,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7480,7 +7780,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7493,7 +7793,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -7522,7 +7822,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7534,7 +7834,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7547,7 +7847,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -7586,7 +7886,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7598,7 +7898,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7611,7 +7911,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -7673,7 +7973,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7685,7 +7985,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7698,7 +7998,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -7770,6 +8070,8 @@ type Credential struct {
 	Authority        []byte                 `protobuf:"bytes,8,opt,name=authority,proto3" json:"authority,omitempty"`                                           // of a voter: the authority's private key, sealed to wrap_key
 	Index            uint64                 `protobuf:"varint,9,opt,name=index,proto3" json:"index,omitempty"`                                                  // of the entry that let it in
 	ForgetAfterNanos int64                  `protobuf:"varint,10,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"` // of its token, which may be gone by then
+	AdmittedNanos    int64                  `protobuf:"varint,570,opt,name=admitted_nanos,json=admittedNanos,proto3" json:"admitted_nanos,omitempty"`           // Unix time, if forget_after_nanos is set; since feature level 8
+	Inherited        *MemberSettings        `protobuf:"bytes,571,opt,name=inherited,proto3" json:"inherited,omitempty"`                                         // from Admit.previous, for its first start; since feature level 8
 	Endorsements     []*Endorsement         `protobuf:"bytes,11,rep,name=endorsements,proto3" json:"endorsements,omitempty"`                                    // of a voter; since feature level 8
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -7777,7 +8079,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7789,7 +8091,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7802,7 +8104,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -7875,6 +8177,20 @@ func (x *Credential) GetForgetAfterNanos() int64 {
 	return 0
 }
 
+func (x *Credential) GetAdmittedNanos() int64 {
+	if x != nil {
+		return x.AdmittedNanos
+	}
+	return 0
+}
+
+func (x *Credential) GetInherited() *MemberSettings {
+	if x != nil {
+		return x.Inherited
+	}
+	return nil
+}
+
 func (x *Credential) GetEndorsements() []*Endorsement {
 	if x != nil {
 		return x.Endorsements
@@ -7897,7 +8213,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7909,7 +8225,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7922,7 +8238,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -7970,7 +8286,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7982,7 +8298,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7995,7 +8311,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Note) GetText() []byte {
@@ -8023,7 +8339,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8035,7 +8351,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8048,7 +8364,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *StateMachine) GetName() string {
@@ -8127,7 +8443,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8139,7 +8455,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8152,7 +8468,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -8198,7 +8514,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8210,7 +8526,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8223,7 +8539,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -8284,7 +8600,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8296,7 +8612,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8309,7 +8625,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -8395,7 +8711,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8407,7 +8723,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8420,7 +8736,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -8505,7 +8821,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8517,7 +8833,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8530,7 +8846,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Unable) GetWhy() string {
@@ -8574,7 +8890,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8586,7 +8902,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8599,7 +8915,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Definition) GetName() string {
@@ -8687,7 +9003,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8699,7 +9015,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8712,7 +9028,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -8808,7 +9124,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8820,7 +9136,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8833,7 +9149,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Spec) GetName() string {
@@ -9150,7 +9466,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9162,7 +9478,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9175,7 +9491,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -9220,7 +9536,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9232,7 +9548,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9245,7 +9561,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Turns) GetBare() bool {
@@ -9288,7 +9604,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9300,7 +9616,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9313,7 +9629,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Amount) GetName() string {
@@ -9343,7 +9659,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9355,7 +9671,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9368,7 +9684,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Share) GetName() string {
@@ -9406,7 +9722,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9418,7 +9734,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9431,7 +9747,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Place) GetTo() string {
@@ -9481,7 +9797,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9493,7 +9809,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9506,7 +9822,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Blob) GetId() []byte {
@@ -9538,7 +9854,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9550,7 +9866,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9563,7 +9879,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -9620,7 +9936,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9632,7 +9948,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9645,7 +9961,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -9684,7 +10000,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9696,7 +10012,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9709,7 +10025,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -9760,7 +10076,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9772,7 +10088,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9785,7 +10101,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -9827,7 +10143,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9839,7 +10155,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9852,7 +10168,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -9881,7 +10197,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9893,7 +10209,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9906,7 +10222,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -9933,7 +10249,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9945,7 +10261,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9958,7 +10274,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -9996,7 +10312,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10008,7 +10324,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10021,7 +10337,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Result) GetExit() int32 {
@@ -10177,7 +10493,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10189,7 +10505,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10202,7 +10518,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -10332,7 +10648,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10344,7 +10660,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10357,7 +10673,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -10385,7 +10701,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10397,7 +10713,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10410,7 +10726,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -10441,7 +10757,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10453,7 +10769,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10466,7 +10782,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -10523,7 +10839,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10535,7 +10851,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10548,7 +10864,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -10663,7 +10979,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10675,7 +10991,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10688,7 +11004,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -10924,7 +11240,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10936,7 +11252,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10949,7 +11265,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -11016,7 +11332,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11028,7 +11344,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11041,7 +11357,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Lock) GetName() string {
@@ -11097,7 +11413,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11109,7 +11425,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11122,7 +11438,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -11157,7 +11473,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11169,7 +11485,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11182,7 +11498,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -11254,14 +11570,15 @@ type Tombstone struct {
 	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
 	Raft          uint64                 `protobuf:"fixed64,2,opt,name=raft,proto3" json:"raft,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"` // of the entry that forgot it
+	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`      // of the entry that forgot it
+	Settings      *MemberSettings        `protobuf:"bytes,5,opt,name=settings,proto3" json:"settings,omitempty"` // of a member that has lapsed; since feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11273,7 +11590,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11286,7 +11603,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -11317,6 +11634,13 @@ func (x *Tombstone) GetIndex() uint64 {
 	return 0
 }
 
+func (x *Tombstone) GetSettings() *MemberSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
 // Agreed is a row of the directory in the log.
 type Agreed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11331,14 +11655,16 @@ type Agreed struct {
 	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"`                          // what it runs; its node is not repeated here
 	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`                             // the task for which it is drained; empty: somebody has asked for that
 	TurnState     *TurnState             `protobuf:"bytes,320,opt,name=turn_state,json=turnState,proto3" json:"turn_state,omitempty"` // since feature level 6
-	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                      // recent ones, see core/consensus/ledger/transient.go; since feature level 7
+	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                      // recent ones, at feature level 7 only
+	Absence       *Absence               `protobuf:"bytes,570,opt,name=absence,proto3" json:"absence,omitempty"`                      // as of since_nanos; since feature level 8
+	Move          *AddressMove           `protobuf:"bytes,571,opt,name=move,proto3" json:"move,omitempty"`                            // its last; since feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11350,7 +11676,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11363,7 +11689,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -11450,6 +11776,20 @@ func (x *Agreed) GetOutages() uint32 {
 	return 0
 }
 
+func (x *Agreed) GetAbsence() *Absence {
+	if x != nil {
+		return x.Absence
+	}
+	return nil
+}
+
+func (x *Agreed) GetMove() *AddressMove {
+	if x != nil {
+		return x.Move
+	}
+	return nil
+}
+
 // TurnState is how far a drained member is with its turn at a rolling run.
 type TurnState struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -11463,7 +11803,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11475,7 +11815,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11488,7 +11828,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -11556,7 +11896,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11568,7 +11908,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11581,7 +11921,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Task) GetId() []byte {
@@ -11793,7 +12133,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11805,7 +12145,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11818,7 +12158,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -11869,7 +12209,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11881,7 +12221,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11894,7 +12234,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -12000,7 +12340,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12012,7 +12352,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12025,7 +12365,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -12225,7 +12565,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12237,7 +12577,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12250,7 +12590,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -12381,7 +12721,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12393,7 +12733,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12406,7 +12746,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -12449,7 +12789,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12461,7 +12801,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12474,7 +12814,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -12513,7 +12853,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12525,7 +12865,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12538,7 +12878,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -12651,7 +12991,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12663,7 +13003,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12676,7 +13016,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -12713,7 +13053,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12725,7 +13065,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12738,7 +13078,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -12779,7 +13119,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12791,7 +13131,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12804,7 +13144,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -12832,7 +13172,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12844,7 +13184,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12857,7 +13197,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -12887,7 +13227,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12899,7 +13239,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12912,7 +13252,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -12964,7 +13304,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12976,7 +13316,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12989,7 +13329,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -13044,7 +13384,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13056,7 +13396,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13069,7 +13409,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -13438,7 +13778,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x03eof\x18\x05 \x01(\bR\x03eof\x12\x14\n" +
 	"\x05error\x18\x06 \x01(\tR\x05error\x12\x19\n" +
 	"\askipped\x18\x91\x01 \x01(\x04R\askipped\x12\x0f\n" +
-	"\x02at\x18\x92\x01 \x01(\x04R\x02at\"\xca\x02\n" +
+	"\x02at\x18\x92\x01 \x01(\x04R\x02at\"\xe7\x02\n" +
 	"\x06Enroll\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\aprogram\x18\x02 \x01(\tR\aprogram\x12\x14\n" +
@@ -13454,7 +13794,8 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"wall_nanos\x18\v \x01(\x03R\twallNanos\x12\x1a\n" +
 	"\bfeatures\x18\f \x01(\rR\bfeatures\x12\x15\n" +
-	"\x05trial\x18\xca\x02 \x01(\bR\x05trial\"\xeb\x02\n" +
+	"\x05trial\x18\xca\x02 \x01(\bR\x05trial\x12\x1b\n" +
+	"\bprevious\x18\xba\x04 \x01(\x06R\bprevious\"\x9c\x03\n" +
 	"\bEnrolled\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12%\n" +
 	"\arefused\x18\x02 \x01(\v2\v.hb.VerdictR\arefused\x12 \n" +
@@ -13467,11 +13808,12 @@ const file_hb_proto_rawDesc = "" +
 	"wall_nanos\x18\b \x01(\x03R\twallNanos\x12\x19\n" +
 	"\aprogram\x18\xca\x02 \x01(\tR\aprogram\x12-\n" +
 	"\x12forget_after_nanos\x18\xcb\x02 \x01(\x03R\x10forgetAfterNanos\x12\x15\n" +
-	"\x05epoch\x18\xde\x02 \x01(\x06R\x05epoch\"O\n" +
+	"\x05epoch\x18\xde\x02 \x01(\x06R\x05epoch\x12/\n" +
+	"\breplaced\x18\xba\x04 \x01(\v2\x12.hb.MemberSettingsR\breplaced\"O\n" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xa8\x0f\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xdf\x0f\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -13522,7 +13864,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x0eset_lock_ready\x18\xc2\x02 \x01(\v2\x10.hb.SetLockReadyH\x00R\fsetLockReady\x12,\n" +
 	"\tmove_lock\x18\xc3\x02 \x01(\v2\f.hb.MoveLockH\x00R\bmoveLock\x12,\n" +
 	"\tset_value\x18\xea\x03 \x01(\v2\f.hb.SetValueH\x00R\bsetValue\x12\x1f\n" +
-	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deed\x12(\n" +
+	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deed\x125\n" +
+	"\fmove_address\x18\xba\x04 \x01(\v2\x0f.hb.AddressMoveH\x00R\vmoveAddress\x12(\n" +
 	"\aunpause\x18\xa0\x06 \x01(\v2\v.hb.UnpauseH\x00R\aunpause\x12,\n" +
 	"\n" +
 	"set_health\x18\xbc\x05 \x01(\v2\n" +
@@ -13565,9 +13908,33 @@ const file_hb_proto_rawDesc = "" +
 	"\aVerdict\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x12\n" +
-	"\x04hint\x18\x03 \x01(\tR\x04hint\"'\n" +
+	"\x04hint\x18\x03 \x01(\tR\x04hint\"J\n" +
 	"\bMemberUp\x12\x1b\n" +
-	"\x04rows\x18\x01 \x03(\v2\a.hb.RowR\x04rows\"T\n" +
+	"\x04rows\x18\x01 \x03(\v2\a.hb.RowR\x04rows\x12!\n" +
+	"\fuptime_nanos\x18\x02 \x01(\x03R\vuptimeNanos\"B\n" +
+	"\aAbsence\x12\x18\n" +
+	"\aoutages\x18\x01 \x01(\rR\aoutages\x12\x1d\n" +
+	"\n" +
+	"down_nanos\x18\x02 \x01(\x03R\tdownNanos\"\x8e\x01\n" +
+	"\vAddressMove\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\x12\x10\n" +
+	"\x03why\x18\x04 \x01(\tR\x03why\x12\x1a\n" +
+	"\bfallback\x18\x05 \x01(\tR\bfallback\x12\x1d\n" +
+	"\n" +
+	"wall_nanos\x18\x06 \x01(\x03R\twallNanos\"J\n" +
+	"\tVoteMoves\x12\x1d\n" +
+	"\n" +
+	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12\x1e\n" +
+	"\x05moves\x18\x02 \x03(\v2\b.hb.DeedR\x05moves\"\xa9\x01\n" +
+	"\x0eMemberSettings\x12\x18\n" +
+	"\adrained\x18\x01 \x01(\bR\adrained\x12\x12\n" +
+	"\x04vote\x18\x02 \x01(\rR\x04vote\x120\n" +
+	"\x04tags\x18\x03 \x03(\v2\x1c.hb.MemberSettings.TagsEntryR\x04tags\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"T\n" +
 	"\n" +
 	"MemberDown\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\x06R\x03ids\x12\x1c\n" +
@@ -13683,7 +14050,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04uses\x18\x04 \x01(\rR\x04uses\x12,\n" +
 	"\x12forget_after_nanos\x18\x05 \x01(\x03R\x10forgetAfterNanos\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\fR\x02id\"\xa9\x01\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\"\xc5\x01\n" +
 	"\x05Admit\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
@@ -13691,7 +14058,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x19\n" +
 	"\bsign_key\x18\x05 \x01(\fR\asignKey\x12\x19\n" +
 	"\bwrap_key\x18\x06 \x01(\fR\awrapKey\x12\x18\n" +
-	"\areplace\x18\a \x01(\bR\areplace\"{\n" +
+	"\areplace\x18\a \x01(\bR\areplace\x12\x1a\n" +
+	"\bprevious\x18\b \x01(\x06R\bprevious\"{\n" +
 	"\aCertify\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x19\n" +
 	"\bsign_key\x18\x02 \x01(\fR\asignKey\x12 \n" +
@@ -13742,7 +14110,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04uses\x18\x05 \x01(\rR\x04uses\x12\x12\n" +
 	"\x04used\x18\x06 \x01(\rR\x04used\x12\x18\n" +
 	"\arevoked\x18\a \x01(\bR\arevoked\x12,\n" +
-	"\x12forget_after_nanos\x18\b \x01(\x03R\x10forgetAfterNanos\"\xda\x02\n" +
+	"\x12forget_after_nanos\x18\b \x01(\x03R\x10forgetAfterNanos\"\xb5\x03\n" +
 	"\n" +
 	"Credential\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
@@ -13756,7 +14124,9 @@ const file_hb_proto_rawDesc = "" +
 	"\tauthority\x18\b \x01(\fR\tauthority\x12\x14\n" +
 	"\x05index\x18\t \x01(\x04R\x05index\x12,\n" +
 	"\x12forget_after_nanos\x18\n" +
-	" \x01(\x03R\x10forgetAfterNanos\x123\n" +
+	" \x01(\x03R\x10forgetAfterNanos\x12&\n" +
+	"\x0eadmitted_nanos\x18\xba\x04 \x01(\x03R\radmittedNanos\x121\n" +
+	"\tinherited\x18\xbb\x04 \x01(\v2\x12.hb.MemberSettingsR\tinherited\x123\n" +
 	"\fendorsements\x18\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\"\x80\x01\n" +
 	"\vEndorsement\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\x06R\x02by\x12\x12\n" +
@@ -14086,12 +14456,13 @@ const file_hb_proto_rawDesc = "" +
 	"leaseNanos\x12*\n" +
 	"\aservice\x18\xc0\x02 \x01(\v2\x0f.hb.LockServiceR\aservice\x12\x15\n" +
 	"\x05moved\x18\xc1\x02 \x01(\bR\x05moved\x12\x13\n" +
-	"\x04user\x18\xec\x04 \x01(\tR\x04user\"]\n" +
+	"\x04user\x18\xec\x04 \x01(\tR\x04user\"\x8d\x01\n" +
 	"\tTombstone\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04raft\x18\x02 \x01(\x06R\x04raft\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
-	"\x05index\x18\x04 \x01(\x04R\x05index\"\xcb\x02\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\x12.\n" +
+	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\"\x99\x03\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -14106,7 +14477,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x04turn\x18* \x01(\fR\x04turn\x12-\n" +
 	"\n" +
 	"turn_state\x18\xc0\x02 \x01(\v2\r.hb.TurnStateR\tturnState\x12\x18\n" +
-	"\aoutages\x18G \x01(\rR\aoutages\"\x9b\x01\n" +
+	"\aoutages\x18G \x01(\rR\aoutages\x12&\n" +
+	"\aabsence\x18\xba\x04 \x01(\v2\v.hb.AbsenceR\aabsence\x12$\n" +
+	"\x04move\x18\xbb\x04 \x01(\v2\x0f.hb.AddressMoveR\x04move\"\x9b\x01\n" +
 	"\tTurnState\x12!\n" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
@@ -14262,7 +14635,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 142)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 147)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -14320,95 +14693,100 @@ var file_hb_proto_goTypes = []any{
 	(*SetValue)(nil),           // 53: hb.SetValue
 	(*Verdict)(nil),            // 54: hb.Verdict
 	(*MemberUp)(nil),           // 55: hb.MemberUp
-	(*MemberDown)(nil),         // 56: hb.MemberDown
-	(*SetVoters)(nil),          // 57: hb.SetVoters
-	(*SetVote)(nil),            // 58: hb.SetVote
-	(*RaiseFeatures)(nil),      // 59: hb.RaiseFeatures
-	(*Forget)(nil),             // 60: hb.Forget
-	(*AcquireLock)(nil),        // 61: hb.AcquireLock
-	(*LockService)(nil),        // 62: hb.LockService
-	(*SetLockReady)(nil),       // 63: hb.SetLockReady
-	(*MoveLock)(nil),           // 64: hb.MoveLock
-	(*ReleaseLock)(nil),        // 65: hb.ReleaseLock
-	(*SetSchedule)(nil),        // 66: hb.SetSchedule
-	(*DropSchedule)(nil),       // 67: hb.DropSchedule
-	(*ChangeSchedules)(nil),    // 68: hb.ChangeSchedules
-	(*PauseSchedule)(nil),      // 69: hb.PauseSchedule
-	(*Fire)(nil),               // 70: hb.Fire
-	(*Unpause)(nil),            // 71: hb.Unpause
-	(*Release)(nil),            // 72: hb.Release
-	(*Schedule)(nil),           // 73: hb.Schedule
-	(*LastEnd)(nil),            // 74: hb.LastEnd
-	(*CreateToken)(nil),        // 75: hb.CreateToken
-	(*RevokeToken)(nil),        // 76: hb.RevokeToken
-	(*Admit)(nil),              // 77: hb.Admit
-	(*Certify)(nil),            // 78: hb.Certify
-	(*Recertify)(nil),          // 79: hb.Recertify
-	(*Entrust)(nil),            // 80: hb.Entrust
-	(*RotateKey)(nil),          // 81: hb.RotateKey
-	(*WrapKey)(nil),            // 82: hb.WrapKey
-	(*WrappedKey)(nil),         // 83: hb.WrappedKey
-	(*DatagramKey)(nil),        // 84: hb.DatagramKey
-	(*JoinToken)(nil),          // 85: hb.JoinToken
-	(*Credential)(nil),         // 86: hb.Credential
-	(*Endorsement)(nil),        // 87: hb.Endorsement
-	(*Note)(nil),               // 88: hb.Note
-	(*StateMachine)(nil),       // 89: hb.StateMachine
-	(*Batch)(nil),              // 90: hb.Batch
-	(*Checkpoint)(nil),         // 91: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 92: hb.ChangeStateMachine
-	(*Offer)(nil),              // 93: hb.Offer
-	(*Unable)(nil),             // 94: hb.Unable
-	(*Definition)(nil),         // 95: hb.Definition
-	(*Submit)(nil),             // 96: hb.Submit
-	(*Spec)(nil),               // 97: hb.Spec
-	(*FetchPlan)(nil),          // 98: hb.FetchPlan
-	(*Turns)(nil),              // 99: hb.Turns
-	(*Amount)(nil),             // 100: hb.Amount
-	(*Share)(nil),              // 101: hb.Share
-	(*Place)(nil),              // 102: hb.Place
-	(*Blob)(nil),               // 103: hb.Blob
-	(*Assign)(nil),             // 104: hb.Assign
-	(*Finish)(nil),             // 105: hb.Finish
-	(*Requeue)(nil),            // 106: hb.Requeue
-	(*Drain)(nil),              // 107: hb.Drain
-	(*Cancel)(nil),             // 108: hb.Cancel
-	(*Expire)(nil),             // 109: hb.Expire
-	(*DeleteTask)(nil),         // 110: hb.DeleteTask
-	(*Result)(nil),             // 111: hb.Result
-	(*Record)(nil),             // 112: hb.Record
-	(*Mark)(nil),               // 113: hb.Mark
-	(*Intent)(nil),             // 114: hb.Intent
-	(*Started)(nil),            // 115: hb.Started
-	(*Identity)(nil),           // 116: hb.Identity
-	(*Ledger)(nil),             // 117: hb.Ledger
-	(*HeldKey)(nil),            // 118: hb.HeldKey
-	(*Lock)(nil),               // 119: hb.Lock
-	(*Succession)(nil),         // 120: hb.Succession
-	(*LockSession)(nil),        // 121: hb.LockSession
-	(*Tombstone)(nil),          // 122: hb.Tombstone
-	(*Agreed)(nil),             // 123: hb.Agreed
-	(*TurnState)(nil),          // 124: hb.TurnState
-	(*Task)(nil),               // 125: hb.Task
-	(*Missing)(nil),            // 126: hb.Missing
-	(*Attempt)(nil),            // 127: hb.Attempt
-	(*ToRunner)(nil),           // 128: hb.ToRunner
-	(*FromRunner)(nil),         // 129: hb.FromRunner
-	(*RunnerHello)(nil),        // 130: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 131: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 132: hb.RunnerExec
-	(*RunnerUser)(nil),         // 133: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 134: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 135: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 136: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 137: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 138: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 139: hb.RunnerNote
-	nil,                        // 140: hb.Row.TagsEntry
-	nil,                        // 141: hb.Identity.TagsEntry
+	(*Absence)(nil),            // 56: hb.Absence
+	(*AddressMove)(nil),        // 57: hb.AddressMove
+	(*VoteMoves)(nil),          // 58: hb.VoteMoves
+	(*MemberSettings)(nil),     // 59: hb.MemberSettings
+	(*MemberDown)(nil),         // 60: hb.MemberDown
+	(*SetVoters)(nil),          // 61: hb.SetVoters
+	(*SetVote)(nil),            // 62: hb.SetVote
+	(*RaiseFeatures)(nil),      // 63: hb.RaiseFeatures
+	(*Forget)(nil),             // 64: hb.Forget
+	(*AcquireLock)(nil),        // 65: hb.AcquireLock
+	(*LockService)(nil),        // 66: hb.LockService
+	(*SetLockReady)(nil),       // 67: hb.SetLockReady
+	(*MoveLock)(nil),           // 68: hb.MoveLock
+	(*ReleaseLock)(nil),        // 69: hb.ReleaseLock
+	(*SetSchedule)(nil),        // 70: hb.SetSchedule
+	(*DropSchedule)(nil),       // 71: hb.DropSchedule
+	(*ChangeSchedules)(nil),    // 72: hb.ChangeSchedules
+	(*PauseSchedule)(nil),      // 73: hb.PauseSchedule
+	(*Fire)(nil),               // 74: hb.Fire
+	(*Unpause)(nil),            // 75: hb.Unpause
+	(*Release)(nil),            // 76: hb.Release
+	(*Schedule)(nil),           // 77: hb.Schedule
+	(*LastEnd)(nil),            // 78: hb.LastEnd
+	(*CreateToken)(nil),        // 79: hb.CreateToken
+	(*RevokeToken)(nil),        // 80: hb.RevokeToken
+	(*Admit)(nil),              // 81: hb.Admit
+	(*Certify)(nil),            // 82: hb.Certify
+	(*Recertify)(nil),          // 83: hb.Recertify
+	(*Entrust)(nil),            // 84: hb.Entrust
+	(*RotateKey)(nil),          // 85: hb.RotateKey
+	(*WrapKey)(nil),            // 86: hb.WrapKey
+	(*WrappedKey)(nil),         // 87: hb.WrappedKey
+	(*DatagramKey)(nil),        // 88: hb.DatagramKey
+	(*JoinToken)(nil),          // 89: hb.JoinToken
+	(*Credential)(nil),         // 90: hb.Credential
+	(*Endorsement)(nil),        // 91: hb.Endorsement
+	(*Note)(nil),               // 92: hb.Note
+	(*StateMachine)(nil),       // 93: hb.StateMachine
+	(*Batch)(nil),              // 94: hb.Batch
+	(*Checkpoint)(nil),         // 95: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 96: hb.ChangeStateMachine
+	(*Offer)(nil),              // 97: hb.Offer
+	(*Unable)(nil),             // 98: hb.Unable
+	(*Definition)(nil),         // 99: hb.Definition
+	(*Submit)(nil),             // 100: hb.Submit
+	(*Spec)(nil),               // 101: hb.Spec
+	(*FetchPlan)(nil),          // 102: hb.FetchPlan
+	(*Turns)(nil),              // 103: hb.Turns
+	(*Amount)(nil),             // 104: hb.Amount
+	(*Share)(nil),              // 105: hb.Share
+	(*Place)(nil),              // 106: hb.Place
+	(*Blob)(nil),               // 107: hb.Blob
+	(*Assign)(nil),             // 108: hb.Assign
+	(*Finish)(nil),             // 109: hb.Finish
+	(*Requeue)(nil),            // 110: hb.Requeue
+	(*Drain)(nil),              // 111: hb.Drain
+	(*Cancel)(nil),             // 112: hb.Cancel
+	(*Expire)(nil),             // 113: hb.Expire
+	(*DeleteTask)(nil),         // 114: hb.DeleteTask
+	(*Result)(nil),             // 115: hb.Result
+	(*Record)(nil),             // 116: hb.Record
+	(*Mark)(nil),               // 117: hb.Mark
+	(*Intent)(nil),             // 118: hb.Intent
+	(*Started)(nil),            // 119: hb.Started
+	(*Identity)(nil),           // 120: hb.Identity
+	(*Ledger)(nil),             // 121: hb.Ledger
+	(*HeldKey)(nil),            // 122: hb.HeldKey
+	(*Lock)(nil),               // 123: hb.Lock
+	(*Succession)(nil),         // 124: hb.Succession
+	(*LockSession)(nil),        // 125: hb.LockSession
+	(*Tombstone)(nil),          // 126: hb.Tombstone
+	(*Agreed)(nil),             // 127: hb.Agreed
+	(*TurnState)(nil),          // 128: hb.TurnState
+	(*Task)(nil),               // 129: hb.Task
+	(*Missing)(nil),            // 130: hb.Missing
+	(*Attempt)(nil),            // 131: hb.Attempt
+	(*ToRunner)(nil),           // 132: hb.ToRunner
+	(*FromRunner)(nil),         // 133: hb.FromRunner
+	(*RunnerHello)(nil),        // 134: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 135: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 136: hb.RunnerExec
+	(*RunnerUser)(nil),         // 137: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 138: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 139: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 140: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 141: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 142: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 143: hb.RunnerNote
+	nil,                        // 144: hb.Row.TagsEntry
+	nil,                        // 145: hb.MemberSettings.TagsEntry
+	nil,                        // 146: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	87,  // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	91,  // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
 	8,   // 1: hb.Envelope.join:type_name -> hb.Join
 	9,   // 2: hb.Envelope.welcome:type_name -> hb.Welcome
 	10,  // 3: hb.Envelope.refusal:type_name -> hb.Refusal
@@ -14451,7 +14829,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 40: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 41: hb.Welcome.log:type_name -> hb.Page
 	12,  // 42: hb.Rows.rows:type_name -> hb.Row
-	140, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	144, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 44: hb.Page.digest:type_name -> hb.Digest
 	49,  // 45: hb.Propose.command:type_name -> hb.Command
 	54,  // 46: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -14462,136 +14840,144 @@ var file_hb_proto_depIdxs = []int32{
 	27,  // 51: hb.MeshView.counts:type_name -> hb.LinkCounts
 	28,  // 52: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 53: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	97,  // 54: hb.Grant.spec:type_name -> hb.Spec
-	101, // 55: hb.Grant.has:type_name -> hb.Share
-	97,  // 56: hb.Explain.spec:type_name -> hb.Spec
+	101, // 54: hb.Grant.spec:type_name -> hb.Spec
+	105, // 55: hb.Grant.has:type_name -> hb.Share
+	101, // 56: hb.Explain.spec:type_name -> hb.Spec
 	38,  // 57: hb.Explained.candidates:type_name -> hb.Candidate
 	37,  // 58: hb.Explained.problems:type_name -> hb.TaskProblem
-	111, // 59: hb.Done.result:type_name -> hb.Result
+	115, // 59: hb.Done.result:type_name -> hb.Result
 	54,  // 60: hb.Enrolled.refused:type_name -> hb.Verdict
-	49,  // 61: hb.Entry.commands:type_name -> hb.Command
-	55,  // 62: hb.Command.member_up:type_name -> hb.MemberUp
-	56,  // 63: hb.Command.member_down:type_name -> hb.MemberDown
-	96,  // 64: hb.Command.submit:type_name -> hb.Submit
-	104, // 65: hb.Command.assign:type_name -> hb.Assign
-	105, // 66: hb.Command.finish:type_name -> hb.Finish
-	108, // 67: hb.Command.cancel:type_name -> hb.Cancel
-	88,  // 68: hb.Command.note:type_name -> hb.Note
-	106, // 69: hb.Command.requeue:type_name -> hb.Requeue
-	109, // 70: hb.Command.expire:type_name -> hb.Expire
-	107, // 71: hb.Command.drain:type_name -> hb.Drain
-	57,  // 72: hb.Command.set_voters:type_name -> hb.SetVoters
-	58,  // 73: hb.Command.set_vote:type_name -> hb.SetVote
-	60,  // 74: hb.Command.forget:type_name -> hb.Forget
-	59,  // 75: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	66,  // 76: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	67,  // 77: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	69,  // 78: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	70,  // 79: hb.Command.fire:type_name -> hb.Fire
-	72,  // 80: hb.Command.release:type_name -> hb.Release
-	93,  // 81: hb.Command.offer:type_name -> hb.Offer
-	75,  // 82: hb.Command.create_token:type_name -> hb.CreateToken
-	76,  // 83: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	77,  // 84: hb.Command.admit:type_name -> hb.Admit
-	78,  // 85: hb.Command.certify:type_name -> hb.Certify
-	79,  // 86: hb.Command.recertify:type_name -> hb.Recertify
-	80,  // 87: hb.Command.entrust:type_name -> hb.Entrust
-	81,  // 88: hb.Command.rotate_key:type_name -> hb.RotateKey
-	82,  // 89: hb.Command.wrap_key:type_name -> hb.WrapKey
-	61,  // 90: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	65,  // 91: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	63,  // 92: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	64,  // 93: hb.Command.move_lock:type_name -> hb.MoveLock
-	53,  // 94: hb.Command.set_value:type_name -> hb.SetValue
-	50,  // 95: hb.Command.deed:type_name -> hb.Deed
-	71,  // 96: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 97: hb.Command.set_health:type_name -> hb.Health
-	110, // 98: hb.Command.delete_task:type_name -> hb.DeleteTask
-	68,  // 99: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	92,  // 100: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	12,  // 101: hb.MemberUp.rows:type_name -> hb.Row
-	62,  // 102: hb.AcquireLock.service:type_name -> hb.LockService
-	73,  // 103: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	66,  // 104: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	97,  // 105: hb.Schedule.spec:type_name -> hb.Spec
-	74,  // 106: hb.Schedule.ended:type_name -> hb.LastEnd
-	74,  // 107: hb.Schedule.runs:type_name -> hb.LastEnd
-	87,  // 108: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	83,  // 109: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	83,  // 110: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	83,  // 111: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	87,  // 112: hb.Credential.endorsements:type_name -> hb.Endorsement
-	91,  // 113: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	90,  // 114: hb.StateMachine.batches:type_name -> hb.Batch
-	90,  // 115: hb.StateMachine.writers:type_name -> hb.Batch
-	91,  // 116: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	90,  // 117: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	91,  // 118: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	95,  // 119: hb.Offer.tasks:type_name -> hb.Definition
-	94,  // 120: hb.Offer.unable:type_name -> hb.Unable
-	100, // 121: hb.Offer.has:type_name -> hb.Amount
-	100, // 122: hb.Definition.need:type_name -> hb.Amount
-	97,  // 123: hb.Submit.spec:type_name -> hb.Spec
-	103, // 124: hb.Spec.files:type_name -> hb.Blob
-	103, // 125: hb.Spec.input:type_name -> hb.Blob
-	102, // 126: hb.Spec.place:type_name -> hb.Place
-	100, // 127: hb.Spec.need:type_name -> hb.Amount
-	100, // 128: hb.Spec.at_most:type_name -> hb.Amount
-	103, // 129: hb.Spec.items:type_name -> hb.Blob
-	99,  // 130: hb.Spec.turns:type_name -> hb.Turns
-	98,  // 131: hb.Spec.fetch:type_name -> hb.FetchPlan
-	111, // 132: hb.Finish.result:type_name -> hb.Result
-	114, // 133: hb.Record.intent:type_name -> hb.Intent
-	115, // 134: hb.Record.started:type_name -> hb.Started
-	42,  // 135: hb.Record.ended:type_name -> hb.Done
-	113, // 136: hb.Record.mark:type_name -> hb.Mark
-	30,  // 137: hb.Intent.grant:type_name -> hb.Grant
-	141, // 138: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	123, // 139: hb.Ledger.members:type_name -> hb.Agreed
-	125, // 140: hb.Ledger.tasks:type_name -> hb.Task
-	122, // 141: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	73,  // 142: hb.Ledger.schedules:type_name -> hb.Schedule
-	85,  // 143: hb.Ledger.tokens:type_name -> hb.JoinToken
-	86,  // 144: hb.Ledger.credentials:type_name -> hb.Credential
-	84,  // 145: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	119, // 146: hb.Ledger.locks:type_name -> hb.Lock
-	52,  // 147: hb.Ledger.values:type_name -> hb.Value
-	51,  // 148: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 149: hb.Ledger.health:type_name -> hb.Health
-	118, // 150: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	89,  // 151: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	121, // 152: hb.Lock.sessions:type_name -> hb.LockSession
-	120, // 153: hb.Lock.succession:type_name -> hb.Succession
-	64,  // 154: hb.Lock.move:type_name -> hb.MoveLock
-	62,  // 155: hb.LockSession.service:type_name -> hb.LockService
-	12,  // 156: hb.Agreed.row:type_name -> hb.Row
-	93,  // 157: hb.Agreed.offer:type_name -> hb.Offer
-	124, // 158: hb.Agreed.turn_state:type_name -> hb.TurnState
-	97,  // 159: hb.Task.spec:type_name -> hb.Spec
-	127, // 160: hb.Task.attempts:type_name -> hb.Attempt
-	111, // 161: hb.Task.result:type_name -> hb.Result
-	126, // 162: hb.Task.missing:type_name -> hb.Missing
-	111, // 163: hb.Attempt.result:type_name -> hb.Result
-	101, // 164: hb.Attempt.has:type_name -> hb.Share
-	130, // 165: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	131, // 166: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	132, // 167: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	135, // 168: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	136, // 169: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	137, // 170: hb.ToRunner.read:type_name -> hb.RunnerRead
-	130, // 171: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	115, // 172: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 173: hb.FromRunner.ended:type_name -> hb.Done
-	138, // 174: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	139, // 175: hb.FromRunner.note:type_name -> hb.RunnerNote
-	115, // 176: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	133, // 177: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	134, // 178: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	179, // [179:179] is the sub-list for method output_type
-	179, // [179:179] is the sub-list for method input_type
-	179, // [179:179] is the sub-list for extension type_name
-	179, // [179:179] is the sub-list for extension extendee
-	0,   // [0:179] is the sub-list for field type_name
+	59,  // 61: hb.Enrolled.replaced:type_name -> hb.MemberSettings
+	49,  // 62: hb.Entry.commands:type_name -> hb.Command
+	55,  // 63: hb.Command.member_up:type_name -> hb.MemberUp
+	60,  // 64: hb.Command.member_down:type_name -> hb.MemberDown
+	100, // 65: hb.Command.submit:type_name -> hb.Submit
+	108, // 66: hb.Command.assign:type_name -> hb.Assign
+	109, // 67: hb.Command.finish:type_name -> hb.Finish
+	112, // 68: hb.Command.cancel:type_name -> hb.Cancel
+	92,  // 69: hb.Command.note:type_name -> hb.Note
+	110, // 70: hb.Command.requeue:type_name -> hb.Requeue
+	113, // 71: hb.Command.expire:type_name -> hb.Expire
+	111, // 72: hb.Command.drain:type_name -> hb.Drain
+	61,  // 73: hb.Command.set_voters:type_name -> hb.SetVoters
+	62,  // 74: hb.Command.set_vote:type_name -> hb.SetVote
+	64,  // 75: hb.Command.forget:type_name -> hb.Forget
+	63,  // 76: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	70,  // 77: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	71,  // 78: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	73,  // 79: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	74,  // 80: hb.Command.fire:type_name -> hb.Fire
+	76,  // 81: hb.Command.release:type_name -> hb.Release
+	97,  // 82: hb.Command.offer:type_name -> hb.Offer
+	79,  // 83: hb.Command.create_token:type_name -> hb.CreateToken
+	80,  // 84: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	81,  // 85: hb.Command.admit:type_name -> hb.Admit
+	82,  // 86: hb.Command.certify:type_name -> hb.Certify
+	83,  // 87: hb.Command.recertify:type_name -> hb.Recertify
+	84,  // 88: hb.Command.entrust:type_name -> hb.Entrust
+	85,  // 89: hb.Command.rotate_key:type_name -> hb.RotateKey
+	86,  // 90: hb.Command.wrap_key:type_name -> hb.WrapKey
+	65,  // 91: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	69,  // 92: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	67,  // 93: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	68,  // 94: hb.Command.move_lock:type_name -> hb.MoveLock
+	53,  // 95: hb.Command.set_value:type_name -> hb.SetValue
+	50,  // 96: hb.Command.deed:type_name -> hb.Deed
+	57,  // 97: hb.Command.move_address:type_name -> hb.AddressMove
+	75,  // 98: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 99: hb.Command.set_health:type_name -> hb.Health
+	114, // 100: hb.Command.delete_task:type_name -> hb.DeleteTask
+	72,  // 101: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	96,  // 102: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	12,  // 103: hb.MemberUp.rows:type_name -> hb.Row
+	50,  // 104: hb.VoteMoves.moves:type_name -> hb.Deed
+	145, // 105: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	66,  // 106: hb.AcquireLock.service:type_name -> hb.LockService
+	77,  // 107: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	70,  // 108: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	101, // 109: hb.Schedule.spec:type_name -> hb.Spec
+	78,  // 110: hb.Schedule.ended:type_name -> hb.LastEnd
+	78,  // 111: hb.Schedule.runs:type_name -> hb.LastEnd
+	91,  // 112: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	87,  // 113: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	87,  // 114: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	87,  // 115: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	59,  // 116: hb.Credential.inherited:type_name -> hb.MemberSettings
+	91,  // 117: hb.Credential.endorsements:type_name -> hb.Endorsement
+	95,  // 118: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	94,  // 119: hb.StateMachine.batches:type_name -> hb.Batch
+	94,  // 120: hb.StateMachine.writers:type_name -> hb.Batch
+	95,  // 121: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	94,  // 122: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	95,  // 123: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	99,  // 124: hb.Offer.tasks:type_name -> hb.Definition
+	98,  // 125: hb.Offer.unable:type_name -> hb.Unable
+	104, // 126: hb.Offer.has:type_name -> hb.Amount
+	104, // 127: hb.Definition.need:type_name -> hb.Amount
+	101, // 128: hb.Submit.spec:type_name -> hb.Spec
+	107, // 129: hb.Spec.files:type_name -> hb.Blob
+	107, // 130: hb.Spec.input:type_name -> hb.Blob
+	106, // 131: hb.Spec.place:type_name -> hb.Place
+	104, // 132: hb.Spec.need:type_name -> hb.Amount
+	104, // 133: hb.Spec.at_most:type_name -> hb.Amount
+	107, // 134: hb.Spec.items:type_name -> hb.Blob
+	103, // 135: hb.Spec.turns:type_name -> hb.Turns
+	102, // 136: hb.Spec.fetch:type_name -> hb.FetchPlan
+	115, // 137: hb.Finish.result:type_name -> hb.Result
+	118, // 138: hb.Record.intent:type_name -> hb.Intent
+	119, // 139: hb.Record.started:type_name -> hb.Started
+	42,  // 140: hb.Record.ended:type_name -> hb.Done
+	117, // 141: hb.Record.mark:type_name -> hb.Mark
+	30,  // 142: hb.Intent.grant:type_name -> hb.Grant
+	146, // 143: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	127, // 144: hb.Ledger.members:type_name -> hb.Agreed
+	129, // 145: hb.Ledger.tasks:type_name -> hb.Task
+	126, // 146: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	77,  // 147: hb.Ledger.schedules:type_name -> hb.Schedule
+	89,  // 148: hb.Ledger.tokens:type_name -> hb.JoinToken
+	90,  // 149: hb.Ledger.credentials:type_name -> hb.Credential
+	88,  // 150: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	123, // 151: hb.Ledger.locks:type_name -> hb.Lock
+	52,  // 152: hb.Ledger.values:type_name -> hb.Value
+	51,  // 153: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 154: hb.Ledger.health:type_name -> hb.Health
+	122, // 155: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	93,  // 156: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	125, // 157: hb.Lock.sessions:type_name -> hb.LockSession
+	124, // 158: hb.Lock.succession:type_name -> hb.Succession
+	68,  // 159: hb.Lock.move:type_name -> hb.MoveLock
+	66,  // 160: hb.LockSession.service:type_name -> hb.LockService
+	59,  // 161: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 162: hb.Agreed.row:type_name -> hb.Row
+	97,  // 163: hb.Agreed.offer:type_name -> hb.Offer
+	128, // 164: hb.Agreed.turn_state:type_name -> hb.TurnState
+	56,  // 165: hb.Agreed.absence:type_name -> hb.Absence
+	57,  // 166: hb.Agreed.move:type_name -> hb.AddressMove
+	101, // 167: hb.Task.spec:type_name -> hb.Spec
+	131, // 168: hb.Task.attempts:type_name -> hb.Attempt
+	115, // 169: hb.Task.result:type_name -> hb.Result
+	130, // 170: hb.Task.missing:type_name -> hb.Missing
+	115, // 171: hb.Attempt.result:type_name -> hb.Result
+	105, // 172: hb.Attempt.has:type_name -> hb.Share
+	134, // 173: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	135, // 174: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	136, // 175: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	139, // 176: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	140, // 177: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	141, // 178: hb.ToRunner.read:type_name -> hb.RunnerRead
+	134, // 179: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	119, // 180: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 181: hb.FromRunner.ended:type_name -> hb.Done
+	142, // 182: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	143, // 183: hb.FromRunner.note:type_name -> hb.RunnerNote
+	119, // 184: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	137, // 185: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	138, // 186: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	187, // [187:187] is the sub-list for method output_type
+	187, // [187:187] is the sub-list for method input_type
+	187, // [187:187] is the sub-list for extension type_name
+	187, // [187:187] is the sub-list for extension extendee
+	0,   // [0:187] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -14671,18 +15057,19 @@ func file_hb_proto_init() {
 		(*Command_MoveLock)(nil),
 		(*Command_SetValue)(nil),
 		(*Command_Deed)(nil),
+		(*Command_MoveAddress)(nil),
 		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
 		(*Command_DeleteTask)(nil),
 		(*Command_ChangeSchedules)(nil),
 		(*Command_ChangeStateMachine)(nil),
 	}
-	file_hb_proto_msgTypes[92].OneofWrappers = []any{
+	file_hb_proto_msgTypes[96].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 	}
-	file_hb_proto_msgTypes[112].OneofWrappers = []any{
+	file_hb_proto_msgTypes[116].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -14691,7 +15078,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[128].OneofWrappers = []any{
+	file_hb_proto_msgTypes[132].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -14704,7 +15091,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[129].OneofWrappers = []any{
+	file_hb_proto_msgTypes[133].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -14719,7 +15106,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   142,
+			NumMessages:   147,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
