@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -31,6 +32,18 @@ func (g *Guard) Call(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 		return g.call(ctx, to, g.Calls, new(dialer))
 	}
 	return g.callEither(ctx, to)
+}
+
+// PeerAt dials an address directly, and returns the peer that answers within limit, or 0.
+func (g *Guard) PeerAt(ctx context.Context, to netip.AddrPort, limit time.Duration) PeerID {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	conn, err := g.call(ctx, to, g.Calls, new(dialer))
+	if err != nil {
+		return 0
+	}
+	defer conn.Close()
+	return conn.peer
 }
 
 func dialCall(ctx context.Context, to netip.AddrPort, d *dialer) (*net.TCPConn, error) {
@@ -69,7 +82,7 @@ func (g *Guard) secureCall(ctx context.Context, tcp net.Conn, protocol string) (
 		tcp.Close()
 		return nil, &handshakeError{err}
 	}
-	return &departed{Conn: sealed, guard: g, tcp: tcp}, nil
+	return &departed{Conn: sealed, guard: g, tcp: tcp, peer: who.id}, nil
 }
 
 // departed is a call that the guard knows of until it is closed.
@@ -77,6 +90,7 @@ type departed struct {
 	net.Conn
 	guard *Guard
 	tcp   net.Conn
+	peer  PeerID
 }
 
 // Close closes it.

@@ -88,6 +88,8 @@ type Evidence struct {
 	Contacts []Contact
 	// Heard holds the peers whose datagrams have come to the advertised address within Window.
 	Heard map[PeerID]bool
+	// Home is the best of Homes.Due that peers have just dialled, or the zero Addr.
+	Home netip.Addr
 }
 
 // An Advertiser keeps the advertised address one at which peers reach this machine.
@@ -96,13 +98,20 @@ type Evidence struct {
 // a peer answers at the new address, because a route alone may lead nowhere. And it needs
 // one of two reasons, which must last for a window: no peer reaches the current address; or
 // a peer that does not reach it answers at Earlier, as when a VPN has come up late.
+// The way back from a forced move is in Homes.
 type Advertiser struct {
 	// Current is the advertised address.
 	Current netip.Addr
 	// Proven is the advertised address that a peer has dialled last, and Earlier the one
 	// before it. Either may be zero.
 	Proven, Earlier netip.Addr
+	// Homes are the addresses to return to.
+	Homes Homes
+	// Fallback is the one of them for which Current, on another interface, stands in. It may be zero.
+	Fallback netip.Addr
 
+	begun  bool          // step has been called
+	last   localAddr     // Current, at the end of the last step
 	doubts bool          // the evidence points to another address
 	since  time.Duration // when it began to
 	failed int           // moves since a peer has last dialled Current; each doubles the wait
@@ -120,6 +129,43 @@ func (a *Advertiser) Weighs(from netip.Addr, reached bool) bool {
 // step updates Current and returns the reason, or "" if it stays. Fresh returns what
 // Advertise would choose now, or the zero Addr.
 func (a *Advertiser) step(now time.Duration, local localAddrs, fresh func() netip.Addr, e Evidence) (why string) {
+	from, link, proven := a.Current, a.last.link, a.Proven
+	home := a.Homes.step(now, local, e)
+	if _, here := local.find(proven); !a.begun && proven.IsValid() && proven != from && !here {
+		from, why = proven, "which was missing when the node started"
+	} else if why = a.follow(now, local, fresh, e); why == "" && home.IsValid() {
+		why = a.move(home, "which was a fallback")
+	}
+	a.begun = true
+	if to, here := local.find(a.Current); here {
+		a.last = to
+	}
+	if from != proven || a.Proven != proven { // it never worked, or was left for a better one
+		from = netip.Addr{}
+	}
+	if why != "" || slices.Contains(a.Homes.Addrs, a.Current) { // a restart may have brought it back
+		a.moved(now, from, link)
+	}
+	return why
+}
+
+// moved updates Homes and Fallback after a move from an interface. Home is the old address, if
+// the node was forced off it.
+func (a *Advertiser) moved(now time.Duration, home netip.Addr, link int) {
+	returned := a.Homes.record(now, home, a.Current)
+	if returned { // it stays a home, even if it fails before a peer has dialled it
+		a.Proven, a.Earlier = a.Current, netip.Addr{}
+	}
+	if !slices.Contains(a.Homes.Addrs, a.Fallback) {
+		a.Fallback = netip.Addr{}
+	}
+	if renumbered := link == a.last.link || a.last.Contains(home); !returned && !renumbered && !a.Fallback.IsValid() {
+		a.Fallback = home
+	}
+}
+
+// follow is like step, but only leaves an address that does not work.
+func (a *Advertiser) follow(now time.Duration, local localAddrs, fresh func() netip.Addr, e Evidence) (why string) {
 	reached, dialled, answers := e.weigh(local, a.Current)
 	if to, why := a.replacement(local, fresh, reached); to.IsValid() {
 		return a.move(to, why)
