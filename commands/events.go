@@ -47,6 +47,8 @@ Kinds of events:
                       a member that is up gets no tasks, or gets some again
     drained, resumed  a member gets no new tasks from now on, or gets some again
     leader, voters    the leader, or the voters, have changed
+    vote-moved, address-moved
+                      what hb has moved, why, and which setting prevents it
     task-submitted, task-assigned, task-done
     schedule-fired, schedule-skipped
     schedule-failed   the first failure of a schedule after a success

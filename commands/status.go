@@ -104,6 +104,12 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 	for _, m := range s.Impaired {
 		page = append(page, [2]string{"impaired", m.Name + " " + m.Reason})
 	}
+	if s.EphemeralMajority != "" {
+		page = append(page, [2]string{"majority", s.EphemeralMajority})
+	}
+	if s.Fallbacks != "" {
+		page = append(page, [2]string{"fallback", s.Fallbacks})
+	}
 	if z := s.ZoneMajority; z != nil {
 		page = append(page, [2]string{"zone", fmt.Sprintf("%d of %d voters are in zone %s, so the cluster stops if that zone fails; members in other zones could vote (hb help voters)", z.Votes, len(s.Voters), z.Zone)})
 	}

@@ -29,22 +29,30 @@ one, 5 the loss of two. A voter that has been down for ten seconds is replaced
 by a member that has been up for at least as long, in one step. The leader never
 goes below the set number on its own.
 
-The leader also moves votes to safer members:
+One ranking decides who gets and who loses a vote. The first difference counts:
 
-    - Away from members that come and go: those that joined with a token that has
-      --forget-after, and those that were down or restarted three times without
-      an hour of uptime in between, until they have been up for an hour. Such a
-      member keeps its vote if the move would give one zone a majority, unless
-      such members have a majority themselves.
-    - From a zone with more voters to one with fewer, between members that have
-      the tag zone, but not from a member that stays to one that comes and goes.
+    1. Members that joined with --forget-after hold no majority, unless they are
+       promoted or too few others exist. A dead voter keeps its vote for that.
+    2. Voters are up. One that has lost its log is replaced at once.
+    3. Promoted members vote, and demoted ones do not.
+    4. Permanent members come first, then those that are often down, then those
+       with --forget-after. Often means three outages without an hour of uptime
+       in between, or a downtime of about nine hours. An outage adds at most
+       eight hours to that, a shutdown twelve, up to 16; a day of uptime takes
+       one off. An orderly stop of less than five minutes is no outage.
+    5. No zone holds a majority, or else the one with the most permanent
+       members, up or down. Then the voters are spread evenly over the zones.
+    6. Less downtime, if the difference is about two hours or more.
 
-It moves one vote at a time, at most every ten seconds, and only while the new
-voter and all that stay have been up for ten seconds and are not impaired. A
-promoted member keeps its vote, a demoted one gets none, and a single voter
-stays. If the leader's own vote moves, another voter becomes leader first.
-hb status says if one zone holds a majority although it need not; hb voters
-promote then overrules the leader.
+Equal members cause no move; of equal candidates the oldest gets a free vote. A
+move that can wait is made alone, ten seconds after the last, and only while the
+voters work. A single vote moves only on request, or away from a member with
+--forget-after. The voters change only once a majority of the new ones has
+answered. If the leader's own vote moves, another voter becomes leader first.
+
+hb events --kind vote-moved --since 0 lists the moves, with their reasons. hb
+check warns if members with --forget-after hold the majority, and hb status says
+if one zone does although it need not. hb voters promote overrules the leader.
 
 hb voters is the same as hb voters list.
 

@@ -17,6 +17,8 @@ import (
 func (v *Facts) warnings() (found []judge.Finding) {
 	for _, w := range [][3]string{
 		{"queue-full", v.status.QueueFull, "hb tasks --status queued lists what waits"},
+		{"ephemeral-majority", v.status.EphemeralMajority, "hb voters shows who votes, and why"},
+		{"address-fallback", v.status.Fallbacks, "repair that network; or set advertise in that member's hb.toml, and restart it"},
 		{"paused", render.Paused(v.status), "hb status shows the state of the cluster"},
 		{"not-kept", render.Missing(v.status.Kept, v.now.Add(-lossWarned)), "hb status shows how much room the results of tasks have"},
 		{"clocks", v.wrongClocks(), "timedatectl on those machines shows whether their clocks are synchronized"},

@@ -31,7 +31,7 @@ func MemberEventKinds() []string {
 // StoredEventKinds returns the kinds of events that a node keeps on disk: all but those of tasks
 // and values.
 func StoredEventKinds() []string {
-	return append(MemberEventKinds(), "leader", "voters", "health", ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked,
+	return append(MemberEventKinds(), "leader", "voters", ledger.VoteMoved, ledger.AddressMoved, "health", ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked,
 		ledger.ScheduleFailed, ledger.ScheduleOverdue, ledger.ScheduleRecovered, ledger.Administered, "gap")
 }
 

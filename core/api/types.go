@@ -136,17 +136,17 @@ type Status struct {
 	// ZoneMajority is the zone that holds a majority of the votes although members in other
 	// zones could vote; absent if there is none.
 	ZoneMajority *ZoneVotes `json:"zone_majority,omitempty"`
+	// EphemeralMajority warns that members which joined with --forget-after hold a majority of
+	// the votes, and says what to do; absent if they do not.
+	EphemeralMajority string `json:"ephemeral_majority,omitempty"`
+	// Fallbacks names the members that were forced off their address within the last day, and
+	// have not returned; absent if there are none.
+	Fallbacks string `json:"address_fallbacks,omitempty"`
 	// Damage says which file of this node's data directory was found damaged, and what to do;
 	// absent if none was.
 	Damage string `json:"damage,omitempty"`
 	// RoundTrip is that to the leader or to a majority of the voters, whichever is longer.
 	RoundTrip float64 `json:"round_trip_seconds"`
-}
-
-// ZoneVotes is how many voters have a value of the tag zone.
-type ZoneVotes struct {
-	Zone  string `json:"zone"`
-	Votes int    `json:"votes"`
 }
 
 // Stored is how many bytes of tasks' files a node stores, and how many files are arriving.

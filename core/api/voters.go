@@ -77,3 +77,9 @@ type Position struct {
 	Last     *string `json:"last"`     // the newest, committed or not
 	Snapshot *string `json:"snapshot"` // index of its newest snapshot
 }
+
+// ZoneVotes is how many voters have a value of the tag zone.
+type ZoneVotes struct {
+	Zone  string `json:"zone"`
+	Votes int    `json:"votes"`
+}

@@ -170,6 +170,7 @@ func statusOf(v status.View, members status.MembersView) Status {
 	for _, id := range v.Voters {
 		out.Voters = append(out.Voters, Named{ID: known(id.String(), true), Name: text(who[id])})
 	}
+	out.EphemeralMajority, out.Fallbacks = v.Faults.EphemeralMajority, v.Faults.Fallbacks
 	out.ZoneMajority = known(api.ZoneVotes{Zone: v.MajorityZone, Votes: v.MajorityVotes}, v.MajorityZone != "")
 	out.RoundTrip = v.RoundTrip.Seconds()
 	setFaults(&out, v.Faults, members)

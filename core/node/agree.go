@@ -58,6 +58,9 @@ func (n *Node) agree() {
 	}
 	n.agreement.look = n.now.Add(agreeEvery)
 	up := &wire.MemberUp{}
+	if n.ledger.Features() >= core.FeaturesAbsence {
+		up.UptimeNanos = int64(n.now.Sub(n.self.Started))
+	}
 	left := &wire.MemberDown{Reason: reasonLeft}
 	var silent []member.Row
 	n.membership.Table().Each(func(row member.Row) bool {

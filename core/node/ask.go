@@ -74,7 +74,7 @@ func (n *Node) handle(ev Asked) {
 	case GetFound:
 		n.clients.Reply(ev.ID, n.discovery.Found())
 	case Moved:
-		n.moved(ev.ID, q.Addr)
+		n.moved(ev.ID, q)
 	default:
 		panic(fmt.Sprintf("node: no answer to %T", ev.Body))
 	}

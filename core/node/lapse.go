@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/membership/detect"
+	"hb/core/membership/member"
 	"hb/core/node/commit"
 	"hb/core/wire"
 )
@@ -19,6 +22,9 @@ const (
 	// token does not say less: after a power cut the machines that were off with it are on
 	// their way back, some later than others.
 	lapseGrace = time.Hour
+	// desertedPeriods is for how many periods of the failure detector an only voter takes the
+	// silence of all its workers for a fault of its own link.
+	desertedPeriods = 10
 )
 
 // forgetLapsed has the log forget the members whose time is over. A voter is kept: the others
@@ -29,9 +35,13 @@ func (n *Node) forgetLapsed() {
 	}
 	n.agreement.lapses = n.now.Add(lapseEvery)
 	led := n.now.Sub(n.agreement.begun)
-	for _, m := range n.ledger.Members() {
+	for _, m := range append(n.ledger.Members(), ledger.Unstarted(n.ledger)...) {
 		at, ever := n.ledger.LapsesAt(m)
-		if !ever || n.view.ExpiryWall() < at || led < min(lapseGrace, time.Duration(at-m.SinceNanos)) || !n.mayLapse(m) {
+		wall := n.view.ExpiryWall()
+		if row, _ := n.membership.Table().Get(core.NodeID(m.Row.Id)); row.Status == core.Dead && min(led, n.now.Sub(row.Since)) >= time.Duration(at-m.SinceNanos) {
+			wall = n.view.ClusterWall() // the monotonic clock confirms it, so no witness is needed
+		}
+		if !ever || wall < at || led < min(lapseGrace, time.Duration(at-m.SinceNanos)) || !n.mayLapse(m) {
 			continue
 		}
 		n.log(false, fmt.Sprintf("%s has been down for %v, so the cluster forgets it: its join token says so (--forget-after)", m.Row.Name, core.FormatDuration(time.Duration(at-m.SinceNanos))))
@@ -45,4 +55,29 @@ func (n *Node) forgetLapsed() {
 func (n *Node) mayLapse(m *wire.Agreed) bool {
 	row, seen := n.membership.Table().Get(core.NodeID(m.Row.Id))
 	return n.replog.Role(core.RaftID(m.Row.Raft)) == "member" && !(seen && row.Living())
+}
+
+// withDeserted returns a factory whose detectors judge the last workers of an only voter. A node
+// that hears nobody usually leaves the judging to others, but here nobody else could agree that
+// they are down. One permanent member may be among them, as a cluster of two has no gate either.
+func withDeserted(factory detect.Factory, n *Node) detect.Factory {
+	deserted := func() bool {
+		if !n.leading || len(n.replog.Conf().GetVoters()) > 1 || n.now.Sub(n.agreement.begun) < desertedPeriods*n.self.Period {
+			return false
+		}
+		heard, permanent := false, 0
+		n.membership.Table().Each(func(row member.Row) bool {
+			if row.ID != n.self.ID && row.Living() {
+				if heard = n.hearsSince(row.ID, desertedPeriods); !ledger.Ephemeral(n.ledger, row.ID) {
+					permanent++
+				}
+			}
+			return !heard && permanent <= 1
+		})
+		return !heard && permanent <= 1
+	}
+	return func(o detect.Options) detect.Detector {
+		o.Deserted = deserted
+		return factory(o)
+	}
 }

@@ -102,6 +102,9 @@ func (n *Node) apply(entries []*raftpb.Entry) {
 		if n.tooOld() {
 			return
 		}
+		for _, event := range moveEvents(raw) {
+			n.status.Record(event)
+		}
 		n.outcomes(raw.GetIndex(), e.WallNanos, outcomes)
 	}
 }

@@ -47,6 +47,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/placement"
 	"hb/core/consensus/replog"
 	"hb/core/links/clocks"
 	"hb/core/mark"
@@ -222,7 +223,7 @@ func (n *Node) makeMachines(from Restored) {
 		Raft: n.self.Raft, Instance: n.self.Instance, Status: core.Alive,
 	}
 	n.membership = membership.New(membership.Options{
-		Self: row, Cluster: n.self.Tag(), NewDetector: factory, Period: n.self.Period, Rand: n.fork(),
+		Self: row, Cluster: n.self.Tag(), NewDetector: withDeserted(factory, n), Period: n.self.Period, Rand: n.fork(),
 		Spread: mode, CanCast: n.opts.Beacons, Departed: n.departed(), Overload: n.opts.Overload,
 	})
 	n.discovery = discover.New(discover.Options{
@@ -231,6 +232,7 @@ func (n *Node) makeMachines(from Restored) {
 	})
 	n.replog = replog.New(replog.Options{
 		Self: n.self.Raft, Node: n.self.ID, Rand: n.fork(), Limits: n.opts.Log, Marks: n.opts.Marks, Overload: n.opts.Overload,
+		Annotate: func(moves []placement.Move) []byte { return encodeMoves(n.view, moves) },
 	}, replog.Restored{
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,
 		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex,

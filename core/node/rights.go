@@ -86,7 +86,7 @@ func commandRight(from core.NodeID, c *wire.Command) right {
 		*wire.Command_CreateToken, *wire.Command_RevokeToken, *wire.Command_Admit,
 		*wire.Command_RotateKey, *wire.Command_WrapKey,
 		*wire.Command_SetSchedule, *wire.Command_DropSchedule, *wire.Command_PauseSchedule, *wire.Command_ChangeSchedules,
-		*wire.Command_SetValue, *wire.Command_Deed, *wire.Command_ChangeStateMachine:
+		*wire.Command_SetValue, *wire.Command_Deed, *wire.Command_MoveAddress, *wire.Command_ChangeStateMachine:
 		return members
 	case *wire.Command_Certify, *wire.Command_Entrust:
 		return signers

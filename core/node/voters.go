@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/placement"
@@ -66,10 +68,11 @@ func (n *Node) tellPeers() {
 			Raft: core.RaftID(m.Row.Raft), Node: id, Name: m.Row.Name, Joined: credential.GetIndex(),
 			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,
 			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0 || cutOff[m.Row.Id] || inTurn,
-			Zone: m.Row.Tags["zone"], Wish: placement.Wish(m.Vote), Ephemeral: credential.GetForgetAfterNanos() != 0, Intermittent: n.view.Transient(m) != "",
+			Zone: m.Row.Tags["zone"], Wish: placement.Wish(m.Vote), Ephemeral: credential.GetForgetAfterNanos() != 0,
+			Intermittent: n.view.Intermittent(m), Downtime: ledger.Downtime(m, n.view.ClusterWall()),
 		})
-		if until, wall := ledger.FlapsUntil(m), n.view.ClusterWall(); until > wall {
-			n.voters.review = core.Earlier(n.voters.review, n.now.Add(min(time.Duration(until-wall), time.Minute))) // the clock may be set
+		if p := &list[len(list)-1]; p.Intermittent || p.Downtime >= time.Hour { // both fade
+			n.voters.review = n.now.Add(time.Minute)
 		}
 		if ok && row.Status == core.Alive && row.Instance > core.Instance(m.Row.Instance) && uint64(row.Raft) != m.Row.Raft {
 			void = append(void, core.RaftID(m.Row.Raft)) // it takes another raft ID only when it has lost its log
@@ -112,6 +115,34 @@ func (n *Node) tellVoters() {
 		n.voters.names, n.notices.wanted = text, true
 		n.status.RecordState(Record{Wall: n.view.Wall(), Kind: "voters", Subject: n.self.Name, Detail: text})
 	}
+}
+
+// encodeMoves returns the context of a configuration change, from which every member makes
+// the same events.
+func encodeMoves(view cluster.View, moves []placement.Move) []byte {
+	if view.Ledger().Features() < core.FeaturesMoves {
+		return nil
+	}
+	context := &wire.VoteMoves{WallNanos: view.ClusterWall()}
+	for _, m := range moves {
+		context.Moves = append(context.Moves, &wire.Deed{Subject: m.Member, Text: m.Text})
+	}
+	return wire.Marshal(context)
+}
+
+// moveEvents returns the events of an entry to which encodeMoves has added a context.
+func moveEvents(e *raftpb.Entry) (events []Record) {
+	if e.GetType() != raftpb.EntryConfChangeV2 {
+		return nil
+	}
+	change, context := &raftpb.ConfChangeV2{}, &wire.VoteMoves{}
+	if wire.Unmarshal(e.Data, change) != nil || wire.Unmarshal(change.Context, context) != nil {
+		return nil
+	}
+	for _, m := range context.Moves {
+		events = append(events, Record{Wall: context.WallNanos, Index: e.GetIndex(), Kind: ledger.VoteMoved, Subject: m.Subject, Detail: m.Text})
+	}
+	return events
 }
 
 // SetVoters says how many members shall vote; answered by a VotersView once

@@ -60,6 +60,9 @@ func (b *admissionBook) see(wall int64, o *ledger.Outcome) error {
 	case *wire.Command_RevokeToken:
 		b.tokens[string(c.RevokeToken.Id)].revoked = true
 	case *wire.Command_Admit:
+		if id := core.NodeID(c.Admit.Node); b.in[id] == "" { // it is down until its first start
+			b.down[id] = wall
+		}
 		return b.admitted(c.Admit)
 	case *wire.Command_Forget:
 		if id := core.NodeID(c.Forget.Node); !b.gone[id] { // else it is the same command again

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -132,5 +133,63 @@ func TestVotesLeaveMembersThatJoinedToBeForgotten(t *testing.T) {
 	until(t, w, time.Minute, func() bool { voters, _ := byRole(w); return slices.Equal(voters, []int{0, 3, 4}) })
 	for _, i := range []int{3, 4} { // the new voters can let machines in
 		until(t, w, time.Minute, func() bool { c, _ := w.referee.ledger.Credential(w.Node(i).ID()); return len(c.Authority) > 0 })
+	}
+}
+
+// withWorkers returns a cluster of one machine that stays, and workers.
+func withWorkers(t *testing.T, workers int, forgetAfter time.Duration) *World {
+	w, c := joinable(t, 1+workers)
+	c.createFor(0, time.Hour, forgetAfter)
+	pass(t, w, time.Second)
+	for i := 1; i <= workers; i++ {
+		until(t, w, time.Minute, func() bool { c.knock(i); return !c.blank[i] })
+	}
+	reach(t, w, time.Minute, node.Condition{Kind: "members", N: uint64(1 + workers)}, node.Condition{Kind: "voters", N: 3})
+	return w
+}
+
+func TestAMajorityOfWorkersIsReportedAndAnOnlyVoterForgetsThemAll(t *testing.T) {
+	w := withWorkers(t, 4, 20*time.Second)
+	view := func() status.View { return answer[status.View](t, w, w.Ask(0, status.Get{})) }
+	if pass(t, w, time.Second); !strings.Contains(view().Faults.EphemeralMajority, "hb voters set 1") {
+		t.Errorf("the warning is %q", view().Faults.EphemeralMajority)
+	}
+	answer[status.VotersView](t, w, w.Ask(0, node.SetVoters{Target: 1}))
+	pass(t, w, 20*time.Second)
+
+	applied := view().Applied
+	w.Partition([]int{0}, others(w, 0))
+	pass(t, w, 8*time.Second)
+	if v := view(); v.Health != "isolated" {
+		t.Errorf("after a short cut it is %s, with %d more entries", v.Health, v.Applied-applied)
+	}
+	w.PowerCut(1, 2, 3, 4)
+	until(t, w, 2*time.Minute, func() bool { return w.referee.let.lapses == 4 })
+	if v := view(); v.Health != "healthy" || v.Faults.EphemeralMajority != "" {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestEveryMemberHasTheEventOfAMovedVote(t *testing.T) {
+	w := startCluster(t, 65, 4)
+	voters, members := byRole(w)
+	pass(t, w, 5*time.Second)
+	w.PowerCut(voters[2])
+	pass(t, w, 30*time.Second)
+	w.Restart(voters[2])
+	pass(t, w, 30*time.Second)
+	want := fmt.Sprintf("n%d takes the vote of n%d: n%[2]d is down (hb voters demote n%[1]d prevents this)", members[0]+1, voters[2]+1)
+	for i := range w.hosts {
+		c := w.Ask(i, status.FollowEvents{})
+		until(t, w, time.Second, func() bool { return c.Done })
+		var moves []string
+		for _, r := range c.Replies {
+			if e, _ := r.(node.Record); e.Kind == ledger.VoteMoved && strings.Contains(e.Detail, "takes") {
+				moves = append(moves, e.Detail)
+			}
+		}
+		if !slices.Equal(moves, []string{want}) {
+			t.Errorf("n%d has %q", i+1, moves)
+		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -249,6 +248,7 @@ func (s *State) admit(o *Outcome, c *wire.Admit) *wire.Verdict {
 		Node: c.Node, Name: c.Name, SignKey: c.SignKey, WrapKey: c.WrapKey, Token: t.Id, Index: s.applied,
 		ForgetAfterNanos: t.ForgetAfterNanos,
 	}
+	inherit(s, fresh, old, c)
 	if old != nil {
 		fresh.Authority = old.Authority
 	}
@@ -315,15 +315,6 @@ func sameKeys(c *wire.Credential, a *wire.Admit) bool {
 	return bytes.Equal(c.SignKey, a.SignKey) && bytes.Equal(c.WrapKey, a.WrapKey)
 }
 
-// forgottenWords are by what a machine knows that it was forgotten. Members of every
-// version say it so.
-const forgottenWords = " was forgotten by its cluster"
-
-// SaysForgotten reports whether a machine was refused because it was forgotten.
-func SaysForgotten(f *core.Fault) bool {
-	return f.Code == core.CodeBadInput && strings.Contains(f.Message, forgottenWords)
-}
-
 // whyNotIdentity keeps a machine from coming under another's ID.
 func (s *State) whyNotIdentity(c *wire.Admit, old *wire.Credential) *wire.Verdict {
 	if m, there := s.members[core.NodeID(c.Node)]; old != nil && !sameKeys(old, c) || old == nil && there && m.State != Left {
@@ -361,7 +352,7 @@ func (s *State) whyNotName(c *wire.Admit) *wire.Verdict {
 	case holder == 0:
 		return nil
 	case state == Up:
-		v := refuse(core.CodeBadInput, "the name %s is taken by a living member (%v)", c.Name, holder)
+		v := refuse(core.CodeBadInput, "the name %s"+nameInUseWords+" (%v)", c.Name, holder)
 		v.Hint = "choose another name with --name"
 		if c.Replace {
 			v.Hint = "if that machine is to be replaced: switch it off, and try again after some seconds; else " + v.Hint

@@ -108,6 +108,8 @@ func (s *State) apply(o *Outcome) {
 		s.setHealth(o, b.SetHealth)
 	case *wire.Command_Unpause:
 		s.unpause(o)
+	case *wire.Command_MoveAddress:
+		o.Verdict = moveAddress(s, o, b.MoveAddress)
 	case *wire.Command_Deed:
 		o.Verdict = judgeDeed(b.Deed)
 	case *wire.Command_Note:

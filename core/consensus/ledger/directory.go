@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -22,7 +23,7 @@ func (s *State) memberUp(o *Outcome, c *wire.MemberUp) {
 			}
 			continue
 		}
-		s.rowUp(o, row)
+		s.rowUp(o, row, time.Duration(c.UptimeNanos))
 	}
 }
 
@@ -47,7 +48,7 @@ func (s *State) CheckRow(row *wire.Row) *wire.Verdict {
 	return nil
 }
 
-func (s *State) rowUp(o *Outcome, row *wire.Row) {
+func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 	id := core.NodeID(row.Id)
 	lasting := lastingRow(row)
 	old, known := s.members[id]
@@ -59,15 +60,17 @@ func (s *State) rowUp(o *Outcome, row *wire.Row) {
 		return
 	}
 	m := &wire.Agreed{Row: lasting, State: Up, SinceNanos: s.wall, Index: s.applied}
-	if known && old.State != Left {
+	if kept := s.admission.credentials[id].GetInherited(); !known {
+		m.Drained, m.Vote = kept.GetDrained(), kept.GetVote()
+	} else if old.State != Left {
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
-		m.Outages = outagesAfter(old, s.wall, s.features)
+		m.Outages, m.Absence, m.Move = outagesAfter(old, s.wall, s.features), absenceOnReturn(old, s.wall, leaderUptime), old.Move
 		if m.TurnState = proto.CloneOf(old.TurnState); m.TurnState != nil && row.Instance > old.Row.Instance {
 			m.TurnState.Rebooting = false
 		}
 	}
 	if known && old.State == Up && old.Row.Instance == row.Instance {
-		m.SinceNanos, m.Outages = old.SinceNanos, old.Outages // a new address or tag: it was up all the time
+		m.SinceNanos, m.Outages, m.Absence = old.SinceNanos, old.Outages, old.Absence // a new address or tag: it was up all the time
 		s.setMember(m)
 		o.Members = append(o.Members, m)
 		return
@@ -110,6 +113,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		if state != Left {
 			m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
 			m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
+			m.Absence, m.Move = absenceAt(old, s.wall), old.Move
 		}
 		s.setMember(m)
 		o.Members = append(o.Members, m)
@@ -150,7 +154,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 	}
 	m := &wire.Agreed{
 		Row: old.Row, State: old.State, Reason: old.Reason, SinceNanos: old.SinceNanos, Index: s.applied, Outages: old.Outages,
-		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn, TurnState: s.turnStateAfter(old, c),
+		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn, TurnState: s.turnStateAfter(old, c), Absence: old.Absence, Move: old.Move,
 	}
 	s.expectBack(o, c)
 	if c.On && len(c.Turn) == 0 {

@@ -48,6 +48,9 @@ func (s *State) LapsesAt(m *wire.Agreed) (at int64, ever bool) {
 func (s *State) lapse(o *Outcome, c *wire.Forget) {
 	m, known := s.members[core.NodeID(c.Node)]
 	if !known {
+		m, known = unstartedRow(s, s.admission.credentials[core.NodeID(c.Node)])
+	}
+	if !known {
 		o.Verdict = refuse(core.CodeUnheard, "no member has the ID %v", core.NodeID(c.Node))
 		return
 	}
@@ -58,4 +61,59 @@ func (s *State) lapse(o *Outcome, c *wire.Forget) {
 	c = proto.CloneOf(c)
 	c.Force = false
 	s.forgetMember(o, c)
+}
+
+// Ephemeral reports whether a member joined with a token that has --forget-after.
+func Ephemeral(s *State, id core.NodeID) bool {
+	return s.admission.credentials[id].GetForgetAfterNanos() != 0
+}
+
+// Unstarted returns a row for each ephemeral machine that was let in and has never started. It
+// counts as down since its admission.
+func Unstarted(s *State) (rows []*wire.Agreed) {
+	for _, c := range s.Credentials() {
+		if m, ok := unstartedRow(s, c); ok {
+			rows = append(rows, m)
+		}
+	}
+	return rows
+}
+
+func unstartedRow(s *State, c *wire.Credential) (*wire.Agreed, bool) {
+	if c.GetAdmittedNanos() == 0 || s.members[core.NodeID(c.Node)] != nil {
+		return nil, false
+	}
+	return &wire.Agreed{Row: &wire.Row{Id: c.Node, Name: c.Name}, State: Down, SinceNanos: c.AdmittedNanos}, true
+}
+
+// settingsOf returns a member's drain and vote setting. A drain by a rolling run does not count.
+func settingsOf(m *wire.Agreed) *wire.MemberSettings {
+	return &wire.MemberSettings{Drained: m.Drained && (len(m.Turn) == 0 || m.TurnState.GetKeepDrained()), Vote: m.Vote}
+}
+
+// inherit adds to a fresh credential what a machine that comes and goes needs. Old is the
+// credential that it replaces, or nil.
+func inherit(s *State, fresh, old *wire.Credential, c *wire.Admit) {
+	if s.features < core.FeaturesRejoin {
+		return
+	}
+	if fresh.ForgetAfterNanos != 0 {
+		fresh.AdmittedNanos = s.wall
+	}
+	fresh.Inherited = old.GetInherited()
+	if t := s.graves[core.NodeID(c.Previous)]; t.GetName() == c.Name {
+		fresh.Inherited = t.Settings
+	}
+}
+
+// Replaced returns the settings and tags of the member that an Admit would remove, or nil.
+func Replaced(s *State, c *wire.Admit) *wire.MemberSettings {
+	holder, _ := s.holderOf(c.Name, core.NodeID(c.Node))
+	m, known := s.members[holder]
+	if !known {
+		return nil
+	}
+	settings := settingsOf(m)
+	settings.Tags = m.Row.Tags
+	return settings
 }

@@ -155,7 +155,11 @@ func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 		o.Verdict.Hint = "to remove a running member, type hb leave there; if it has just failed, try again in a moment"
 		return
 	}
-	s.bury(&wire.Tombstone{Node: c.Node, Raft: old.Row.Raft, Name: old.Row.Name, Index: s.applied})
+	t := &wire.Tombstone{Node: c.Node, Raft: old.Row.Raft, Name: old.Row.Name, Index: s.applied}
+	if c.Lapsed && s.features >= core.FeaturesRejoin {
+		t.Settings = settingsOf(old)
+	}
+	s.bury(t)
 	delete(s.admission.credentials, id)
 	m := &wire.Agreed{Row: old.Row, State: Left, Reason: reasonForgotten, SinceNanos: s.wall, Index: s.applied}
 	s.setMember(m)

@@ -26,6 +26,9 @@ type Options struct {
 	Overload *overload.Gauge
 	// Without are the mechanisms to leave out: for laboratories only.
 	Without Extras
+	// Deserted, unless nil, reports that the others are more likely gone than this node cut
+	// off. That opens the isolation gate.
+	Deserted func() bool
 }
 
 // Factory makes a detector of one kind.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
@@ -29,7 +30,8 @@ type Enrolled struct {
 	Certificate []byte // DER
 	Cluster     cluster.Info
 	Detector    string
-	ForgetAfter time.Duration // how long it may be down before it is forgotten; 0 is forever
+	ForgetAfter time.Duration        // how long it may be down before it is forgotten; 0 is forever
+	Replaced    *wire.MemberSettings // of the member whose name it has taken, if any
 }
 
 // handleEnroll checks the token's expiry by the log's time, which may lag, and not by this
@@ -44,8 +46,12 @@ func (p *Part) handleEnroll(id uint64, q Enroll) {
 			p.clients.Reply(id, refusal)
 			return
 		}
+		if p.view.Ledger().Features() < core.FeaturesRejoin {
+			q.Admit.Previous = 0
+		}
+		replaced := ledger.Replaced(p.view.Ledger(), q.Admit)
 		p.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Admit{Admit: q.Admit}}, func(commit.Result) {
-			p.clients.Wait(&enrollment{Pending: requests.Pending{ID: id}, part: p, admit: q.Admit, deadline: p.view.Now().Add(certifyTimeout)})
+			p.clients.Wait(&enrollment{Pending: requests.Pending{ID: id}, part: p, admit: q.Admit, replaced: replaced, deadline: p.view.Now().Add(certifyTimeout)})
 		})
 	})
 }
@@ -55,6 +61,7 @@ type enrollment struct {
 	requests.Pending
 	part     *Part
 	admit    *wire.Admit
+	replaced *wire.MemberSettings
 	deadline core.Instant
 }
 
@@ -64,7 +71,7 @@ func (w *enrollment) Serve() core.Instant {
 	c, known := p.view.Ledger().Credential(core.NodeID(w.admit.Node))
 	switch {
 	case known && len(c.Certificate) > 0 && bytes.Equal(c.SignKey, w.admit.SignKey):
-		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos)})
+		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos), Replaced: w.replaced})
 	case p.view.Now() >= w.deadline:
 		p.clients.Reply(w.ID, core.Faultf(core.CodeNoQuorum, "this machine is let in, but has no certificate yet: no voter with the key of the cluster's certificate authority has made one").
 			WithHint("try again with the same token, which counts this machine only once"))

@@ -76,13 +76,18 @@ func (v View) EligibleVoters(except core.NodeID) int {
 
 // Transient returns why a member is expected to come and go, or "".
 func (v View) Transient(m *wire.Agreed) string {
-	if c, _ := v.Ledger().Credential(core.NodeID(m.Row.Id)); c.GetForgetAfterNanos() != 0 {
+	if ledger.Ephemeral(v.Ledger(), core.NodeID(m.Row.Id)) {
 		return "its join token has --forget-after"
 	}
-	if until := ledger.FlapsUntil(m); until != 0 && (m.State != ledger.Up || v.ClusterWall() < until) {
+	if v.Intermittent(m) {
 		return "it was down or restarted several times lately"
 	}
 	return ""
+}
+
+// Intermittent reports whether a member was down repeatedly.
+func (v View) Intermittent(m *wire.Agreed) bool {
+	return ledger.Intermittent(m, v.ClusterWall(), IsVoter(v.Log().Role(core.RaftID(m.Row.Raft))))
 }
 
 // Leaderless returns for how long this node has known no leader.

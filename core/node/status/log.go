@@ -106,6 +106,9 @@ func (p *Part) logRecord(e *raftpb.Entry) LogRecord {
 		r.Text = err.Error()
 	case len(entry.Commands) == 0:
 		r.Kind, r.Text = "empty", "a leader begins its term"
+		if p.host.Log().EntryAt(r.Index-1).GetTerm() == r.Term {
+			r.Text = "the leader checks which voters store entries"
+		}
 	default:
 		r.Wall, r.Commands = entry.WallNanos, entry.Commands
 		r.Text, r.Facts = p.commandsText(entry.Commands), p.factsOf(r.Index, entry.Commands)

@@ -70,6 +70,8 @@ type FaultsView struct {
 	QueueFull string
 	// Unfit is why this node cannot start tasks. It is empty while it can.
 	Unfit string
+	// EphemeralMajority and Fallbacks are warnings about the voters and addresses, or empty.
+	EphemeralMajority, Fallbacks string
 }
 
 // A LinkView is a broken link and a sentence that describes it.
@@ -124,7 +126,7 @@ func (p *Part) featuresView() FeaturesView {
 
 func (p *Part) faultsView() FaultsView {
 	report := p.host.HealthReport()
-	v := FaultsView{Impaired: report.Members, Unfit: p.host.Obstacle()}
+	v := FaultsView{Impaired: report.Members, Unfit: p.host.Obstacle(), EphemeralMajority: p.ephemeralMajority(), Fallbacks: p.fallbacks()}
 	if p.view.Ledger().QueueFull() {
 		v.QueueFull = fmt.Sprintf("the queue is full with %d open tasks", p.view.Ledger().Open())
 		if user, open := p.view.Ledger().Busiest(); user != "" {

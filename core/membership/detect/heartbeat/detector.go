@@ -62,7 +62,7 @@ func New(o detect.Options, s Scheme) detect.Detector {
 	d := &detector{
 		scheme: s, table: o.Table, period: o.Period, rand: o.Rand, self: o.Table.Self().ID, without: o.Without,
 		next: core.Never, look: core.Never, shape: 1, peers: map[core.NodeID]*peer{},
-		gates: gates{heard: o.Now, due: core.Never}, relay: relay.New(o.Table, o.Rand, o.Without),
+		gates: gates{deserted: o.Deserted, heard: o.Now, due: core.Never}, relay: relay.New(o.Table, o.Rand, o.Without),
 	}
 	d.members.Self = d.self
 	o.Table.Each(func(r member.Row) bool {

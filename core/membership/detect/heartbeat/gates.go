@@ -9,6 +9,8 @@ import (
 
 // gates keep a node from judging others when the fault may be its own.
 type gates struct {
+	deserted func() bool // see detect.Options
+
 	heard core.Instant // when anybody was last heard; before that, a grant
 	ever  bool         // anybody was
 	since core.Instant // when isolation began; 0: not isolated
@@ -76,7 +78,7 @@ func (d *detector) doubtSelf(now core.Instant) {
 }
 
 func (d *detector) mayDoubt() bool {
-	return len(d.members.Living) > 2 && !d.without.Has(detect.IsolationGate)
+	return len(d.members.Living) > 2 && !d.without.Has(detect.IsolationGate) && (d.gates.deserted == nil || !d.gates.deserted())
 }
 
 // nextDoubt is when doubtSelf has something to do.

@@ -14,6 +14,8 @@ type gates struct {
 	heard core.Instant // when anybody was last heard
 	since core.Instant // when isolation began; 0: not isolated
 	due   core.Instant // when the next tick was wanted
+
+	deserted func() bool // see detect.Options
 }
 
 func (g *gates) frozen() bool { return g.since != 0 }
@@ -55,7 +57,7 @@ func (s *swim) afterPause(now core.Instant) {
 // lost its own link, not all the others. With one other member that cannot be
 // told apart, and the gate stays open.
 func (s *swim) watchIsolation(now core.Instant) {
-	if s.table.Living() <= 2 || s.without.Has(detect.IsolationGate) {
+	if s.table.Living() <= 2 || s.without.Has(detect.IsolationGate) || s.gates.deserted != nil && s.gates.deserted() {
 		s.thaw(now)
 		return
 	}

@@ -53,7 +53,7 @@ func (t Tuning) New(o detect.Options) detect.Detector {
 		table: o.Table, period: o.Period, load: o.Overload, rand: o.Rand, self: o.Table.Self().ID,
 		tuning: t, without: o.Without, relay: relay.New(o.Table, o.Rand, o.Without),
 		peers: map[core.NodeID]*peer{}, next: core.Never,
-		gates: gates{heard: o.Now, due: core.Never},
+		gates: gates{deserted: o.Deserted, heard: o.Now, due: core.Never},
 	}
 	s.meet(o.Now)
 	s.gates.due = s.due()

@@ -1,0 +1,63 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/text/hostlist"
+)
+
+// fallbacksNamed is how many members on a fallback address are described.
+const fallbacksNamed = 3
+
+// ephemeralMajority returns a warning with its remedy if the quorum depends on members that
+// joined with --forget-after and are not promoted, or else "".
+func (p *Part) ephemeralMajority() string {
+	var workers, demoted []string
+	permanent, voters := 0, len(p.view.Log().Voters())
+	for _, m := range p.view.Ledger().Members() {
+		switch vote := ledger.Vote(m.Vote); {
+		case m.State == ledger.Left:
+		case vote != ledger.VoteWanted && ledger.Ephemeral(p.view.Ledger(), core.NodeID(m.Row.Id)):
+			if cluster.IsVoter(p.view.Log().Role(core.RaftID(m.Row.Raft))) {
+				workers = append(workers, m.Row.Name)
+			}
+		case vote >= ledger.VoteUnwanted:
+			demoted = append(demoted, m.Row.Name)
+		default:
+			permanent++
+		}
+	}
+	if len(workers) <= voters/2 || p.view.Log().Joint() {
+		return ""
+	}
+	remedy := "let a machine join with a token without it"
+	switch {
+	case permanent > voters/2:
+		remedy = "the votes move once the other members have been up for ten seconds"
+	case permanent > 0:
+		remedy = fmt.Sprintf("hb voters set %d prevents this", 2*permanent-1)
+	case len(demoted) > 0:
+		remedy = "run hb voters auto " + demoted[0]
+	}
+	slices.Sort(workers)
+	return fmt.Sprintf("%d of %d voters joined with --forget-after (%s), so the cluster stops when they go: %s", len(workers), voters, hostlist.Some(workers), remedy)
+}
+
+// fallbacks returns a warning about the members that were lately forced off their address, or "".
+func (p *Part) fallbacks() string {
+	var list []string
+	for _, m := range p.view.Ledger().Members() {
+		if ledger.OnFallback(m, p.view.ClusterWall()) {
+			list = append(list, fmt.Sprintf("%s uses the fallback address %s until members reach it at %s again", m.Row.Name, m.Move.To, m.Move.Fallback))
+		}
+	}
+	if slices.Sort(list); len(list) > fallbacksNamed {
+		list = append(list[:fallbacksNamed], fmt.Sprintf("%d more members use a fallback address", len(list)-fallbacksNamed))
+	}
+	return strings.Join(list, "; ")
+}
