@@ -161,7 +161,7 @@ func (c *call) doctorFiles(p *doctor.Plan) {
 	for _, err := range failed {
 		p.Faults = append(p.Faults, fmt.Sprintf("cluster.seeds: %v", err))
 	}
-	loaded.Cluster.Seeds = hosts
+	loaded.Cluster.Seeds = withPorts(hosts)
 	p.Config = loaded
 }
 

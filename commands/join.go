@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"slices"
@@ -24,6 +25,7 @@ import (
 	"hb/core/enroll"
 	"hb/core/text/textfile"
 	"hb/core/trust/pki"
+	"hb/core/wire"
 	"hb/netutil"
 )
 
@@ -60,6 +62,10 @@ keys and data aside. Unless hb.toml was edited, the original's name and
 advertised address are removed from it. The flag also works on a copy that hb
 has not noticed, if it has another name than the original; under the same name
 it does nothing.
+
+--replace forgets a dead member with this machine's name, and names the tags,
+drain, promotion or demotion that are lost with it. With --timeout, it waits
+until the cluster has noticed that the old machine is down.
 
 A machine that hb forget removed joins as a new member. So does a machine on
 which you ran hb init by mistake, if you stop its node first and its cluster has
@@ -117,7 +123,7 @@ func runJoin(c *call) error {
 		return err
 	}
 	seeds := len(s.conf.Cluster.Seeds)
-	if got.By != "" {
+	if got.By != "" && !(got.Before && s.there && len(s.words) == 0 && seeds > 0) { // a repeated line adds no seeds
 		if err := s.takeOver(got); err != nil {
 			return err
 		}
@@ -179,16 +185,32 @@ func (s *setup) joining(host []string) enroll.Joining {
 			if len(s.words) > 0 {
 				return host, nil
 			}
-			if found, some := listening(ctx, host); some {
-				return found, nil
-			}
-			found, err := s.findMembers(ctx)
-			if len(host) > 0 { // seeds of hb.toml that may be gone for good
-				return append(found, host...), nil
-			}
-			return found, err
+			return s.findSeeds(ctx, nil)
 		},
 	}
+}
+
+// findSeeds returns the members to ask if the call names none: the seeds and known addresses,
+// or else those on the local network. A seed's program runs each time, as it may print more later.
+func (s *setup) findSeeds(ctx context.Context, known []string) ([]string, error) {
+	hosts, failed := config.ExpandSeeds(ctx, s.conf.Cluster.Seeds)
+	hosts = withPorts(hosts)
+	for _, addr := range known {
+		if !slices.Contains(hosts, addr) {
+			hosts = append(hosts, addr)
+		}
+	}
+	if len(hosts) == 0 && len(failed) > 0 {
+		return nil, core.Faultf(core.CodeNoNode, "cluster.seeds: %v", failed[0])
+	}
+	if found, some := listening(ctx, hosts); some {
+		return found, nil
+	}
+	found, err := s.findMembers(ctx)
+	if len(hosts) > 0 { // they may be gone for good
+		return append(found, hosts...), nil
+	}
+	return found, err
 }
 
 // tellVoters says, where the node was started, whether the members are enough now for more
@@ -222,9 +244,34 @@ func (s *setup) tellJoined(got *enroll.Admitted, isNew bool) {
 	} else {
 		s.tell("%s (%v) joined the cluster %v; its certificate renews itself", id.Name, id.Node, id.Cluster)
 	}
+	if lost := s.dropped(got.Replaced); len(lost) > 0 {
+		s.warn("the replaced member had settings that this one lacks", "to restore them: "+strings.Join(lost, "; "))
+	}
 	if got.Doubt != nil {
 		fmt.Fprintf(s.stderr, "this is what the files here say; the cluster did not confirm it: %s\n", render.Safe(got.Doubt.Message)) // also with --quiet
 	}
+}
+
+// dropped returns the commands that would give this machine the settings of a replaced member.
+func (s *setup) dropped(old *wire.MemberSettings) (commands []string) {
+	tag := []string{"hb", "tag"}
+	for _, k := range slices.Sorted(maps.Keys(old.GetTags())) {
+		if _, has := s.conf.Node.Tags[k]; !has {
+			tag = append(tag, k+"="+old.Tags[k])
+		}
+	}
+	if len(tag) > 2 {
+		commands = append(commands, render.CommandLine(tag))
+	}
+	if old.GetDrained() {
+		commands = append(commands, "hb drain")
+	}
+	if vote := ledger.Vote(old.GetVote()); vote == ledger.VoteWanted {
+		commands = append(commands, "hb voters promote "+s.name)
+	} else if vote != ledger.VoteAuto {
+		commands = append(commands, "hb voters demote "+s.name)
+	}
+	return commands
 }
 
 // tellSeeds says what to add to an hb.toml that is the user's, and so stays as it is: the
@@ -331,19 +378,20 @@ func isTokenWord(word string) bool {
 	return word == "-" || strings.HasPrefix(word, "@") || strings.HasPrefix(word, pki.TokenPrefix)
 }
 
-// hosts are the members that the call or the configuration names, if any.
+// withPorts adds the default port to the hosts that have none.
+func withPorts(hosts []string) []string {
+	for i, host := range hosts {
+		if at, err := hostPort(host); err == nil {
+			hosts[i] = at
+		}
+	}
+	return hosts
+}
+
+// hosts returns the member that the call names, if any.
 func (s *setup) hosts() ([]string, error) {
 	if len(s.words) == 0 {
-		hosts, failed := config.ExpandSeeds(s.Context.Context, s.conf.Cluster.Seeds)
-		if len(hosts) == 0 && len(failed) > 0 {
-			return nil, core.Faultf(core.CodeNoNode, "cluster.seeds: %v", failed[0])
-		}
-		for i, host := range hosts {
-			if at, err := hostPort(host); err == nil {
-				hosts[i] = at
-			}
-		}
-		return hosts, nil
+		return nil, nil
 	}
 	host, err := hostPort(s.words[0])
 	if err != nil {
@@ -352,7 +400,7 @@ func (s *setup) hosts() ([]string, error) {
 	return []string{host}, nil
 }
 
-// listening puts in front of some addresses the first that takes a connection; false: none
+// listening puts in front of some addresses those that take a connection; false: none
 // does. All are tried at once, since those that are off do not even refuse.
 func listening(ctx context.Context, addrs []string) ([]string, bool) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -369,14 +417,20 @@ func listening(ctx context.Context, addrs []string) ([]string, bool) {
 			first <- addr
 		}()
 	}
+	var open []string
 	for range addrs {
 		if addr := <-first; addr != "" {
-			others := slices.DeleteFunc(slices.Clone(addrs), func(other string) bool { return other == addr })
-			return append([]string{addr}, others...), true
+			if open = append(open, addr); len(open) == 1 {
+				time.AfterFunc(listeningGrace, cancel)
+			}
 		}
 	}
-	return addrs, false
+	silent := slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool { return slices.Contains(open, addr) })
+	return append(open, silent...), len(open) > 0
 }
+
+// listeningGrace is how long other addresses may take after the first has answered.
+const listeningGrace = 200 * time.Millisecond
 
 // hostPort is the HOST:PORT that a word names; the port may be left out.
 func hostPort(word string) (string, error) {

@@ -19,6 +19,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/daemon"
+	"hb/core/enroll"
 	"hb/netutil"
 )
 
@@ -158,6 +159,9 @@ func (c *call) runMember(ctx context.Context, o *daemon.Options) error {
 			}
 			paused = false
 			continue
+		}
+		if _, err := enroll.Finish(o.Config.Node.Data); err != nil {
+			return err
 		}
 		paused, err = runUntilPaused(ctx, *o)
 		_ = checkMachine(c, o.Config.Node.Data) // a rename while it ran must not add to a later change

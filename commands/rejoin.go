@@ -3,9 +3,11 @@ package commands
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"hb/core"
 	"hb/core/config"
+	"hb/core/consensus/ledger"
 	"hb/core/enroll"
 	"hb/core/trust/pki"
 )
@@ -20,18 +22,29 @@ func (c *call) joinAgain(ctx context.Context, conf *config.Config, ended error) 
 		return false, ended
 	}
 	s.name = own.Identity.Name
-	host, err := s.hosts()
-	if err != nil {
-		return false, ended
-	}
+	j := s.joining(nil)
+	known := sync.OnceValue(func() (addrs []string) {
+		if state, err := j.Look(s.data); err == nil {
+			for _, m := range state.Members() {
+				if m.State != ledger.Left && core.NodeID(m.Row.Id) != own.Identity.Node {
+					addrs = append(addrs, m.Row.Addr)
+				}
+			}
+		}
+		return addrs
+	})
+	j.Find = func(ctx context.Context) ([]string, error) { return s.findSeeds(ctx, known()) }
 	ctx, cancel := context.WithTimeout(ctx, joinLimit)
 	defer cancel()
-	got, err := enroll.Again(ctx, s.joining(host), ended)
+	got, err := enroll.Again(ctx, j, ended)
 	switch {
 	case err != nil:
 		return false, notAgain(ended, err)
 	case got == nil:
 		return false, ended
+	case got.Before:
+		fmt.Fprintf(c.stderr, "%v; but the cluster confirms that it is a member, so the node starts again\n", ended)
+		return true, nil
 	}
 	fmt.Fprintf(c.stderr, "%v; it has joined again, as %v, by the token that it had joined by; what it was is put aside in %s\n", ended, got.Credentials.Identity.Node, s.data)
 	return true, nil

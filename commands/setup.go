@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+	"golang.org/x/sys/unix"
 
 	"hb/commands/doctor"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/core/files/replace"
 	"hb/netutil"
 )
 
@@ -68,8 +70,8 @@ func addressFlags() []cli.Flag {
 }
 
 const setupWords = `hb writes the values of the flags to hb.toml. If that file exists already, the
-flags must agree with it (exit code 65). The credentials are in the data
-directory; only its owner can read them.
+flags must agree with it (exit code 65), though it may have more seeds. The
+credentials are in the data directory; only its owner can read them.
 
 If systemd has the unit hb.service, hb enables and starts it. Without that unit,
 or with --no-start, hb prints on stderr the command that starts the node. If
@@ -111,6 +113,9 @@ func (c *call) setup() (*setup, error) {
 	s.dropCopiedSettings()
 	if err := c.setFlags(s.conf); err != nil {
 		return nil, err
+	}
+	if s.there && !slices.ContainsFunc(s.conf.Cluster.Seeds, func(seed string) bool { return !slices.Contains(before.Cluster.Seeds, seed) }) {
+		s.conf.Cluster.Seeds = before.Cluster.Seeds // hb join has added the member that answered
 	}
 	if socket := c.String("socket"); socket != "" {
 		if abs, err := filepath.Abs(socket); err == nil {
@@ -184,13 +189,39 @@ func (s *setup) writeConfig() error {
 	}
 	err := os.MkdirAll(filepath.Dir(s.path), mode)
 	if err == nil {
-		err = os.WriteFile(s.path, []byte(s.configText()), 0o644)
+		err = replaceConfig(s.path, s.configText())
 	}
 	if err != nil {
 		return core.Faultf(core.CodeIO, "cannot write the configuration: %v", err).WithHint("name another place with --config")
 	}
 	s.tell("wrote %s", s.path)
 	return nil
+}
+
+// replaceConfig writes a file that all may read, so that a power cut leaves the old or the new
+// text. It keeps the mode and owner of an old file, and a link to it.
+func replaceConfig(path, text string) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	if old, err := os.ReadFile(path); err == nil && string(old) == text {
+		return nil
+	}
+	old := unix.Stat_t{Mode: 0o644}
+	exists := unix.Stat(path, &old) == nil
+	err := replace.Swap(path, func(f *os.File) (err error) {
+		if _, err = f.WriteString(text); err == nil && exists {
+			err = f.Chown(int(old.Uid), int(old.Gid))
+		}
+		return errors.Join(err, f.Chmod(fs.FileMode(old.Mode).Perm()), f.Sync())
+	})
+	switch {
+	case exists && (errors.Is(err, unix.EBUSY) || errors.Is(err, unix.EROFS) || errors.Is(err, fs.ErrPermission)):
+		return os.WriteFile(path, []byte(text), 0o644) // only the file is writable, as when a container mounts it
+	case err != nil:
+		return err
+	}
+	return replace.SyncName(path)
 }
 
 // tell says something to people.

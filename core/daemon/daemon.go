@@ -98,6 +98,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	d.network.serve(d.ctx, d.group.Go)
 	calls := http.NewServeMux()
 	calls.HandleFunc("GET /history/{after}/{upTo}", d.giveHistory)
+	calls.HandleFunc("POST "+dialBackPath, d.serveDialBack)
 	d.luggage.serve(d.network.calls, calls)
 	server, scraped := d.serveClients(), d.serveMetrics()
 	p := newPace()

@@ -33,7 +33,7 @@ func (d *daemon) stranger(ctx context.Context, from netip.AddrPort, conn *tls.Co
 			return nil, v
 		case admission.Enrolled:
 			d.logger.line(false, fmt.Sprintf("let %s (%v) join, from %v", a.Name, core.NodeID(a.Node), from.Addr()))
-			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Epoch: uint64(v.Cluster.Epoch), Detector: v.Detector, ForgetAfterNanos: int64(v.ForgetAfter)}, nil
+			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Epoch: uint64(v.Cluster.Epoch), Detector: v.Detector, ForgetAfterNanos: int64(v.ForgetAfter), Replaced: v.Replaced}, nil
 		default:
 			panic(fmt.Sprintf("an Enroll was answered %T", v))
 		}

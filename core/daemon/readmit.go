@@ -42,7 +42,7 @@ func (d *daemon) keepAdmitted() {
 				said = why.Error()
 				d.logger.line(true, fmt.Sprintf("this node's certificate has expired, and no member has renewed it yet: %v", why))
 			}
-		} else if seen := d.network.guard.Rejections(); seen > rejections && d.hearsNobody() {
+		} else if seen := d.network.guard.Rejections(); (seen > rejections || d.keepsToken()) && d.hearsNobody() {
 			rejections = seen
 			_ = d.askForCertificate(own.Credentials)
 			pause = min(2*pause, outcastMost)
@@ -70,6 +70,11 @@ func (d *daemon) askForCertificate(own *pki.Credentials) (why error) {
 			<-d.Ask(d.ctx, node.Forgotten{Why: gone})
 			return gone
 		}
+		if err == nil && got.Server != own.Identity.Node && d.keepsToken() && d.hearsNobody() && !d.knows(got.Server) {
+			stranded := core.Faultf(core.CodeBadInput, enroll.Stranded)
+			<-d.Ask(d.ctx, node.Forgotten{Why: stranded})
+			return stranded
+		}
 		if err == nil {
 			err = d.credentials.renew(d.options.Config.Node.Data, got.Credentials.Certificate)
 		}
@@ -84,13 +89,25 @@ func (d *daemon) askForCertificate(own *pki.Credentials) (why error) {
 	return why
 }
 
+// keepsToken reports whether this machine can join again by itself.
+func (d *daemon) keepsToken() bool {
+	_, kept, _ := pki.KeptToken(d.options.Config.Node.Data)
+	return kept
+}
+
+// knows reports whether this node's log has a member.
+func (d *daemon) knows(id core.NodeID) bool {
+	return slices.ContainsFunc(d.otherMembers(), func(m status.MemberView) bool { return m.ID == id && m.Agreed != "" })
+}
+
 // hearsNobody reports whether this node is a member that reaches no other: it may have been
 // forgotten while it was off. Then nobody takes a stream from it, and only those who know its
-// address could tell it.
+// address could tell it. A machine that comes and goes may hear others that were off with it,
+// so for that it is enough to know no leader.
 func (d *daemon) hearsNobody() bool {
 	reply := <-d.Ask(d.ctx, status.Get{})
 	v, is := reply.Body.(status.View)
-	return is && v.Leader.ID == 0 && v.MembersAlive <= 1 && v.Uptime >= outcastEvery
+	return is && v.Leader.ID == 0 && (v.MembersAlive <= 1 || v.Health == "isolated" || d.keepsToken()) && v.Uptime >= outcastEvery
 }
 
 // elsewhere returns the addresses at which other members may be: those that discovery has

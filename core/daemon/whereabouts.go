@@ -7,8 +7,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"hb/core/config"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/wire"
 	"hb/netutil"
 )
 
@@ -48,36 +47,15 @@ type whereabouts struct {
 	automatic bool // the configuration names no address, so that choice decides
 	choice    netutil.Advertiser
 	memory    addressFile
-}
-
-// An addressFile keeps the address at which members have last reached this node for its
-// next start. The address holds only for the seeds with which it was stored, because new
-// seeds are a way to move a node to another network.
-type addressFile struct{ path, seeds string }
-
-func newAddressFile(conf *config.Config) addressFile {
-	return addressFile{filepath.Join(conf.Node.Data, "address"), fmt.Sprintf("seeds %q\n", conf.Cluster.Seeds)}
-}
-
-// load returns the address, or the zero Addr if the file is missing, damaged or outdated.
-func (f addressFile) load() netip.Addr {
-	text, _ := os.ReadFile(f.path)
-	first, rest, _ := strings.Cut(string(text), "\n")
-	a, err := netip.ParseAddr(first)
-	if err != nil || rest != f.seeds {
-		return netip.Addr{}
-	}
-	return a
-}
-
-func (f addressFile) save(a netip.Addr) error {
-	return os.WriteFile(f.path, []byte(a.String()+"\n"+f.seeds), 0o600)
+	last      addressMove
+	reported  bool // the log has last
 }
 
 // first settles it at the start. A fault of CodeBusy may pass by itself.
 func (p *whereabouts) first(conf *config.Config) *core.Fault {
 	p.memory = newAddressFile(conf)
-	p.choice.Proven = p.memory.load()
+	kept := p.memory.load()
+	p.choice.Proven, p.choice.Homes, p.choice.Fallback, p.last = kept.Proven, kept.Homes, kept.Move.Fallback, kept.Move
 	at, err := p.look(literal(conf.Cluster.Seeds))
 	var later *netutil.Absent
 	switch {
@@ -136,19 +114,28 @@ func (d *daemon) followMachine() {
 	check := time.NewTimer(checkEvery)
 	defer check.Stop()
 	if !p.automatic {
-		check.Stop()
+		p.last = addressMove{}
+	} else if p.choice.Proven.IsValid() {
+		d.checkAddress()
 	}
 	for {
 		select {
 		case <-changed:
 			d.lookAround()
+			check.Reset(calmAfter / 2)
 		case <-check.C:
+			if d.reportMove(); !p.automatic {
+				if !p.reported {
+					check.Reset(checkEvery)
+				}
+				continue
+			}
 			dialled, other := d.network.guard.Uses(p.choice.Current)
 			moved := p.choice.Proven != p.choice.Current && (dialled || p.choice.Proven.IsValid())
-			if other || moved || p.choice.Earlier.IsValid() || p.choice.Doubts() {
+			if other || moved || len(p.choice.Homes.Addrs) > 0 || p.choice.Earlier.IsValid() || p.choice.Doubts() {
 				d.checkAddress()
 			}
-			if dialled && !p.choice.Doubts() {
+			if dialled && !p.choice.Doubts() && !p.choice.Homes.Waiting() {
 				check.Reset(calmCheckEvery)
 			} else {
 				check.Reset(checkEvery)
@@ -217,25 +204,51 @@ func (d *daemon) lookAround() {
 func (d *daemon) checkAddress() {
 	p := &d.place
 	window := evidencePeriods * max(d.options.Config.Detector.Period, time.Second)
-	members, proven := d.otherMembers(), p.choice.Proven
+	now, members, proven := netutil.BootClock(), d.otherMembers(), p.choice.Proven
 	evidence := netutil.Evidence{Window: window, Heard: heardWithin(members, window)}
+	if netutil.IsHere(p.choice.Current) && !p.choice.Doubts() { // a move that is needed must not wait for this
+		evidence.Home = d.reachedHome(p.choice.Homes.Due(now), members)
+	}
 	if call := d.callUnheard(members, evidence.Heard); call != nil {
 		defer call.Close()
 	}
 	evidence.Contacts = d.network.guard.Contacts()
-	why, err := p.choice.Check(netutil.BootClock(), p.wanted(d.toward(members)), evidence)
+	why, err := p.choice.Check(now, p.wanted(d.toward(members)), evidence)
 	if err != nil {
 		return // an interface that hb.toml names is down, and may come back
 	}
-	if p.choice.Proven != proven {
-		if err := p.memory.save(p.choice.Proven); err != nil {
+	before := p.last
+	if p.last.Fallback = p.choice.Fallback; why != "" {
+		p.last = addressMove{From: p.told.Addr(), To: p.choice.Current, Fallback: p.choice.Fallback, Why: why, Wall: time.Now().UnixNano()}
+		if p.last.From == p.last.To { // it has started there
+			p.last.From = proven
+		}
+		d.logger.line(false, fmt.Sprintf("this node gives up the address %v, %s", p.last.From, why))
+		d.moveTo(netip.AddrPortFrom(p.choice.Current, p.told.Port()))
+	}
+	p.reported = p.reported && p.last == before
+	if p.choice.Proven != proven || p.last != before {
+		if err := p.memory.save(addressRecord{p.choice.Proven, p.choice.Homes, p.last}); err != nil {
 			d.logger.line(true, fmt.Sprintf("this node cannot store its address for the next start: %v", err))
 		}
 	}
-	if why != "" {
-		d.logger.line(false, fmt.Sprintf("this node gives up the address %v, %s", p.told.Addr(), why))
-		d.moveTo(netip.AddrPortFrom(p.choice.Current, p.told.Port()))
+	d.reportMove()
+}
+
+// reportMove asks the node to put the last move into the log, until it is there. If there was
+// none, that ends any fallback of which the log knows.
+func (d *daemon) reportMove() {
+	p, move := &d.place, &wire.AddressMove{}
+	if p.reported {
+		return
 	}
+	if m := p.last; m.Wall != 0 {
+		move = &wire.AddressMove{Id: m.Wall, From: m.From.String(), To: m.To.String(), Why: m.Why}
+		if m.Fallback.IsValid() {
+			move.Fallback = m.Fallback.String()
+		}
+	}
+	p.reported, _ = (<-d.Ask(d.ctx, node.Moved{Addr: p.told, Report: move})).Body.(bool)
 }
 
 // moveTo has the node advertise an address.

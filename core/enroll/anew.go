@@ -78,21 +78,35 @@ func (j Joining) anew(ctx context.Context) (*Admitted, error) {
 	if err := j.Local.Pause(ctx); err != nil {
 		return nil, err
 	}
-	keys, err := pki.NewKeys(j.Random)
+	p, previous := plan{Name: j.Name, Copied: j.NewMachine}, core.NodeID(0)
+	if _, comesAndGoes, _ := pki.KeptToken(j.Data); comesAndGoes && !j.NewMachine {
+		id, err := identityIn(j.Data)
+		if err != nil {
+			return nil, err
+		}
+		p.Tags, p.DroppedTags, previous = id.GetTags(), id.GetDroppedTags(), core.NodeID(id.GetNode())
+	}
+	ask := func(reuse bool) (*Admitted, error) {
+		keys, err := j.stage(p, reuse)
+		if err != nil {
+			return nil, err
+		}
+		a := j.application(keys, keys.Public().NodeID())
+		a.Previous = previous
+		return askAll(ctx, j, a)
+	}
+	got, err := ask(true)
+	if isForgotten(err) { // the keys of an earlier attempt
+		got, err = ask(false)
+	}
+	if err == nil {
+		err = j.save(staging(j.Data), got)
+	}
 	if err != nil {
 		return nil, err
 	}
-	got, err := askAll(ctx, j, j.application(keys, keys.Public().NodeID()))
-	if err != nil {
-		return nil, err
-	}
-	if got.Aside, err = SetAside(j.Data, j.NewMachine); err != nil {
-		return nil, err
-	}
-	if err := pki.SaveKeys(j.Data, keys); err != nil {
-		return nil, err
-	}
-	return got, got.Credentials.Save(j.Data)
+	got.Aside, err = Finish(j.Data)
+	return got, err
 }
 
 // SetAside moves the log and the credentials of a data directory to new directories in it, and
@@ -129,11 +143,15 @@ func isBusy(err error) bool {
 	return errors.As(err, &f) && f.Code == core.CodeBusy
 }
 
-// Again has a machine join as a new node whose cluster has forgotten it, as the error says by
-// which its node ended, if it was let in by a token that is for machines which come and go.
-// Without such a token nothing happens, and there is no answer.
+// Stranded is the message with which a node ends to join again, because only members answer
+// that its log does not have.
+const Stranded = "all members that this node knew have been replaced"
+
+// Again lets a machine join with the token that it has kept, after its node has ended because it
+// was forgotten or Stranded. Otherwise, or without such a token, it returns nil, nil. Unlike Join,
+// it fails unless the cluster confirms that the machine is a member.
 func Again(ctx context.Context, j Joining, ended error) (*Admitted, error) {
-	if !isForgotten(ended) {
+	if !isForgotten(ended) && asFault(ended).Message != Stranded {
 		return nil, nil
 	}
 	token, kept, err := pki.KeptToken(j.Data)
@@ -141,7 +159,11 @@ func Again(ctx context.Context, j Joining, ended error) (*Admitted, error) {
 		return nil, err
 	}
 	j.Token = token
-	return Join(ctx, j)
+	got, err := Join(ctx, j)
+	if err == nil && got.Doubt != nil {
+		return nil, got.Doubt
+	}
+	return got, err
 }
 
 // isForgotten reports whether a cluster refuses a machine because it was forgotten.

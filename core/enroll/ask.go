@@ -38,6 +38,8 @@ type Application struct {
 	Cluster core.ClusterID
 	// Replace has a dead holder of the name forgotten.
 	Replace bool
+	// Previous is the ID under which the machine was forgotten, if it is to keep its settings.
+	Previous core.NodeID
 	// Program is the version of hb.
 	Program string
 	// Now is the machine's clock.
@@ -63,10 +65,13 @@ type Admitted struct {
 	Aside string
 	// LogAside reports that the machine keeps its ID, but its log was set aside.
 	LogAside bool
+	// Replaced holds the settings of the member that Replace has removed, if any.
+	Replaced *wire.MemberSettings
+	// Server is the member that answered.
+	Server core.NodeID
 
-	server  core.NodeID // the member that answered
-	epoch   core.Epoch  // of that member's log; 0 from an older hb
-	byToken bool        // the member was shown the token
+	epoch   core.Epoch // of that member's log; 0 from an older hb
+	byToken bool       // the member was shown the token
 }
 
 // Ask asks the member at HOST:PORT. The error is a *core.Fault; final says that
@@ -108,7 +113,7 @@ func Ask(ctx context.Context, addr string, a Application) (got *Admitted, final 
 		return nil, false, noAnswer(err)
 	}
 	if got, final, err = a.judge(answer, ca); err == nil {
-		got.server, got.epoch, got.byToken = server.Node, core.Epoch(answer.Epoch), len(a.Token.Secret.Reveal()) > 0
+		got.Server, got.epoch, got.byToken = server.Node, core.Epoch(answer.Epoch), len(a.Token.Secret.Reveal()) > 0
 	}
 	return got, final, err
 }
@@ -126,7 +131,7 @@ func exchange(conn *tls.Conn, a Application) (*wire.Enrolled, error) {
 	public := a.Keys.Public()
 	said := wire.Marshal(&wire.Enroll{
 		Version: version, Program: a.Program, Token: a.Token.RawID(), Secret: a.Token.Secret.Reveal(),
-		Node: uint64(a.Node), Name: a.Name, SignKey: public.Sign, WrapKey: public.Wrap,
+		Node: uint64(a.Node), Previous: uint64(a.Previous), Name: a.Name, SignKey: public.Sign, WrapKey: public.Wrap,
 		Proof: a.Keys.Prove(proving, bound), Replace: a.Replace, WallNanos: a.Now().UnixNano(), Features: uint32(core.FeaturesNow),
 	})
 	if _, err := conn.Write(netutil.AppendFrame(nil, said)); err != nil {
@@ -158,7 +163,7 @@ func (a Application) judge(e *wire.Enrolled, ca []byte) (*Admitted, bool, error)
 	if f := c.Valid(a.Now()); f != nil {
 		return nil, true, f
 	}
-	return &Admitted{Credentials: c, ClusterName: e.ClusterName, Detector: e.Detector, ForgetAfter: time.Duration(e.ForgetAfterNanos)}, true, nil
+	return &Admitted{Credentials: c, ClusterName: e.ClusterName, Detector: e.Detector, ForgetAfter: time.Duration(e.ForgetAfterNanos), Replaced: e.Replaced}, true, nil
 }
 
 // noAnswer is the fault of an address where nobody lets anybody in.

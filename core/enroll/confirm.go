@@ -62,8 +62,8 @@ func (j Joining) confirm(ctx context.Context, own *pki.Credentials) (*Admitted, 
 		return nil, err
 	case err != nil:
 		return &Admitted{Credentials: own, Before: true, Doubt: asFault(err)}, nil
-	case got.server == own.Identity.Node && !running && !j.ready(ctx):
-		return nil, core.Faultf(core.CodeBadInput, "%s (%v) runs at %s: this machine is a copy of it", own.Identity.Name, got.server, got.By).
+	case got.Server == own.Identity.Node && !running && !j.ready(ctx):
+		return nil, core.Faultf(core.CodeBadInput, "%s (%v) runs at %s: this machine is a copy of it", own.Identity.Name, got.Server, got.By).
 			WithHint("hb join --new-machine TOKEN makes it a member of its own, if it has another host name or --name")
 	}
 	restart := unknown || j.outdated(ctx, got, running)
@@ -76,7 +76,7 @@ func (j Joining) confirm(ctx context.Context, own *pki.Credentials) (*Admitted, 
 	if restart {
 		return got, j.restart(ctx, got)
 	}
-	return got, got.Credentials.Save(j.Data)
+	return got, j.save(j.Data, got)
 }
 
 // identify asks the cluster for a certificate under the machine's present ID. It first asks
@@ -87,7 +87,7 @@ func (j Joining) identify(ctx context.Context, own *pki.Credentials, running boo
 	a.Token = pki.Token{CA: j.Token.CA}
 	member, final, err := askOnce(ctx, j, a)
 	switch {
-	case err == nil && (running || member.server == own.Identity.Node):
+	case err == nil && (running || member.Server == own.Identity.Node):
 		return member, false, nil
 	case err == nil: // the token may change when the cluster forgets it; a member does not need one
 		if got, _, err := askOnce(ctx, j.only(member.By), j.again(own)); err == nil {
@@ -140,7 +140,7 @@ func (j Joining) outdated(ctx context.Context, got *Admitted, running bool) bool
 	if log.Epoch != got.epoch && log.Epoch.Number() <= got.epoch.Number() {
 		return true
 	}
-	if _, known := log.Members[got.server]; known || len(log.Members) == 0 {
+	if _, known := log.Members[got.Server]; known || len(log.Members) == 0 {
 		return false
 	}
 	delete(log.Members, got.Credentials.Identity.Node)
@@ -215,5 +215,5 @@ func (j Joining) restart(ctx context.Context, got *Admitted) error {
 			return err
 		}
 	}
-	return got.Credentials.Save(j.Data)
+	return j.save(j.Data, got)
 }

@@ -146,7 +146,7 @@ func TestALogIsKeptWhileAMemberInItAnswers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if j.outdated(t.Context(), &Admitted{Credentials: own, server: id + 1}, true) {
+	if j.outdated(t.Context(), &Admitted{Credentials: own, Server: id + 1}, true) {
 		t.Errorf("a log with the members %v is outdated because a newer one has answered", n.log.Members)
 	}
 }

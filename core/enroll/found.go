@@ -119,9 +119,10 @@ func (f Founding) begin(st *store.Store) (*Founded, error) {
 	})
 	for _, step := range []func() error{
 		func() error { return failed },
+		func() error { return pki.DropFounding(f.Data) },
 		func() error { return pki.SaveKeys(f.Data, keys) },
+		func() error { return pki.MarkFounded(f.Data) }, // a certificate without the mark is a joiner's
 		func() error { return out.Credentials.Save(f.Data) },
-		func() error { return pki.MarkFounded(f.Data) },
 		func() error { return st.SaveSnapshot(snap, snap.GetMetadata().GetIndex(), true) },
 		func() error { return st.SaveIdentity(id) },
 	} {

@@ -37,7 +37,7 @@ type Joining struct {
 	// while ctx lasts, if some of them may let the machine in later.
 	Find func(ctx context.Context) ([]string, error)
 	// Waiting, unless nil, has Join ask again while ctx lasts if no member answers or none is
-	// found. It is called with the reason before each new try.
+	// found, or if the member to be replaced still counts as up. It is called with the reason before each new try.
 	Waiting func(why *core.Fault)
 }
 
@@ -45,17 +45,17 @@ type Joining struct {
 // is already a member of the token's cluster stays what it is (Admitted.Before). The
 // error is a *core.Fault; then nothing has changed but that keys may have been made.
 func Join(ctx context.Context, j Joining) (*Admitted, error) {
-	got, err := j.join(ctx)
-	if err != nil || !got.byToken {
-		return got, err
+	if unfinished(j.Data) {
+		if err := j.Local.Pause(ctx); err != nil {
+			return nil, err
+		}
+		if p, _ := loadPlan(j.Data); p.Copied && p.Name == j.Name {
+			j.NewMachine = false // the staged credentials are this machine's
+		}
+		if _, err := Finish(j.Data); err != nil {
+			return nil, err
+		}
 	}
-	if got.ForgetAfter == 0 {
-		return got, pki.DropToken(j.Data)
-	}
-	return got, pki.KeepToken(j.Data, j.Token)
-}
-
-func (j Joining) join(ctx context.Context) (*Admitted, error) {
 	own, err := pki.Load(j.Data)
 	switch {
 	case j.NewMachine:
@@ -68,6 +68,8 @@ func (j Joining) join(ctx context.Context) (*Admitted, error) {
 		return j.anew(ctx)
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, err
+	case j.Replace && store.HasIdentity(j.Data) && j.hasLogOfCluster(): // a leave was cut short
+		return j.anew(ctx)
 	}
 	keys, id, err := prepare(j.Data, j.Random)
 	if err != nil {
@@ -80,7 +82,30 @@ func (j Joining) join(ctx context.Context) (*Admitted, error) {
 	case err != nil:
 		return nil, err
 	}
-	return got, got.Credentials.Save(j.Data)
+	if err := pki.DropFounding(j.Data); err != nil {
+		return nil, err
+	}
+	return got, j.save(j.Data, got)
+}
+
+// hasLogOfCluster reports whether the data directory has a log of the token's cluster.
+func (j Joining) hasLogOfCluster() bool {
+	state, err := j.Look(j.Data)
+	return err == nil && pki.FingerprintOf(state.Authority()) == j.Token.CA
+}
+
+// save stores what a machine was given in dir. The certificate comes last, as it makes the
+// machine a member.
+func (j Joining) save(dir string, got *Admitted) (err error) {
+	if got.byToken && got.ForgetAfter != 0 {
+		err = pki.KeepToken(dir, j.Token)
+	} else if got.byToken {
+		err = pki.DropToken(dir)
+	}
+	if err != nil {
+		return err
+	}
+	return got.Credentials.Save(dir)
 }
 
 // application is what the machine says under these keys and this ID.
@@ -133,14 +158,19 @@ func askAll(ctx context.Context, j Joining, a Application) (*Admitted, error) {
 	var before *core.Fault // of the last whole round
 	for {
 		got, final, err := askOnce(ctx, j, a)
-		if final {
+		// The cluster may not have noticed yet that the machine to be replaced has died.
+		dying := err != nil && j.Replace && j.Waiting != nil && ledger.SaysNameInUse(asFault(err))
+		if final && !dying {
 			return got, err
 		}
 		why := asFault(err)
+		if dying && !final && before != nil { // the member has stopped asking the others
+			why = before
+		}
 		if ctx.Err() != nil && before != nil { // this round was cut short, which says nothing of the members
 			return nil, before
 		}
-		waits := j.Waiting != nil && why.Code == core.CodeNoNode
+		waits := dying || j.Waiting != nil && why.Code == core.CodeNoNode
 		if waits {
 			j.Waiting(why)
 		}

@@ -60,9 +60,9 @@ var (
 		"TWO MACHINES AND A WITNESS": `
 			web1: hb wait voters=3 && hb members | grep 'web3.*voter.*drained'`,
 		"MACHINES THAT COME AND GO": `
-			web3: systemctl enable --now hb-leave && systemctl stop hb-leave
-			web1: hb members | grep 'web3.*left' && hb token create
-			web3: systemctl disable hb-leave && hb join TOKEN`,
+			web3: hb join --replace --timeout 5m --seed exec:/usr/local/bin/peers TOKEN && hb leave --yes
+			web3: hb join --replace --timeout 5m --seed exec:/usr/local/bin/peers TOKEN
+			web1: hb wait members=3 && hb voters set 3`,
 		"IPV6": `
 			web1: hb wait members=2 && hb members | grep 'web2.*fd00::2'
 			web2: hb init --no-start --config /tmp/six/hb.toml --data /tmp/six 2>&1 | grep 'so its node listens on \[::\]$'`,

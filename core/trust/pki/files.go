@@ -162,6 +162,34 @@ func Remove(data string) error {
 	return os.RemoveAll(filepath.Join(data, dirName))
 }
 
+// Move durably moves the credentials of one directory to a data directory that has none.
+func Move(from, data string) error {
+	to := filepath.Join(data, dirName)
+	err := os.Rename(filepath.Join(from, dirName), to)
+	if err == nil {
+		err = replace.SyncName(to)
+	}
+	if err != nil {
+		return core.Faultf(core.CodeIO, "cannot store credentials in %s: %v", to, err)
+	}
+	return nil
+}
+
+// DropFounding durably deletes the certificate and the mark of a founding that was cut short.
+func DropFounding(data string) error {
+	for _, name := range []string{certName, markName} {
+		path := filepath.Join(data, dirName, name)
+		err := os.Remove(path)
+		if err == nil {
+			err = replace.SyncName(path)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return core.Faultf(core.CodeIO, "%v", err)
+		}
+	}
+	return nil
+}
+
 // SetAside moves a node's credentials out of the way, durably, within its data
 // directory, and says where to; empty if there were none.
 func SetAside(data string) (string, error) {
