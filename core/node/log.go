@@ -60,6 +60,7 @@ func (n *Node) carryLogNews(f replog.Effect) {
 	case replog.Deposed:
 		n.deposed()
 	case replog.LeaderIs:
+		n.commit.LeaderChanged()
 		n.leaderChanged()
 	case replog.Diverged:
 		leader, _ := n.nodeOf(f.Leader)

@@ -9,6 +9,8 @@ type Part struct {
 	Voters []core.RaftID
 	// Joint says that they are in the middle of a change.
 	Joint bool
+	// Leads says that it is the leader of Term.
+	Leads bool
 	// Doubt says that its log's end was torn, so that it may have promised more.
 	Doubt bool
 	// Applied is how far that is, Last the last entry on this disk.
@@ -25,6 +27,6 @@ func (n *Node) Part() Part {
 	return Part{
 		Key:  uint32(n.keys.Newest()),
 		Raft: n.self.Raft, Voters: n.replog.Voters(), Joint: n.replog.Joint(), Doubt: n.replog.Doubts(),
-		Applied: n.ledger.Applied(), Last: n.replog.LastIndex(), Term: n.replog.Term(),
+		Applied: n.ledger.Applied(), Last: n.replog.LastIndex(), Term: n.replog.Term(), Leads: n.replog.Leading(),
 	}
 }

@@ -14,27 +14,38 @@ type chaos struct {
 	luck   *rand.Rand
 	faults Faults
 	end    moment
-	kinds  []func()
+	kinds  []func(*chaos)
 	// count says how many faults there were.
 	count int
 	wound wound
+	// oneVoter says that an operator has asked for a single voter, whose disk must stay sound.
+	oneVoter bool
+}
+
+// A faultKind is a weight of Faults, and the fault that it stands for.
+type faultKind struct {
+	weight *int
+	strike func(*chaos)
+}
+
+func (f *Faults) kinds() []faultKind {
+	return []faultKind{
+		{&f.Pause, (*chaos).pause}, {&f.Kill, (*chaos).kill}, {&f.Runner, (*chaos).runner}, {&f.Power, (*chaos).power},
+		{&f.Blackout, (*chaos).blackout}, {&f.Partition, (*chaos).partition}, {&f.OneWay, (*chaos).oneWay}, {&f.Loss, (*chaos).loss},
+		{&f.SlowDisk, (*chaos).slowDisk}, {&f.Clock, (*chaos).clock}, {&f.Stop, (*chaos).stop}, {&f.Rot, (*chaos).rot},
+		{&f.Wipe, (*chaos).wipe}, {&f.FailSync, (*chaos).failSync}, {&f.Full, (*chaos).full}, {&f.WrongClock, (*chaos).wrongClock},
+		{&f.RollBack, (*chaos).rollBack}, {&f.Sever, (*chaos).sever}, {&f.Move, (*chaos).move}, {&f.Removal, (*chaos).removal},
+		{&f.Reload, (*chaos).reload}, {&f.Firewall, (*chaos).firewall}, {&f.Link, (*chaos).link}, {&f.Stall, (*chaos).stall},
+		{&f.HungDisk, (*chaos).hungDisk}, {&f.SlowStorage, (*chaos).slowStorage}, {&f.Freeze, (*chaos).freeze}, {&f.Voters, (*chaos).changeVoters},
+		{&f.Leave, (*chaos).leave},
+	}
 }
 
 // newChaos makes faults from now until the end.
 func newChaos(w *World, f Faults, end moment) *chaos {
 	c := &chaos{w: w, luck: w.chance("faults"), faults: f, end: end}
-	for _, kind := range []struct {
-		weight int
-		strike func()
-	}{
-		{f.Pause, c.pause}, {f.Kill, c.kill}, {f.Runner, c.runner}, {f.Power, c.power}, {f.Blackout, c.blackout},
-		{f.Partition, c.partition}, {f.OneWay, c.oneWay}, {f.Loss, c.loss},
-		{f.SlowDisk, c.slowDisk}, {f.Clock, c.clock}, {f.Stop, c.stop},
-		{f.Rot, c.rot}, {f.Wipe, c.wipe}, {f.FailSync, c.failSync}, {f.Full, c.full},
-		{f.WrongClock, c.wrongClock}, {f.RollBack, c.rollBack},
-		{f.Sever, c.sever}, {f.Move, c.move}, {f.Removal, c.removal}, {f.Reload, c.reload}, {f.Firewall, c.firewall}, {f.Link, c.link}, {f.Stall, c.stall},
-	} {
-		for range kind.weight {
+	for _, kind := range f.kinds() {
+		for range *kind.weight {
 			c.kinds = append(c.kinds, kind.strike)
 		}
 	}
@@ -50,7 +61,7 @@ func (c *chaos) wait() {
 			return
 		}
 		c.count++
-		c.kinds[c.luck.IntN(len(c.kinds))]()
+		c.kinds[c.luck.IntN(len(c.kinds))](c)
 		c.wait()
 	})
 }
@@ -61,8 +72,9 @@ func (c *chaos) lasting() time.Duration {
 	if c.luck.IntN(25) == 0 {
 		return max(0, min(core.Lease+time.Duration(c.luck.Int64N(int64(2*core.Lease))), c.end-c.w.now))
 	}
-	d := 20*time.Millisecond + time.Duration(c.luck.ExpFloat64()*float64(2*time.Second))
-	return max(0, min(d, 8*time.Second, c.end-c.w.now))
+	mean := or(c.faults.Length, 2*time.Second)
+	d := 20*time.Millisecond + time.Duration(c.luck.ExpFloat64()*float64(mean))
+	return max(0, min(d, 4*mean, c.end-c.w.now))
 }
 
 // victim is any host, the leader twice as often as its share.
@@ -201,6 +213,30 @@ func (c *chaos) slowDisk() {
 	i := c.victim()
 	c.w.SlowDisk(i, 10+c.luck.IntN(300))
 	c.w.after(c.lasting(), func() { c.w.SlowDisk(i, 1) })
+}
+
+func (c *chaos) hungDisk() { c.w.StallDisk(c.victim(), min(10*c.lasting(), c.end-c.w.now)) }
+
+// slowStorage stalls all disks, or makes their syncs take up to five seconds.
+func (c *chaos) slowStorage() {
+	lasting, stall := min(2*c.lasting(), c.end-c.w.now), c.luck.IntN(3) == 0
+	// A snapshot takes three syncs, and must not outlast the faults.
+	delay := min(5*time.Second>>c.luck.IntN(6), (c.end-c.w.now-lasting)/3)
+	for i := range c.w.hosts {
+		if stall {
+			c.w.StallDisk(i, lasting)
+			continue
+		}
+		c.w.DelaySyncs(i, delay)
+		c.w.after(lasting, func() { c.w.DelaySyncs(i, 0) })
+	}
+}
+
+func (c *chaos) freeze() {
+	lasting := c.lasting()
+	for i := range c.w.hosts {
+		c.w.Pause(i, lasting)
+	}
 }
 
 func (c *chaos) clock() {

@@ -43,6 +43,9 @@ func (d *disaster) backUp() {
 		w.after(time.Second, d.backUp)
 		return
 	}
+	if w.now >= w.options.Time {
+		return
+	}
 	if d.host < 0 || !w.hasThreeVoters() || w.hosts[d.host].part.Last != w.referee.log.end() ||
 		w.referee.ledger.Wall() > int64(epoch+w.now) {
 		w.after(time.Second, d.backUp)

@@ -88,7 +88,6 @@
 //
 // # Limits
 //
-// A leader without followers sends no frames, so World.Leader does not see it.
 // A Step takes no virtual time unless Options.Cores is set; then the hosts share a
 // processor, and pay for each step, packet and handshake (cpu.go). Clocks jump but do
 // not drift.

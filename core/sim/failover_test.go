@@ -91,3 +91,28 @@ func follow(b *testing.B, w *World, limit time.Duration, ask node.Request, hosts
 		}
 	}
 }
+
+func TestOnLongLinksALeaderIsReplacedInFewTerms(t *testing.T) {
+	const runs = 10
+	var terms uint64
+	var took time.Duration
+	for seed := range uint64(runs) {
+		w := startVoters(t, seed, 3+2*int(seed%2))
+		for a := range w.hosts {
+			for b := range a {
+				setBoth(w, a, b, Link{Delay: longestTrip / 2, Loss: 0.02})
+			}
+		}
+		pass(t, w, 20*time.Second)
+		began, term := w.now, w.referee.log.term()
+		w.PowerCut(w.Leader())
+		until(t, w, time.Minute, func() bool { return w.referee.log.term() > term })
+		took += w.now - began
+		pass(t, w, 10*time.Second)
+		terms += w.referee.log.term() - term
+		w.Close()
+	}
+	if terms > 2*runs {
+		t.Errorf("%d terms and %v for %d elections", terms, took, runs)
+	}
+}

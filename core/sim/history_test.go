@@ -29,13 +29,6 @@ func shown(v *Watcher) string {
 	return strings.Join(values, " ")
 }
 
-// forgetAfter strikes from the books what was committed after a snapshot of the ledger, for
-// a test in which Raft loses it.
-func forgetAfter(w *World, body []byte, index uint64) {
-	w.referee.recovered(index, index, body)
-	w.referee.promises, w.referee.fences = promiseBook{}, fenceBook{}
-}
-
 // One voter is put back to an earlier copy and elects a leader with one that was off. The
 // third voter, and a member that followed it, have committed what that leader never had.
 func TestMembersWithAnotherHistoryStop(t *testing.T) {

@@ -3,7 +3,6 @@ package sim
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -110,10 +109,4 @@ func TestAVoterCutOffDuringSeveralRotationsFindsTheKeyInTheLog(t *testing.T) {
 	until(t, w, 20*time.Second, func() bool { return w.keyedAlike(g) })
 	t.Logf("it had the key %v after it was back", w.Now()-back)
 	until(t, w, 20*time.Second, func() bool { return w.everywhere(t, w.hosts[away].name, core.Alive) })
-}
-
-// votes says whether a host's node is a voter, as it knows itself.
-func (w *World) votes(i int) bool {
-	own := w.Node(i).Part()
-	return slices.Contains(own.Voters, own.Raft)
 }

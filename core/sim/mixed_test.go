@@ -23,7 +23,9 @@ func TestUnderFaultsAMixedClusterWritesOnlyWhatC8919887Reads(t *testing.T) {
 
 func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {
 	for seed := uint64(1); seed <= 3; seed += 2 { // odd seeds keep their whole log
-		w := New(Options{Seed: seed, Time: 45 * time.Second, Faults: AllFaults()})
+		faults := AllFaults()
+		faults.Disaster = 0 // a restore would drop the log before it is looked at
+		w := New(Options{Seed: seed, Time: 45 * time.Second, Faults: faults})
 		t.Cleanup(w.Close)
 		for _, old := range []int{0, 2, 3} { // the operator removes two members at the end
 			w.Install(old, level)
@@ -41,6 +43,7 @@ func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {
 				t.Errorf("seed %d: %s does not know all of %v", seed, release, more)
 			}
 		}
+		until(t, w, 10*time.Second, func() bool { return w.Leader() >= 0 })
 		log := w.Ask(w.Leader(), status.FollowLog{})
 		until(t, w, 10*time.Second, func() bool { return log.Done })
 		all := &wire.Entry{}

@@ -169,12 +169,13 @@ func (o *operator) member() core.NodeID {
 // changes the voters, has one member leave and forgets another. The rest must go on.
 func (o *operator) shrink() {
 	w := o.w
-	if len(w.hosts) < 5 {
+	if len(w.hosts) < 5 || w.broken != nil {
 		return
 	}
 	order := o.luck.Perm(len(w.hosts))
 	stays, leaves, forgotten := order[0], order[1], order[2]
 	o.request(stays, tasks.Delete{Task: o.task()})
+	o.clearWishes(stays)
 	o.require(stays, node.SetVoters{Target: 3 + 2*o.luck.IntN(2)})
 	if w.broken != nil {
 		return
@@ -193,6 +194,15 @@ func (o *operator) shrink() {
 	o.require(stays, node.AppendNote{Text: []byte("the last note")})
 }
 
+// clearWishes takes back the promotions and demotions that were made during the faults.
+func (o *operator) clearWishes(at int) {
+	for _, m := range o.w.referee.ledger.Members() {
+		if ledger.Vote(m.Vote) != ledger.VoteAuto && m.State != ledger.Left {
+			o.require(at, node.SetVote{Node: core.NodeID(m.Row.Id)})
+		}
+	}
+}
+
 // awaitVoters waits until every voter that a host knows of runs, so that any one may be
 // stopped. A voter that has lost its log is replaced only after a while.
 func (o *operator) awaitVoters(at int) {
@@ -202,7 +212,7 @@ func (o *operator) awaitVoters(at int) {
 	}
 	for end := w.now + adminLimit; w.broken == nil; _ = w.For(100 * time.Millisecond) {
 		part := w.Node(at).Part()
-		if !part.Joint && !slices.ContainsFunc(part.Voters, missing) {
+		if !part.Joint && len(part.Voters) >= 3 && !slices.ContainsFunc(part.Voters, missing) {
 			return
 		}
 		if w.now > end {
@@ -228,7 +238,7 @@ func (o *operator) require(host int, q node.Request) {
 			return
 		}
 		if o.w.now > end {
-			o.w.fail("a healthy cluster can shrink", "%s: %T: %s", o.w.hosts[host].name, q, f)
+			o.w.fail("a healthy cluster serves its operator", "%s: %T: %s", o.w.hosts[host].name, q, f)
 		}
 	}
 }

@@ -50,6 +50,8 @@ type Options struct {
 	// Lasting is the chance, in percent, that some links stay broken when the faults
 	// end, and work must finish all the same (liveness.go).
 	Lasting int
+	// Drills has Run end with a recovery or a rollback of a second cluster (drill.go).
+	Drills bool
 	// Clients is how many clients work during Run; default 4.
 	Clients int
 	// Watch sees every call of a client when it is over, and every task when the
@@ -82,6 +84,8 @@ type Storage struct {
 type Faults struct {
 	// Every is the mean time between two faults; default 1.5 s.
 	Every time.Duration
+	// Length is the mean time that a fault lasts; default 2 s.
+	Length time.Duration
 	// Pause stops a process for a while (SIGSTOP); its mail waits.
 	Pause int
 	// Kill ends a process (SIGKILL) and starts it again later; its tasks go on.
@@ -134,12 +138,17 @@ type Faults struct {
 	Stall int
 	// Link breaks some links for a while, in one of the ways of Link.
 	Link int
+	// HungDisk stalls one disk; SlowStorage slows or stalls all at once; Freeze pauses all processes.
+	HungDisk, SlowStorage, Freeze int
+	// Voters has an operator change the number of voters, or promote or demote a member. Leave has
+	// a member leave, and a new one take its host.
+	Voters, Leave int
 }
 
 // none reports whether nothing goes wrong.
 func (f Faults) none() bool { return f == Faults{Every: f.Every} }
 
-// AllFaults is every kind of fault, in the proportions of scripts/soak seeds.
+// AllFaults is every kind of fault, in the proportions that DrawOptions varies.
 func AllFaults() Faults {
 	return Faults{
 		Every: 1500 * time.Millisecond,
@@ -147,8 +156,23 @@ func AllFaults() Faults {
 		Loss: 2, SlowDisk: 2, Clock: 1, Stop: 1, Ambush: 10,
 		WrongClock: 2, RollBack: 2, Disaster: 25,
 		Rot: 2, Wipe: 1, FailSync: 1, Full: 2, Sever: 1, Move: 1, Removal: 1, Reload: 2, Firewall: 3,
-		Link: 2, Stall: 1,
+		Link: 2, Stall: 1, HungDisk: 1, SlowStorage: 1, Freeze: 1, Voters: 3, Leave: 1,
 	}
+}
+
+// DrawOptions returns the run of a seed. Each seed has only some kinds of faults, at its own rate
+// and strength: where all kinds strike, each hides what a series of another would lead to.
+func DrawOptions(seed uint64) Options {
+	luck, f := chance(seed, "options"), AllFaults()
+	share := 0.15 + 0.85*luck.Float64()
+	for _, kind := range f.kinds() {
+		if *kind.weight *= 1 + luck.IntN(4); luck.Float64() > share {
+			*kind.weight = 0
+		}
+	}
+	f.Every, f.Length, f.Ambush = 750*time.Millisecond<<luck.IntN(3), time.Second<<luck.IntN(3), float64(10*luck.IntN(3))
+	voters := []int{1, 3, 3, 3, 3, 3, 5, 5}[luck.IntN(8)]
+	return Options{Seed: seed, Nodes: 5, Voters: voters, Time: time.Minute, Faults: f, Lasting: 50, Drills: true}
 }
 
 func (o Options) withDefaults() Options {

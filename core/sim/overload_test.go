@@ -56,6 +56,7 @@ func TestMembersThatShareAProcessorFormAClusterAndFormItAgain(t *testing.T) {
 		cores float64
 		limit time.Duration
 	}{
+		{"200 on two cores", 200, 2, 20 * time.Second},
 		{"60 on a third of a core", 60, 0.3, 70 * time.Second},
 		{"3 on a hundredth of a core each", 3, 0.03, 20 * time.Second},
 	} {

@@ -20,6 +20,7 @@ type frameHead struct {
 	// election says that it belongs to an election or a snapshot, task that it
 	// is about a task: what is worth an ambush.
 	election, task bool
+	preVote        bool
 }
 
 // peekDatagram sees the engine's heartbeats; other datagrams concern nobody.
@@ -79,6 +80,8 @@ func (f *frameHead) peekRaft(data []byte) {
 	switch raftpb.MessageType(what) {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap, raftpb.MsgTimeoutNow:
 		f.leads = true
+	case raftpb.MsgPreVote:
+		f.preVote = true
 	}
 	switch raftpb.MessageType(what) {
 	case raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgTimeoutNow, raftpb.MsgSnap:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 	"time"
@@ -21,10 +22,10 @@ func torn(t *testing.T, seed uint64) (w *World, late, ill, gone int, ids []core.
 	ill, late = (gone+1)%3, (gone+2)%3
 	w.Partition([]int{late}, []int{ill, gone})
 	ids = append(ids, busy(t, w, gone, 5)...)
-	for range 10 {
-		w.Submit(gone, Work, "100ms")
-	}
-	pass(t, w, time.Duration(seed%13)*300*time.Microsecond)
+	pass(t, w, 20*time.Millisecond)
+	w.StallDisk(ill, 50*time.Millisecond)
+	w.Ask(gone, node.AppendNote{Text: bytes.Repeat([]byte("many sectors "), 1000)})
+	pass(t, w, 10*time.Millisecond)
 	w.PowerCut(ill, gone)
 	w.Heal()
 	w.Restart(ill)

@@ -46,7 +46,7 @@ func TestACertificateThatHasEndedIsReplacedForMembersOnly(t *testing.T) {
 	if voter < 0 || member < 0 {
 		t.Fatalf("voter n%d, member n%d", voter+1, member+1)
 	}
-	reach(t, w, time.Minute, node.Condition{Kind: "members", N: 5}, node.Condition{Kind: "voters", N: 3}, node.Condition{Kind: "leader"})
+	reach(t, w, time.Minute, node.Condition{Kind: "members", N: 5}, node.Condition{Kind: "voters", N: 3}, node.Condition{Kind: "ready"})
 
 	ask := func(at int, id core.NodeID, key byte) any {
 		t.Helper()

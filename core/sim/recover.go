@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -26,6 +27,7 @@ func (w *World) Recover(own int, others ...int) (*recovery.Plan, error) {
 		if err != nil {
 			return nil, err
 		}
+		s.Marks = &w.marks
 		all = append(all, s)
 	}
 	luck := w.chance(fmt.Sprintf("recovery %d at %s", own, w.now))
@@ -101,7 +103,11 @@ func (w *World) PutBack(i int, disk *Disk) {
 // Snapshot returns the agreed ledger as the file that hb snapshot save writes.
 func (w *World) Snapshot() []byte {
 	r := w.referee
-	return wire.EncodeSnapshot(replog.Alone(1, r.ledger.Applied(), max(1, r.log.term()), r.ledger.Encode()))
+	file := bytes.NewBuffer(wire.EncodeSnapshot(replog.Alone(1, r.ledger.Applied(), max(1, r.log.term()), r.ledger.Encode())))
+	if r.ledger.HasArchived() {
+		r.check("a history can be read and written", r.records.Export(file, 0, r.ledger.LastArchived()))
+	}
+	return file.Bytes()
 }
 
 // Restore makes a host that is down the only voter of a new epoch that begins with a

@@ -36,6 +36,9 @@ type referee struct {
 	ledger   *ledger.State
 	// reconfigured is when the voters or learners changed last.
 	reconfigured moment
+	preVotes     int
+	// forked says that some members have a history that the cluster has lost.
+	forked bool
 	// saved is the checksum of every snapshot's body, by index.
 	saved map[uint64]uint64
 	// who is the identity of each host's node, as its frames say.
@@ -79,6 +82,11 @@ func (r *referee) follow(h *host) {
 
 // told is one node telling one committed entry.
 func (r *referee) told(h *host, rec status.LogRecord) {
+	if n := r.w.Node(h.i); n != nil && rec.Kind == "empty" { // an only voter sends no frame that shows it
+		if p := n.Part(); p.Leads {
+			r.frame(h, frameHead{from: uint64(n.ID()), leads: true, term: p.Term, raft: uint64(p.Raft)})
+		}
+	}
 	entry := &wire.Entry{WallNanos: rec.Wall, Commands: rec.Commands}
 	sum := xxhash.New()
 	sum.WriteString(rec.Kind)
@@ -197,6 +205,9 @@ func (r *referee) frame(h *host, f frameHead) {
 	if before := r.who[h.i]; before != core.NodeID(f.from) {
 		r.who[h.i] = core.NodeID(f.from)
 	}
+	if f.preVote {
+		r.preVotes++
+	}
 	if f.leads {
 		r.raft[f.raft] = h.i
 		r.check("one leader a term", r.leaders.claim(f.term, f.raft))
@@ -208,6 +219,9 @@ func (r *referee) frame(h *host, f frameHead) {
 
 // snapshot compares a snapshot with those of other nodes at the same index.
 func (r *referee) snapshot(h *host, index uint64, body []byte) {
+	if r.forked {
+		return
+	}
 	sum := xxhash.Sum64(body)
 	if before, ok := r.saved[index]; ok && before != sum {
 		r.w.fail("equal logs mean equal states", "%s: its snapshot at %d differs from another's", h.name, index)

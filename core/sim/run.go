@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/mark"
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/status"
@@ -30,6 +31,10 @@ type Report struct {
 	Tasks, Executions int
 	// Terms is how many terms had a leader.
 	Terms int
+	// PreVotes is how many were asked for. A handover needs none.
+	PreVotes int
+	// Marks are the rare branches that the nodes took.
+	Marks mark.Set
 }
 
 // settling is how much of the quiet time clients still begin new things in.
@@ -40,7 +45,11 @@ func Run(o Options) (Report, error) {
 	o.Sealed = o.Sealed || o.Seed%3 == 0
 	w := New(o)
 	defer w.Close()
-	return w.run()
+	report, err := w.run()
+	if err == nil && o.Drills {
+		err = drill(o, &report)
+	}
+	return report, err
 }
 
 func (w *World) run() (Report, error) {
@@ -74,7 +83,7 @@ func (w *World) run() (Report, error) {
 		operator.shrink()
 	}
 	disaster.strike()
-	report.Hash = w.Hash()
+	report.Hash, report.Marks = w.Hash(), w.marks
 	return report, w.Err()
 }
 
@@ -95,7 +104,7 @@ func (w *World) calm() {
 func (w *World) report() Report {
 	r := Report{
 		Seed: w.options.Seed, Hash: w.Hash(), Steps: w.steps, Entries: uint64(len(w.referee.log.entries)),
-		Executions: len(w.referee.runs.runs), Terms: len(w.referee.leaders.terms),
+		Executions: len(w.referee.runs.runs), Terms: len(w.referee.leaders.terms), PreVotes: w.referee.preVotes,
 	}
 	if w.chaos != nil {
 		r.Faults = w.chaos.count
@@ -179,9 +188,14 @@ const caughtUp = 5 * time.Second
 
 // agree asks every node who leads and what it has, and compares.
 func (w *World) agree() {
-	w.followed()
-	leaders := w.askAll(status.GetLeader{})
-	lists := w.askAll(tasks.List{})
+	var leaders, lists []any
+	for range 5 { // an entry that comes between the answers makes them differ
+		w.followed()
+		end := w.referee.log.end()
+		if leaders, lists = w.askAll(status.GetLeader{}), w.askAll(tasks.List{}); w.referee.log.end() == end {
+			break
+		}
+	}
 	if w.broken != nil {
 		return
 	}

@@ -27,7 +27,7 @@ func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
 	all := reflect.ValueOf(AllFaults())
 	for i := range all.NumField() {
 		name := all.Type().Field(i).Name
-		if name == "Every" {
+		if name == "Every" || name == "Length" {
 			continue
 		}
 		if all.Field(i).IsZero() {
@@ -65,9 +65,10 @@ func TestClustersOfAnySizeRun(t *testing.T) {
 	}
 }
 
+// The clients drain members and roll over them, so leaders hand over. But no voter times out.
 func TestWithoutFaultsNothingIsLostOrRunTwice(t *testing.T) {
-	report := simulate(t, Options{Seed: 26}) // in which no leader is drained
-	if report.Faults != 0 || report.Starts != 5 || report.Terms > 2 || report.Tasks < 100 {
+	report := simulate(t, Options{Seed: 15})
+	if report.Faults != 0 || report.Starts != 5 || report.PreVotes > 0 || report.Tasks < 100 {
 		t.Fatalf("%+v", report)
 	}
 }

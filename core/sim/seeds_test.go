@@ -24,7 +24,8 @@ func TestSeeds(t *testing.T) {
 		first, last = *oneSeed, *oneSeed
 	}
 	for seed := first; seed <= last; seed++ {
-		o := Options{Seed: seed, Faults: AllFaults(), Time: *duration}
+		o := DrawOptions(seed)
+		o.Time = *duration
 		if *tracing {
 			o.Trace = os.Stdout
 		}

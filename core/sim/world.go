@@ -135,21 +135,22 @@ type Violation struct {
 }
 
 func newViolation(w *World, invariant, detail string) *Violation {
-	o := w.options
-	v := &Violation{
-		Seed: o.Seed, Invariant: invariant, Detail: detail, At: w.now, Lines: w.trace.tail(40),
-		Replay: fmt.Sprintf("scripts/soak seeds --seed %d --nodes %d --time %s --trace", o.Seed, o.Nodes, o.Time),
-	}
+	return &Violation{Seed: w.options.Seed, Invariant: invariant, Detail: detail, At: w.now, Lines: w.trace.tail(40), Replay: replayCommand(w.options)}
+}
+
+// replayCommand returns the command that traces a run.
+func replayCommand(o Options) string {
+	command := fmt.Sprintf("scripts/soak seeds --seed %d --nodes %d --time %s --trace", o.Seed, o.Nodes, o.Time)
 	if o.Faults.none() {
-		v.Replay += " --calm"
+		command += " --calm"
 	}
 	if o.Detector != "" {
-		v.Replay += " --detector " + o.Detector
+		command += " --detector " + o.Detector
 	}
 	if o.Spread != "" {
-		v.Replay += " --spread " + o.Spread
+		command += " --spread " + o.Spread
 	}
-	return v
+	return command
 }
 
 // Error gives all of it, over several lines.

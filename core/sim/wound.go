@@ -14,10 +14,11 @@ import (
 
 // wound is the last disk that lost something.
 type wound struct {
-	open bool
-	gone bool // its node never comes back
-	host int
-	raft core.RaftID // under which it may have promised what it lost; 0: nothing yet
+	open    bool
+	gone    bool // its node never comes back
+	leaving bool // its node is leaving, and still has the disk
+	host    int
+	raft    core.RaftID // under which it may have promised what it lost; 0: nothing yet
 	// level is the end of the longest log anywhere when it happened: whoever has
 	// applied that much holds all that the disk may have acknowledged.
 	level uint64
@@ -25,7 +26,7 @@ type wound struct {
 
 // inflict lets a disk lose something, unless that could be too much.
 func (c *chaos) inflict(i int, lose func()) {
-	if c.wound.open && !c.healed() {
+	if c.oneVoter || c.wound.open && !c.healed() {
 		return
 	}
 	furthest, level := c.w.hosts[i], uint64(0)
@@ -47,6 +48,9 @@ func (c *chaos) inflict(i int, lose func()) {
 // votes no more, or it has been given again what it lost.
 func (c *chaos) healed() bool {
 	d, h := &c.wound, c.w.hosts[c.wound.host]
+	if d.leaving {
+		return false
+	}
 	if d.raft == 0 {
 		d.open = false
 	} else if h.up() {

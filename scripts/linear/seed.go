@@ -3,14 +3,13 @@ package linear
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"hb/core/sim"
 )
 
 // SeedOptions returns the simulation that the tests and scripts/soak run for a seed.
 func SeedOptions(seed uint64) sim.Options {
-	return sim.Options{Seed: seed, Nodes: 5, Time: time.Minute, Faults: sim.AllFaults(), Lasting: 50}
+	return sim.DrawOptions(seed)
 }
 
 // Simulate runs a simulation and checks that what its clients saw is linearizable.

@@ -290,3 +290,48 @@ func TestAnOverloadedVoterSoonLearnsThatItWasReplaced(t *testing.T) {
 	w.cut = nil
 	w.until("it has caught up", 20*time.Second, w.level)
 }
+
+func TestALeaderThatDiesWhileItWritesIsReplacedAtOnce(t *testing.T) {
+	for seed := range uint64(40) {
+		w := newWorld(t, seed)
+		w.cluster(3)
+		old := w.leader()
+		w.propose(old, "last") // which reaches each follower before or after the news of the death
+		w.crash(old, true)
+		w.until("another leads", 50*time.Millisecond, func() bool { return w.leader() != nil })
+	}
+}
+
+func TestBusySlowDisksSplitNoVote(t *testing.T) {
+	for seed := range uint64(20) {
+		w := newWorld(t, seed)
+		w.cluster(3)
+		w.run(time.Second)
+		old, term := w.leader(), w.leader().log.Term()
+		for _, s := range w.sites {
+			s.busy = w.now.Add(3 * time.Second)
+		}
+		w.propose(old, "last")
+		w.run(100 * time.Millisecond)
+		w.crash(old, true)
+		w.until("another leads", 10*time.Second, func() bool { return w.leader() != nil })
+		if got := w.leader().log.Term(); got != term+1 {
+			t.Errorf("seed %d: term %d follows %d", seed, got, term)
+		}
+	}
+}
+
+func TestAnIdleFollowerIsWokenOnlyByHeartbeats(t *testing.T) {
+	w := newWorld(t, 1)
+	w.cluster(3)
+	w.run(time.Second)
+	s, timers := w.follower(), 0
+	for end := w.now.Add(100 * DefaultTick); w.now < end; w.happen() {
+		if w.events.Next() == s.log.Next() {
+			timers++
+		}
+	}
+	if timers > 10 {
+		t.Errorf("its timer fired %d times in 100 ticks", timers)
+	}
+}

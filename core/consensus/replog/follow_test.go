@@ -127,7 +127,7 @@ func TestALostSnapshotMessageIsSentAgain(t *testing.T) {
 	w.run(2 * time.Second)
 	w.write("a", 60)
 	w.start(away)
-	w.until("the leader sends a snapshot", 5*time.Second, func() bool { return leader.log.lead.snapshots != nil })
+	w.until("the leader sends a snapshot", 5*time.Second, func() bool { return len(leader.log.lead.snapshots) > 0 })
 	w.cut = func(a, b int) bool { return a == away.n || b == away.n }
 	w.run(500 * time.Millisecond)
 	w.cut = nil

@@ -18,7 +18,7 @@ const verifyPause = 5 * time.Second
 type verification struct {
 	ticket, commit uint64 // of the last question
 	next           core.Instant
-	needed         bool // this node has taken entries whose history it could not check
+	needed         bool // this node may have taken entries of another history
 }
 
 // DigestAt returns the digest of this node's history at an index, or nil if it is not known.
@@ -50,10 +50,13 @@ func (p *Pipeline) Continues(page *wire.Page) bool {
 	return true
 }
 
+// LeaderChanged has a voter verify its history, since Raft compares only terms.
+func (p *Pipeline) LeaderChanged() { p.verification.needed = true }
+
 // HeardLeader takes a member's own word that it leads, and verifies if there is a doubt. A node
 // that is ahead of its leader would otherwise never fetch an entry, and notice nothing.
 func (p *Pipeline) HeardLeader(leader core.NodeID, term, commit uint64) {
-	if log := p.view.Log(); p.verification.needed || term < log.Term() || commit < log.Commit() {
+	if log := p.view.Log(); p.verification.needed || term < log.Term() || commit < log.Commit() || commit == log.Commit() && term > log.Term() {
 		p.Verify(leader)
 	}
 }
@@ -83,7 +86,7 @@ func (p *Pipeline) checkHistory(m *wire.ReadIndexed) bool {
 		p.host.Diverged(core.NodeID(m.Leader), min(m.Index+1, p.view.Log().Commit()))
 		return false
 	}
-	p.verification.needed = p.verification.needed && m.Digest == nil
+	p.verification.needed = p.verification.needed && m.Digest == nil && m.Sum != 0
 	return true
 }
 

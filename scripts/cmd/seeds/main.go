@@ -62,7 +62,7 @@ func (s settings) options(seed uint64) sim.Options {
 	o := linear.SeedOptions(seed)
 	o.Nodes, o.Time, o.Detector, o.Spread = s.nodes, s.time, s.detector, s.spread
 	if s.calm {
-		o.Faults, o.Lasting = sim.Faults{}, 0
+		o.Faults, o.Lasting, o.Drills = sim.Faults{}, 0, false
 	}
 	return o
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"hb/core/mark"
 	"io"
 	"os"
 	"os/exec"
@@ -106,6 +107,7 @@ type total struct {
 	tasks    int
 	runs     int
 	faults   int
+	marks    [mark.Count]int // how many seeds reached each
 }
 
 func (t *total) add(v verdict) {
@@ -115,6 +117,11 @@ func (t *total) add(v verdict) {
 	t.tasks += v.Report.Tasks
 	t.runs += v.Report.Executions
 	t.faults += v.Report.Faults
+	for m, hit := range v.Report.Marks {
+		if hit {
+			t.marks[m]++
+		}
+	}
 	if v.Failure != "" {
 		t.failed++
 		t.clear()
@@ -139,12 +146,29 @@ func (t *total) rate() string {
 // close prints the totals and gives the exit code.
 func (t *total) close() int {
 	t.clear()
+	missed := t.printMarks()
 	fmt.Printf("%d seeds of %d nodes and %s, each %s: %d failed\n", t.done, t.nodes, t.time,
 		map[bool]string{true: "once", false: "twice with equal hashes"}[t.once], t.failed)
 	fmt.Printf("%d faults, %d tasks acknowledged, %d executions, %d steps\n", t.faults, t.tasks, t.runs, t.steps)
 	fmt.Printf("%s (goal: 100), %s in all on %d processes\n", t.rate(), time.Since(t.begin).Round(time.Second), t.jobs)
-	if t.failed > 0 {
+	if t.failed > 0 || missed {
 		return 1
 	}
 	return 0
+}
+
+// seedsForAllMarks is how many seeds must reach every mark between them.
+const seedsForAllMarks = 2000
+
+// printMarks prints how many seeds reached each mark, and reports whether too many have missed one.
+func (t *total) printMarks() (missed bool) {
+	fmt.Println(" seeds  in which")
+	for m, n := range t.marks {
+		verdict := ""
+		if n == 0 && t.done >= seedsForAllMarks && !t.calm {
+			verdict, missed = ": NEVER REACHED", true
+		}
+		fmt.Printf("%6d  %v%s\n", n, mark.Mark(m), verdict)
+	}
+	return missed
 }

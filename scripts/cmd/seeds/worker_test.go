@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"hb/core/mark"
 	"strings"
 	"testing"
 	"time"
@@ -50,5 +51,23 @@ func TestAFailedSeedFailsTheWhole(t *testing.T) {
 	ill.add(verdict{Seed: 2, Spent: time.Second, Failure: "seed 2: no"})
 	if well.close() != 0 || ill.close() != 1 || ill.rate() != "60 × real time a core" {
 		t.Fatalf("%+v, %+v", well, ill)
+	}
+}
+
+func TestAMarkThatAllSeedsMissFailsTheWhole(t *testing.T) {
+	var all total
+	v := verdict{Seed: 1}
+	for m := range mark.Count - 1 {
+		v.Report.Marks.Hit(m)
+	}
+	for range seedsForAllMarks {
+		all.add(v)
+	}
+	if all.close() != 1 {
+		t.Error("a mark was missed without a failure")
+	}
+	v.Report.Marks.Hit(mark.Count - 1)
+	if all.add(v); all.close() != 0 {
+		t.Error("a failure, though every mark was reached")
 	}
 }
