@@ -11,6 +11,7 @@ import (
 	"hb/core/membership/discover"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
+	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 
@@ -167,10 +168,18 @@ func (n *Node) led() {
 func (n *Node) startWork() {
 	n.fitness.Led()
 	n.work.Led()
+	var alive []*wire.Agreed
+	for _, m := range n.ledger.Members() {
+		if row, ok := n.membership.Table().Get(core.NodeID(m.Row.Id)); ok && row.Status != core.Alive {
+			n.work.StepDispatcher(dispatch.Lost{Node: row.ID}) // such as the last leader
+		} else {
+			alive = append(alive, m)
+		}
+	}
 	n.tasks.Led()
 	n.turns.Led()
 	n.peers[n.self.ID] = cluster.Peer{Load: n.work.Load(), HasLoad: true}
-	n.work.MembersChanged(n.ledger.Members())
+	n.work.MembersChanged(alive)
 }
 
 // deposed ends it: whoever waits here is told to ask the next leader.

@@ -5,8 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/node/tasks"
+	"hb/core/wire"
 )
 
 // BenchmarkLeaderFrozen is, in virtual time, how long after a leader of three fell
@@ -114,5 +117,18 @@ func TestOnLongLinksALeaderIsReplacedInFewTerms(t *testing.T) {
 	}
 	if terms > 2*runs {
 		t.Errorf("%d terms and %v for %d elections", terms, took, runs)
+	}
+}
+
+func TestANewLeaderGrantsNothingToTheOneThatDied(t *testing.T) {
+	for seed := range uint64(5) {
+		w := startVoters(t, seed, 3)
+		voters, id := voterHosts(w), w.mintTask()
+		w.Kill(voters[0])
+		w.Ask(voters[1], tasks.Submit{Task: id, Spec: &wire.Spec{Argv: []string{Work, "1ms"}, Once: true, On: w.hosts[voters[0]].name}})
+		pass(t, w, time.Second)
+		w.Restart(voters[0])
+		ends(t, w, 20*time.Second, ledger.Succeeded, id)
+		w.Close()
 	}
 }
