@@ -155,7 +155,7 @@ func TestAnEndWithoutANodeIsKept(t *testing.T) {
 
 func TestWithItsRunnerProcessEverythingOfAnAttemptEnds(t *testing.T) {
 	w, ms := toys(t, Options{Nodes: 1}, nil)
-	for f := range core.Fence(8) { // of some, something outlives their runner process
+	for f := range core.Fence(32) { // of some, something outlives their runner process
 		run(w, 0, early+f, Work, "1h")
 	}
 	pass(t, w, time.Second)
@@ -184,8 +184,8 @@ func TestWithItsRunnerProcessEverythingOfAnAttemptEnds(t *testing.T) {
 			t.Errorf("of %v something is left", f)
 		}
 	}
-	if n := len(said[*wire.FromRunner_Gone](ms[0])); n != 8 {
-		t.Fatalf("%d of 8 are reported", n)
+	if n := len(said[*wire.FromRunner_Gone](ms[0])); n != 32 {
+		t.Fatalf("%d of 32 are reported", n)
 	}
 }
 

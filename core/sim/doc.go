@@ -31,12 +31,14 @@
 //
 // # What goes wrong
 //
-// Faults (options.go) says what strikes and how often; chaos.go lets it happen
-// until the quiet end. Blind chance hardly ever hits the short moments that
+// Faults (options.go) says what strikes and how often, and each seed draws its own mix.
+// chaos.go lets it happen until the quiet end, while an operator changes voters and
+// members (reconfigure.go). Blind chance hardly ever hits the short moments that
 // matter, so ambush.go also looks at the frames and strikes at some votes and
 // grants while they travel. Every second seed shortens the nodes' logs, so that
 // snapshots are made, sent and installed. Some runs end with the loss of all hosts,
 // and go on from a backup (disaster.go); in the others members leave (operator.go).
+// A second cluster then loses its majority, or has its disks put back (drill.go).
 //
 // In some runs broken, lossy or long links (link.go) stay when the other faults end.
 // Work must finish while they last, and one leader must stay (liveness.go).
@@ -56,7 +58,7 @@
 // send, the answers their clients get, the log as every node tells it, and the
 // processes they start. After each step:
 //
-//   - one leader a term (Raft, Ongaro & Ousterhout 2014, figure 3);
+//   - one leader a term (Raft, Ongaro & Ousterhout 2014, figure 3), and that term is on its disk;
 //   - what two nodes hold committed at one index is the same, byte for byte;
 //   - an acknowledged task or note stands in the log at the index of its answer;
 //   - a task has one final record, and it never changes;

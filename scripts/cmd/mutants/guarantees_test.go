@@ -14,6 +14,8 @@ var guarantees = map[string][]string{
 	"What hb has acknowledged":        {"the log replies before the sync", "a sync of the log", "a voter forgets its vote"},
 	"A node acknowledges nothing":     {"a sync overlooks a deleted log"},
 	"A confirmed read":                {"a read is answered without a quorum"},
+	"Slow disks cost no":              {"without applying ahead", "without waiting for slow votes"},
+	"A majority of the voters elects": {"without endorsements"},
 	"hb events prints":                {"a lost event leaves no gap"},
 	"An acknowledged task ends":       {"a result with a stale fence", "a task waits for a member"},
 	"A task with --once":              {"a task that must not run twice", "a task moves as unstarted"},

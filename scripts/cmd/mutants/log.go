@@ -2,6 +2,14 @@ package main
 
 // logRules switch off the rules that replog adds to Raft.
 var logRules = []bug{
+	{mutant{"without endorsements", []change{{
+		"core/node/rights.go",
+		" || n.admission.Endorsed(id) != nil", "",
+	}}}, "TestAVoterFormsAMajorityWithOneThatJoinedWhileItWasOff"},
+	{mutant{"without comparing histories on a read", []change{{
+		"core/node/hosts.go",
+		"h.n.stopDiverged(leader, index)", "",
+	}}}, "TestDrills"},
 	{mutant{"without early campaigns", []change{{
 		"core/consensus/replog/election.go",
 		"if loss := e.lost[leader]; loss == nil || leader", "if loss := e.lost[leader]; true || loss == nil || leader",

@@ -13,8 +13,8 @@ var networkMutants = []mutant{
 		"Add(readRetry)",
 	}, {
 		"core/node/commit/read.go",
-		"ticket < r.first || ticket > r.ticket",
-		"ticket != r.ticket",
+		"r.first <= ticket && ticket <= r.ticket",
+		"ticket == r.ticket",
 	}}},
 	{"a broken link is kept secret", []change{{
 		"core/node/fitness/health.go",
