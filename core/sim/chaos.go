@@ -1,10 +1,13 @@
 package sim
 
 import (
+	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
 	"hb/core"
+	"hb/core/node"
 )
 
 // chaos lets things go wrong, one after the other and often several at once,
@@ -128,9 +131,26 @@ func (c *chaos) power() {
 	c.w.after(min(time.Second, c.end-c.w.now), back)
 }
 
+// blackout cuts all power, often while the disks write a large entry. It may also damage one of them.
 func (c *chaos) blackout() {
+	const warning = 20 * time.Millisecond
+	if c.luck.IntN(2) == 0 || c.w.now+warning >= c.end {
+		c.cutAllPower()
+		return
+	}
+	for i := range c.w.hosts {
+		c.w.StallDisk(i, 2*warning)
+	}
+	c.w.Ask(c.victim(), node.AppendNote{Text: bytes.Repeat(fmt.Append(nil, "fault ", c.count), 500)})
+	c.w.after(warning, c.cutAllPower)
+}
+
+func (c *chaos) cutAllPower() {
 	if c.lost() {
 		return
+	}
+	if c.faults.Rot > 0 && c.luck.IntN(2) == 0 {
+		c.rot()
 	}
 	for i := range c.w.hosts {
 		c.w.PowerCut(i)

@@ -165,7 +165,7 @@ func TestPeekingTellsTheLeadersMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 		data := wire.EncodeEnvelope(&wire.Envelope{From: 77, Cluster: make([]byte, 16), Body: &wire.Envelope_Raft{Raft: m}})
-		if f := peekFrame(data); f != (frameHead{from: 77, leads: leads, term: 9, raft: 0xfeed, election: election}) {
+		if f := peekFrame(data); f != (frameHead{from: 77, leads: leads, term: 9, raft: 0xfeed, election: election, preVote: kind == raftpb.MsgPreVote}) {
 			t.Errorf("%s: %+v", kind, f)
 		}
 	}

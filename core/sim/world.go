@@ -89,27 +89,32 @@ func (w *World) Start(n int) {
 
 // For lets virtual time pass and returns Err.
 func (w *World) For(d time.Duration) error {
-	err := w.Until(func() bool { return false }, d)
-	if w.broken == nil {
-		return nil
-	}
-	return err
+	w.advance(func() bool { return false }, d)
+	return w.Err()
 }
 
 // Until lets virtual time pass until cond holds, which is asked after every
 // event. It is an error when an invariant breaks, or the limit passes first.
 func (w *World) Until(cond func() bool, limit time.Duration) error {
+	if !w.advance(cond, limit) {
+		return fmt.Errorf("not within %s of virtual time (seed %d)\n%s", limit, w.options.Seed, w.trace.tail(60))
+	}
+	return w.Err()
+}
+
+// advance is like Until, and reports false if the limit has passed.
+func (w *World) advance(cond func() bool, limit time.Duration) bool {
 	end := w.now + limit
 	for w.broken == nil && !cond() {
 		if w.queue.Len() == 0 || w.queue.Next() > end {
 			w.now = end
-			return fmt.Errorf("not within %s of virtual time (seed %d)\n%s", limit, w.options.Seed, w.trace.tail(60))
+			return false
 		}
 		at, do := w.queue.Take()
 		w.now = at
 		do()
 	}
-	return w.Err()
+	return true
 }
 
 // after lets something happen later.

@@ -119,9 +119,9 @@ func (l *Log) issue(p pending) {
 }
 
 // flushCommit writes a commit index that found nothing to ride on. It waits until the disk has
-// been idle for as long as a sync takes, so that it does not delay the next entry.
+// been idle for some syncs, so that it does not delay the next entry or vote.
 func (l *Log) flushCommit() {
-	if len(l.disk.pending) > 0 || l.disk.installing != 0 || l.Term() == 0 || l.now.Sub(l.disk.since) < min(l.disk.took, slowestSync) {
+	if len(l.disk.pending) > 0 || l.disk.installing != 0 || l.Term() == 0 || l.now.Sub(l.disk.since) < transferSyncs*min(l.disk.took, slowestSync) {
 		return
 	}
 	if records := l.hardRecord(); len(records) > 0 {

@@ -38,11 +38,11 @@ type loss struct {
 }
 
 // awaitsVotes reports whether the election timer stands still: while this voter's vote is on its
-// way to the disk, and then for as long as the others may need for theirs. With syncs that
+// way to the disk, and then for two syncs, which the others may need for theirs. With syncs that
 // outlast the timeout, each election would otherwise be cut short by the next.
 func (l *Log) awaitsVotes() bool {
 	e := &l.election
-	return l.lead.soft.Lead == 0 && (l.disk.writesVote() || l.now < e.voted.Add(min(2*e.voteTime, slowestSync)))
+	return l.lead.soft.Lead == 0 && (l.disk.writesVote() || l.now < e.voted.Add(2*min(e.voteTime, slowestSync)))
 }
 
 // streamLost handles the possible loss of messages to a peer.

@@ -10,14 +10,19 @@ import (
 // calls itself degraded. It is as long as an election takes.
 const stallTimeout = 2 * time.Second
 
+// maxUsual is the longest time for an append that is added to stallTimeout, so that a disk
+// that is merely slow does not stall anew with each one.
+const maxUsual = 6 * time.Second
+
 // stallSlacks is how often the slack for overload is added to that: the writer waits for a
 // processor before and after each system call.
 const stallSlacks = 4
 
 // A diskWatch detects a disk that accepts appends and does not finish them.
 type diskWatch struct {
-	last, done uint64       // the sequence numbers of the last append begun and finished
-	since      core.Instant // when the disk last finished an append or ceased to be idle
+	last, done uint64        // the sequence numbers of the last append begun and finished
+	since      core.Instant  // when the disk last finished an append or ceased to be idle
+	usual      time.Duration // how long the last append took, or 0 if that was a stall
 }
 
 func (d *diskWatch) append(now core.Instant, seq uint64) {
@@ -27,10 +32,15 @@ func (d *diskWatch) append(now core.Instant, seq uint64) {
 	d.last = seq
 }
 
-func (d *diskWatch) synced(now core.Instant, seq uint64) { d.done, d.since = seq, now }
+func (d *diskWatch) synced(now core.Instant, seq uint64) {
+	if d.usual = now.Sub(d.since); d.usual > maxUsual {
+		d.usual = 0
+	}
+	d.done, d.since = seq, now
+}
 
 func (d *diskWatch) stalled(now core.Instant) bool {
-	return d.last != d.done && now.Sub(d.since) > stallTimeout
+	return d.last != d.done && now.Sub(d.since) > stallTimeout+d.usual
 }
 
 // Appending records that an append to the log is on its way to the disk.
