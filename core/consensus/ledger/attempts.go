@@ -37,6 +37,8 @@ func (s *State) settle(o *Outcome, e *entry, r *wire.Result) {
 	switch {
 	case e.task.Status == Cancelling:
 		s.end(o, e, closeAttempt(e.task, Ended, r), Cancelled, e.task.Reason, r)
+	case r.Unstarted && s.features >= core.FeaturesStarts:
+		settleUnstarted(s, o, e, r)
 	case r.Lost && once:
 		s.end(o, e, closeAttempt(e.task, Ended, r), Unknown, "its member restarted and does not know how it ended", r)
 	case r.Cancelled && once:
@@ -99,6 +101,7 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 		return
 	}
 	t := closeAttempt(e.task, Requeued, nil)
+	t.Attempts[len(t.Attempts)-1].Lost = s.features >= core.FeaturesStarts && !c.Unstarted && m.GetState() == Down && m.Reason != Shutdown && m.Reason != Restart
 	why := c.Reason
 	if why == "" {
 		why = s.nameOf(core.NodeID(open.Node)) + " is gone"
@@ -135,7 +138,7 @@ func closeAttempt(t *wire.Task, outcome string, r *wire.Result) *wire.Task {
 func closed(a *wire.Attempt, outcome string, r *wire.Result) *wire.Attempt {
 	return &wire.Attempt{
 		N: a.N, Fence: a.Fence, Node: a.Node, Instance: a.Instance, GrantedNanos: a.GrantedNanos,
-		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has, Reserve: a.Reserve,
+		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has, Reserve: a.Reserve, Lost: a.Lost,
 	}
 }
 
@@ -144,12 +147,16 @@ func Ending(r *wire.Result) string {
 	switch {
 	case r.Lost:
 		return "lost"
+	case r.Unstarted && r.Error != "":
+		return r.Error
 	case r.Cancelled:
 		return "cancelled"
 	case r.TimedOut:
 		return "its time limit"
 	case r.OutOfMemory:
 		return "killed at its memory limit"
+	case r.MemoryExhausted:
+		return "killed because its member ran out of memory"
 	case r.Error != "":
 		return r.Error
 	case r.Signal != 0:
@@ -179,12 +186,16 @@ func cut(r *wire.Result, most int) *wire.Result {
 		StartedNanos: r.StartedNanos, EndedNanos: r.EndedNanos,
 		StdoutTail: tail(r.StdoutTail), StderrTail: tail(r.StderrTail),
 		Truncated: truncated, CpuNanos: r.CpuNanos, MaxRssBytes: r.MaxRssBytes, OutputLost: r.OutputLost, Unlimited: r.Unlimited,
-		EndedChildren: r.EndedChildren, OutOfMemory: r.OutOfMemory,
+		EndedChildren: r.EndedChildren, OutOfMemory: r.OutOfMemory, Unstarted: r.Unstarted, MemoryExhausted: r.MemoryExhausted,
 	}
 }
 
 // Tellable is what the log takes of a result: the rest only once all members know it.
 func (s *State) Tellable(r *wire.Result) *wire.Result {
+	if (r.GetUnstarted() || r.GetMemoryExhausted()) && s.features < core.FeaturesStarts {
+		r = proto.CloneOf(r)
+		r.Unstarted, r.MemoryExhausted = false, false
+	}
 	if r.GetOutOfMemory() && s.features < core.FeaturesOutOfMemory {
 		r = proto.CloneOf(r)
 		r.OutOfMemory = false

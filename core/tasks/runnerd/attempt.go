@@ -20,6 +20,7 @@ type attempt struct {
 	spool  *spool
 	cgroup *cgroup
 	*surroundings
+	oomKillsBefore int
 
 	mu      sync.Mutex
 	pid     int  // 0 before it is a process
@@ -31,17 +32,19 @@ type attempt struct {
 
 // surroundings are what all attempts share.
 type surroundings struct {
-	dataDir string
-	slack   time.Duration // of the timers of tasks
-	boot    string
-	nothing int // to read
-	clean   cleanThread
-	disk    diskGuard
-	inputs  sharedInputs
-	family  *family
-	cgroups *cgroups
-	started func(*wire.Started)
-	ended   func(core.Fence, *wire.Result)
+	dataDir  string
+	slack    time.Duration // of the timers of tasks
+	boot     string
+	nothing  int // to read
+	clean    cleanThread
+	disk     diskGuard
+	inputs   sharedInputs
+	lookups  lookups
+	oomKills oomKills
+	family   *family
+	cgroups  *cgroups
+	started  func(*wire.Started)
+	ended    func(core.Fence, *wire.Result)
 }
 
 // signal sends a signal to everything of the attempt, while it has a number of
@@ -75,8 +78,11 @@ func (a *attempt) run() {
 	}
 	if bad := a.live(result); bad != nil {
 		result.Exit, result.Error = int32(bad.code), bad.why
-	} else {
-		a.explainFailure(result)
+	} else if result.Exit != 0 && !result.OutOfMemory && !result.MemoryExhausted {
+		var hint string
+		if tail := result.StderrTail; a.lookups.do("", time.Second, func() { hint = a.setuidNote(tail) }) && hint != "" {
+			a.note(result, hint)
+		}
 	}
 	result.EndedNanos = time.Now().UnixNano()
 	if hasDir {
@@ -102,8 +108,20 @@ func (a *attempt) run() {
 	a.ended(a.fence, result)
 }
 
+// note adds to the error output of an attempt what the command cannot have said itself.
+func (a *attempt) note(result *wire.Result, text string) {
+	a.spool.write(2, []byte(text))
+	result.StderrTail = append(result.StderrTail, text...)
+}
+
 // live starts the process, reads what it writes and waits for its end.
 func (a *attempt) live(result *wire.Result) *refusal {
+	result.Unstarted = true
+	path, bad := a.lookUp(result)
+	if bad != nil {
+		return bad
+	}
+	a.oomKillsBefore = a.oomKills.get(time.Second)
 	stdout, outEnd, err := newOutlet(a, 1)
 	if err != nil {
 		return &refusal{core.CodeTaskLost, err.Error()}
@@ -115,17 +133,19 @@ func (a *attempt) live(result *wire.Result) *refusal {
 		return &refusal{core.CodeTaskLost, err.Error()}
 	}
 	defer stderr.close()
-	p, bad := a.start(outEnd, errEnd)
+	p, bad := a.start(path, outEnd, errEnd)
 	unix.Close(outEnd)
 	unix.Close(errEnd)
 	if bad != nil {
 		return bad
 	}
+	result.Unstarted = false
 	a.started(&wire.Started{Fence: uint64(a.fence), Pid: int64(p.pid), Boot: a.boot, StartedNanos: result.StartedNanos})
 	var ended time.Time
 	if p.endsWithin(watchAfter) && stdout.empty() && stderr.empty() {
 		ended = time.Now()
 	} else {
+		a.raiseOOMScores()
 		ended = pumpUntil(p, stdout, stderr)
 	}
 	result.StdoutTail, result.StderrTail = stdout.tail, stderr.tail
@@ -133,7 +153,7 @@ func (a *attempt) live(result *wire.Result) *refusal {
 }
 
 // start makes the process, in a cgroup if there can be one.
-func (a *attempt) start(stdout, stderr int) (*process, *refusal) {
+func (a *attempt) start(path string, stdout, stderr int) (*process, *refusal) {
 	if a.exec.KeepChildren {
 		a.cgroup = a.cgroups.apart()
 	} else {
@@ -143,8 +163,9 @@ func (a *attempt) start(stdout, stderr int) (*process, *refusal) {
 		if bad := a.startGuard(); bad != nil {
 			return nil, bad
 		}
-		p, bad := a.command(stdout, stderr)
+		p, bad := a.command(path, stdout, stderr)
 		if p != nil {
+			raiseOOMScore(p.pid)
 			a.mu.Lock()
 			if a.pid = p.pid; a.guard != nil {
 				a.guard.SetSession(p.pid)
@@ -166,7 +187,7 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 	a.mu.Lock()
 	byItself := !a.wished
 	a.mu.Unlock()
-	outOfMemory := a.cgroup.outOfMemory()
+	oom := a.cgroup.oomState()
 	stays, empty := byItself && a.exec.KeepChildren, false
 	if stays {
 		a.family.leave(a)
@@ -200,7 +221,9 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 		return nil
 	}
 	account(result, status, &usage)
-	result.OutOfMemory = outOfMemory && result.Exit != 0
+	if byItself {
+		a.blameMemory(result, oom)
+	}
 	return nil
 }
 

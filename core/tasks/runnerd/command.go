@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,7 +16,6 @@ import (
 
 	"hb/core"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // refusal is why a command did not become a process.
@@ -84,23 +84,10 @@ func unfit(command, at string) *refusal {
 // command makes a process of the attempt's command, as the leader of a session and
 // a process group of its own, with what travels with the task, or nothing, on its
 // standard input.
-func (a *attempt) command(stdout, stderr int) (*process, *refusal) {
+func (a *attempt) command(path string, stdout, stderr int) (*process, *refusal) {
 	e, in := a.exec, a.cgroup
 	argv, env := texts(e.Argv), texts(e.Env)
-	if len(argv) == 0 || argv[0] == "" {
-		return nil, &refusal{core.CodeNotFound, "there is no command"}
-	}
-	cwd := e.Cwd
-	if cwd == "" {
-		cwd = "/"
-	}
-	if err := enterable(cwd); err != nil {
-		return nil, &refusal{core.CodeTaskLost, fmt.Sprintf("cannot change to %s: %v", cwd, netutil.Reason(err))}
-	}
-	path, bad := find(argv[0], cwd, env)
-	if bad != nil {
-		return nil, bad
-	}
+	cwd := cmp.Or(e.Cwd, "/")
 	if path == self {
 		argv = append([]string{"hb"}, argv[1:]...)
 	}

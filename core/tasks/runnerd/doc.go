@@ -5,6 +5,8 @@
 //	link.go     how a daemon finds it, and what the two say to each other
 //	fork.go     a process, from its fork to its end
 //	command.go  what is forked: the command, its environment, its directory, its user
+//	lookup.go   finds its program without hanging on a dead mount
+//	oom.go      makes it the first to be killed for memory, and reports such a kill
 //	limits.go   what it may use
 //	attempt.go  the life of one process
 //	outlet.go   what it writes
@@ -53,8 +55,8 @@
 // process, unless the attempt did not end by itself. Its cgroup is apart from the
 // others, so its limits still bind, and nobody clears it.
 //
-// What cannot begin for a reason of this machine is given back, to begin elsewhere or
-// later; only what is the command's own fault is its end (126, 127).
+// The result of an attempt that did not become a process says so (Unstarted), and the ledger
+// may try it on another member.
 //
 // No attempt gains privileges by what it executes (no_new_privs), unless its order says
 // allow_setuid. Whom it runs as

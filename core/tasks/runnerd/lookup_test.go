@@ -1,0 +1,47 @@
+package runnerd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core/wire"
+)
+
+// hangingProgram returns a program that can be looked at but not opened, as on a dead mount whose
+// attributes are cached. A write lease does that.
+func hangingProgram(t *testing.T) string {
+	f, err := os.OpenFile(filepath.Join(t.TempDir(), "program"), os.O_RDONLY|os.O_CREATE, 0o755)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	if _, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_WRLCK); err != nil {
+		t.Skipf("SKIPPED: this file system has no leases (%v), so a start that hangs is NOT tested", err)
+	}
+	return f.Name()
+}
+
+func TestAStartThatHangsEndsAndDelaysNoOther(t *testing.T) {
+	program, script := hangingProgram(t), filepath.Join(t.TempDir(), "script")
+	if err := os.WriteFile(script, []byte("#!"+program+"\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	w := newWorkshop(t)
+	w.start(spec{argv: []string{script}})
+	w.start(shell("exit 7"))
+	if r := w.result(); r.Exit != 7 || r.Unstarted {
+		t.Errorf("the other: %v", r)
+	}
+	if r := w.result(); !r.Hung() || !strings.Contains(r.Error, "does not answer") {
+		t.Errorf("without a time limit: %v", r)
+	}
+	w.send(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: &wire.RunnerExec{Fence: 1, Argv: [][]byte{[]byte(program)}, LimitNanos: int64(time.Second)}}})
+	if r := w.result(); !r.TimedOut || !r.Unstarted || r.Cancelled {
+		t.Errorf("with one: %v", r)
+	}
+}
