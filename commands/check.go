@@ -38,6 +38,10 @@ It warns if the clock of a voter or of this node is more than 10 s from those of
 most voters, if a schedule waits because its last run lies in the future, and if
 the cluster is paused after a restore.
 
+It names a member that fails a job's tasks in a row while others succeed, until
+the job succeeds there, the member is drained, or 15 minutes pass without such a
+failure. It names an open task that was lost three times in a row.
+
 In addition, each of these figures can have a range outside of which hb check
 warns or is critical:
 

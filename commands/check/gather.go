@@ -26,6 +26,7 @@ func Gather(ctx context.Context, cl *client.Client, disk float64) (*Facts, error
 	if all, err := cl.Schedules(ctx); err == nil { // an older node has none to tell of
 		v.schedules = all.Schedules
 	}
+	v.troubles = taskProblems(ctx, cl)
 	v.late = lateRuns(ctx, cl, v)
 	return v, nil
 }

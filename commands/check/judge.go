@@ -46,6 +46,7 @@ type Facts struct {
 	// late are the schedules with a run that waits for a slot.
 	late      []string
 	schedules []api.Schedule
+	troubles  []judge.Finding
 	clocks    []api.WrongClock
 }
 
@@ -95,7 +96,7 @@ func (v *Facts) Judge(limits Limits) *Result {
 	} else {
 		add(Critical, v.outage())
 		add(Warning, v.status.Damage)
-		for _, f := range v.warnings() {
+		for _, f := range append(v.warnings(), v.troubles...) {
 			add(Warning, f.What)
 		}
 		s.Figures = v.figures()

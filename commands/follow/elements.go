@@ -85,6 +85,9 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 	if err != nil {
 		return waitError(ctx, task.ID, err)
 	}
+	if !end.Task.All {
+		r.noteProblems(ctx, task.ID)
+	}
 	if p.rolling {
 		noteDrained(ctx, r.console, r.client, end.Task)
 	}

@@ -82,6 +82,8 @@ func exitError(t *api.Task) error {
 			why = *t.Reason
 		}
 		return core.Faultf(core.CodeTaskLost, "task %s is %s: %s", t.ID, t.Status, why).WithHint("hb task show %s", t.ID)
+	case t.Status == "timed-out" && t.Result != nil && t.Result.Error != nil:
+		return core.Faultf(core.Code(*t.Exit), "task %s reached its time limit before it started: %s", t.ID, *t.Result.Error)
 	case t.Status == "timed-out":
 		return core.Faultf(core.Code(*t.Exit), "task %s reached its time limit and was ended", t.ID)
 	case t.Status == "cancelled":

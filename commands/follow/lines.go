@@ -25,6 +25,7 @@ type linePrinter struct {
 
 	done, failed, started int
 	orphans               int  // processes that the lines had left running
+	repeated              bool // some line had more than one attempt
 	cannotRun             bool // the command of some line could not be executed
 
 	begun, running time.Time  // when hb began to wait, and the first line that has ended to run
@@ -48,6 +49,9 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 		return waitError(ctx, task.ID, err)
 	}
 	noteOrphans(c, p.orphans)
+	if p.failed > 0 || p.repeated {
+		r.noteProblems(ctx, task.ID)
+	}
 	p.summarize(end.Task)
 	result := exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
 	if result == nil {
@@ -122,6 +126,7 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 		p.started++
 	}
 	p.orphans += int(e.EndedChildren)
+	p.repeated = p.repeated || e.Attempt > 1
 	p.cannotRun = p.cannotRun || e.Error != nil
 	if p.running.IsZero() && e.Started != nil && e.Ended != nil {
 		p.running = time.Now().Add(-e.Ended.Sub(*e.Started))

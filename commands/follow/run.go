@@ -161,6 +161,7 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 		case e.Kind == client.OutputLost:
 			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
 		case c.IsJSON():
+		case e.Kind == client.Retried && e.Task != nil && e.Task.Result != nil && e.Task.Result.Error != nil: // it did not start
 		case e.Kind == client.Retried && e.Task != nil:
 			note(e.Element, "attempt %d started (no output)", e.Attempt)
 		case e.Kind == client.Retried:
@@ -231,6 +232,9 @@ func (r *run) followSingle(ctx context.Context, task *client.TaskHandle) error {
 		noteOrphans(r.console, orphans(end.Task))
 	}
 	noteKilled(r.console, end.Task)
+	if end.Task.Status != api.Succeeded || len(end.Task.Attempts) > 1 {
+		r.noteProblems(ctx, task.ID)
+	}
 	return exitErrorWithOutput(end.Task, !end.Incomplete)
 }
 

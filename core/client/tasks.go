@@ -73,6 +73,12 @@ func (q TaskQuery) words() url.Values {
 	return words
 }
 
+// TaskProblems returns the members that fail a job which succeeds on others, and the tasks that
+// are lost again and again. It needs hb 0.5 on the node and on the leader.
+func (c *Client) TaskProblems(ctx context.Context) (*api.TaskProblems, error) {
+	return get[api.TaskProblems](ctx, c, "/v1/task-problems")
+}
+
 // Explain says how a task would be placed, and submits nothing.
 func (c *Client) Explain(ctx context.Context, s api.Spec) (*api.Explanation, error) {
 	return post[api.Explanation](ctx, c, "/v1/explain", s)

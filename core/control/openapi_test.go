@@ -66,6 +66,7 @@ var operations = map[string]operation{
 	"POST /v1/tasks/{id}/delete": {id: "deleteTask", summary: "delete a task that has ended, with its output and files", answer: Task{}},
 	"POST /v1/tasks/{id}/cancel": {id: "cancelTask", summary: "cancel a task", answer: Task{}},
 	"POST /v1/tasks/{id}/retry":  {id: "retryTask", summary: "submit a task that has ended again", body: api.RetryBody{}, answer: Submitted{}},
+	"GET /v1/task-problems":      {id: "listTaskProblems", summary: "list the members that fail a job, and the tasks that are lost again and again", answer: api.TaskProblems{}},
 	"POST /v1/explain":           {id: "explainTask", summary: "explain which member would run a task and why, without submitting it", body: Spec{}, answer: Explanation{}},
 	"POST /v1/drain":             {id: "drain", summary: "give a member no new tasks", body: api.DrainBody{}, answer: api.Empty{}},
 	"POST /v1/resume":            {id: "resume", summary: "give a drained member new tasks again", body: api.DrainBody{}, answer: api.Empty{}},

@@ -33,6 +33,7 @@ func (s server) routes() map[string]route {
 		"POST /v1/tasks/{id}/cancel": {Submit, s.owned(taskInPath, "cancelled", noFields(s.cancel))},
 		"POST /v1/tasks/{id}/retry":  {Submit, s.owned(taskInPath, "retried", s.retry)},
 		"POST /v1/tasks/{id}/delete": {Submit, s.owned(taskInPath, "deleted", noFields(s.deleteTask))},
+		"GET /v1/task-problems":      {Read, handler(s.taskProblems)},
 		"POST /v1/explain":           {Read, handler(s.explain)},
 		"POST /v1/drain":             {Admin, handler(s.drain)},
 		"POST /v1/resume":            {Admin, handler(s.resume)},

@@ -1,6 +1,8 @@
 // Package tasks has no code. The packages below it decide what runs where and when, and run it.
 //
 //	dispatch   which member gets which task
+//	estimate   how long a task takes on a member
+//	exclude    which members fail a job
 //	timetable  which schedules are due
 //	rolling    whose turn is next in a run over all members
 //	runner     the life of the tasks on one machine

@@ -47,6 +47,7 @@ func allowedSideways() []sideways {
 		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
 		{"consensus/ledger", "consensus/fsm", "that is a part of its state"},
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
+		{"tasks/dispatch", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
 		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger", "they read the ledger"},
 
 		{"node/requests", "node/cluster", "a question goes to the leader"},

@@ -15,13 +15,13 @@ const explainTimeout = 2 * time.Second
 // is a *wire.Explained.
 type Explain struct {
 	request
-	Spec *wire.Spec
+	Spec *wire.Spec  // nil asks for the problems of all tasks
 	Task core.TaskID // zero if the task has not been submitted
 }
 
 // handleExplain refuses a new task as a submit would, and otherwise asks the leader.
 func (p *Part) handleExplain(id uint64, q Explain) {
-	if !q.Task.IsZero() {
+	if !q.Task.IsZero() || q.Spec == nil {
 		p.askDispatcher(id, q)
 		return
 	}

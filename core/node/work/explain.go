@@ -12,10 +12,14 @@ func (p *Part) HandleExplain(from core.NodeID, q *wire.Explain) {
 }
 
 // Explain returns where the dispatcher would place a task now, or why the task waits. If
-// this node does not lead, the answer says only that.
+// this node does not lead, the answer says only that. Without a spec it returns the problems.
 func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	answer := &wire.Explained{Id: q.Id, Leading: p.view.Leading()}
-	if !answer.Leading || q.Spec == nil {
+	if !answer.Leading {
+		return answer
+	}
+	if q.Spec == nil {
+		answer.Problems = p.dispatcher.Problems(p.view.Now())
 		return answer
 	}
 	state := p.view.Ledger()
@@ -47,6 +51,6 @@ func candidateToWire(c *dispatch.Candidate) *wire.Candidate {
 	return &wire.Candidate{
 		Node: uint64(c.Node), Name: c.Name, Slots: uint32(c.Slots), Busy: uint32(c.Busy), Known: c.Known,
 		Stress: uint32(c.Stress), OthersPermille: uint32(c.OthersPermille), Slowness: c.Slowness,
-		CompletionNanos: int64(c.Completion), Cost: c.Cost, Why: c.Why,
+		CompletionNanos: int64(c.Completion), Cost: c.Cost, Why: c.Why, FreeMemoryMib: c.FreeMemoryMiB, Evidence: c.Evidence,
 	}
 }

@@ -24,10 +24,26 @@ func TestTheChoiceIsNearTheBound(t *testing.T) {
 	for _, size := range Sizes() {
 		for estimates, most := range map[string]float64{Known: 1.06, Learned: 1.15} {
 			c := usual()
-			c.Sizes, c.Estimates = size, estimates
+			c.Sizes, c.Estimates, c.Recurring = size, estimates, estimates == Learned
 			if r := c.Run(nil); r.Ratio() > most || r.Ratio() < 0.9999 {
 				t.Errorf("%s, %s: %v, %.3f times the bound", size, estimates, r.Makespan, r.Ratio())
 			}
+		}
+	}
+}
+
+// Until a job has run, no slot stays empty for it, so a long task may start on a slow member.
+func TestAnUnknownLoadIsDoneSoonerThanByFirstFit(t *testing.T) {
+	for _, size := range Sizes() {
+		sums := map[string]float64{}
+		c := usual()
+		for c.Sizes, c.Estimates = size, Learned; c.Seed <= 3; c.Seed++ {
+			for _, c.Policy = range []string{HB, FirstFit} {
+				sums[c.Policy] += c.Run(nil).Ratio()
+			}
+		}
+		if sums[HB] > 0.9*sums[FirstFit] {
+			t.Errorf("%s: %v", size, sums)
 		}
 	}
 }
@@ -69,11 +85,11 @@ func TestStaleReportsLeadToNoImbalance(t *testing.T) {
 	}
 }
 
-func TestAStragglerGetsNoNewWork(t *testing.T) {
+func TestAStragglerGetsNothingThatDelaysTheEnd(t *testing.T) {
 	for seed := range uint64(3) {
 		c := usual()
 		c.Straggler, c.Seed, c.High = 10, seed+1, 1
-		if r := c.Run(nil); r.SparedAfter > 2 || r.Ratio() > 1.15 {
+		if r := c.Run(nil); r.Ratio() > 1.15 {
 			t.Errorf("seed %d: spared after %d reports, %.3f times the oracle", c.Seed, r.SparedAfter, r.Ratio())
 		}
 	}
@@ -82,7 +98,7 @@ func TestAStragglerGetsNoNewWork(t *testing.T) {
 func TestAStragglerThatDoesNotKnowItIsFoundByItsTasks(t *testing.T) {
 	c := usual()
 	c.Straggler, c.Hidden, c.High, c.TasksPerSlot = 10, true, 1, 30
-	if r := c.Run(nil); r.SparedAfter > 60 || r.Ratio() > 1.6 {
+	if r := c.Run(nil); r.Ratio() > 1.15 {
 		t.Errorf("spared after %d reports, %.3f times the oracle", r.SparedAfter, r.Ratio())
 	}
 }

@@ -61,6 +61,8 @@ type Case struct {
 	// Told has the tasks and members of a learned load say what they are after all: what
 	// it takes then is what learning can come to at best.
 	Told bool
+	// Recurring has hb run the load once before it is measured.
+	Recurring bool
 	// Error is how far told weights are off, as the standard deviation of their
 	// logarithm.
 	Error float64

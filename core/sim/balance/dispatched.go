@@ -37,11 +37,13 @@ type leader struct {
 	progress func(float64)
 	// attempt returns how long a task takes on a member, and its result.
 	attempt func(task, member int, start time.Duration) (time.Duration, *wire.Result)
-	counts
+	round
 }
 
-// counts are the tasks that have ended, and those of them that have failed.
-type counts struct {
+// A round is one run of the workload.
+type round struct {
+	origin        core.Instant // when it began
+	first         int          // the number in the ID of its first task
 	ended, failed int
 }
 
@@ -55,7 +57,7 @@ type sent struct {
 const begins = core.Instant(time.Hour)
 
 func newLeader(c *Case, w *workload) *leader {
-	l := &leader{c: c, w: w, now: begins, running: make([]int, len(w.members)), waiting: make([][]sent, len(w.members)), granted: map[core.Fence]bool{}}
+	l := &leader{c: c, w: w, now: begins, round: round{origin: begins}, running: make([]int, len(w.members)), waiting: make([][]sent, len(w.members)), granted: map[core.Fence]bool{}}
 	l.ledger = ledger.New(core.ClusterID{1}, "laboratory")
 	l.machine = dispatch.New(dispatch.Options{
 		Self: 1, Ledger: func() *ledger.State { return l.ledger }, Rand: rand.New(rand.NewPCG(c.Seed, 0xd15)),
@@ -77,13 +79,22 @@ func dispatched(c *Case, w *workload, progress func(float64)) []run {
 		took := m.done(start, w.tasks[i].size) - start
 		return took, &wire.Result{CpuNanos: int64(float64(took) * (1 - m.spells[m.at(start)].others))}
 	}
-	for i := range w.tasks {
-		l.at(begins.Add(w.tasks[i].arrives), func() { l.submit(i) })
+	if c.Recurring {
+		l.runAll()
+		l.origin, l.first, l.runs, l.ended = l.now, len(w.tasks), nil, 0
 	}
-	for l.ended < len(w.tasks) {
+	l.runAll()
+	return l.runs
+}
+
+// runAll submits the tasks as they arrive, and waits for their ends.
+func (l *leader) runAll() {
+	for i, t := range l.w.tasks {
+		l.at(l.origin.Add(t.arrives), func() { l.submit(i) })
+	}
+	for l.ended < len(l.w.tasks) {
 		l.next()
 	}
-	return l.runs
 }
 
 // founded are the commands by which the members are there.
@@ -128,7 +139,7 @@ func (l *leader) submit(i int) {
 
 // submitSpec submits task i of the workload, or an array of the tasks from i on.
 func (l *leader) submitSpec(i int, spec *wire.Spec) {
-	id := idOf(i)
+	id := idOf(l.first + i)
 	l.propose(&wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: id[:], Spec: spec}}})
 }
 
@@ -153,7 +164,7 @@ func (l *leader) reportFrom(i int) {
 // report is what a member says of itself now.
 func (l *leader) report(i int) {
 	m := &l.w.members[i]
-	s := m.spells[m.at(l.now.Sub(begins))]
+	s := m.spells[m.at(l.now.Sub(l.origin))]
 	load := core.Load{
 		Slots: uint16(m.slots), Running: uint16(l.running[i]), BusyPermille: uint16(1000 * s.others),
 		Strength: uint16(min(math.MaxUint16, 100*m.speed*m.told)), Slowdown: 1000,
@@ -230,7 +241,7 @@ func (l *leader) grant(g dispatch.Grant) {
 		l.granted[f] = true
 	}
 	k := int(g.Node) - 1
-	l.waiting[k] = append(l.waiting[k], sent{g.Grant, l.now.Sub(begins)})
+	l.waiting[k] = append(l.waiting[k], sent{g.Grant, l.now.Sub(l.origin)})
 	l.begin(k)
 }
 
@@ -241,14 +252,14 @@ func (l *leader) begin(k int) {
 	}
 	g := l.waiting[k][0]
 	l.waiting[k] = l.waiting[k][1:]
-	i := indexOf(g.grant.Task)
-	start := l.now.Add(hopTime).Sub(begins)
+	i := indexOf(g.grant.Task) - l.first
+	start := l.now.Add(hopTime).Sub(l.origin)
 	took, result := l.attempt(i, k, start)
 	end := start + took
 	result.StartedNanos, result.EndedNanos = int64(start)+1, int64(end)+1
 	l.runs = append(l.runs, run{task: i, member: k, sent: g.at, start: start, end: end})
 	l.running[k]++
-	l.at(begins.Add(end+hopTime), func() { l.finish(k, g.grant, result) })
+	l.at(l.origin.Add(end+hopTime), func() { l.finish(k, g.grant, result) })
 }
 
 func (l *leader) finish(k int, g *wire.Grant, r *wire.Result) {

@@ -65,6 +65,7 @@ func Scenarios(seed uint64) []Scenario {
 		{Name: "equal members, computing", Seconds: same(48, 0.25), Computes: true},
 		{Name: "equal members, mixed lengths", Seconds: mixed},
 		{Name: "unequal members", Seconds: same(34, 0.5), Unequal: true},
+		{Name: "unequal members, short list", Seconds: same(20, 0.75), Unequal: true},
 		{Name: "unequal members, mixed lengths", Seconds: mixed[:30], Unequal: true},
 		{Name: "unequal members, recurring list", Seconds: same(20, 1), Unequal: true, Recurring: true},
 		{Name: "unequal members, recurring names", Seconds: slices.Repeat([]float64{0.25, 0.5, 1.5}, 10), Unequal: true, Named: true, Recurring: true},
@@ -170,12 +171,13 @@ func (s *Scenario) workload() *workload {
 // attempt returns how long a task takes on a member, and its result.
 func (s *Scenario) attempt(task, member int, start time.Duration) (time.Duration, *wire.Result) {
 	took := time.Duration(s.Seconds[task] * s.Slowness(member) * float64(time.Second))
+	took += time.Duration(task%2) * 2 * syncTime // real tasks do not end in step
 	switch {
 	case member < ScenarioMembers-1:
 	case s.Fault == TurnsSlow && start >= SlowFrom && start < SlowUntil:
 		took *= SlowBy
 	case s.Fault == Missing:
-		return time.Millisecond, &wire.Result{Exit: int32(core.CodeNotFound), Error: "job: command not found"}
+		return time.Millisecond, &wire.Result{Exit: int32(core.CodeNotFound), Error: "job: command not found", Unstarted: true}
 	case s.Fault == Fails:
 		return time.Millisecond, &wire.Result{Exit: 1}
 	case s.Fault == Hangs:

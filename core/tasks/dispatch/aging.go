@@ -38,7 +38,7 @@ func (m *Machine) countOvertaken(now core.Instant, spec *wire.Spec, job *jobShar
 		if inOrder || now.Sub(w.since) < steps*PriorityWorth {
 			continue
 		}
-		p := placement{spec: w.spec, target: w.target}
+		p := placement{waiting: w}
 		if shareKey(spec, w.spec) || p.objection(h) == "" && !m.blocked(w.spec, w.parent) && !m.awaitsTurn(w) {
 			l.age.overtaken++
 		}
@@ -84,8 +84,8 @@ func (m *Machine) promoteOverdue(now core.Instant) {
 		if !m.open(now, l) || !m.overdue(now, l) || m.yields(now, l) {
 			continue
 		}
-		h, wait := m.pick(now, l.place, l.demand)
-		if h == nil || wait {
+		h, _ := m.pick(now, l.place)
+		if h == nil {
 			continue
 		}
 		// Younger lanes of the user wait anew. Older ones do not, so each has its turn.
@@ -97,7 +97,7 @@ func (m *Machine) promoteOverdue(now core.Instant) {
 		}
 		w := l.take()
 		user.promoted = append(user.promoted, w.id)
-		m.assign(now, l, w, h)
+		m.assign(now, l.place, w, h)
 	}
 }
 

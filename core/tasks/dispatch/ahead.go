@@ -1,12 +1,15 @@
 package dispatch
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/estimate"
+	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
 
@@ -14,6 +17,8 @@ import (
 const (
 	// aheadShort is the longest task that is.
 	aheadShort = time.Second
+	// aheadRuns is how many runs must have shown that.
+	aheadRuns = 8
 	// aheadTime is how much work at most waits for each slot of a member, and
 	// aheadMost how many tasks for all of them: a few turns of the log.
 	aheadTime = 100 * time.Millisecond
@@ -22,11 +27,11 @@ const (
 	aheadLate = 500 * time.Millisecond
 )
 
-// mayBeAhead says whether a task may be given to a member that has no slot for it
-// yet: it is short, as is known, and may run again if it is lost.
-func (m *Machine) mayBeAhead(spec *wire.Spec, seconds float64) bool {
-	return !spec.GetOnce() && !spec.Leased() && len(spec.GetNeed()) == 0 && seconds > 0 && seconds <= aheadShort.Seconds() &&
-		m.history.knows(spec) && !m.history.isFresh(spec)
+// mayBeAhead reports whether a task may be given to a member that has no slot for it yet: it is
+// known to be short, and may run again if it is lost.
+func mayBeAhead(spec *wire.Spec, l estimate.Length) bool {
+	return !spec.GetOnce() && !spec.Leased() && len(spec.GetNeed()) == 0 && l.Seconds > 0 && l.Seconds*l.Risk <= aheadShort.Seconds() &&
+		(l.Runs >= aheadRuns || spec.GetWeight() > 0)
 }
 
 // begin counts as running, of the grants of a host, as many as it has slots, the
@@ -39,26 +44,24 @@ func (h *host) begin(now core.Instant) {
 		}
 		if !g.begun && (free >= 0 || g.reserve) {
 			g.begun, g.since = true, now
-			h.countEnd(g, 1)
 		}
 	}
 }
 
-// ahead finds a host for a short task for which no slot is free: that on which it
-// should be done first, of those that have little to do besides what runs.
-func (m *Machine) ahead(now core.Instant, p *placement, e estimate, spare bool) *host {
-	takes := func(h *host) bool {
-		return h.known && !h.lost && !h.row.Evict && h.state == ledger.Up && h.slots() > 0 && !(spare && h.pace.slow >= spareFrom) &&
-			h.wide == 0 && m.kept.host != h && m.room(now, h) >= h.unshared(e.seconds) && h.unshared(e.seconds) <= aheadShort.Seconds() && p.objection(h) == ""
+// ahead finds a host for a short task for which no slot is free: that on which it should be done
+// first, of those that have little to do besides what runs, and where its job has succeeded.
+func (m *Machine) ahead(now core.Instant, p *placement) *host {
+	if !mayBeAhead(p.spec, p.length) {
+		return nil
 	}
-	return m.draw(takes, func(h *host) float64 {
-		return aheadTime.Seconds() - m.room(now, h)/float64(h.slots()) + h.unshared(e.seconds)
+	hosts := m.filter(func(h *host) bool {
+		return h.known && h.usable() && !h.row.Evict && h.wide == 0 && m.kept.host != h && p.objection(h) == "" &&
+			h.seconds(p.length) <= min(m.room(now, h), aheadShort.Seconds()) && (p.series == exclude.Job{} || m.failures.Works(p.series, h.id))
 	})
+	return m.draw(least(hosts, func(h *host) float64 {
+		return aheadTime.Seconds() - m.room(now, h)/float64(h.slots()) + h.seconds(p.length)
+	}))
 }
-
-// unshared is how many seconds a task takes on a host that runs it in a slot of
-// its own.
-func (h *host) unshared(demand float64) float64 { return h.slowness() * demand / h.share() }
 
 // room is for how many seconds of short tasks, all slots together, a host has room
 // beyond what its slots do. It is filled up when half of it is free: fewer and
@@ -68,10 +71,10 @@ func (m *Machine) room(now core.Instant, h *host) float64 {
 	if h.room == nil {
 		room := 0.0
 		if waits <= aheadMost/2 {
-			room = h.spareTime(now)
+			room = m.spareTime(now, h)
 		}
 		h.room = &room
-		m.roomy = append(m.roomy, h)
+		m.estimated = append(m.estimated, h)
 	}
 	if waits >= aheadMost {
 		return 0
@@ -81,15 +84,15 @@ func (m *Machine) room(now core.Instant, h *host) float64 {
 
 // spareTime is what is left of aheadTime in its slots. A run of which nobody knows
 // how long it takes leaves nothing.
-func (h *host) spareTime(now core.Instant) float64 {
+func (m *Machine) spareTime(now core.Instant, h *host) float64 {
 	most := aheadTime.Seconds()
 	spare, slots := 0.0, h.slots()
 	for _, g := range h.runs {
 		switch {
 		case !g.begun:
-			spare -= unless(g.expected, math.Inf(1))
-		case g.expected > 0:
-			spare += max(0, most-g.left(now))
+			spare -= cmp.Or(m.left(now, h, g), math.Inf(1))
+		case m.model.Length(g.key).Seconds > 0:
+			spare += max(0, most-m.left(now, h, g))
 			slots--
 		default:
 			slots--
@@ -101,21 +104,10 @@ func (h *host) spareTime(now core.Instant) float64 {
 	return spare + float64(max(0, slots))*most
 }
 
-func unless(seconds, unknown float64) float64 {
-	if seconds <= 0 {
-		return unknown
-	}
-	return seconds
-}
-
 // shortWaits says whether something in the queue may be given ahead of time.
 func (m *Machine) shortWaits() bool {
 	return slices.ContainsFunc(m.queue.order, func(l *lane) bool {
-		if l.tasks.len() == 0 {
-			return false
-		}
-		spec := l.tasks.first().spec
-		return m.mayBeAhead(spec, m.history.demand(spec))
+		return l.tasks.len() > 0 && mayBeAhead(l.tasks.first().spec, m.model.Length(l.tasks.first().key))
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 // short teaches a desk with one member that jobs take so long.
 func (d *desk) short(took time.Duration) {
 	d.Helper()
-	for n := 1; n <= freshRuns; n++ {
+	for n := 1; n <= aheadRuns; n++ {
 		d.submit(n, job())
 		d.settle()
 		d.apply(finish(n, d.fence(n), &wire.Result{StartedNanos: 1, EndedNanos: 1 + int64(took)}))

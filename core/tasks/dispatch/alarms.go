@@ -57,22 +57,17 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 		return false
 	}
 	p, only := l.place, m.only(l.place)
-	p.passed = nil
-	h := m.draw(func(h *host) bool {
+	hosts := m.filter(func(h *host) bool {
 		return h.reserveAdmits(l.job) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(p.spec, h.row.Offer), nil)
-	}, func(h *host) float64 {
-		if slices.Contains(p.tried, h.id) {
-			return 2 // it has failed there
-		}
-		return 1
 	})
+	h := m.draw(prefer(hosts, func(h *host) bool { return !slices.Contains(p.tried, h.id) }))
 	if h == nil {
 		return false
 	}
 	w := l.take()
 	delete(m.queue.in, w.id)
 	t, _ := m.opt.Ledger().Task(w.id)
-	c := m.plan(now, t.Spec, w.id, ledger.NextAttempt(t), h, "a slot of the reserve for alarms")
+	c := m.plan(now, p, w.id, ledger.NextAttempt(t), h, "a slot of the reserve for alarms")
 	c.GetAssign().Reserve, m.plans[w.id].reserve = true, true
 	m.put(Propose{c})
 	return true

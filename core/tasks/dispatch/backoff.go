@@ -1,36 +1,61 @@
 package dispatch
 
 import (
-	"hb/core/consensus/ledger"
-	"hb/core/wire"
 	"slices"
 	"time"
+
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
 )
 
-// backOff is how long a task that is queued again waits: doubling with each
-// failure of its own. A loss is hardly the task's fault, and was waited for
-// already: the first is made good at once, further ones in a row after RetryFirst. A task
-// that brings files waits twice as long each time: a disk without room for them stays so for
-// a while, and each attempt is in the log.
-func backOff(t *wire.Task) time.Duration {
-	n := len(t.Attempts)
-	switch {
-	case n == 0:
-		return 0
-	case t.Attempts[n-1].Outcome == ledger.Ended && t.Failures > 0:
-		return min(RetryMost, RetryFirst<<min(int(t.Failures)-1, 10))
-	case t.Attempts[n-1].Outcome != ledger.Ended && n > 1 && t.Attempts[n-2].Outcome != ledger.Ended:
-		if !bringsFiles(t.Spec) {
-			return RetryFirst
-		}
-		inRow := 0
-		for _, a := range slices.Backward(t.Attempts) {
-			if a.Outcome == ledger.Ended {
-				break
-			}
-			inRow++
-		}
-		return min(RetryMost, RetryFirst<<min(inRow-2, 10))
+const (
+	// lostMost is the longest pause of a task that is lost again and again.
+	lostMost = 15 * time.Minute
+	// stableAfter is how long an attempt must last for the losses before it to be forgotten.
+	stableAfter = time.Hour
+)
+
+// backOff returns how long a task that is queued again waits. The pause doubles with each failure,
+// and from the second loss in a row on, because the task may be what brings its members down. It
+// also doubles if a task with files is given back: a full disk stays so for a while.
+func backOff(t *wire.Task, wall int64) time.Duration {
+	inRow := 0
+	for inRow < len(t.Attempts) && t.Attempts[len(t.Attempts)-1-inRow].Outcome != ledger.Ended {
+		inRow++
 	}
-	return 0
+	doubled := func(n int) time.Duration { return RetryFirst << min(n-1, 10) }
+	if inRow == 0 && t.Failures > 0 {
+		return min(RetryMost, doubled(int(t.Failures)))
+	}
+	if inRow < 2 {
+		return 0
+	}
+	last := t.Attempts[len(t.Attempts)-1]
+	switch n, lost := losses(t, wall); {
+	case n > 1 && lost == last && last.Result.GetUnstarted():
+		return min(RetryMost, doubled(n-1))
+	case n > 1 && lost == last:
+		return min(lostMost, doubled(n-1))
+	case last.Result.GetUnstarted():
+		return 0
+	case bringsFiles(t.Spec):
+		return min(RetryMost, doubled(inRow-1))
+	}
+	return RetryFirst
+}
+
+// losses returns how many of a task's attempts in a row were lost or hung at their start, and the
+// last of them. Attempts that were given back, or that a drain or a stop ended, do not count.
+func losses(t *wire.Task, wall int64) (n int, last *wire.Attempt) {
+	for _, a := range slices.Backward(t.Attempts) {
+		if a.Outcome == ledger.Ended || time.Duration(wall-a.GrantedNanos) >= stableAfter {
+			break
+		}
+		if wall = a.GrantedNanos; a.Lost || a.Result.GetLost() || a.Result.Hung() {
+			if n++; last == nil {
+				last = a
+			}
+		}
+	}
+	return n, last
 }

@@ -372,13 +372,15 @@ func TestAMemberThatLiesIsBelievedWithinBounds(t *testing.T) {
 	d.do(Heard{Node: 2, Load: core.Load{Slots: 4, Strength: 100}, Known: true})
 	d.do(Heard{Node: 1, Load: core.Load{Slots: 65535, Strength: 65535, Slowdown: 1}, Known: true})
 	liar, honest := d.byID[1], d.byID[2]
-	if liar.slots() != mostSlots || liar.slowness() < 1.0/strengthMost || honest.slowness() > strengthMost {
-		t.Fatalf("it has %d slots, and is %g times as slow as others; the other is %g", liar.slots(), liar.slowness(), honest.slowness())
+	if liar.slots() != mostSlots || liar.speed.Slowness() < 1.0/16 || honest.speed.Slowness() > 16 {
+		t.Fatalf("it has %d slots, and is %g times as slow as others; the other is %g", liar.slots(), liar.speed.Slowness(), honest.speed.Slowness())
 	}
 	// Its runs, as slow as the other's, have the last word.
-	d.teach(1, 20, "a", "web1", time.Second)
-	d.teach(30, 20, "a", "web2", time.Second)
-	if gain := honest.slowness() / liar.slowness(); gain > strengthMost/correctMost {
+	for n := range 40 {
+		d.place(n+1, jobOn(d.hosts[n/20].name))
+		d.endWith(n+1, &wire.Result{EndedNanos: int64(time.Second), CpuNanos: int64(time.Second)})
+	}
+	if gain := honest.speed.Slowness() / liar.speed.Slowness(); gain > 4 {
 		t.Fatalf("after %d runs the liar still counts as %g times as fast", 20, gain)
 	}
 }

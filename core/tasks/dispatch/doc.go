@@ -35,60 +35,13 @@
 //
 // # Choice
 //
-// Of the members that may run a task and have a free slot the one wins on which
-// it should complete first. With n tasks in flight on S slots, and the share b
-// of the machine taken by others, a further task is served at the rate of
-// S·(1−b) shared among n+1, so its time there is proportional to
+// Of the members that may run a task and have room, the one wins on which it should end first,
+// by core/tasks/estimate; among equals, the one with the most room (choose.go).
 //
-//	(n + 1) / (S · (1 − b))
-//
-// which fills a strong member in proportion to its strength. Members within
-// TiePercent of the best are equal as far as such figures can tell, and one of
-// them is drawn at random.
-//
-// # How long a task takes
-//
-// On an ordinary member, which is the median one: its --weight, corrected by what
-// a second of --weight has turned out to be; else the median of the last
-// HistoryRuns runs of its name, else of all names. (Medians, because times of runs
-// have long tails.) Those that have ended first are the short ones, so runs that go on
-// count, too: as what takes longer than they have until now (demand.go). All of it is
-// learned from results, so whoever leads next learns it again from the records in
-// the ledger.
-//
-// On another member so many times as long as it is slower (pace.go): by the
-// strength that it says it has, corrected by at most correctMost when its runs say
-// otherwise, and by how slow it is at the moment. That it says itself, or its last
-// runs do, or what is overdue in half of its slots. A member that is spareFrom
-// times slower than usual gets nothing new while there is another. What a member
-// says of itself is believed within bounds only, and its runs have the last word.
-//
-// # Earliest completion
-//
-// A task goes to the member on which it should be done first:
-//
-//	earliest free slot + slowness · demand / share of a core
-//
-// and the cost above decides among those within TiePercent. A fast member without
-// a free slot may win over a slow one that idles. Then the task stays here, bound
-// to nobody, and the next one is looked at, as if the slot that the first waits for
-// were taken.
-//
-// A slow member is not to idle while there is much to do, though. The horizon is
-// when everything that waits and runs would be done if it could be cut at will. A
-// task that should be done by then, even if it takes as much longer as its like
-// sometimes do (risk), delays nothing wherever it runs, and goes. So slow members
-// get long tasks as long as there is time for them, then ever shorter ones, and all
-// end together: core/sim/balance measures how nearly. (The horizon is that of whatever is
-// short: slots, or anything that tasks need.)
-//
-// A task of which nobody knows how long it takes may be the longest of all. So one of
-// each name is tried before any other, and before a second of that name: what is known
-// of all names is where each task belongs (Jajoo and others, "A Case for Task Sampling
-// based Learning", NSDI 2022). For at most exploreFor such tasks go only to members that
-// are not much slower than the fastest; from there it is known soonest, too. While none of a
-// name has ended, the next of it may well take noRuns times as long as is guessed: then a slow
-// member gets something else, and the task waits for a faster one.
+// A task lets the next ones go first if a full member should finish it sooner, and if it would
+// otherwise end after all other work (faster.go). So slow members get ever shorter tasks, and all
+// end together. That is a guess: if nothing else takes the free slot, the task does. The slot stays
+// empty only if the job's own recent runs show that waiting is better, and for maxHold at most.
 //
 // # Room
 //
@@ -129,8 +82,7 @@
 // of its submit, less PriorityWorth for each step of priority, less what its
 // expected length is worth (a long task that begins last ends last: longest
 // processing time first), which grows with it but never beyond LengthMost. So
-// nothing is overtaken for longer than these sums. What needs more than a quarter of a
-// member counts as longer: little runs beside it if it begins last.
+// nothing is overtaken for longer than these sums.
 //
 // # What is repeated
 //
@@ -138,15 +90,9 @@
 // runner says that it holds the attempt, or the ledger that it has ended. A
 // proposal that has not come back within ReplanAfter is forgotten, and made
 // anew if it is still wanted: Apply refuses whichever copy comes second.
-// An attempt that failed is retried after a back-off, RetryFirst doubled with
-// each failure up to RetryMost. A task whose member was lost runs again at once,
-// and after RetryFirst when that is so several times in a row: to find a member
-// dead takes so long that this cannot go round at speed, and a task is not to
-// wait for what its members do. One that brings files is given back at speed where
-// there is no room for them, and waits as after failures.
-//
-// What is tried again goes to a member that has not had it yet, or had it longest ago. For
-// one it waits no longer than elsewhereFor, and not at all if none should be free by then.
+// A task that failed or was lost waits before its next attempt (backoff.go), and then goes to a
+// member that has not had it, if one is free soon. A member that fails a job's tasks in a row is
+// kept from that job (avoid.go, core/tasks/exclude).
 //
 // # Members that come back
 //

@@ -12,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/exclude"
 	"hb/core/text/hostlist"
 	"hb/core/wire"
 )
@@ -53,47 +54,70 @@ type Candidate struct {
 	Cost float64
 	// Why says what keeps the task from starting there now; empty for nothing.
 	Why string
+	// FreeMemoryMiB is what it reports, and Evidence how the job has lately fared there.
+	FreeMemoryMiB uint32
+	Evidence      string
 }
 
 // Explain weighs all members for a spec without planning anything; of a task that
 // has it and waits (zero: none) it says why.
 func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) Explanation {
-	p := newPlacement(spec)
 	t, waits := m.opt.Ledger().Task(task)
-	if waits = waits && t.Status == ledger.Queued; waits {
-		p.tried, p.target = triedOf(t), core.NodeID(t.Target)
-		m.passOver(now, p, 0)
+	if waits = waits && t.Status == ledger.Queued; !waits {
+		t = &wire.Task{Spec: spec}
 	}
+	p := m.placementOf(now, m.waitingOf(now, t))
+	m.avoid(now, p)
 	only := m.only(p)
-	demand := m.history.demand(spec)
-	e := Explanation{Demand: m.demandOf(spec)}
+	e := Explanation{Demand: inTime(p.length.Seconds)}
 	for _, h := range m.hosts {
 		if h.state == ledger.Left {
 			continue // another member may have its name by now
 		}
 		c := Candidate{
 			Node: h.id, Name: h.name, Slots: h.slots(), Busy: h.busy(), Known: h.known,
-			Stress: int(h.load.Stress), OthersPermille: int(h.load.BusyPermille), Slowness: h.slowness(), Why: m.against(p, h, only),
+			Stress: int(h.load.Stress), OthersPermille: int(h.load.BusyPermille), Slowness: h.speed.Slowness(), Why: m.against(p, h, only),
+			FreeMemoryMiB: h.load.FreeMemoryMiB, Evidence: m.evidence(now, p, h),
 		}
 		switch {
 		case c.Why != "":
 		case m.fits(p, h):
-			c.Cost, c.Completion = h.cost(), inTime(h.completion(demand))
+			c.Cost, c.Completion = h.cost(), inTime(p.length.Seconds*h.factor(p.length))
 		default:
 			c.Why = m.crowded(p, h)
-			c.Completion = inTime(m.roomIn(now, h, ledger.NeedOn(spec, h.row.Offer)) + h.slowness()*demand)
+			c.Completion = inTime(m.roomIn(now, h, ledger.NeedOn(spec, h.row.Offer)) + h.seconds(p.length))
 		}
 		e.Candidates = append(e.Candidates, c)
 	}
 	m.forgetEstimates()
 	if waits {
 		e.Waits, e.Cause = m.waits(now, p, t, e.Candidates)
+		if i := slices.IndexFunc(p.suspects, func(s exclude.Suspect) bool { return s.Excluded }); i >= 0 {
+			e.Waits += "; " + m.byID[p.suspects[i].Member].name + " fails this job's tasks"
+		}
 	}
-	if h, wait := m.pick(now, p, m.estimate(now, spec)); h != nil && !wait {
+	h, r := m.pick(now, p)
+	if r.host != nil {
+		h = m.choose(now, p, func(h *host) bool { return m.provenSlower(now, p, h, r, now) })
+	}
+	if h != nil {
 		e.Choice = h.id
 	}
 	m.forgetEstimates()
 	return e
+}
+
+// evidence describes the recent runs of a task's job on a host.
+func (m *Machine) evidence(now core.Instant, p *placement, h *host) string {
+	switch n, least, most := m.model.Runs(now, p.key, h.speed); {
+	case p.suspect(h).Failures > 0:
+		return fmt.Sprintf("%d failed", p.suspect(h).Failures)
+	case n == 1:
+		return fmt.Sprintf("1 took %.4gs", math.Round(1000*least)/1000)
+	case n > 1:
+		return fmt.Sprintf("%d took %.4g-%.4gs", n, math.Round(1000*least)/1000, math.Round(1000*most)/1000)
+	}
+	return ""
 }
 
 var lacksSlot = regexp.MustCompile(`^(\S+ has no free slot|all \d+ slots of |needs )`)
@@ -242,18 +266,20 @@ func inTime(seconds float64) time.Duration {
 }
 
 // reason says in words why a host was chosen.
-func (m *Machine) reason(p *placement, h *host, demand float64) string {
+func (m *Machine) reason(p *placement, h *host) string {
 	what := "the least loaded"
 	switch {
 	case p.on != "":
 		what = "the member named by --on"
 	case p.idle:
 		what = fmt.Sprintf("the least stressed (%d)", h.load.Stress)
-	case demand > 0:
-		what = fmt.Sprintf("the first to finish, in about %s", core.FormatDuration(inTime(h.completion(demand)).Round(time.Millisecond)))
+	case p.suspect(h).Failures > 0:
+		what = fmt.Sprintf("a trial after %d failures in a row", p.suspect(h).Failures)
+	case p.length.Seconds > 0:
+		what = fmt.Sprintf("the first to finish, in about %s", core.FormatDuration(inTime(p.length.Seconds*h.factor(p.length)).Round(time.Millisecond)))
 	}
 	speed := "average speed"
-	if factor := fmt.Sprintf("%.2g", h.slowness()); factor != "1" {
+	if factor := fmt.Sprintf("%.2g", h.speed.Slowness()); factor != "1" {
 		speed = "tasks take " + factor + " times the average"
 	}
 	return fmt.Sprintf("%s; %d of %d slots in use, %s", what, h.busy(), h.slots(), speed)

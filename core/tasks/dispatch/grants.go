@@ -2,14 +2,16 @@ package dispatch
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/estimate"
+	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
 
@@ -39,25 +41,8 @@ type grant struct {
 	job       *jobShare      // nil if its member is unknown
 	need      []*wire.Amount // what it has of its host
 	width     int            // how many slots
-	before    int            // how many runs of its name had ended when it was granted
-	expected  float64        // how many seconds it should take there; 0: nobody knows
-}
-
-// ends is when it should.
-func (g *grant) ends() core.Instant {
-	if g.expected <= 0 {
-		return core.Never
-	}
-	return g.since.Add(time.Duration(min(g.expected, longest.Seconds()) * float64(time.Second)))
-}
-
-// expected is how many seconds a task should take on a host, as things are now; 0:
-// nobody knows.
-func (m *Machine) expected(h *host, spec *wire.Spec) float64 {
-	if !m.history.knows(spec) {
-		return 0
-	}
-	return h.unshared(m.history.demand(spec))
+	key       estimate.Key
+	series    exclude.Job
 }
 
 // without takes a run out of a list. It is one of the first, mostly: those that begin
@@ -69,43 +54,15 @@ func without(runs []*grant, g *grant) []*grant {
 	return runs
 }
 
-// refitEvery bounds how often all runs are looked at.
-const refitEvery = 200 * time.Millisecond
-
-// differs says whether an estimate has changed so much that it matters.
-func differs(before, after float64) bool {
-	return after < 0.9*before || after > 1.1*before
-}
-
-// refit expects of what runs what is known by now.
-func (m *Machine) refit(now core.Instant) {
-	if !m.unfit || now.Sub(m.fitted) < refitEvery {
-		return
-	}
-	m.unfit, m.fitted = false, now
-	for _, h := range m.hosts {
-		h.endSum, h.endCount = 0, 0
-		for _, g := range h.runs {
-			if g.expected = m.expected(h, g.spec); g.begun {
-				h.countEnd(g, 1)
-			}
-		}
-	}
-}
-
-func (h *host) countEnd(g *grant, by int) {
-	if g.expected > 0 {
-		h.endSum += float64(by) * seconds(g.ends())
-		h.endCount += by
-	}
-}
-
 // refresh brings the soft state about a task up to date with its record.
 func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	id := core.TaskID(t.Id)
 	open := ledger.OpenAttempt(t)
 	if g := m.grants[id]; g != nil && (open == nil || core.Fence(open.Fence) != g.fence) {
 		delete(m.grants, id)
+		if m.firstRuns[g.key] == g {
+			delete(m.firstRuns, g.key)
+		}
 		if g.job != nil {
 			m.queue.shares.add(g.job, -g.width, 0)
 		}
@@ -113,11 +70,7 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 			h.open--
 			h.wide -= g.width - 1
 			h.runs = without(h.runs, g)
-			if g.begun {
-				h.countEnd(g, -1)
-			}
 			h.begin(now)
-			m.unwatch(g)
 		}
 	}
 	if open != nil {
@@ -131,7 +84,7 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 		return // it came back to the queue with a plan under way; that decides
 	}
 	paused := ledger.StepName(t) == "check" && m.opt.Ledger().Features() >= core.FeaturesTurnState // by core/tasks/rolling
-	if wait := backOff(t); wait > 0 && !paused && !m.queue.in[id] {
+	if wait := backOff(t, m.opt.Wall()); wait > 0 && !paused && !m.queue.in[id] {
 		m.later(t, now.Add(wait))
 	} else {
 		m.ready(now, t)
@@ -146,7 +99,8 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 		g = &grant{task: id, fence: core.Fence(open.Fence), node: core.NodeID(open.Node), due: core.Never, given: now, since: now, spec: t.Spec, once: t.Spec.Once, reserve: open.Reserve}
 		m.grants[id] = g
 		if h := m.byID[g.node]; h != nil {
-			g.expected = m.expected(h, t.Spec)
+			g.key, g.series = estimate.KeyOf(t.Spec), m.seriesOf(t)
+			m.firstRuns[g.key] = cmp.Or(m.firstRuns[g.key], g)
 			h.open++
 			g.need = had(open)
 			g.width = h.width(g.need)
@@ -155,7 +109,6 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 			h.wide += g.width - 1
 			h.runs = append(h.runs, g)
 			h.begin(now)
-			m.watchRun(g)
 		}
 	} else if g.cancelled || t.Status != ledger.Cancelling {
 		return

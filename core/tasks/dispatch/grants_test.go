@@ -281,7 +281,7 @@ func TestTheBackOff(t *testing.T) {
 		{attempts(e, e, r), 0},
 		{attempts(r, r, e), time.Second},
 	} {
-		if got := backOff(c.task); got != c.want {
+		if got := backOff(c.task, 0); got != c.want {
 			t.Errorf("after %v it waits %v, not %v", c.task.Attempts, got, c.want)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/estimate"
 	"hb/core/wire"
 )
 
@@ -29,10 +30,8 @@ type host struct {
 	open      int          // its open grants in the ledger
 	plans     []*plan      // assignments to it that were not applied yet
 	wide      int          // slots that these take besides one each
-	pace      pace
+	speed     *estimate.Member
 	runs      []*grant  // its open grants, as they were made
-	endSum    float64   // the sum of these ends, in seconds, where they are known
-	endCount  int       // how many are
 	frees     []float64 // see slotTimes; nil: not looked at
 	room      *float64  // see Machine.room; nil: not looked at
 }
@@ -66,21 +65,25 @@ func (h *host) ready() bool {
 	return h.state == ledger.Up && !h.lost && h.busy() < h.slots()
 }
 
-// takes says whether a host may be given a task now, where those who are slow can be
-// spared or not.
-func (m *Machine) takes(p *placement, h *host, spare bool) bool {
-	return h.ready() && !(spare && h.pace.slow >= spareFrom) && m.fits(p, h) && p.objection(h) == ""
+// usable reports whether it gets tasks when it has room.
+func (h *host) usable() bool { return h.state == ledger.Up && !h.lost && h.slots() > 0 }
+
+// takes reports whether a host may be given a task now.
+func (m *Machine) takes(p *placement, h *host) bool { return m.fits(p, h) && p.objection(h) == "" }
+
+// factor returns how many times its length a task should take if it starts on the host now.
+func (h *host) factor(l estimate.Length) float64 {
+	return l.Factor(h.speed, min(1, float64(h.slots())*h.speed.Share()/float64(min(h.slots(), h.busy()+1))))
 }
 
-// leastShare keeps a machine that others saturate comparable with its like.
-const leastShare = 0.05
-
-// share is the part of the machine that others leave.
-func (h *host) share() float64 { return max(leastShare, 1-float64(h.load.BusyPermille)/1000) }
+// seconds returns how long a task should take on the host when all slots are in use; 0 if unknown.
+func (h *host) seconds(l estimate.Length) float64 {
+	return l.Seconds * l.Factor(h.speed, h.speed.Share())
+}
 
 // cost is proportional to the time that a further task needs on it.
 func (h *host) cost() float64 {
-	return h.slowness() * float64(h.busy()+1) / (float64(h.slots()) * h.share())
+	return h.speed.Slowness() * float64(h.busy()+1) / (float64(h.slots()) * h.speed.Share())
 }
 
 // strain is what --prefer idle goes by: the stress that the member reports, and
@@ -90,11 +93,11 @@ func (h *host) strain() float64 {
 }
 
 // hostFor finds or makes the host of a row, and brings it up to date.
-func (m *Machine) hostFor(row *wire.Agreed) *host {
+func (m *Machine) hostFor(now core.Instant, row *wire.Agreed) *host {
 	id := core.NodeID(row.Row.Id)
 	h := m.byID[id]
 	if h == nil {
-		h = &host{id: id, ledger: m.opt.Ledger, pace: newPace()}
+		h = &host{id: id, ledger: m.opt.Ledger, speed: m.model.NewMember(now)}
 		at, _ := slices.BinarySearchFunc(m.hosts, id, func(h *host, id core.NodeID) int { return cmp.Compare(h.id, id) })
 		m.hosts = slices.Insert(m.hosts, at, h)
 		m.byID[id] = h
@@ -120,7 +123,7 @@ func (m *Machine) memberChanged(now core.Instant, row *wire.Agreed) {
 	if h := m.byID[core.NodeID(row.Row.Id)]; h != nil && (h.state != row.State || h.instance != core.Instance(row.Row.Instance)) {
 		h.arrived = now
 	}
-	h := m.hostFor(row)
+	h := m.hostFor(now, row)
 	if h.state != ledger.Up {
 		h.known, h.gone = false, now
 	}
@@ -143,49 +146,9 @@ func (m *Machine) heard(now core.Instant, ev Heard) {
 	if !ev.Known {
 		return
 	}
-	fresh := !h.known || h.load.Strength != ev.Load.Strength
 	h.load, h.known = ev.Load, true
+	h.speed.Report(now, ev.Load)
 	h.begin(now)
-	if fresh {
-		m.compareStrength()
-	}
-	m.judge(now, h)
-}
-
-// choose finds the host on which a task of this placement completes first, or
-// nil when none that may run it has a free slot. A host that has not reported
-// is a stopgap; one that is slow at the moment gets nothing if it can be spared, one slower
-// than slowest nothing in any case.
-func (m *Machine) choose(p *placement, spare bool, slowest float64) *host {
-	if p.target != 0 {
-		if h := m.byID[p.target]; h != nil && p.objection(h) == "" && m.fits(p, h) {
-			return h
-		}
-		return nil
-	}
-	if p.on != "" {
-		h := m.named(p.on)
-		if h == nil || p.objection(h) != "" || !m.fits(p, h) {
-			return nil
-		}
-		return h
-	}
-	if h := m.cheapest(p, true, spare, slowest); h != nil {
-		return h
-	}
-	return m.cheapest(p, false, spare, slowest)
-}
-
-// cheapest draws among the hosts whose cost is the least, give or take
-// TiePercent.
-func (m *Machine) cheapest(p *placement, known, spare bool, slowest float64) *host {
-	cost := (*host).cost
-	if p.idle {
-		cost = (*host).strain
-	}
-	return m.draw(func(h *host) bool {
-		return h.known == known && h.slowness() <= slowest && m.takes(p, h, spare)
-	}, cost)
 }
 
 // named finds the host that --on means: by name among those that are up, by ID,

@@ -35,9 +35,9 @@ func (m *Machine) keepsFrom(h *host, p *placement) bool {
 // besideKept says whether a task is in no way of the one that its host is kept for: it ends before
 // that, or fits beside it and all that has begun there since. Once there should have been room,
 // what ran before counts too, because it may never end.
-func (m *Machine) besideKept(spec *wire.Spec, need []*wire.Amount) bool {
+func (m *Machine) besideKept(p *placement, need []*wire.Amount) bool {
 	h := m.kept.host
-	if takes := m.expected(h, spec); takes > 0 && takes <= m.kept.left {
+	if l := m.model.Length(p.key); l.Seconds > 0 && h.seconds(l) <= m.kept.left {
 		return true
 	}
 	slots := h.width(need) + h.width(m.kept.need)
@@ -81,7 +81,7 @@ func (m *Machine) keepRoom(now core.Instant) {
 	}
 	first, soonest := longest.tasks.first(), math.Inf(1)
 	for _, h := range m.hosts {
-		if !h.known || h.lost || h.state != ledger.Up || h.slots() == 0 || longest.place.objection(h) != "" {
+		if !h.known || !h.usable() || longest.place.objection(h) != "" {
 			continue
 		}
 		need := ledger.NeedOn(first.spec, h.row.Offer)
@@ -114,8 +114,7 @@ func (m *Machine) deservesRoom(now core.Instant, l *lane) bool {
 // mayRunSomewhere reports whether nothing but a lack of room keeps the first task of a lane waiting.
 func (m *Machine) mayRunSomewhere(l *lane) bool {
 	first := l.tasks.first()
-	p := newPlacement(first.spec)
-	p.target = first.target
+	p := &placement{waiting: first, on: first.spec.On}
 	only := m.only(p)
 	return !m.blocked(first.spec, first.parent) && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.against(p, h, only) == "" })
 }
@@ -123,7 +122,7 @@ func (m *Machine) mayRunSomewhere(l *lane) bool {
 // lacksRoom says whether the first task of a lane waits for nothing but more than a free slot.
 func (m *Machine) lacksRoom(l *lane) bool {
 	first := l.tasks.first()
-	l.place.spec, l.place.tried, l.place.passed = first.spec, nil, nil
+	l.place.waiting, l.place.passed = first, nil
 	return !m.blocked(first.spec, first.parent) && !m.anywhere(l.place)
 }
 
@@ -144,11 +143,11 @@ func (m *Machine) keepNoLonger(now core.Instant) {
 	t, ok := m.opt.Ledger().Task(m.kept.task)
 	_, planned := m.plans[m.kept.task]
 	h := m.kept.host
-	if !ok || planned || t.Status != ledger.Queued || h.lost || h.state != ledger.Up || h.slots() == 0 || m.kept.place.objection(h) != "" {
+	if !ok || planned || t.Status != ledger.Queued || !h.usable() || m.kept.place.objection(h) != "" {
 		m.kept = kept{}
 		return
 	}
-	m.kept.left = seconds(m.kept.until) - seconds(now)
+	m.kept.left = m.kept.until.Sub(now).Seconds()
 	if m.kept.spec.Leased() {
 		m.reserveKeys(now)
 	}
@@ -158,7 +157,7 @@ func (m *Machine) keepNoLonger(now core.Instant) {
 // holders may never end, so the reservation lapses, after twice as long each time.
 func (m *Machine) reserveKeys(now core.Instant) {
 	l := m.queue.lanes[m.kept.place.lane]
-	if l == nil || !m.fits(&placement{spec: m.kept.spec, lane: l.key}, m.kept.host) {
+	if l == nil || !m.fits(&placement{waiting: waiting{spec: m.kept.spec}, lane: l.key}, m.kept.host) {
 		m.kept.ready = 0
 		return
 	}

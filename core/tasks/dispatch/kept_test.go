@@ -242,7 +242,7 @@ func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
 	if after == nil || after == before || d.keepsFrom(d.kept.host, after.place) {
 		t.Error("the member is kept from the task for which it is kept")
 	}
-	if !d.keepsFrom(d.kept.host, newPlacement(small)) {
+	if !d.keepsFrom(d.kept.host, &placement{waiting: waiting{spec: small}}) {
 		t.Error("the member is not kept from another task")
 	}
 }

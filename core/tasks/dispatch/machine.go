@@ -8,6 +8,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/overload"
+	"hb/core/tasks/estimate"
+	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
 
@@ -172,7 +174,6 @@ type Machine struct {
 	holding map[string]core.TaskID
 	sharing map[string]int      // plans by at-most key
 	flying  map[core.TaskID]int // plans for elements, by parent
-	samples map[string]int      // plans of tasks of which nothing is known, by name
 	led     core.Instant
 	kept    kept
 	free    []*host           // those with a free slot, while the queue is worked through; else nil
@@ -184,19 +185,12 @@ type Machine struct {
 	starts core.Instant // when grants are next checked for having started
 	again  core.Instant // when tasks that wait for a better member are weighed anew
 
-	history   history
-	common    samples            // what the last runs of all members took over what is known of these: see ran
-	lastRan   []*host            // whose they were
-	watched   map[string]*watch  // by name: the runs that go on
-	unfit     bool               // what is expected of the runs is to be looked at again
-	fitted    core.Instant       // when it last was
-	estimated []*host            // whose slotTimes are noted
-	roomy     []*host            // whose room is
-	near      []costed           // of draw, over and over
-	horizons  map[string]horizon // by group of placement
-	tally     tally
-	able      []*host
-	figures   []float64 // of median, lagOf and ages, over and over
+	model      *estimate.Model
+	firstRuns  map[estimate.Key]*grant // an early one of the open grants of each job
+	failures   exclude.Tracker
+	emptySince map[*host]core.Instant // of those with a slot that is left empty for a faster one
+	estimated  []*host                // whose frees or room are cached
+	matches    []*host                // see filter
 }
 
 // plan is an assignment on its way through the log.
@@ -211,8 +205,7 @@ type plan struct {
 	parent  core.TaskID    // of an element
 	job     *jobShare
 	reserve bool // it takes a slot of the reserve for alarms
-	// sampled is its name if nothing was known of that; see Machine.sampled.
-	sampled string
+	series  exclude.Job
 	// expected is how many seconds it should take there, infinite if nobody knows.
 	expected float64
 }
@@ -230,14 +223,15 @@ func New(opt Options) *Machine {
 func (m *Machine) reset() {
 	m.leading, m.hosts, m.due, m.expiry, m.again = false, nil, core.Never, core.Never, core.Never
 	m.starts = core.Never
-	m.history, m.estimated, m.roomy, m.common, m.lastRan, m.unfit = history{}, nil, nil, samples{}, nil, false
+	m.model, m.failures, m.estimated = &estimate.Model{}, exclude.Tracker{}, nil
 	m.byID = map[core.NodeID]*host{}
 	m.grants = map[core.TaskID]*grant{}
 	m.plans = map[core.TaskID]*plan{}
 	m.holding, m.sharing = map[string]core.TaskID{}, map[string]int{}
-	m.flying, m.samples = map[core.TaskID]int{}, map[string]int{}
+	m.firstRuns = map[estimate.Key]*grant{}
+	m.flying = map[core.TaskID]int{}
 	m.queue, m.kept = newQueue(), kept{}
-	m.horizons, m.watched = map[string]horizon{}, map[string]*watch{}
+	m.emptySince = map[*host]core.Instant{}
 }
 
 // Step takes an event and gives what is to be done, in order. The slice is
@@ -282,7 +276,6 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	}
 	m.lookAtDue(now)
 	m.checkStarts(now)
-	m.refit(now)
 	m.queue.wake(now)
 	m.fill(now)
 	m.fillReserve(now)
@@ -303,7 +296,7 @@ func (m *Machine) lead(now core.Instant) {
 	m.leading, m.expiry = true, now.Add(ExpireEvery)
 	l := m.opt.Ledger()
 	for _, row := range l.Members() {
-		m.hostFor(row).arrived = now
+		m.hostFor(now, row).arrived = now
 	}
 	m.learnAgain(now)
 	for _, t := range l.OpenGrants() {
@@ -385,7 +378,6 @@ func (m *Machine) dropPlan(now core.Instant, id core.TaskID) {
 			delete(m.flying, parent)
 		}
 	}
-	m.countSample(p, -1)
 	m.queue.shares.add(p.job, -p.width, 0)
 	delete(m.plans, id)
 	if t, ok := m.opt.Ledger().Task(id); ok && t.Status == ledger.Queued {

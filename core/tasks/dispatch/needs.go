@@ -15,8 +15,6 @@ import (
 // of it is in the ledger; the dispatcher adds what its plans will have.
 
 const (
-	// bulky is the part of a member from which a task counts as longer than it is.
-	bulky = 0.25
 	// needParts is of how many parts of the largest member needs must differ for their tasks to
 	// stand in lanes of their own.
 	needParts = 16
@@ -55,7 +53,7 @@ func (m *Machine) fits(p *placement, h *host) bool {
 		return false
 	}
 	need := ledger.NeedOn(p.spec, h.row.Offer)
-	if m.keepsFrom(h, p) && !m.besideKept(p.spec, need) {
+	if m.keepsFrom(h, p) && !m.besideKept(p, need) {
 		return false
 	}
 	return len(need) == 0 || h.busy()+h.width(need) <= h.slots() && h.spares(need, nil)
@@ -113,7 +111,7 @@ func (m *Machine) roomIn(now core.Instant, h *host, need []*wire.Amount) float64
 	var all []holding
 	for _, g := range h.runs {
 		if len(g.need) > 0 {
-			all = append(all, holding{g.left(now), g.need})
+			all = append(all, holding{m.left(now, h, g), g.need})
 		}
 	}
 	for _, p := range h.plans {
@@ -143,16 +141,6 @@ func (m *Machine) partOf(a *wire.Amount) float64 {
 	return float64(a.Amount) / float64(max(a.Amount, m.largest[a.Name]))
 }
 
-// bulk is how many times longer than it is a task counts in the order: the more of a member it
-// fills, the less runs beside it if it begins last.
-func (m *Machine) bulk(spec *wire.Spec) float64 {
-	part := bulky
-	for _, a := range spec.GetNeed() {
-		part = max(part, m.partOf(a))
-	}
-	return part / bulky
-}
-
 // needClass is the same for tasks that need about the same.
 func (m *Machine) needClass(spec *wire.Spec) (class string) {
 	for _, a := range spec.GetNeed() {
@@ -168,7 +156,7 @@ func (m *Machine) anywhere(p *placement) bool {
 	if m.free != nil {
 		among = m.free
 	}
-	return slices.ContainsFunc(among, func(h *host) bool { return m.takes(p, h, false) })
+	return slices.ContainsFunc(among, func(h *host) bool { return m.takes(p, h) })
 }
 
 // worthALook says whether there may be room for the first task of a lane.
@@ -176,6 +164,6 @@ func (m *Machine) worthALook(l *lane) bool {
 	if l.key.needs == "" || l.tasks.len() == 0 {
 		return true
 	}
-	l.place.spec, l.place.passed = l.tasks.first().spec, nil
+	l.place.waiting, l.place.passed, l.place.suspects = l.tasks.first(), nil, nil
 	return m.anywhere(l.place)
 }

@@ -3,7 +3,6 @@ package dispatch
 import (
 	"cmp"
 	"fmt"
-	"hash/fnv"
 	"math"
 	"slices"
 	"strings"
@@ -11,48 +10,10 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/estimate"
+	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
-
-// placement is where a task may run.
-type placement struct {
-	on   string
-	idle bool
-	// group is the same for all lanes of a placement.
-	group string
-	// lane is the one whose tasks this is for; zero: none.
-	lane laneKey
-	// target is the one member that an element is for; zero: any.
-	target core.NodeID
-	// spec is that of the task that is to be placed, the first of its lane.
-	spec *wire.Spec
-	// tried are the members that had the task before (triedOf), and passed those of them that
-	// are to get it last.
-	tried, passed []core.NodeID
-}
-
-func newPlacement(spec *wire.Spec) *placement {
-	return &placement{on: spec.GetOn(), idle: spec.GetPrefer() == ledger.PreferIdle, spec: spec}
-}
-
-// objection says what keeps a task from a host; empty for nothing.
-func (p *placement) objection(h *host) string {
-	if p.target != 0 {
-		if h.id != p.target {
-			return notItsMember
-		}
-		return ""
-	}
-	if slices.Contains(p.passed, h.id) {
-		return "had it before, and others have not"
-	}
-	return p.unfit(h)
-}
-
-const notItsMember = "is not the member of this element"
-
-// unfit is objection, whoever had the task before.
-func (p *placement) unfit(h *host) string { return ledger.Objection(p.spec, h.row) }
 
 // groupOf is the same for tasks of the same placement.
 func groupOf(w waiting) string {
@@ -89,17 +50,18 @@ func keysOf(spec *wire.Spec) string {
 	return keys
 }
 
-// kindOf is the same for tasks of about the same demand: of weights that differ by
-// less than a fifth, or of one name. (Where there are very many names some share a
-// lane; then the first of them speaks for all.)
-func kindOf(spec *wire.Spec) int {
-	const steps, names = 4, 256
-	if spec.Weight > 0 {
+// kindOf is the same for tasks of about the same length: of weights that differ by less than a
+// fifth, of one job that has run before, or else of one program. Where there are very many, some
+// share a lane, and the first speaks for all.
+func (m *Machine) kindOf(spec *wire.Spec, key estimate.Key) int {
+	const steps, kinds = 4, 251
+	switch {
+	case spec.Weight > 0:
 		return -int(math.Floor(math.Log2(spec.Weight)*steps)) - 1<<20
+	case spec.Named() || spec.Array > 0 || m.model.Length(key).Own:
+		return int(key.Job % kinds)
 	}
-	sum := fnv.New32a()
-	sum.Write([]byte(spec.Name))
-	return int(sum.Sum32() % names)
+	return int(key.Program % kinds)
 }
 
 // laneKey is the same for tasks that stand in one lane.
@@ -109,25 +71,26 @@ type laneKey struct {
 	needs string
 	job   jobKey
 	keys  string // see waiting.keys
+	apart string // see traits.apart
 }
 
 func (k laneKey) compare(o laneKey) int {
-	return cmp.Or(cmp.Compare(k.group, o.group), cmp.Compare(k.kind, o.kind), cmp.Compare(k.needs, o.needs), k.job.compare(o.job), cmp.Compare(k.keys, o.keys))
+	return cmp.Or(cmp.Compare(k.group, o.group), cmp.Compare(k.kind, o.kind), cmp.Compare(k.needs, o.needs), k.job.compare(o.job), cmp.Compare(k.keys, o.keys), cmp.Compare(k.apart, o.apart))
 }
 
 // waiting is a task in a lane or in its back-off.
 type waiting struct {
-	id       core.TaskID
-	rank     int64 // see Machine.rank
-	order    uint64
-	spec     *wire.Spec
-	until    core.Instant  // of its back-off
-	since    core.Instant  // when it came here
-	came     int64         // see came
-	needs    string        // see Machine.needClass
-	tried    []core.NodeID // see triedOf
-	schedule string        // that made it
-	alarm    bool          // it may take a slot of the reserve
+	id    core.TaskID
+	rank  int64 // see Machine.rank
+	order uint64
+	spec  *wire.Spec
+	until core.Instant // of its back-off
+	since core.Instant // when it came here
+	came  int64        // see came
+	needs string       // see Machine.needClass
+	traits
+	schedule string // that made it
+	alarm    bool   // it may take a slot of the reserve
 	// keys is set once the task has found one of its keys taken. Until then it shares a lane
 	// with tasks that have other keys, so that there are few lanes however many keys there are.
 	keys string
@@ -138,21 +101,29 @@ type waiting struct {
 	target core.NodeID
 }
 
+// traits are what the choice of a member needs to know of a task's past.
+type traits struct {
+	key       estimate.Key
+	kind      int           // see kindOf
+	series    exclude.Job   // see seriesOf
+	tried     []core.NodeID // see triedOf
+	unstarted bool          // its last attempt could not start
+	deferred  core.Instant  // when it first let others go ahead for a faster member, or Never
+	// apart is set once the task has been kept from a free member for failures. It then stands
+	// only in the way of its like.
+	apart string
+}
+
 // lane is the tasks of one placement, one kind and one job, a heap by rank and order.
 type lane struct {
-	key    laneKey
-	place  *placement
-	job    *jobShare
-	tasks  heaped[waiting]
-	weight float64 // of all its tasks that have one, together
-	bare   int     // how many have none
-	age    age
+	key   laneKey
+	place *placement
+	job   *jobShare
+	tasks heaped[waiting]
+	age   age
 
-	// Of the first task, at this look at the queue: what it should take, and its
-	// rank with that.
-	demand estimate
-	rank   int64
-	passed int // how many tasks were found to do better by waiting
+	rank   int64 // of the first task at this look at the queue, with its length
+	passed int   // how many tasks were found to do better by waiting
 }
 
 // queue is every task that could be assigned: in its lane, or, while it backs
@@ -185,7 +156,7 @@ func before(a, b waiting) bool {
 // if it had to wait for others, less what its priority and its --weight are worth.
 func (m *Machine) rank(t *wire.Task) int64 {
 	ahead := time.Duration(t.Spec.Priority) * PriorityWorth
-	return came(t) - int64(ahead) - int64(lengthWorth(t.Spec.GetWeight()*m.bulk(t.Spec)))
+	return came(t) - int64(ahead) - int64(lengthWorth(t.Spec.GetWeight()))
 }
 
 // came is when a task was submitted, or let go if it had to wait for others: Unix time in
@@ -203,18 +174,14 @@ func lengthWorth(demand float64) time.Duration {
 // look weighs the first task of a lane as things are now.
 func (l *lane) look(now core.Instant, m *Machine) {
 	w := l.tasks.first()
-	l.place.spec, l.place.tried = w.spec, w.tried
-	l.demand, l.rank = m.estimate(now, w.spec), w.rank
-	l.demand.waited = now.Sub(w.since)
-	if l.demand.begun {
-		l.demand.alike = l.demand.seconds * float64(l.bare+m.watched[w.spec.GetName()].running)
-	}
+	*l.place = *m.placementOf(now, w)
+	l.place.lane, l.rank = l.key, w.rank
 	switch {
 	case w.spec.Weight > 0:
-	case !l.demand.known && !m.sampled(w.spec.GetName()):
+	case l.place.length.Runs == 0: // it may be the longest of all
 		l.rank -= int64(LengthMost)
 	default:
-		l.rank -= int64(lengthWorth(l.demand.seconds * m.bulk(w.spec)))
+		l.rank -= int64(lengthWorth(l.place.length.Seconds))
 	}
 }
 
@@ -223,26 +190,6 @@ func earlier(a, b *lane) bool {
 		return a.rank < b.rank
 	}
 	return before(a.tasks.first(), b.tasks.first())
-}
-
-// demand counts all that waits in a group, of which a second of --weight is so many, and says
-// what the shortest should take.
-func (q *queue) demand(group string, second float64, t *tally) (least float64) {
-	least = math.Inf(1)
-	at, _ := slices.BinarySearchFunc(q.order, laneKey{group: group, kind: math.MinInt}, func(l *lane, k laneKey) int { return l.key.compare(k) })
-	for _, l := range q.order[at:] {
-		if l.key.group != group {
-			break
-		}
-		if l.tasks.len() > 0 {
-			t.need(l.weight*second+float64(l.bare)*l.demand.seconds, l.tasks.first().spec.Need)
-			least = min(least, l.demand.seconds)
-		}
-	}
-	if math.IsInf(least, 1) {
-		return 0
-	}
-	return least
 }
 
 // ready puts a task into its lane unless it waits already.
@@ -266,46 +213,49 @@ func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool
 		return w, false
 	}
 	m.queue.in[id] = true
-	w = waiting{id: id, since: since, rank: m.rank(t), order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), tried: triedOf(t)}
-	w.came, w.needs, w.schedule = came(t), m.needClass(t.Spec), t.Schedule
+	w = m.waitingOf(since, t)
+	w.id, w.rank, w.came, w.needs, w.kind = id, m.rank(t), came(t), m.needClass(t.Spec), m.kindOf(t.Spec, w.key)
 	w.alarm = m.opt.Ledger().Features() >= core.FeaturesAlarms && isAlarm(m.opt.Ledger(), t)
-	copy(w.parent[:], t.Parent)
 	return w, true
+}
+
+// waitingOf returns what a placement needs of a task, which need not be in the ledger.
+func (m *Machine) waitingOf(since core.Instant, t *wire.Task) waiting {
+	w := waiting{since: since, order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), schedule: t.Schedule}
+	w.traits = traits{key: estimate.KeyOf(t.Spec), series: m.seriesOf(t), tried: triedOf(t), deferred: core.Never}
+	w.unstarted = len(t.Attempts) > 0 && t.Attempts[len(t.Attempts)-1].Result.GetUnstarted()
+	copy(w.parent[:], t.Parent)
+	return w
 }
 
 // push adds a task to its lane, which it returns.
 func (q *queue) push(w waiting) *lane {
+	l := q.laneOf(w)
+	l.tasks.push(w)
+	return l
+}
+
+// laneOf returns the lane for a task, and creates it if need be.
+func (q *queue) laneOf(w waiting) *lane {
 	job := q.shares.job(jobKey{w.spec.By, w.parent, w.schedule})
-	key := laneKey{groupOf(w), kindOf(w.spec), w.needs, job.key, w.keys}
+	key := laneKey{groupOf(w), w.kind, w.needs, job.key, w.keys, w.apart}
 	l := q.lanes[key]
 	if l == nil {
 		q.shares.add(job, 0, 1)
-		l = &lane{key: key, job: job, place: newPlacement(w.spec), tasks: heaped[waiting]{less: before}}
-		l.place.target, l.place.group, l.place.lane = w.target, key.group, key
+		l = &lane{key: key, job: job, place: &placement{waiting: w, on: w.spec.On, lane: key}, tasks: heaped[waiting]{less: before}}
 		q.lanes[key] = l
 		at, _ := slices.BinarySearchFunc(q.order, key, func(l *lane, k laneKey) int { return l.key.compare(k) })
 		q.order = slices.Insert(q.order, at, l)
 	}
-	l.add(w)
 	return l
 }
 
-func (l *lane) add(w waiting) {
-	l.tasks.push(w)
-	l.count(w, 1)
-}
+func (l *lane) take() waiting { return l.tasks.pop() }
 
-func (l *lane) take() waiting {
-	w := l.tasks.pop()
-	l.count(w, -1)
-	return w
-}
-
-func (l *lane) count(w waiting, by int) {
-	if w.spec.Weight > 0 {
-		l.weight += float64(by) * w.spec.Weight
-	} else {
-		l.bare += by
+// move puts a task whose keys or apart have changed into its new lane.
+func (m *Machine) move(w waiting) {
+	if l := m.queue.push(w); m.kept.task == w.id {
+		m.kept.place = l.place
 	}
 }
 
@@ -328,6 +278,10 @@ func (q *queue) next() core.Instant {
 // for a member without a free slot lets the next one go ahead.
 func (m *Machine) fill(now core.Instant) {
 	m.again = core.Never
+	emptySince := m.emptySince
+	if len(emptySince) > 0 {
+		m.emptySince = map[*host]core.Instant{}
+	}
 	if len(m.queue.order) == 0 || !slices.ContainsFunc(m.hosts, (*host).ready) && !m.shortWaits() {
 		return
 	}
@@ -341,41 +295,49 @@ func (m *Machine) fill(now core.Instant) {
 			jobs.enter(l)
 		}
 	}
-	var passed []waiting
+	var rest []deferred
 	for l := jobs.next(now); l != nil; l = jobs.next(now) {
 		open := &l.job.open
-		h, wait := (*host)(nil), false
-		taken := m.keyTaken(l.tasks.first().spec) // by a task that was assigned just now
-		if !taken {
-			h, wait = m.pick(now, l.place, l.demand)
+		// A task that was assigned just now may have taken its key.
+		goesOn := m.blocked(l.place.spec, l.place.parent) || m.serve(now, l, &rest)
+		if !goesOn && len(jobs) > 1 && !slices.ContainsFunc(m.free, (*host).ready) && !m.shortWaits() {
+			break // to ask each of many jobs in its turn would cost their number squared
 		}
-		if h == nil && !wait && !taken {
-			if len(jobs) > 1 && !slices.ContainsFunc(m.free, (*host).ready) && !m.shortWaits() {
-				break // to ask each of many jobs in its turn would cost their number squared
-			}
-			open.pop()
-			continue
-		}
-		if wait {
-			l.passed++
-			passed = append(passed, l.take())
-		} else if h != nil {
-			m.assign(now, l, l.take(), h)
-		}
-		if l.passed < lookahead && m.open(now, l) {
+		if goesOn && l.passed < lookahead && m.open(now, l) {
 			open.sink()
 		} else {
 			open.pop()
 		}
 	}
 	jobs.end()
-	for _, w := range passed {
-		m.queue.push(w)
-		m.again = now.Add(lookAgain)
-	}
+	m.fillRest(now, rest, emptySince)
 	m.keepRoom(now)
 	m.free = nil
 	m.forgetEstimates()
+}
+
+// serve assigns the first task of a lane, or takes it out of the way of the next. It reports
+// whether it has done either.
+func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
+	p := l.place
+	h, r := m.pick(now, p)
+	if h == nil && r.host == nil && !m.avoids(p) {
+		return false
+	}
+	switch w := l.take(); {
+	case h != nil:
+		m.assign(now, p, w, h)
+	case r.host == nil && w.apart == "" && (len(w.tried) > 0 || l.key.job.parent.IsZero()):
+		w.apart = fmt.Sprint(w.series, len(w.tried) > 0)
+		m.move(w)
+		m.again = min(m.again, now.Add(lookAgain))
+	default:
+		if l.passed++; r.host != nil {
+			w.deferred = p.deferred
+		}
+		*rest = append(*rest, deferred{w, r, p.length.Seconds})
+	}
+	return true
 }
 
 // open says whether a lane has a task that may start now, and looks at it.
@@ -383,9 +345,7 @@ func (m *Machine) open(now core.Instant, l *lane) bool {
 	for m.live(l) && l.key.keys == "" && m.keyTaken(l.tasks.first().spec) {
 		w := l.take()
 		w.keys = keysOf(w.spec)
-		if own := m.queue.push(w); m.kept.task == w.id {
-			m.kept.place = own.place
-		}
+		m.move(w)
 	}
 	if l.tasks.len() == 0 || m.blocked(l.tasks.first().spec, l.tasks.first().parent) || m.awaitsTurn(l.tasks.first()) {
 		return false
@@ -395,12 +355,11 @@ func (m *Machine) open(now core.Instant, l *lane) bool {
 }
 
 // assign proposes that a host gets the task that was the first of a lane.
-func (m *Machine) assign(now core.Instant, l *lane, w waiting, h *host) {
+func (m *Machine) assign(now core.Instant, p *placement, w waiting, h *host) {
 	delete(m.queue.in, w.id)
 	t, _ := m.opt.Ledger().Task(w.id)
-	why := m.reason(l.place, h, l.demand.seconds)
-	m.put(Propose{m.plan(now, t.Spec, w.id, ledger.NextAttempt(t), h, why)})
-	l.age = age{since: now}
+	m.put(Propose{m.plan(now, p, w.id, ledger.NextAttempt(t), h, m.reason(p, h))})
+	m.queue.lanes[p.lane].age = age{since: now}
 }
 
 // live drops tasks that wait no more from the head of a lane, and a lane
@@ -424,20 +383,12 @@ func (m *Machine) live(l *lane) bool {
 }
 
 // plan counts an assignment and makes the command for it.
-func (m *Machine) plan(now core.Instant, spec *wire.Spec, id core.TaskID, attempt uint32, h *host, why string) *wire.Command {
-	p := &plan{node: h.id, attempt: attempt, until: now.Add(ReplanAfter), holds: spec.Exclusive, expected: math.Inf(1),
+func (m *Machine) plan(now core.Instant, place *placement, id core.TaskID, attempt uint32, h *host, why string) *wire.Command {
+	spec := place.spec
+	p := &plan{node: h.id, attempt: attempt, until: now.Add(ReplanAfter), holds: spec.Exclusive, series: place.series,
 		need: ledger.NeedOn(spec, h.row.Offer), keys: spec.AtMost}
 	p.width = h.width(p.need)
-	switch {
-	case !m.history.knows(spec):
-	case h.busy() >= h.slots(): // it begins when a slot is free
-		p.expected = h.unshared(m.history.demand(spec))
-	default:
-		p.expected = h.completion(m.history.demand(spec))
-	}
-	if !m.history.knows(spec) {
-		p.sampled = spec.GetName()
-	}
+	p.expected = cmp.Or(h.seconds(place.length), math.Inf(1))
 	job, arrived := jobKey{user: spec.By}, m.opt.Wall()
 	if t, ok := m.opt.Ledger().Task(id); ok {
 		if job, arrived = jobOf(t), came(t); t.N > 0 {
@@ -447,7 +398,6 @@ func (m *Machine) plan(now core.Instant, spec *wire.Spec, id core.TaskID, attemp
 	}
 	p.job = m.queue.shares.job(job)
 	m.countOvertaken(now, spec, p.job, arrived, h)
-	m.countSample(p, 1)
 	m.plans[id] = p
 	h.wide += p.width - 1
 	h.promise(p)
@@ -486,14 +436,14 @@ func (m *Machine) PlanFor(now core.Instant, sub *wire.Submit) (*wire.Command, bo
 	if known || keyed || planned || sub.Spec.Array > 0 || sub.Spec.All || ledger.Waits(sub.Spec) || m.blocked(sub.Spec, core.TaskID{}) {
 		return nil, false
 	}
-	p, demand := newPlacement(sub.Spec), m.estimate(now, sub.Spec)
-	if (demand.seconds >= planLater || !demand.known && m.samples[sub.Spec.GetName()] >= sampleMost) && len(m.plans) > 0 {
+	p := m.placementOf(now, m.waitingOf(now, &wire.Task{Spec: sub.Spec}))
+	if p.length.Seconds >= planLater && len(m.plans) > 0 {
 		return nil, false
 	}
-	h, wait := m.pick(now, p, demand)
+	h, _ := m.pick(now, p)
 	m.forgetEstimates()
-	if h == nil || wait {
+	if h == nil {
 		return nil, false
 	}
-	return m.plan(now, sub.Spec, id, 1, h, m.reason(p, h, demand.seconds)), true
+	return m.plan(now, p, id, 1, h, m.reason(p, h)), true
 }

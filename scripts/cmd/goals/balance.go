@@ -13,11 +13,12 @@ import (
 func balanceGoals() []goal {
 	const sparrow = "Sparrow 1.12, Ray Tune 1.14"
 	return []goal{
+		{what: "balance: the scenarios of scripts/bench, over first free slot", best: "GNU parallel 1", want: "at most 1.05 in each", measure: scenarios},
 		{what: "balance: makespan over the bound, known demands, all at once", best: sparrow, want: "at most 1.05 in every cell",
 			measure: func(s scale) (string, verdict) { return overBound(s, balance.Known, balance.Batch, 1.05) }},
 		{what: "balance: makespan over the bound, learned demands, all at once", best: sparrow, want: "at most 1.12 in every cell, or 1.12 times what is proven to be needed by who must learn",
 			measure: func(s scale) (string, verdict) { return overBound(s, balance.Learned, balance.Batch, 1.12) },
-			tried:   "the cells that miss have many long tasks of one or two names: some take longer than their like, and hb moves no task that runs"},
+			tried:   "no slot stays empty for a job that has not run yet, so a long task may start on a slow member, and hb moves no task that runs"},
 		{what: "balance: makespan over the bound, known demands, arriving one by one", best: sparrow, want: "at most 1.05 in every cell",
 			measure: func(s scale) (string, verdict) { return overBound(s, balance.Known, balance.Poisson, 1.05) }},
 		{what: "balance: makespan over the bound, learned demands, arriving one by one", best: sparrow, want: "at most 1.12 in every cell, or 1.12 times what is proven to be needed by who must learn",
@@ -29,11 +30,30 @@ func balanceGoals() []goal {
 			tried:   "the bound knows how many tasks fit beside each other, and not which: of few that are so large no choice may reach it"},
 		{what: "balance: imbalance with reports 1 s and 30 s old, others using a fifth", best: "–", want: "at most 1.10 and 1.20", measure: imbalances},
 		{what: "balance: one of ten members turns 10 times slower", best: "LATE 2×, C3 3×", want: "no new work after 2 heartbeats, at most 1.15 × oracle",
-			measure: func(s scale) (string, verdict) { return straggler(s, false) }},
+			measure: func(s scale) (string, verdict) { return straggler(s, false) },
+			tried: "it still gets tasks that end in time: shutting it out gains nothing, and costs much if it recovers"},
 		{what: "balance: the same, and the member does not know", best: "–", want: "the same",
 			measure: func(s scale) (string, verdict) { return straggler(s, true) },
 			tried:   "nobody can see it before tasks are overdue, which takes as long as a task does"},
 	}
+}
+
+// scenarios measures the workloads that also run on real nodes.
+func scenarios(s scale) (text string, v verdict) {
+	const runs = 20
+	text, ok := fmt.Sprintf("mean and worst of %d runs", runs), true
+	for i, first := range balance.Scenarios(s.seed) {
+		mean, worst := 0.0, 0.0
+		for n := range uint64(runs) {
+			scenario := balance.Scenarios(s.seed + n)[i]
+			took, _ := scenario.Run(s.seed + n)
+			ratio := float64(took) / float64(scenario.FirstFree())
+			mean, worst = mean+ratio/runs, max(worst, ratio)
+		}
+		ok = ok && mean <= 1.05
+		text += fmt.Sprintf("\n            %s: %.2f, %.2f", first.Name, mean, worst)
+	}
+	return text, judge(ok)
 }
 
 // balanceCase is ten members of speeds 1 to 8.
@@ -54,7 +74,9 @@ func overBound(s scale, estimates, arrivals string, most float64) (text string, 
 	c.Estimates, c.Arrivals = estimates, arrivals
 	if c.Told = estimates == balance.Learned; c.Told {
 		text += fmt.Sprintf(" hb, had tasks said what they take, %.2f;", few(c).ratio())
-		c.Told = false
+		c.Told, c.Recurring = false, true
+		text += fmt.Sprintf(" hb, the second time, %.2f;", few(c).ratio())
+		c.Recurring = false
 	}
 	for _, c.Policy = range balance.Policies() {
 		text += fmt.Sprintf(" %s %.2f", c.Policy, few(c).ratio())

@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/wire"
@@ -39,39 +37,14 @@ func (d *desk) teach(first, times int, name, on string, long time.Duration) {
 	}
 }
 
-func TestDemandIsLearnedFromTheLastRunsOfAName(t *testing.T) {
-	d := newDesk(t, 1)
-	if got := d.demandOf(named("a")); got != 0 {
-		t.Fatalf("nobody knows, and it says %v", got)
-	}
-	d.teach(1, 3, "a", "", 2*time.Second)
-	d.teach(10, 1, "a", "", time.Hour) // one odd run
-	for what, c := range map[string]struct {
-		spec *wire.Spec
-		want time.Duration
-	}{
-		"its name":     {named("a"), 2 * time.Second},
-		"all names":    {named("b"), 2 * time.Second},
-		"its --weight": {weighted(7), 7 * time.Second},
-	} {
-		if got := d.demandOf(c.spec); got != c.want {
-			t.Errorf("%s: it says %v, not %v", what, got, c.want)
-		}
-	}
-	d.teach(100, HistoryRuns, "a", "", 5*time.Second)
-	if got := d.demandOf(named("a")); got < 4*time.Second || got > 6*time.Second {
-		t.Errorf("after %d longer runs it says %v", HistoryRuns, got)
-	}
-}
-
 func TestAnotherLeaderLearnsTheSameFromTheLedger(t *testing.T) {
 	d := newDesk(t, 1, 1)
 	d.teach(1, 9, "a", "web1", time.Second)
 	d.teach(20, 9, "a", "web2", 4*time.Second)
-	before := [...]float64{d.byID[1].slowness(), d.byID[2].slowness(), d.history.demand(named("a"))}
+	before := [...]float64{d.byID[1].speed.Slowness(), d.byID[2].speed.Slowness(), d.Explain(d.now, named("a"), core.TaskID{}).Demand.Seconds()}
 	d.do(Deposed{})
 	d.do(Led{})
-	after := [...]float64{d.byID[1].slowness(), d.byID[2].slowness(), d.history.demand(named("a"))}
+	after := [...]float64{d.byID[1].speed.Slowness(), d.byID[2].speed.Slowness(), d.Explain(d.now, named("a"), core.TaskID{}).Demand.Seconds()}
 	if before != after || before[1] < 2.5*before[0] {
 		t.Fatalf("it knew %v and knows %v", before, after)
 	}
@@ -98,21 +71,21 @@ func TestABusyFastMemberMayWinOverAnIdleSlowOne(t *testing.T) {
 	d := newDesk(t, 1, 1)
 	d.teach(1, 9, "a", "web1", time.Second)
 	d.teach(20, 9, "a", "web2", 10*time.Second)
-	d.submit(50, weighted(10))
+	d.submit(50, named("a"))
 	d.settle()
-	d.submit(51, weighted(10))
+	d.submit(51, named("a"))
 	d.settle()
 	if d.on(50) != 1 || d.on(51) != 0 {
 		t.Fatalf("they are on %d and %d", d.on(50), d.on(51))
 	}
 	// Bound to nobody: when the fast one proves slow, the idle one gets it.
-	for range 300 {
+	for range 10 {
 		if d.after(time.Second); len(d.seen) > 0 {
 			d.settle()
 		}
 	}
 	if d.on(51) != 2 {
-		t.Fatal("it still waits for a member that has not come free in five minutes")
+		t.Fatal("it still waits for a member that has not come free in ten seconds")
 	}
 }
 
@@ -229,35 +202,42 @@ func drain(id uint64, on, evict bool) *wire.Command {
 	return &wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: id, On: on, Evict: evict}}}
 }
 
-func TestNothingStarvesWhateverTheSpeeds(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
-		slots := rapid.SliceOfN(rapid.IntRange(1, 3), 1, 4).Draw(rt, "slots")
-		d := newDesk(t, slots...)
-		for i := range slots {
-			for range paceLeast {
-				d.byID[core.NodeID(i+1)].pace.runs.add(rapid.Float64Range(0.2, 8).Draw(rt, "pace"), paceRuns)
-			}
-			d.byID[core.NodeID(i+1)].pace.correct()
+func TestAGuessLeavesNoSlotEmpty(t *testing.T) {
+	shell := func(line string) *wire.Spec { return &wire.Spec{Name: "sh", Argv: []string{"sh", "-c", line}} }
+	for _, spec := range []*wire.Spec{named("other"), weighted(10), shell("another line")} {
+		d := newDesk(t, 1, 1)
+		d.do(Heard{Node: 2, Known: true, Load: core.Load{Slots: 1, BusyPermille: 990, Slowdown: 60000}})
+		d.teach(1, 9, "sh", "web1", time.Second)
+		d.teach(20, 9, "sh", "web2", 10*time.Second)
+		d.apply(submit(50, spec), submit(51, spec))
+		if d.settle(); d.on(50) != 1 || d.on(51) != 2 {
+			t.Errorf("%v: the tasks are on %d and %d", spec, d.on(50), d.on(51))
 		}
-		tasks := rapid.IntRange(1, 25).Draw(rt, "tasks")
-		for n := range tasks {
-			d.submit(n+1, weighted(rapid.Float64Range(0, 20).Draw(rt, "weight")))
-			d.settle()
+	}
+}
+
+func TestEvidenceOfSlownessIsCheckedAgain(t *testing.T) {
+	d := newDesk(t, 1, 1)
+	d.teach(20, 9, "a", "web2", 10*time.Second)
+	d.after(100 * time.Second)
+	d.teach(1, 9, "a", "web1", time.Second)
+	d.apply(submit(50, named("a")), submit(51, named("a")))
+	if d.settle(); d.on(50) != 1 || d.on(51) != 2 {
+		t.Errorf("the tasks are on %d and %d", d.on(50), d.on(51))
+	}
+}
+
+func TestTasksThatWaitDoNotMakeABusyMemberLookFast(t *testing.T) {
+	d := newDesk(t, 2, 2)
+	d.hear(2, 2, 900)
+	for n := range 20 {
+		d.teach(1+n, 1, "download", []string{"web1", "web2"}[n%2], time.Second)
+	}
+	for range 10 {
+		if e := d.Explain(d.now, named("make"), core.TaskID{}); e.Choice != 1 {
+			t.Fatalf("%+v", e)
 		}
-		for range 100 * tasks { // a second each; what runs ends at random
-			open := d.state.OpenGrants()
-			if len(open) == 0 {
-				break
-			}
-			d.now = d.now.Add(time.Second)
-			g := open[rapid.IntRange(0, len(open)-1).Draw(rt, "ends")]
-			d.apply(finish(number(g.Id), core.Fence(ledger.OpenAttempt(g).Fence), &wire.Result{}))
-			d.settle()
-		}
-		if left := d.state.Open(); left > 0 {
-			rt.Fatalf("%d of %d tasks never ran", left, tasks)
-		}
-	})
+	}
 }
 
 // TestATaskOfUnknownLengthWaitsForAFastMember has two like tasks of which no run has ended, with
@@ -280,5 +260,27 @@ func TestATaskOfUnknownLengthWaitsForAFastMember(t *testing.T) {
 	d.settle()
 	if open := d.state.OpenOn(2); d.on(51) != 0 || len(open) != 1 || open[0].Spec.Name != "short" {
 		t.Errorf("the unknown one is on member %d, and %v on the slow one", d.on(51), open)
+	}
+}
+
+// However long one of the fast members is busy, the other will soon be free.
+func TestALoneLongTaskWaitsForAFastMember(t *testing.T) {
+	d := newDesk(t, 1, 1, 1)
+	d.teach(1, 9, "a", "web1", 4*time.Second)
+	d.teach(20, 9, "a", "web2", 4*time.Second)
+	d.teach(40, 9, "a", "web3", 10*time.Second)
+	for n, on := range []string{"web1", "web2"} {
+		runs := weighted([]float64{320, 1}[n])
+		runs.On = on
+		d.submit(60+n, runs)
+		d.settle()
+	}
+	d.submit(70, named("a"))
+	if d.settle(); d.on(70) != 0 {
+		t.Fatalf("it is on member %d", d.on(70))
+	}
+	d.apply(finish(61, d.fence(61), took(time.Second)))
+	if d.settle(); d.on(70) != 2 {
+		t.Errorf("in the end it is on member %d", d.on(70))
 	}
 }

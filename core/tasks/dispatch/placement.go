@@ -1,0 +1,63 @@
+package dispatch
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/tasks/estimate"
+	"hb/core/tasks/exclude"
+)
+
+// A placement is a task that is to be placed, with where it may run now.
+type placement struct {
+	waiting
+	on       string
+	idle     bool
+	lane     laneKey // zero if it is in none
+	length   estimate.Length
+	passed   []core.NodeID     // those of tried that it is kept from
+	suspects []exclude.Suspect // sorted by member
+}
+
+func (m *Machine) placementOf(now core.Instant, w waiting) *placement {
+	w.deferred = min(w.deferred, now)
+	p := &placement{waiting: w, on: w.spec.On, idle: w.spec.Prefer == ledger.PreferIdle, length: m.model.Length(w.key)}
+	if g := m.firstRuns[w.key]; g != nil && p.length.Seconds == 0 {
+		p.length = estimate.Unfinished(now.Sub(g.since), m.byID[g.node].speed)
+	}
+	return p
+}
+
+// pinned reports whether the task is for one member only.
+func (p *placement) pinned() bool { return p.on != "" || p.target != 0 }
+
+// suspect returns what speaks against a host for its failures, or zero.
+func (p *placement) suspect(h *host) (s exclude.Suspect) {
+	if i, ok := slices.BinarySearchFunc(p.suspects, h.id, func(s exclude.Suspect, id core.NodeID) int { return cmp.Compare(s.Member, id) }); ok {
+		s = p.suspects[i]
+	}
+	return s
+}
+
+const notItsMember = "is not the member of this element"
+
+// objection returns what keeps a task from a host, or "".
+func (p *placement) objection(h *host) string {
+	switch {
+	case p.target != 0 && h.id == p.target:
+		return ""
+	case p.target != 0:
+		return notItsMember
+	case p.suspect(h).Excluded:
+		return fmt.Sprintf("failed %d tasks of this job in a row", p.suspect(h).Failures)
+	case slices.Contains(p.passed, h.id):
+		return "had it before, and others have not"
+	}
+	return p.unfit(h)
+}
+
+// unfit is objection without regard to failures.
+func (p *placement) unfit(h *host) string { return ledger.Objection(p.spec, h.row) }
