@@ -29,7 +29,7 @@ func (p *Part) ifRunnable(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 			p.ifOffered(id, spec, then)
 		}
 	}
-	if p.checkPlacement(spec) == nil || p.view.Leader().ID == 0 {
+	if p.checkPlacement(spec) == nil {
 		place()
 		return
 	}
