@@ -82,5 +82,5 @@ func Work(ctx context.Context, cl *client.Client, schedules []api.Schedule) (fou
 		return nil, err
 	}
 	v.unplaced, v.clocks = unplaced(ctx, cl, v), wrongClocks(ctx, cl)
-	return slices.Concat(v.warnings(), stoppedRuns(v.members.Members), v.workFindings(), v.stalledQueue(ctx, cl)), nil
+	return slices.Concat(v.warnings(), taskProblems(ctx, cl), stoppedRuns(v.members.Members), v.workFindings(), v.stalledQueue(ctx, cl)), nil
 }
