@@ -18,21 +18,21 @@ func brief(t *testing.T, w *World, name string) {
 
 func TestShortTasksThatTurnOutLongGoWhereThereIsRoom(t *testing.T) {
 	w := startCluster(t, 51, 3)
-	brief(t, w, "x")
-	long := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "5s"}, Array: 24})
-	most := 0
-	until(t, w, 10*time.Second, func() bool {
-		most = max(most, w.referee.ledger.Running(long))
-		return most > 6
-	}) // more than there are slots
+	brief(t, w, Work)
+	var long []core.TaskID
+	for range 24 {
+		id, _ := w.Submit(0, Work, "5s")
+		long = append(long, id)
+	}
+	until(t, w, 10*time.Second, func() bool { return len(w.referee.ledger.OpenGrants()) > 6 }) // more than there are slots
 	pass(t, w, 3*time.Second)
-	if n := w.referee.ledger.Running(long); n != 6 {
+	if n := len(w.referee.ledger.OpenGrants()); n != 6 {
 		t.Fatalf("%d are granted, on 6 slots", n)
 	}
-	ends(t, w, 5*time.Minute, ledger.Succeeded, long)
+	ends(t, w, 5*time.Minute, ledger.Succeeded, long...)
 	back := 0
-	for _, e := range w.referee.ledger.Elements(long) {
-		back += len(e.Attempts) - 1
+	for _, id := range long {
+		back += len(w.Task(id).Attempts) - 1
 	}
 	if back == 0 {
 		t.Fatal("none was given back")

@@ -25,11 +25,11 @@ func runsOn(w *World, id core.TaskID) int {
 	return k.host
 }
 
-func TestATaskRunsAgainASecondAfterItsMemberIsFoundDeadHoweverOften(t *testing.T) {
+func TestATaskRunsAgainLaterEachTimeItsMemberIsFoundDead(t *testing.T) {
 	w := startCluster(t, 11, 7)
 	id, c := w.Submit(0, Work, "1h")
 	answer[tasks.Submitted](t, w, c)
-	for range 3 {
+	for _, pause := range []time.Duration{0, time.Second, 2 * time.Second} {
 		until(t, w, 10*time.Second, func() bool { return runsOn(w, id) >= 0 })
 		dead := runsOn(w, id)
 		who := w.referee.who[dead]
@@ -40,7 +40,7 @@ func TestATaskRunsAgainASecondAfterItsMemberIsFoundDeadHoweverOften(t *testing.T
 		})
 		found := w.Now()
 		until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })
-		if took := w.Now() - found; took > time.Second+200*time.Millisecond {
+		if took := w.Now() - found; took < pause-200*time.Millisecond || took > pause+200*time.Millisecond {
 			t.Fatalf("it runs again %v after its member was found dead", took)
 		}
 		w.Restart(dead)
