@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"net/netip"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -115,4 +116,9 @@ func (h *host) refuses(err error) bool {
 	}
 	h.w.trace.note(h, "does not start: %v", err)
 	return true
+}
+
+// disksIdle reports whether no host is writing, so that a copy or a power cut tears nothing.
+func (w *World) disksIdle() bool {
+	return !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.storage.busy })
 }

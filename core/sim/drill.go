@@ -30,7 +30,7 @@ func drill(o Options, r *Report) error {
 		w.insist(i, status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "voters", N: uint64(voters)}}})
 	}
 	w.setValues(0, "old", 1)
-	if w.For(3*time.Second) == nil {
+	if w.For(3*time.Second) == nil && w.Until(w.disksIdle, time.Minute) == nil {
 		hosts := luck.Perm(len(w.hosts))
 		member := slices.IndexFunc(hosts, func(i int) bool { return !w.votes(i) })
 		hosts[member], hosts[voters] = hosts[voters], hosts[member]

@@ -54,6 +54,7 @@ func TestMembersWithAnotherHistoryStop(t *testing.T) {
 			}
 			setValue(t, w, a, "old")
 			pass(t, w, 3*time.Second)
+			until(t, w, time.Second, w.disksIdle)
 			backup, body, index := w.Backup(rest[0]), w.referee.ledger.Encode(), w.referee.log.end()
 			w.PowerCut(rest[1])
 			for range c.elections {

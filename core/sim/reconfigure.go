@@ -40,12 +40,12 @@ func (c *chaos) leave() {
 		var watch func()
 		watch = func() {
 			switch m, _ := w.referee.ledger.Member(id); {
+			case w.now >= w.options.Time:
+				return
 			case m.GetState() == ledger.Left && (call == nil || call.Done):
 				c.wound.leaving, c.wound.gone = false, true
 				w.Wipe(i)
 				w.Restart(i)
-				return
-			case w.now >= w.options.Time:
 				return
 			case w.now >= c.end && call != nil:
 				w.leave(call)

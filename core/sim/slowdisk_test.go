@@ -153,8 +153,8 @@ func TestALeaderIsReplacedOnSlowDisks(t *testing.T) {
 					w.Ask(voters[0], lifecycle.TransferLeader{To: w.Node(voters[1]).ID()})
 				}
 				limit := 3*s + 5*slices.Max(syncs)
-				if slices.Min(syncs) == 0 { // a fast voter has yet to learn how slow the others are
-					limit *= 2
+				if slices.Min(syncs) == 0 || len(syncs) > 3 { // a fast voter times out once; four may split the vote
+					limit *= 3
 				}
 				until(t, w, limit, func() bool { return w.referee.log.term() > term })
 				if how == "transfer" && slices.Min(syncs) > 0 && (w.Leader() != voters[1] || w.referee.log.term() != term+1) {

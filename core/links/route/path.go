@@ -120,7 +120,7 @@ func (m *Machine) asked(now core.Instant, ev Asked) {
 			m.probe(now, p, 0)
 		}
 		return
-	case p.searching != 0 && p.rounds > 0 && p.hint != ev.Via:
+	case p.searching != 0 && p.rounds > 0: // also the hint, which the rounds skip if its own link is in doubt
 		m.probe(now, p, ev.Via)
 	case p.searching == 0 && p.via == 0 && m.wanted(now, p, inUse):
 		m.beginSearch(now, p)

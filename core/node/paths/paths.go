@@ -26,6 +26,7 @@
 package paths
 
 import (
+	"cmp"
 	"net/netip"
 	"time"
 
@@ -123,10 +124,10 @@ func (p *Part) RowChanged(before, after member.Row) {
 }
 
 // MemberAt returns the other member at an address, ignoring those that have left. Of
-// several, it prefers an alive member to a suspect one, and that to a dead one.
+// several, it prefers an alive member to a suspect one, that to a dead one, and then the latest.
 func (p *Part) MemberAt(addr netip.AddrPort) (found member.Row, ok bool) {
 	p.view.Table().Each(func(r member.Row) bool {
-		if r.Addr == addr && r.ID != p.view.ID() && r.Status != core.Left && (!ok || r.Status < found.Status) {
+		if r.Addr == addr && r.ID != p.view.ID() && r.Status != core.Left && (!ok || cmp.Or(cmp.Compare(found.Status, r.Status), cmp.Compare(r.Since, found.Since)) > 0) {
 			found, ok = r, true
 		}
 		return true
