@@ -2,6 +2,7 @@ package sim
 
 import (
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
@@ -12,8 +13,8 @@ import (
 	"time"
 )
 
-// A drill is a fault that loses acknowledged entries. The clients of a run would rightly
-// complain of that, so it strikes a second cluster, which only sets one value.
+// A drill is a fault that loses acknowledged entries, of which the clients of a run would rightly
+// complain, or that needs an idle log. It strikes a second cluster, which only sets one value.
 
 // drill plays the drill of a seed, and adds its hash and marks to r.
 func drill(o Options, r *Report) error {
@@ -34,9 +35,12 @@ func drill(o Options, r *Report) error {
 		hosts := luck.Perm(len(w.hosts))
 		member := slices.IndexFunc(hosts, func(i int) bool { return !w.votes(i) })
 		hosts[member], hosts[voters] = hosts[voters], hosts[member]
-		if recovers {
+		switch {
+		case luck.IntN(8) == 0:
+			w.promoteHung(hosts[0], hosts[voters])
+		case recovers:
 			w.loseMajority(luck, hosts)
-		} else {
+		default:
 			w.rollBackMajority(luck, hosts[:voters/2+1], hosts[voters/2+1:])
 		}
 	}
@@ -67,6 +71,18 @@ func (w *World) readsNewValue(host int) bool {
 		w.fail("a confirmed read is of the leader's history", "%s answers %v", w.hosts[host].name, v.Values)
 	}
 	return ok
+}
+
+// promoteHung promotes a member whose disk hangs. It must get its vote only when that is over.
+func (w *World) promoteHung(voter, member int) {
+	w.StallDisk(member, 40*time.Second)
+	w.insist(voter, node.SetVote{Node: w.referee.who[member], Vote: ledger.VoteWanted})
+	raft := w.Node(member).Part().Raft
+	votes := func() bool { return slices.Contains(w.Node(voter).Part().Voters, raft) }
+	if early := w.advance(votes, 39*time.Second); early || !w.advance(votes, time.Minute) {
+		w.fail("a promoted member votes once its disk works", "%s votes: %t", w.hosts[member].name, early)
+	}
+	w.setValues(member, "new", 1)
 }
 
 // rollBackMajority puts the disks of a majority back, and lets them commit another history than

@@ -14,6 +14,10 @@ func (c *chaos) changeVoters() {
 	w := c.w
 	var q node.Request
 	switch target := []int{1, 3, 3, 5, 5, 7}[c.luck.IntN(6)]; {
+	case c.faults.HungDisk > 0 && c.luck.IntN(8) == 0: // a new voter that cannot catch up
+		i := c.victim()
+		w.after(time.Duration(c.luck.Int64N(int64(10*time.Millisecond))), func() { w.StallDisk(i, c.end-w.now) })
+		q = node.SetVote{Node: w.referee.who[i], Vote: ledger.VoteWanted}
 	case c.luck.IntN(2) == 0:
 		votes := []ledger.Vote{ledger.VoteAuto, ledger.VoteWanted, ledger.VoteUnwanted}
 		q = node.SetVote{Node: w.referee.who[c.victim()], Vote: votes[c.luck.IntN(len(votes))]}

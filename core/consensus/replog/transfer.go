@@ -55,13 +55,13 @@ func (l *Log) tickTransfer() {
 	}
 }
 
-// checkDisk hands over if this leader's disk hangs and the other voters commit without it.
-// That is not urgent, since nothing waits for the leader's disk, but the leader can save no
-// snapshot, and so its memory grows.
+// checkDisk hands over if a sync takes much longer than the last, and the other voters commit
+// without it. Nothing waits for the leader's disk, but a leader that can save no snapshot
+// keeps the whole log in memory.
 func (l *Log) checkDisk() {
 	p, hung := &l.disk.probe, l.now.Sub(l.disk.since)
 	switch {
-	case !l.Unsynced() || hung <= slowestSync+l.opt.Overload.Slack() || l.HandsOver():
+	case !l.Unsynced() || hung <= l.electionTimeout()+min(transferSyncs*l.disk.took, slowestSync) || l.HandsOver():
 	case l.Commit() < p.index || l.Commit() <= l.progress()[l.opt.Self].Match:
 	case p.count < diskProbes:
 		p.index = l.tail.last() + 1
