@@ -24,12 +24,13 @@ func tuned() bool { return os.Getenv("HB_TUNED") != "off" }
 // given back what it needed while it was not idle, which the runtime would keep for minutes.
 // A large heap gets a smaller share for garbage; see headroom. An explicit GOGC disables this.
 type collector struct {
-	set    func(percent int)
-	free   func()        // collects, and gives back what is left over
-	live   func() uint64 // the bytes that the last collection has left
-	cycles uint64        // of the collector, when last looked
-	freed  uint64        // those when memory was last given back
-	calm   int           // for how many looks it has not run
+	set     func(percent int)
+	free    func()        // collects, and gives back what is left over
+	live    func() uint64 // the bytes that the last collection has left
+	scanned func() uint64 // those of the heap that may hold pointers; nil: all
+	cycles  uint64        // of the collector, when last looked
+	freed   uint64        // those when memory was last given back
+	calm    int           // for how many looks it has not run
 	// percent is by how much the heap may grow until it is collected.
 	// Actual is that within the headroom.
 	percent, actual int
@@ -44,10 +45,13 @@ const (
 	// headroom is how many bytes of garbage may gather, but no less than leastPercent of the heap.
 	headroom     = 10 << 20
 	leastPercent = 50
+	// A collection costs only what it scans. A heap of mostly plain bytes, such as checkpoints, may
+	// grow by that much, but by no less than plainPercent.
+	plainPercent = 20
 )
 
 func newCollector() *collector {
-	c := &collector{set: func(percent int) { debug.SetGCPercent(percent) }, free: debug.FreeOSMemory, live: liveHeap, cycles: collections()}
+	c := &collector{set: func(percent int) { debug.SetGCPercent(percent) }, free: debug.FreeOSMemory, live: liveHeap, scanned: scannedHeap, cycles: collections()}
 	if !tuned() || os.Getenv("GOGC") != "" {
 		c.set, c.free = func(int) {}, func() {}
 	}
@@ -62,7 +66,11 @@ func newCollector() *collector {
 func (c *collector) pace(percent int) {
 	c.percent = percent
 	if live := c.live(); live > 0 {
-		percent = min(percent, max(leastPercent, int(100*headroom/live)))
+		least := leastPercent
+		if c.scanned != nil {
+			least = min(least, max(plainPercent, int(100*c.scanned()/live)))
+		}
+		percent = min(percent, max(least, int(100*headroom/live)))
 	}
 	if percent != c.actual {
 		c.actual = percent
@@ -99,6 +107,8 @@ func (c *collector) give() {
 func collections() uint64 { return runtimeMetric("/gc/cycles/automatic:gc-cycles") }
 
 func liveHeap() uint64 { return runtimeMetric("/gc/heap/live:bytes") }
+
+func scannedHeap() uint64 { return runtimeMetric("/gc/scan/heap:bytes") }
 
 func runtimeMetric(name string) uint64 {
 	sample := []metrics.Sample{{Name: name}}

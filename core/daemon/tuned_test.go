@@ -54,6 +54,15 @@ func TestALargeHeapGathersLessGarbage(t *testing.T) {
 	}
 }
 
+func TestAHeapOfPlainBytesGathersEvenLess(t *testing.T) {
+	for scanned, want := range map[uint64]int{1: plainPercent, 30: 30, 90: leastPercent} {
+		c := &collector{set: func(int) {}, live: func() uint64 { return 100 << 20 }, scanned: func() uint64 { return scanned << 20 }}
+		if c.pace(busyPercent); c.actual != want {
+			t.Errorf("with %d %% to scan it may grow by %d %%, want %d", scanned, c.actual, want)
+		}
+	}
+}
+
 var litter []byte
 
 func TestCollectionsAreCounted(t *testing.T) {
