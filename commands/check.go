@@ -56,6 +56,7 @@ warns or is critical:
                     not exist, or the cluster refuses so many definitions
     failed          schedules whose last run failed, was cut short or did not start
     late            schedules with a run that has waited a minute for a slot
+    replicas        state machines of programs that fail or are near a limit
     overdue         schedules that have not succeeded within their --overdue-after
     overlapping     schedules that are skipped because their last task still runs
     drained         members that get no new tasks

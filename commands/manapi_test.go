@@ -106,13 +106,61 @@ locks and download files only on Linux.
 # REPLICATED STATE MACHINES
 A program replicates its own state by giving **Replicate** a name and three methods: Apply, Snapshot
 and Restore. **Propose** has every replica apply a command, and returns the result. **Read** is
-linearizable. The cluster keeps the last checkpoint and the commands after it, in memory on every
-member; replicas store checkpoints by themselves. hb-guarantees(7) has the guarantees, and
+linearizable. The cluster keeps the last checkpoint and the commands after it;
+replicas store checkpoints by themselves. hb-guarantees(7) has the guarantees, and
 hb-limits(7) the sizes. Rights are those of values: every reader sees the commands, and every
 submitter may propose or delete, unless **owners_only** is set. Programs in other languages use the
 routes below /v1/state-machines.
 
-This is a complete key-value store:
+**hb status**, **hb snapshot inspect** and the metrics hb_state_machine_\* show state machines.
+**hb unset --state-machine** deletes one, and **hb events** says who did.
+
+## Retries
+After **ErrUnknownOutcome**, call **Read** on the same replica. If the command is not in the state,
+it never will be, and you can propose it again. That Read stores an empty batch. To retry across a
+restart of the program, put an ID into the command, and have Apply skip IDs that it has seen.
+
+## Upgrading a program
+Give **ReplicateWith** the highest version that the program **Reads**, and the one that it **Writes**.
+Replicate uses 0 for both. Take a new version whenever an older program would apply a command or
+restore a snapshot differently. To upgrade the store below from version 1 without a pause:
+
+1. On one machine at a time, start the new program as **kv SOCKET**. It reads version 2, but writes
+commands and snapshots that version 1 understands. You can still go back.
+2. When no old program is left, restart each as **kv -writes 2 SOCKET**. Now you cannot.
+
+A replica that was forgotten stops with a **VersionError**, or with ErrBadInput if it was built with
+hb 0.4. Snapshot must keep all that Apply has taken in, whatever the program writes: a checkpoint
+gets the highest version that its replica has applied.
+
+## Checkpoints and limits
+The program's **Warn** function, by default its standard logger, and **hb check** get a warning when
+
+- a checkpoint fails, until one succeeds; the replica tries again at least once a minute;
+- a replica stops because of Restore or a version: for a day, or until that user starts one on that member again;
+- the checkpoint, the commands, or those of all state machines take three quarters of their limit.
+
+Only a user who may propose can report a failure. Close finishes a checkpoint that is under way, and
+a program's first Propose stores one that is overdue. Each waits for at most ten seconds.
+
+Without checkpoints, commands fill their room and are refused with ErrBusy. A reserve of 1 MiB
+still takes those below 1 KiB, about 7,000 deletions. If that is not enough, edit the state itself:
+
+    s := store{}
+    err := c.RewriteStateMachine(ctx, "kv", s, versions, func() error {
+        delete(s, "/large")
+        return nil
+    })
+
+All replicas restore the result. If a command was stored meanwhile, nothing changes (ErrConflict).
+
+Every member, voter or not, keeps all checkpoints and commands in memory, and writes them to disk
+again after each 16 MiB of log. While they are written to, allow each member 70 MiB of memory and four
+times the size of all states: over 300 MiB at the limits. hb-benchmarks(7) has measurements.
+
+Versions, rewrites, the reserve and failures in hb check need hb 0.5 on all members.
+
+## A complete key-value store
 
 {{kv}}
 # ERRORS

@@ -21,6 +21,7 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
@@ -310,6 +311,8 @@ type snapshotDoc struct {
 	SchedulesLacking []string `json:"schedules_lacking_files,omitempty"`
 	TasksLacking     []string `json:"tasks_lacking_files,omitempty"`
 	Secrets          []string `json:"secrets,omitempty"` // their keys
+
+	StateMachines []api.StateMachine `json:"state_machines,omitempty"`
 }
 
 func docOf(s *recovery.Snapshot) snapshotDoc {
@@ -318,6 +321,13 @@ func docOf(s *recovery.Snapshot) snapshotDoc {
 		Epoch: s.Ledger.Epoch().String(), Index: strconv.FormatUint(s.Index, 10), Term: strconv.FormatUint(s.Term, 10),
 		Tasks: s.Records(), Open: s.Ledger.Open(), Voters: []string{}, Lacks: knownText(s.Lacks()),
 		FileBytes: s.Files.Bytes, SchedulesLacking: s.Files.Schedules, TasksLacking: s.Files.Tasks, Secrets: s.Ledger.Secrets(),
+	}
+	for _, m := range ledger.StateMachines(s.Ledger).Statuses(s.Ledger.Wall()) {
+		doc.StateMachines = append(doc.StateMachines, api.StateMachine{
+			Name: m.Name, By: knownText(m.By), History: m.History, Position: m.Position, Checkpoint: m.Checkpoint,
+			CommandBytes: m.CommandBytes, CheckpointBytes: m.CheckpointBytes, Version: m.Version,
+			CheckpointFailed: m.CheckpointFailed, ReplicaStopped: m.ReplicaStopped, Warning: m.Warning,
+		})
 	}
 	if wall := s.Ledger.Wall(); wall != 0 {
 		at := time.Unix(0, wall).UTC()
@@ -356,6 +366,7 @@ func printSnapshot(c *call, s *recovery.Snapshot) error {
 		if doc.FileBytes > 0 {
 			rows = append(rows, [2]string{"files", fmt.Sprintf("%d bytes of files and lines of schedules and open tasks", doc.FileBytes)})
 		}
+		rows = append(rows, render.StateMachines(doc.StateMachines)...)
 		if len(doc.Secrets) > 0 {
 			rows = append(rows, [2]string{"secrets", "lost in a restore without the disk of a member: " + strings.Join(doc.Secrets, ", ")})
 		}

@@ -148,6 +148,7 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 			page = append(page, line)
 		}
 	}
+	page = append(page, render.StateMachines(s.StateMachines)...)
 	if s.Unconfined != nil {
 		page = append(page, [2]string{"no cgroups", *s.Unconfined}, [2]string{"so", runnerd.Unconfined})
 	}

@@ -178,7 +178,7 @@ func (v *Facts) describe() string {
 // figureNames returns the names of all figures, in the order of the output.
 func figureNames() []string {
 	return []string{"alive", "dead", "suspect", "unreachable", "spare", "stress", "lag", "queued", "unable", "certificate", "disk",
-		"drained", "unplaced", "failed", "overdue", "overlapping", "unfit", "links", "impaired", "rtt", "late"}
+		"drained", "unplaced", "failed", "overdue", "overlapping", "unfit", "links", "impaired", "rtt", "late", "replicas"}
 }
 
 // figures returns the figures that are known.
@@ -222,7 +222,7 @@ func (v *Facts) figures() []figure {
 		r.unit, r.base, r.factor = "MB", "disk_bytes", 1<<20
 		list = append(list, r)
 	}
-	return slices.Concat(list, v.workFigures(), networkFigures(s, v.members.Members), []figure{v.lateFigure()})
+	return slices.Concat(list, v.workFigures(), networkFigures(s, v.members.Members), []figure{v.lateFigure()}, v.replicasFigure())
 }
 
 // workFigures returns the figures about tasks and schedules.

@@ -48,6 +48,7 @@ func DefaultLimits() Limits {
 		"dead": {warning: none}, "unreachable": {warning: none}, "unable": {warning: none},
 		"unplaced": {warning: none}, "failed": {warning: none}, "overdue": {warning: none}, "overlapping": {warning: none}, "unfit": {warning: none},
 		"late": {warning: none}, "links": {warning: none}, "impaired": {warning: none}, "rtt": {warning: &threshold{most: RoundTripWarn}},
+		"replicas":    {warning: none},
 		"certificate": {atLeast(judge.EndsWarn.Hours() / 24), atLeast(judge.EndsBad.Hours() / 24)},
 		"disk":        {atLeast(judge.RoomWarn >> 20), atLeast(judge.RoomBad >> 20)},
 	}

@@ -19,11 +19,24 @@ type StateMachine struct {
 	CommandBytes    int    `json:"command_bytes"`     // of the batches after that
 	CheckpointBytes int    `json:"checkpoint_bytes"`
 	// CheckpointDue, in the answer to a batch, asks its writer to store a checkpoint.
-	CheckpointDue bool `json:"checkpoint_due,omitempty"`
+	CheckpointDue bool   `json:"checkpoint_due,omitempty"`
+	Version       uint32 `json:"version,omitempty"` // the highest of its commands and its checkpoint
+	// CheckpointFailed says that a replica has failed to make a checkpoint since the last one.
+	CheckpointFailed bool `json:"checkpoint_failed,omitempty"`
+	// ReplicaStopped says that a replica has stopped with an error within a day, and has not come back.
+	ReplicaStopped bool `json:"replica_stopped,omitempty"`
+	// Warning describes these failures, and the limits of which three quarters are used.
+	Warning string `json:"warning,omitempty"`
+}
+
+// ReplicaFailure reports a failure to the operator.
+type ReplicaFailure struct {
+	Text    string `json:"text"`              // one line of at most 1 KiB; empty: this user's replica on this member runs again
+	Stopped bool   `json:"stopped,omitempty"` // the replica has stopped; otherwise a checkpoint has failed
 }
 
 // NewBatch is one or more commands for a state machine. It is stored at most once, however
-// often it is sent.
+// often it is sent. Once a batch is stored, which may be empty, no earlier one of its writer will be.
 type NewBatch struct {
 	Writer uint64 `json:"writer,string"` // a random number, other than 0, that the sender has chosen for itself
 	// Number rises with each batch of that writer, from 1. A batch whose number is not above
@@ -31,8 +44,9 @@ type NewBatch struct {
 	Number uint64 `json:"number,string"`
 	// Seen is a position that the writer saw before it first sent this batch. If the cluster has
 	// forgotten who wrote after that, it refuses the batch with the cause conflict.
-	Seen uint64 `json:"seen,string"`
-	Data []byte `json:"data"`
+	Seen    uint64 `json:"seen,string"`
+	Data    []byte `json:"data"`
+	Version uint32 `json:"version,omitempty"` // that a replica must read to apply it
 }
 
 // CheckpointPart is a part of a state machine's state after the batch at a position. Parts are
@@ -44,6 +58,10 @@ type CheckpointPart struct {
 	Size     uint64 `json:"size"`   // of the whole checkpoint
 	Offset   uint64 `json:"offset"` // of this part
 	Data     []byte `json:"data"`
+	Version  uint32 `json:"version,omitempty"` // at least that of the checkpoint and the batches that it replaces
+	// Rewrite says that the state was edited, and that all replicas must restore it. Position must
+	// still be the last one when the last part arrives.
+	Rewrite bool `json:"rewrite,omitempty"`
 }
 
 // Batches is the shape hb.batches/1: what a replica must apply next.
@@ -56,6 +74,7 @@ type Batches struct {
 	Position   uint64  `json:"position,string"` // of the checkpoint
 	Checkpoint []byte  `json:"checkpoint"`
 	Batches    []Batch `json:"batches"`
+	Version    uint32  `json:"version,omitempty"` // of the checkpoint
 }
 
 // Batch is a stored batch of commands.
@@ -64,4 +83,5 @@ type Batch struct {
 	Writer   uint64 `json:"writer,string"`
 	Number   uint64 `json:"number,string"`
 	Data     []byte `json:"data"`
+	Version  uint32 `json:"version,omitempty"` // that a replica must read to apply it
 }

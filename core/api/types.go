@@ -142,6 +142,8 @@ type Status struct {
 	// Fallbacks names the members that were forced off their address within the last day, and
 	// have not returned; absent if there are none.
 	Fallbacks string `json:"address_fallbacks,omitempty"`
+	// StateMachines are those that programs replicate, as far as this node has applied the log.
+	StateMachines []StateMachine `json:"state_machines,omitempty"`
 	// Damage says which file of this node's data directory was found damaged, and what to do;
 	// absent if none was.
 	Damage string `json:"damage,omitempty"`

@@ -39,6 +39,10 @@ func (e *GapError) Error() string {
 }
 
 // IsTemporary reports whether err may pass by itself: it is ErrNoNode, ErrNoQuorum or ErrBusy.
+// A replica's command with an unknown outcome is not, because it must not simply be repeated.
 func IsTemporary(err error) bool {
+	if errors.As(err, new(unsettled)) {
+		return false
+	}
 	return errors.Is(err, ErrNoNode) || errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrBusy)
 }

@@ -2,24 +2,18 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"runtime"
-	"sync/atomic"
 
 	"hb/core"
 	"hb/core/api"
 )
 
-const (
-	// MaxCommandBytes is the size limit of a command of a StateMachine.
-	MaxCommandBytes = 64 << 10
-	// maxCheckpointBytes is the cluster's limit, and partBytes how much of it one request has.
-	maxCheckpointBytes, partBytes = 16 << 20, 128 << 10
-)
+// MaxCommandBytes is the size limit of a command of a StateMachine.
+const MaxCommandBytes = 64 << 10
 
 // ErrResultLost reports that a command was applied, but that its replica has caught up from a
 // checkpoint which does not have the result.
@@ -29,179 +23,45 @@ var ErrResultLost = errors.New("the command was applied, but its result is lost"
 // until ctx ends. Concurrent calls share one entry of the log.
 //
 // After an error that matches ErrUnknownOutcome, the command is applied once or never, and not
-// after a later command of this replica. After ErrResultLost it was applied, and after any other
-// error it never is. ErrBusy says that the cluster has no room for it, even after a checkpoint,
-// or that a member still runs an hb older than 0.4.
+// after a later Read or command of this replica: so look with Read, and repeat it if it is missing.
+// After ErrResultLost it was applied, and after any other error it never is. When ctx ends, the
+// error also matches ErrNoNode or ErrNoQuorum if that is why. ErrBusy says that the cluster has no
+// room for the command, even after a checkpoint, or that a member runs too old an hb.
 func (r *Replica) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	if len(command) > MaxCommandBytes {
 		return nil, core.Faultf(core.CodeBadInput, "the command has %d bytes: at most %d are allowed", len(command), MaxCommandBytes)
 	}
+	if r.upkeep.overdue.Swap(false) { // this program may not live long enough for one in the background
+		r.startCheckpoint()
+		r.awaitCheckpoint(ctx)
+	}
 	return r.ask(ctx, r.queues.commands, append(binary.AppendUvarint(nil, uint64(len(command))), command...))
 }
 
-// Checkpoint stores a snapshot, and returns once the cluster has dropped the commands that were
-// acknowledged before the call. A Replica does this by itself when it is due.
-func (r *Replica) Checkpoint(ctx context.Context) error {
-	_, err := r.ask(ctx, r.queues.checkpoints, nil)
-	return err
-}
+// An unsettled error leaves open whether a change was applied. It is not temporary, whatever its
+// cause: a caller that simply repeats the change may apply it twice.
+type unsettled struct{ error }
 
-// queues holds the calls that wait for each of a replica's workers.
-type queues struct {
-	commands, reads, checkpoints chan *request
-}
-
-// A request is one call of Propose, Read or Checkpoint.
-type request struct {
-	ctx    context.Context
-	data   []byte // a command behind its length
-	result []byte
-	done   chan error
-}
-
-// ask passes a request to a worker, and waits for the answer.
-func (r *Replica) ask(ctx context.Context, queue chan *request, data []byte) ([]byte, error) {
-	q := &request{ctx: ctx, data: data, done: make(chan error, 1)}
-	if ctx.Err() != nil {
-		return nil, ended(ctx)
-	}
-	select {
-	case queue <- q:
-	case <-ctx.Done():
-		return nil, ended(ctx)
-	case <-r.ctx.Done():
-		return nil, context.Cause(r.ctx)
-	}
-	select {
-	case err := <-q.done:
-		if err == nil || ctx.Err() == nil {
-			return q.result, err
-		}
-	case <-ctx.Done():
-	}
-	if data != nil {
-		return nil, unknownOutcome(ended(ctx))
-	}
-	return nil, ended(ctx)
-}
+// Unwrap returns the cause and ErrUnknownOutcome.
+func (u unsettled) Unwrap() error { return u.error }
 
 func unknownOutcome(err error) error {
-	return fmt.Errorf("%w; %w", err, core.Faultf(core.CodeNo, "the command may or may not be applied").WithCause(core.CauseUnknownOutcome))
+	return unsettled{fmt.Errorf("%w; %w", err, core.Faultf(core.CodeNo, "the command may or may not be applied").WithCause(core.CauseUnknownOutcome))}
 }
 
-func (r *Replica) startWorkers() {
-	r.queues = queues{make(chan *request), make(chan *request), make(chan *request)}
-	var number uint64
-	r.work(r.queues.commands, func(ctx context.Context, all []*request) error {
-		number++
-		return r.commit(ctx, number, all)
-	})
-	r.work(r.queues.reads, func(ctx context.Context, _ []*request) error {
-		_, err := r.catchUp(ctx)
-		return err
-	})
-	r.work(r.queues.checkpoints, func(ctx context.Context, _ []*request) error { return r.checkpoint(ctx) })
+// mayBeStored reports whether a change that ended with err may be in the log.
+func mayBeStored(ctx context.Context, err error) bool {
+	return err == nil || ctx.Err() != nil || isLost(err) || isCode(err, core.CodeTimeout, core.CodeInternal)
 }
 
-// work starts a worker that calls serve for all requests that wait in a queue at once. The
-// context of serve ends when all of their callers have gone.
-func (r *Replica) work(queue chan *request, serve func(context.Context, []*request) error) {
-	r.workers.Go(func() {
-		for all := r.gather(queue); all != nil; all = r.gather(queue) {
-			ctx, cancel := context.WithCancel(r.ctx)
-			var gone atomic.Int64
-			stops := make([]func() bool, len(all))
-			for i, q := range all {
-				stops[i] = context.AfterFunc(q.ctx, func() {
-					if gone.Add(1) == int64(len(stops)) {
-						cancel()
-					}
-				})
-			}
-			err := serve(ctx, all)
-			cancel()
-			for i, q := range all {
-				stops[i]()
-				q.done <- err
-			}
-		}
-	})
+func isOutage(err error) bool {
+	return isCode(err, core.CodeNoNode, core.CodeNoQuorum, core.CodeTimeout)
 }
 
-// gather waits for a request, and returns it with those that wait behind it. It returns nil
-// when the replica has stopped.
-func (r *Replica) gather(queue chan *request) (all []*request) {
-	select {
-	case q := <-queue:
-		all = append(all, q)
-	case <-r.ctx.Done():
-		return nil
-	}
-	runtime.Gosched() // the callers that were just answered may be about to ask again
-	for size := len(all[0].data); size < MaxCommandBytes; {
-		select {
-		case q := <-queue:
-			all, size = append(all, q), size+len(q.data)
-		default:
-			return all
-		}
-	}
-	return all
-}
-
-// reach calls ask until it succeeds, and waits until the replica has applied the position in the
-// answer. It asks again if retry approves of an error, or if the replica turns to another history.
-func (r *Replica) reach(ctx context.Context, ask func() (*api.StateMachine, error), retry func(error) bool) (*api.StateMachine, error) {
-	for ctx.Err() == nil {
-		before := r.progress()
-		m, err := ask()
-		if err != nil && ctx.Err() == nil && !retry(err) {
-			return nil, err
-		}
-		if err != nil {
-			sleep(ctx, retryPause)
-		}
-		for err == nil && ctx.Err() == nil {
-			at := r.progress()
-			if at.history == m.History && at.position >= m.Position {
-				return m, nil
-			}
-			if at.histories != before.histories {
-				break
-			}
-			select {
-			case <-at.changed:
-			case <-ctx.Done():
-			}
-		}
-	}
-	return nil, context.Cause(ctx)
-}
-
-// catchUp waits until the replica has all commands that were acknowledged before the call.
-func (r *Replica) catchUp(ctx context.Context) (*api.StateMachine, error) {
-	return r.reach(ctx, func() (*api.StateMachine, error) { return r.describe(ctx) }, transient)
-}
-
-// commit stores the commands of some requests as one batch, and gives each its result.
-func (r *Replica) commit(ctx context.Context, number uint64, all []*request) error {
-	b := &api.NewBatch{Writer: r.writer, Number: number}
-	for _, q := range all {
-		b.Data = append(b.Data, q.data...)
-	}
-	stored := false // the cluster may have the batch
-	send := func() (*api.StateMachine, error) {
-		if !stored {
-			b.Seen = r.progress().position
-		}
-		m, err := post[api.StateMachine](ctx, r.client, stateMachinePath(r.name, "/batches"), b)
-		stored = stored || err == nil || ctx.Err() != nil || isLost(err) || isCode(err, core.CodeTimeout, core.CodeInternal)
-		return m, err
-	}
-	retry := func(err error) bool {
-		return isCode(err, core.CodeNoNode, core.CodeNoQuorum, core.CodeTimeout) || !stored && errors.Is(err, ErrConflict)
-	}
-	m, err := r.reach(ctx, send, retry)
+// commit stores the commands of some requests as one batch, and gives each its result or error.
+func (r *Replica) commit(ctx context.Context, all []*request) {
+	b := r.newBatch(all)
+	err := b.commit(ctx)
 	for tried := ^uint64(0); errors.Is(err, ErrBusy) && tried != r.progress().position; {
 		// Make room, and try again for as long as other writers take it.
 		tried = r.progress().position
@@ -209,67 +69,82 @@ func (r *Replica) commit(ctx context.Context, number uint64, all []*request) err
 			err = fmt.Errorf("%w; the checkpoint failed: %w", err, failed)
 			break
 		}
-		m, err = r.reach(ctx, send, retry)
+		err = b.commit(ctx)
 	}
-	if err != nil && stored {
-		return unknownOutcome(err)
-	} else if err != nil {
-		return err
+	setErrors(all, err)
+	if errors.Is(err, ErrBusy) && !b.stored && len(all) > 1 {
+		for i, q := range all { // a small command may still fit by itself
+			if alone := r.newBatch(all[i : i+1]).commit(ctx); !errors.Is(alone, ErrBusy) {
+				q.err = alone
+			}
+		}
 	}
-	if m.CheckpointDue {
-		select { // if this one fails, the next is due an interval later, or when there is no room
-		case r.queues.checkpoints <- &request{ctx: r.ctx, done: make(chan error, 1)}:
-		default:
+	for _, q := range all {
+		if q.data == nil && q.err == ErrResultLost {
+			q.err = nil // a Read has none
+		}
+	}
+}
+
+// A batch is the commands of some requests on their way to the log.
+type batch struct {
+	replica  *Replica
+	requests []*request
+	commands []*request // those in body
+	body     api.NewBatch
+	stored   bool   // the cluster may have body, which therefore must not change
+	settles  uint64 // queues.unknown when it was made
+}
+
+func (r *Replica) newBatch(all []*request) *batch {
+	r.queues.number++
+	return &batch{replica: r, requests: all, body: api.NewBatch{Writer: r.writer, Number: r.queues.number}, settles: r.queues.unknown.Load()}
+}
+
+// commit sends the batch until it is applied or refused, and hands out the results.
+func (b *batch) commit(ctx context.Context) error {
+	r := b.replica
+	retry := func(err error) bool { return isOutage(err) || !b.stored && errors.Is(err, ErrConflict) }
+	m, err := r.reach(ctx, func() (*api.StateMachine, error) { return b.send(ctx) }, retry)
+	if err == nil {
+		r.queues.settled.Store(b.settles)
+		if m.CheckpointDue {
+			r.startCheckpoint()
 		}
 	}
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	own := r.results.own
-	if own.Number != number || len(own.Results) != len(all) {
-		return ErrResultLost
+	if own.Number != b.body.Number || len(own.Results) != len(b.commands) {
+		return cmp.Or(err, ErrResultLost)
 	}
-	for i, q := range all {
+	for i, q := range b.commands { // also if the replica has stopped right behind the batch
 		q.result = bytes.Clone(own.Results[i])
 	}
 	return nil
 }
 
-// checkpoint returns once the cluster has a checkpoint, from this replica or another, that
-// includes all commands that were acknowledged before the call.
-func (r *Replica) checkpoint(ctx context.Context) error {
-	m, err := r.catchUp(ctx)
-	for first := m; err == nil && m.History == first.History && m.Checkpoint < first.Position; m, err = r.catchUp(ctx) {
-		part, whole, err := r.snapshot()
-		if err != nil {
-			return err
+// send sends the batch once, without the commands whose callers have gone before it could be stored.
+func (b *batch) send(ctx context.Context) (*api.StateMachine, error) {
+	r := b.replica
+	if !b.stored {
+		if r.health.outage.Load() != nil { // commands that wait here keep a known outcome
+			if _, err := r.describe(ctx); err != nil {
+				return nil, err
+			}
 		}
-		for ; err == nil && part.Offset < part.Size; part.Offset += partBytes {
-			part.Data = whole[part.Offset:min(part.Offset+partBytes, part.Size)]
-			_, err = post[api.StateMachine](ctx, r.client, stateMachinePath(r.name, "/checkpoint"), part)
+		b.commands, b.body.Data, b.body.Version, b.body.Seen = nil, nil, 0, r.progress().position
+		for _, q := range b.requests {
+			if q.data != nil && q.ctx.Err() == nil && q.state.CompareAndSwap(requestUnsent, requestSent) {
+				b.commands, b.body.Data, b.body.Version = append(b.commands, q), append(b.body.Data, q.data...), r.options.Writes
+			}
 		}
-		if ctx.Err() == nil && !errors.Is(err, ErrConflict) && !isCode(err, core.CodeNoNode, core.CodeNoQuorum, core.CodeTimeout) {
-			return err
+	}
+	m, err := post[api.StateMachine](ctx, r.client, stateMachinePath(r.name, "/batches"), &b.body)
+	if b.stored = b.stored || mayBeStored(ctx, err); !b.stored {
+		for _, q := range b.commands {
+			q.state.Store(requestUnsent)
 		}
-		sleep(ctx, retryPause)
 	}
-	return err
-}
-
-// snapshot returns a checkpoint of the present state, and its first part without data.
-func (r *Replica) snapshot() (*api.CheckpointPart, []byte, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if err := context.Cause(r.ctx); err != nil { // a Restore may have failed halfway
-		return nil, nil, err
-	}
-	state, err := r.machine.Snapshot()
-	if err != nil {
-		return nil, nil, err
-	}
-	line, err := json.Marshal(r.results.recent)
-	if len(line)+len(state) >= maxCheckpointBytes {
-		line = nil
-	}
-	whole := append(append(line, '\n'), state...)
-	return &api.CheckpointPart{Writer: r.writer, History: r.at.history, Position: r.at.position, Size: uint64(len(whole))}, whole, err
+	return m, err
 }

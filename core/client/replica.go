@@ -31,12 +31,38 @@ type StateMachine interface {
 // ErrClosed is the error of a Replica after Close.
 var ErrClosed = errors.New("the replica is closed")
 
+// ReplicaOptions are the options of [Client.ReplicateWith].
+type ReplicaOptions struct {
+	// Reads is the highest version of commands and snapshots that the program understands. The
+	// replica stops with a [VersionError] before it applies a higher one.
+	Reads uint32
+	// Writes is the version of the commands that it proposes, at most Reads. Its checkpoints get
+	// that version or the highest that it has applied. Raise Writes only when all replicas read it.
+	Writes uint32
+	// Warn is called when a checkpoint fails, a limit is near or a replica has stopped, and then
+	// at most once a minute for each. It must not block or call the Replica. If it is nil, the
+	// standard logger gets the warnings.
+	Warn func(error)
+}
+
+// A VersionError stops a replica that meets a newer command or checkpoint than it reads.
+type VersionError struct {
+	Name           string // of the state machine
+	Version, Reads uint32
+}
+
+// Error names both versions.
+func (e *VersionError) Error() string {
+	return fmt.Sprintf("%s has data of version %d, but this program reads only up to %d", e.Name, e.Version, e.Reads)
+}
+
 // A Replica applies the commands of one name to a StateMachine: each exactly once, and in the
 // same order as all other replicas. It is safe for concurrent use. It stores checkpoints by
 // itself, and continues over restarts of its node and times without a quorum.
 type Replica struct {
 	client  *Client
 	name    string
+	options ReplicaOptions
 	writer  uint64 // tells this replica's batches from all others
 	initial []byte // the snapshot of the state before any command
 
@@ -44,6 +70,8 @@ type Replica struct {
 	stop    context.CancelCauseFunc
 	workers sync.WaitGroup
 	queues  queues
+	health  replicaHealth
+	upkeep  upkeep
 
 	mu      sync.RWMutex // guards the fields below
 	machine StateMachine
@@ -54,6 +82,8 @@ type Replica struct {
 // progress is how far a replica has applied.
 type progress struct {
 	history, position uint64
+	version           uint32        // the highest in the state
+	failed            error         // why the state is unusable, even if Close has stopped the replica first
 	histories         int           // how often history has changed
 	rewinds           int           // how often that replaced a state that had commands
 	changed           chan struct{} // closed at the next change
@@ -63,14 +93,24 @@ type progress struct {
 // value. It returns once m is up to date, and never during a call of m; after that, ctx no longer matters. m must be in the
 // initial state that all replicas begin with, and from now on only Read may access it.
 func (c *Client) Replicate(ctx context.Context, name string, m StateMachine) (*Replica, error) {
+	return c.ReplicateWith(ctx, name, m, ReplicaOptions{})
+}
+
+// ReplicateWith is like Replicate, which reads and writes version 0.
+func (c *Client) ReplicateWith(ctx context.Context, name string, m StateMachine, o ReplicaOptions) (*Replica, error) {
+	if o.Writes > o.Reads {
+		return nil, core.Faultf(core.CodeUsage, "a replica that writes version %d must read it, but Reads is %d", o.Writes, o.Reads)
+	}
 	initial, err := m.Snapshot()
 	if err != nil {
 		return nil, err
 	}
-	r := &Replica{client: c, name: name, writer: rand.Uint64() | 1, initial: bytes.Clone(initial), machine: m}
-	if _, err := outlast(ctx, c, func() (*api.StateMachine, error) { return r.describe(ctx) }); err != nil {
+	r := &Replica{client: c, name: name, options: o, writer: rand.Uint64() | 1, initial: bytes.Clone(initial), machine: m}
+	found, err := outlast(ctx, c, func() (*api.StateMachine, error) { return r.describe(ctx) })
+	if err != nil {
 		return nil, err
 	}
+	r.upkeep.overdue.Store(isOverdue(found))
 	r.at.changed = make(chan struct{})
 	r.ctx, r.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	r.workers.Go(func() { r.stop(r.follow()) })
@@ -79,21 +119,40 @@ func (c *Client) Replicate(ctx context.Context, name string, m StateMachine) (*R
 		_ = r.Close() // it never fails
 		return nil, err
 	}
+	if found.ReplicaStopped {
+		r.report(ctx, api.ReplicaFailure{})
+	}
+	r.health.started.Store(true)
 	return r, nil
 }
 
-// Close stops the replica. The cluster keeps its state.
+// Close stops the replica. The cluster keeps its state. Close first finishes a checkpoint that
+// is under way, for at most ten seconds.
 func (r *Replica) Close() error {
+	r.awaitCheckpoint(context.Background())
 	r.stop(ErrClosed)
 	r.workers.Wait()
+	r.upkeep.stopRetries()
 	return nil
 }
 
+// Done returns a channel that is closed when the replica has stopped.
+func (r *Replica) Done() <-chan struct{} { return r.ctx.Done() }
+
+// Err returns nil while the replica runs, and then why it has stopped, such as ErrClosed, a
+// [VersionError] or the error of Restore.
+func (r *Replica) Err() error { return context.Cause(r.ctx) }
+
 // Read calls f once the state includes every command that was acknowledged before, on any
-// member. The state does not change while f runs. f must not change it either, nor call the
-// Replica. Read waits for a quorum until ctx ends.
+// member. An earlier command of this replica with an unknown outcome is in that state, or will
+// never be applied. The state does not change while f runs. f must not change it either, nor call
+// the Replica. Read waits for a quorum until ctx ends.
 func (r *Replica) Read(ctx context.Context, f func()) error {
-	if _, err := r.ask(ctx, r.queues.reads, nil); err != nil {
+	queue := r.queues.reads
+	if r.queues.unknown.Load() > r.queues.settled.Load() {
+		queue = r.queues.commands // the next batch, even an empty one, shuts out all earlier ones
+	}
+	if _, err := r.ask(ctx, queue, nil); err != nil {
 		return err
 	}
 	return r.ReadStale(f)
@@ -154,7 +213,8 @@ func transient(err error) bool { return IsTemporary(err) || errors.Is(err, ErrTi
 func (r *Replica) follow() error {
 	for {
 		at := r.progress()
-		page, err := get[api.Batches](r.ctx, r.client, stateMachinePath(r.name, fmt.Sprintf("/batches?history=%d&after=%d", at.history, at.position)))
+		query := fmt.Sprintf("/batches?history=%d&after=%d&reads=%d", at.history, at.position, ^uint32(0)) // apply checks versions
+		page, err := get[api.Batches](r.ctx, r.client, stateMachinePath(r.name, query))
 		if err == nil {
 			r.apply(page)
 		} else if !transient(err) || !sleep(r.ctx, retryPause) {
@@ -169,11 +229,15 @@ func (r *Replica) apply(page *api.Batches) {
 	defer r.mu.Unlock()
 	if page.Reset {
 		if err := r.reset(page); err != nil {
-			r.stop(err)
+			r.fail(err)
 			return
 		}
 	}
 	for _, b := range page.Batches {
+		if b.Version > r.options.Reads {
+			r.fail(&VersionError{r.name, b.Version, r.options.Reads})
+			return
+		}
 		done := batchResults{Writer: b.Writer, Number: b.Number}
 		for data := b.Data; len(data) > 0; {
 			size, n := binary.Uvarint(data)
@@ -184,7 +248,7 @@ func (r *Replica) apply(page *api.Batches) {
 			done.Results, data = append(done.Results, bytes.Clone(r.machine.Apply(data[n:end:end]))), data[end:]
 		}
 		r.results.add(done, r.writer)
-		r.at.position = b.Position
+		r.at.position, r.at.version = b.Position, max(r.at.version, b.Version)
 	}
 	close(r.at.changed)
 	r.at.changed = make(chan struct{})
@@ -193,6 +257,9 @@ func (r *Replica) apply(page *api.Batches) {
 // reset replaces the state with the checkpoint of a page. A checkpoint is a line of JSON with
 // the recent results, which may be empty, and then the snapshot.
 func (r *Replica) reset(page *api.Batches) error {
+	if page.Version > r.options.Reads {
+		return &VersionError{r.name, page.Version, r.options.Reads}
+	}
 	line, snapshot, _ := bytes.Cut(page.Checkpoint, []byte("\n"))
 	var recent []batchResults
 	if len(line) > 0 {
@@ -217,7 +284,7 @@ func (r *Replica) reset(page *api.Batches) error {
 	for _, b := range recent {
 		r.results.add(b, r.writer)
 	}
-	r.at.history, r.at.position = page.History, page.Position
+	r.at.history, r.at.position, r.at.version = page.History, page.Position, page.Version
 	return nil
 }
 

@@ -140,7 +140,7 @@ func example(r node.Request) []node.Reply {
 	case tasks.ListSchedules:
 		return last(tasks.SchedulesView{})
 	case replicas.List:
-		return last([]fsm.Summary{{Name: "x"}})
+		return last([]fsm.Status{{Summary: fsm.Summary{Name: "x"}}})
 	case replicas.Next:
 		return last(fsm.Page{})
 	case replicas.Change:

@@ -1,13 +1,13 @@
 package control
 
 import (
-	"cmp"
 	"net/http"
 
 	"hb/core"
 	"hb/core/api"
 	"hb/core/consensus/fsm"
 	"hb/core/consensus/ledger"
+	"hb/core/metric"
 	"hb/core/node/replicas"
 	"hb/core/wire"
 )
@@ -15,10 +15,37 @@ import (
 // fsmServer serves the routes of state machines.
 type fsmServer struct{ node server }
 
-func stateMachineOf(m fsm.Summary) api.StateMachine {
+func stateMachineOf(m fsm.Status) api.StateMachine {
 	return api.StateMachine{
 		Name: m.Name, By: text(m.By), History: m.History, Position: m.Position, Checkpoint: m.Checkpoint,
-		CommandBytes: m.CommandBytes, CheckpointBytes: m.CheckpointBytes,
+		CommandBytes: m.CommandBytes, CheckpointBytes: m.CheckpointBytes, Version: m.Version,
+		CheckpointFailed: m.CheckpointFailed, ReplicaStopped: m.ReplicaStopped, Warning: m.Warning,
+	}
+}
+
+func stateMachinesOf(list []fsm.Status) []api.StateMachine {
+	out := make([]api.StateMachine, len(list))
+	for i, m := range list {
+		out[i] = stateMachineOf(m)
+	}
+	return out
+}
+
+func stateMachineMetrics(list []fsm.Status) []metric.Family {
+	each := func(name, help string, value func(fsm.Status) float64) metric.Family {
+		f := metric.Family{Name: name, Help: help, Kind: "gauge"}
+		for _, m := range list {
+			f.Samples = append(f.Samples, metric.Sample{Of: [2]string{"name", m.Name}, Value: value(m)})
+		}
+		return f
+	}
+	return []metric.Family{
+		metric.Gauge("hb_state_machines", "State machines that programs replicate.", float64(len(list))),
+		each("hb_state_machine_checkpoint_bytes", "Size of the state machine's checkpoint.", func(m fsm.Status) float64 { return float64(m.CheckpointBytes) }),
+		each("hb_state_machine_command_bytes", "Size of the state machine's commands since its checkpoint.", func(m fsm.Status) float64 { return float64(m.CommandBytes) }),
+		each("hb_state_machine_version", "Version that a replica of the state machine must read.", func(m fsm.Status) float64 { return float64(m.Version) }),
+		each("hb_state_machine_failing", "Whether a checkpoint has failed or a replica has stopped (1) or not (0).",
+			func(m fsm.Status) float64 { return metric.Truth(m.CheckpointFailed || m.ReplicaStopped) }),
 	}
 }
 
@@ -37,29 +64,8 @@ func (s fsmServer) stateMachines(r *http.Request) (any, error) {
 	if err := checkNames(names...); err != nil {
 		return nil, err
 	}
-	list, err := one[[]fsm.Summary](r.Context(), s.node, replicas.List{Names: names})
-	out := api.StateMachines{Schema: "hb.state-machines/1", StateMachines: []api.StateMachine{}}
-	for _, m := range list {
-		out.StateMachines = append(out.StateMachines, stateMachineOf(m))
-	}
-	return out, err
-}
-
-func (s fsmServer) batches(r *http.Request) (any, error) {
-	history, _, err1 := count(r, "history")
-	after, _, err2 := count(r, "after")
-	if err := cmp.Or(err1, err2, checkNames(r.PathValue("name"))); err != nil {
-		return nil, err
-	}
-	page, err := one[fsm.Page](r.Context(), s.node, replicas.Next{Name: r.PathValue("name"), History: history, Position: after})
-	out := api.Batches{
-		Schema: "hb.batches/1", History: page.History, Reset: page.Reset,
-		Position: page.Checkpoint.GetPosition(), Checkpoint: page.Checkpoint.GetData(), Batches: make([]api.Batch, len(page.Batches)),
-	}
-	for i, b := range page.Batches {
-		out.Batches[i] = api.Batch{Position: b.Position, Writer: b.Writer, Number: b.Number, Data: b.Data}
-	}
-	return out, err
+	list, err := one[[]fsm.Status](r.Context(), s.node, replicas.List{Names: names})
+	return api.StateMachines{Schema: "hb.state-machines/1", StateMachines: stateMachinesOf(list)}, err
 }
 
 func (s fsmServer) addBatch(r *http.Request) (any, error) {
@@ -67,7 +73,7 @@ func (s fsmServer) addBatch(r *http.Request) (any, error) {
 	if err := decode(r, &b); err != nil {
 		return nil, err
 	}
-	batch := &wire.Batch{Writer: b.Writer, Number: b.Number, Position: b.Seen, Data: b.Data}
+	batch := &wire.Batch{Writer: b.Writer, Number: b.Number, Position: b.Seen, Data: b.Data, Version: b.Version}
 	return s.changeStateMachine(r, &wire.ChangeStateMachine{Change: &wire.ChangeStateMachine_Batch{Batch: batch}})
 }
 
@@ -76,8 +82,17 @@ func (s fsmServer) addCheckpoint(r *http.Request) (any, error) {
 	if err := decode(r, &p); err != nil {
 		return nil, err
 	}
-	part := &wire.Checkpoint{Writer: p.Writer, History: p.History, Position: p.Position, Size: p.Size, Offset: p.Offset, Data: p.Data}
+	part := &wire.Checkpoint{Writer: p.Writer, History: p.History, Position: p.Position, Size: p.Size, Offset: p.Offset, Data: p.Data, Version: p.Version, Rewrite: p.Rewrite}
 	return s.changeStateMachine(r, &wire.ChangeStateMachine{Change: &wire.ChangeStateMachine_Checkpoint{Checkpoint: part}})
+}
+
+func (s fsmServer) addFailure(r *http.Request) (any, error) {
+	var f api.ReplicaFailure
+	if err := decode(r, &f); err != nil {
+		return nil, err
+	}
+	failure := &wire.ReplicaFailure{Text: f.Text, Stopped: f.Stopped}
+	return s.changeStateMachine(r, &wire.ChangeStateMachine{Change: &wire.ChangeStateMachine_Failure{Failure: failure}})
 }
 
 func (s fsmServer) deleteStateMachine(r *http.Request) (any, error) {
@@ -91,13 +106,13 @@ func (s fsmServer) changeStateMachine(r *http.Request, c *wire.ChangeStateMachin
 	}
 	caller := callerOf(r.Context())
 	v, err := one[replicas.Changed](r.Context(), s.node, replicas.Change{Command: c, Admin: caller.Right >= Admin, OwnersOnly: caller.restricted()})
-	out := stateMachineOf(v.Summary)
+	out := stateMachineOf(v.Status)
 	out.CheckpointDue = v.CheckpointDue
 	return out, err
 }
 
 func stateMachineInPath(s server, r *http.Request) (*resource, error) {
-	list, err := one[[]fsm.Summary](r.Context(), s, replicas.List{Names: []string{r.PathValue("name")}})
+	list, err := one[[]fsm.Status](r.Context(), s, replicas.List{Names: []string{r.PathValue("name")}})
 	if err != nil || list[0].History == 0 {
 		return nil, err
 	}

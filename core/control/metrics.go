@@ -47,6 +47,7 @@ func (s server) families(ctx context.Context) ([]metric.Family, error) {
 	families := append(clusterFigures(&v), nodeFigures(&v)...)
 	families = append(families, serviceMetrics(v.LockRecords)...)
 	families = append(families, scheduleMetrics(v.ScheduleRecords, time.Now())...)
+	families = append(families, stateMachineMetrics(v.Status.StateMachines)...)
 	if m, is := s.backend.(Meter); is {
 		families = append(families, m.Figures()...)
 	}

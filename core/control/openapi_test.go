@@ -99,9 +99,10 @@ var operations = map[string]operation{
 	"POST /v1/tokens":            {id: "addToken", summary: "create a join token; the caller makes up its secret and sends only the hash", body: NewToken{}, answer: Tokens{}},
 
 	"GET /v1/state-machines":                    {id: "stateMachines", summary: "list the replicated state machines of programs, confirmed by a quorum", query: []string{"name string*: only this one, even if it is empty"}, answer: api.StateMachines{}},
-	"GET /v1/state-machines/{name}/batches":     {id: "nextBatches", summary: "wait until there is something for a replica to apply, and show that", query: []string{"history string: the history of the previous answer", "after string: the last position in the previous answers"}, answer: api.Batches{}},
+	"GET /v1/state-machines/{name}/batches":     {id: "nextBatches", summary: "wait until there is something for a replica to apply, and show that", query: []string{"history string: the history of the previous answer", "after string: the last position in the previous answers", "reads integer: the highest version that the replica reads, 0 by default; an answer with a higher one is refused"}, answer: api.Batches{}},
 	"POST /v1/state-machines/{name}/batches":    {id: "addBatch", summary: "store a batch of commands; the first one creates the state machine", body: api.NewBatch{}, answer: api.StateMachine{}},
 	"POST /v1/state-machines/{name}/checkpoint": {id: "addCheckpoint", summary: "store a part of a checkpoint; the last part drops the batches that the checkpoint includes", body: api.CheckpointPart{}, answer: api.StateMachine{}},
+	"POST /v1/state-machines/{name}/failure":    {id: "addFailure", summary: "report that a checkpoint has failed or a replica has stopped, for hb check", body: api.ReplicaFailure{}, answer: api.StateMachine{}},
 	"POST /v1/state-machines/{name}/delete":     {id: "deleteStateMachine", summary: "delete a state machine; its running replicas return to their initial state", answer: api.StateMachine{}},
 
 	"POST /v1/tokens/{id}/revoke":      {id: "revokeToken", summary: "revoke a join token, so that no more machines can join with it", answer: Tokens{}},

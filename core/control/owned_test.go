@@ -68,6 +68,7 @@ var access = map[string]struct {
 	"GET /v1/state-machines": {Read, anybodys}, "GET /v1/state-machines/{name}/batches": {Read, anybodys},
 	"POST /v1/state-machines/{name}/batches":    {Submit, withOwnersOnly},
 	"POST /v1/state-machines/{name}/checkpoint": {Submit, withOwnersOnly},
+	"POST /v1/state-machines/{name}/failure":    {Submit, withOwnersOnly},
 	"POST /v1/state-machines/{name}/delete":     {Submit, withOwnersOnly},
 
 	"GET /v1/schedules": {Read, anybodys}, "GET /v1/schedules/{name}": {Read, anybodys},
@@ -105,7 +106,7 @@ func alices(spec *wire.Spec, changed *int) Backend {
 		case values.Get:
 			return last(values.View{Values: []*wire.Value{{Key: "x", By: "alice@a", Generation: 1}}})
 		case replicas.List:
-			return last([]fsm.Summary{{Name: "x", By: "alice@a", History: 1}})
+			return last([]fsm.Status{{Summary: fsm.Summary{Name: "x", By: "alice@a", History: 1}}})
 		case replicas.Change:
 			*changed++
 		case values.Watch:

@@ -37,6 +37,7 @@ func (s server) status(r *http.Request) (any, error) {
 		return nil, err
 	}
 	out := statusOf(v, s.known(r.Context()))
+	out.StateMachines = stateMachinesOf(v.StateMachines)
 	if f, is := s.backend.(Files); is {
 		stored := f.Stored()
 		out.Files = &stored

@@ -67,9 +67,10 @@ func (s server) routes() map[string]route {
 		"POST /v1/values/unset": {Submit, s.owned(valueInBody, "deleted", s.unsetValue)},
 
 		"GET /v1/state-machines":                    {Read, handler(machines.stateMachines)},
-		"GET /v1/state-machines/{name}/batches":     {Read, handler(machines.batches)},
+		"GET /v1/state-machines/{name}/batches":     {Read, http.HandlerFunc(machines.batches)},
 		"POST /v1/state-machines/{name}/batches":    {Submit, s.owned(stateMachineInPath, unaudited, machines.addBatch)},
 		"POST /v1/state-machines/{name}/checkpoint": {Submit, s.owned(stateMachineInPath, unaudited, machines.addCheckpoint)},
+		"POST /v1/state-machines/{name}/failure":    {Submit, s.owned(stateMachineInPath, unaudited, machines.addFailure)},
 		"POST /v1/state-machines/{name}/delete":     {Submit, s.owned(stateMachineInPath, "deleted", noFields(machines.deleteStateMachine))},
 
 		"GET /v1/tokens":              {Admin, handler(s.tokens)},

@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
+	"hb/core/consensus/fsm"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/membership/discover"
@@ -100,6 +101,7 @@ func (n *Node) apply(entries []*raftpb.Entry) {
 			n.stop(fault.WithHint("the other members run a newer hb: install the same version here"))
 			return
 		}
+		fsm.Share(e, raw.Data)
 		outcomes := n.ledger.Apply(raw.GetIndex(), e)
 		if n.tooOld() {
 			return

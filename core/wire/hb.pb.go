@@ -8323,18 +8323,23 @@ func (x *Note) GetText() []byte {
 
 // StateMachine is what the cluster keeps for the replicas of a program (core/consensus/fsm).
 type StateMachine struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	By            string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`             // who created it: USER@MEMBER
-	History       uint64                 `protobuf:"fixed64,3,opt,name=history,proto3" json:"history,omitempty"` // positions compare only within one history; never 0
-	Checkpoint    *Checkpoint            `protobuf:"bytes,4,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
-	Batches       []*Batch               `protobuf:"bytes,5,rep,name=batches,proto3" json:"batches,omitempty"`                             // those after the checkpoint, in order
-	Writers       []*Batch               `protobuf:"bytes,6,rep,name=writers,proto3" json:"writers,omitempty"`                             // the last batch of each recent writer, without data, in order
-	Forgotten     uint64                 `protobuf:"varint,7,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                        // the position of the last batch that was dropped from writers
-	Upload        *Checkpoint            `protobuf:"bytes,8,opt,name=upload,proto3" json:"upload,omitempty"`                               // the next checkpoint, while parts of it are missing
-	UploadNanos   int64                  `protobuf:"varint,9,opt,name=upload_nanos,json=uploadNanos,proto3" json:"upload_nanos,omitempty"` // when its last part came
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	By          string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`             // who created it: USER@MEMBER
+	History     uint64                 `protobuf:"fixed64,3,opt,name=history,proto3" json:"history,omitempty"` // positions compare only within one history; never 0
+	Checkpoint  *Checkpoint            `protobuf:"bytes,4,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
+	Batches     []*Batch               `protobuf:"bytes,5,rep,name=batches,proto3" json:"batches,omitempty"`                             // those after the checkpoint, in order
+	Writers     []*Batch               `protobuf:"bytes,6,rep,name=writers,proto3" json:"writers,omitempty"`                             // the last batch of each recent writer, without data, in order
+	Forgotten   uint64                 `protobuf:"varint,7,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                        // the position of the last batch that was dropped from writers
+	Upload      *Checkpoint            `protobuf:"bytes,8,opt,name=upload,proto3" json:"upload,omitempty"`                               // the next checkpoint, while parts of it are missing
+	UploadNanos int64                  `protobuf:"varint,9,opt,name=upload_nanos,json=uploadNanos,proto3" json:"upload_nanos,omitempty"` // when its last part came
+	// Since feature level 8:
+	Version           uint32          `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`                                             // the highest of its batches and its checkpoint
+	Growing           bool            `protobuf:"varint,11,opt,name=growing,proto3" json:"growing,omitempty"`                                             // the checkpoint is clearly larger than the one before
+	CheckpointFailure *ReplicaFailure `protobuf:"bytes,12,opt,name=checkpoint_failure,json=checkpointFailure,proto3" json:"checkpoint_failure,omitempty"` // until the next checkpoint is complete
+	ReplicaFailure    *ReplicaFailure `protobuf:"bytes,13,opt,name=replica_failure,json=replicaFailure,proto3" json:"replica_failure,omitempty"`          // of the last replica that has stopped
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StateMachine) Reset() {
@@ -8430,6 +8435,103 @@ func (x *StateMachine) GetUploadNanos() int64 {
 	return 0
 }
 
+func (x *StateMachine) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *StateMachine) GetGrowing() bool {
+	if x != nil {
+		return x.Growing
+	}
+	return false
+}
+
+func (x *StateMachine) GetCheckpointFailure() *ReplicaFailure {
+	if x != nil {
+		return x.CheckpointFailure
+	}
+	return nil
+}
+
+func (x *StateMachine) GetReplicaFailure() *ReplicaFailure {
+	if x != nil {
+		return x.ReplicaFailure
+	}
+	return nil
+}
+
+// ReplicaFailure is what a replica reports to the operator; since feature level 8.
+type ReplicaFailure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	Stopped       bool                   `protobuf:"varint,2,opt,name=stopped,proto3" json:"stopped,omitempty"` // in a command: the replica has stopped; otherwise a checkpoint has failed
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`            // in the ledger: USER@MEMBER
+	Nanos         int64                  `protobuf:"varint,4,opt,name=nanos,proto3" json:"nanos,omitempty"`     // in the ledger: when
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplicaFailure) Reset() {
+	*x = ReplicaFailure{}
+	mi := &file_hb_proto_msgTypes[94]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplicaFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplicaFailure) ProtoMessage() {}
+
+func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[94]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
+func (*ReplicaFailure) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{94}
+}
+
+func (x *ReplicaFailure) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ReplicaFailure) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *ReplicaFailure) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *ReplicaFailure) GetNanos() int64 {
+	if x != nil {
+		return x.Nanos
+	}
+	return 0
+}
+
 // Batch is one or more commands of a program.
 type Batch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8437,13 +8539,14 @@ type Batch struct {
 	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`     // rises with each batch of that writer
 	Position      uint64                 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"` // its fence; in a command, a position that the writer saw before it first sent the batch
 	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	Version       uint32                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"` // that a replica must read; since feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8455,7 +8558,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8468,7 +8571,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -8499,6 +8602,13 @@ func (x *Batch) GetData() []byte {
 	return nil
 }
 
+func (x *Batch) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
 // Checkpoint is a program's state after the batch at a position, or a part of that.
 type Checkpoint struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8508,13 +8618,15 @@ type Checkpoint struct {
 	Size          uint64                 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`     // of the whole
 	Offset        uint64                 `protobuf:"varint,5,opt,name=offset,proto3" json:"offset,omitempty"` // of data
 	Data          []byte                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
+	Version       uint32                 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"` // that a replica must read; since feature level 8
+	Rewrite       bool                   `protobuf:"varint,8,opt,name=rewrite,proto3" json:"rewrite,omitempty"` // the state was edited, and all replicas restore it; since feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8526,7 +8638,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8539,7 +8651,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -8584,6 +8696,20 @@ func (x *Checkpoint) GetData() []byte {
 	return nil
 }
 
+func (x *Checkpoint) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetRewrite() bool {
+	if x != nil {
+		return x.Rewrite
+	}
+	return false
+}
+
 // ChangeStateMachine is a command since feature level 7.
 type ChangeStateMachine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -8593,6 +8719,7 @@ type ChangeStateMachine struct {
 	//	*ChangeStateMachine_Batch
 	//	*ChangeStateMachine_Checkpoint
 	//	*ChangeStateMachine_Delete
+	//	*ChangeStateMachine_Failure
 	Change        isChangeStateMachine_Change `protobuf_oneof:"change"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8600,7 +8727,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8612,7 +8739,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8625,7 +8752,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -8669,6 +8796,15 @@ func (x *ChangeStateMachine) GetDelete() bool {
 	return false
 }
 
+func (x *ChangeStateMachine) GetFailure() *ReplicaFailure {
+	if x != nil {
+		if x, ok := x.Change.(*ChangeStateMachine_Failure); ok {
+			return x.Failure
+		}
+	}
+	return nil
+}
+
 type isChangeStateMachine_Change interface {
 	isChangeStateMachine_Change()
 }
@@ -8685,11 +8821,17 @@ type ChangeStateMachine_Delete struct {
 	Delete bool `protobuf:"varint,4,opt,name=delete,proto3,oneof"`
 }
 
+type ChangeStateMachine_Failure struct {
+	Failure *ReplicaFailure `protobuf:"bytes,5,opt,name=failure,proto3,oneof"`
+}
+
 func (*ChangeStateMachine_Batch) isChangeStateMachine_Change() {}
 
 func (*ChangeStateMachine_Checkpoint) isChangeStateMachine_Change() {}
 
 func (*ChangeStateMachine_Delete) isChangeStateMachine_Change() {}
+
+func (*ChangeStateMachine_Failure) isChangeStateMachine_Change() {}
 
 // Offer is what a member runs. One that has never said so runs every command,
 // and defines none.
@@ -8711,7 +8853,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8723,7 +8865,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8736,7 +8878,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -8821,7 +8963,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8833,7 +8975,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8846,7 +8988,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Unable) GetWhy() string {
@@ -8890,7 +9032,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8902,7 +9044,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8915,7 +9057,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Definition) GetName() string {
@@ -9003,7 +9145,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9015,7 +9157,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9028,7 +9170,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -9124,7 +9266,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9136,7 +9278,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9149,7 +9291,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Spec) GetName() string {
@@ -9466,7 +9608,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9478,7 +9620,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9491,7 +9633,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -9536,7 +9678,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9548,7 +9690,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9561,7 +9703,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Turns) GetBare() bool {
@@ -9604,7 +9746,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9616,7 +9758,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9629,7 +9771,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Amount) GetName() string {
@@ -9659,7 +9801,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9671,7 +9813,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9684,7 +9826,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Share) GetName() string {
@@ -9722,7 +9864,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9734,7 +9876,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9747,7 +9889,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Place) GetTo() string {
@@ -9797,7 +9939,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9809,7 +9951,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9822,7 +9964,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Blob) GetId() []byte {
@@ -9854,7 +9996,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9866,7 +10008,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9879,7 +10021,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -9936,7 +10078,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9948,7 +10090,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9961,7 +10103,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -10000,7 +10142,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10012,7 +10154,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10025,7 +10167,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -10076,7 +10218,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10088,7 +10230,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10101,7 +10243,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -10143,7 +10285,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10155,7 +10297,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10168,7 +10310,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -10197,7 +10339,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10209,7 +10351,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10222,7 +10364,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -10249,7 +10391,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10261,7 +10403,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10274,7 +10416,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -10312,7 +10454,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10324,7 +10466,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10337,7 +10479,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Result) GetExit() int32 {
@@ -10493,7 +10635,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10505,7 +10647,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10518,7 +10660,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -10648,7 +10790,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10660,7 +10802,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10673,7 +10815,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -10701,7 +10843,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10713,7 +10855,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10726,7 +10868,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -10757,7 +10899,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10769,7 +10911,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10782,7 +10924,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -10839,7 +10981,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10851,7 +10993,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10864,7 +11006,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -10979,7 +11121,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10991,7 +11133,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11004,7 +11146,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -11240,7 +11382,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11252,7 +11394,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11265,7 +11407,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -11332,7 +11474,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11344,7 +11486,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11357,7 +11499,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Lock) GetName() string {
@@ -11413,7 +11555,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11425,7 +11567,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11438,7 +11580,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -11473,7 +11615,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11485,7 +11627,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11498,7 +11640,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -11578,7 +11720,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11590,7 +11732,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11603,7 +11745,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -11664,7 +11806,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11676,7 +11818,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11689,7 +11831,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -11803,7 +11945,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11815,7 +11957,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11828,7 +11970,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -11896,7 +12038,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11908,7 +12050,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11921,7 +12063,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Task) GetId() []byte {
@@ -12133,7 +12275,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12145,7 +12287,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12158,7 +12300,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -12209,7 +12351,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12221,7 +12363,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12234,7 +12376,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -12340,7 +12482,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12352,7 +12494,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12365,7 +12507,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -12565,7 +12707,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12577,7 +12719,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12590,7 +12732,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -12721,7 +12863,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12733,7 +12875,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12746,7 +12888,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -12789,7 +12931,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12801,7 +12943,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12814,7 +12956,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -12853,7 +12995,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12865,7 +13007,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12878,7 +13020,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -12991,7 +13133,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13003,7 +13145,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13016,7 +13158,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -13053,7 +13195,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13065,7 +13207,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13078,7 +13220,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -13119,7 +13261,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13131,7 +13273,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13144,7 +13286,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -13172,7 +13314,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13184,7 +13326,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13197,7 +13339,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -13227,7 +13369,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13239,7 +13381,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13252,7 +13394,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -13304,7 +13446,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13316,7 +13458,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13329,7 +13471,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -13384,7 +13526,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13396,7 +13538,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13409,7 +13551,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -14135,7 +14277,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x1c\n" +
 	"\tsignature\x18\x05 \x01(\fR\tsignature\"\x1a\n" +
 	"\x04Note\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\fR\x04text\"\xaf\x02\n" +
+	"\x04text\x18\x01 \x01(\fR\x04text\"\xe3\x03\n" +
 	"\fStateMachine\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x18\n" +
@@ -14147,12 +14289,23 @@ const file_hb_proto_rawDesc = "" +
 	"\awriters\x18\x06 \x03(\v2\t.hb.BatchR\awriters\x12\x1c\n" +
 	"\tforgotten\x18\a \x01(\x04R\tforgotten\x12&\n" +
 	"\x06upload\x18\b \x01(\v2\x0e.hb.CheckpointR\x06upload\x12!\n" +
-	"\fupload_nanos\x18\t \x01(\x03R\vuploadNanos\"g\n" +
+	"\fupload_nanos\x18\t \x01(\x03R\vuploadNanos\x12\x18\n" +
+	"\aversion\x18\n" +
+	" \x01(\rR\aversion\x12\x18\n" +
+	"\agrowing\x18\v \x01(\bR\agrowing\x12A\n" +
+	"\x12checkpoint_failure\x18\f \x01(\v2\x12.hb.ReplicaFailureR\x11checkpointFailure\x12;\n" +
+	"\x0freplica_failure\x18\r \x01(\v2\x12.hb.ReplicaFailureR\x0ereplicaFailure\"d\n" +
+	"\x0eReplicaFailure\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x18\n" +
+	"\astopped\x18\x02 \x01(\bR\astopped\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
+	"\x05nanos\x18\x04 \x01(\x03R\x05nanos\"\x81\x01\n" +
 	"\x05Batch\x12\x16\n" +
 	"\x06writer\x18\x01 \x01(\x06R\x06writer\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
 	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x12\n" +
-	"\x04data\x18\x04 \x01(\fR\x04data\"\x9a\x01\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\x12\x18\n" +
+	"\aversion\x18\x05 \x01(\rR\aversion\"\xce\x01\n" +
 	"\n" +
 	"Checkpoint\x12\x16\n" +
 	"\x06writer\x18\x01 \x01(\x06R\x06writer\x12\x18\n" +
@@ -14160,14 +14313,17 @@ const file_hb_proto_rawDesc = "" +
 	"\bposition\x18\x03 \x01(\x04R\bposition\x12\x12\n" +
 	"\x04size\x18\x04 \x01(\x04R\x04size\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x04R\x06offset\x12\x12\n" +
-	"\x04data\x18\x06 \x01(\fR\x04data\"\xa1\x01\n" +
+	"\x04data\x18\x06 \x01(\fR\x04data\x12\x18\n" +
+	"\aversion\x18\a \x01(\rR\aversion\x12\x18\n" +
+	"\arewrite\x18\b \x01(\bR\arewrite\"\xd1\x01\n" +
 	"\x12ChangeStateMachine\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\x05batch\x18\x02 \x01(\v2\t.hb.BatchH\x00R\x05batch\x120\n" +
 	"\n" +
 	"checkpoint\x18\x03 \x01(\v2\x0e.hb.CheckpointH\x00R\n" +
 	"checkpoint\x12\x18\n" +
-	"\x06delete\x18\x04 \x01(\bH\x00R\x06deleteB\b\n" +
+	"\x06delete\x18\x04 \x01(\bH\x00R\x06delete\x12.\n" +
+	"\afailure\x18\x05 \x01(\v2\x12.hb.ReplicaFailureH\x00R\afailureB\b\n" +
 	"\x06change\"\xb8\x02\n" +
 	"\x05Offer\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
@@ -14635,7 +14791,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 147)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 148)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -14731,59 +14887,60 @@ var file_hb_proto_goTypes = []any{
 	(*Endorsement)(nil),        // 91: hb.Endorsement
 	(*Note)(nil),               // 92: hb.Note
 	(*StateMachine)(nil),       // 93: hb.StateMachine
-	(*Batch)(nil),              // 94: hb.Batch
-	(*Checkpoint)(nil),         // 95: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 96: hb.ChangeStateMachine
-	(*Offer)(nil),              // 97: hb.Offer
-	(*Unable)(nil),             // 98: hb.Unable
-	(*Definition)(nil),         // 99: hb.Definition
-	(*Submit)(nil),             // 100: hb.Submit
-	(*Spec)(nil),               // 101: hb.Spec
-	(*FetchPlan)(nil),          // 102: hb.FetchPlan
-	(*Turns)(nil),              // 103: hb.Turns
-	(*Amount)(nil),             // 104: hb.Amount
-	(*Share)(nil),              // 105: hb.Share
-	(*Place)(nil),              // 106: hb.Place
-	(*Blob)(nil),               // 107: hb.Blob
-	(*Assign)(nil),             // 108: hb.Assign
-	(*Finish)(nil),             // 109: hb.Finish
-	(*Requeue)(nil),            // 110: hb.Requeue
-	(*Drain)(nil),              // 111: hb.Drain
-	(*Cancel)(nil),             // 112: hb.Cancel
-	(*Expire)(nil),             // 113: hb.Expire
-	(*DeleteTask)(nil),         // 114: hb.DeleteTask
-	(*Result)(nil),             // 115: hb.Result
-	(*Record)(nil),             // 116: hb.Record
-	(*Mark)(nil),               // 117: hb.Mark
-	(*Intent)(nil),             // 118: hb.Intent
-	(*Started)(nil),            // 119: hb.Started
-	(*Identity)(nil),           // 120: hb.Identity
-	(*Ledger)(nil),             // 121: hb.Ledger
-	(*HeldKey)(nil),            // 122: hb.HeldKey
-	(*Lock)(nil),               // 123: hb.Lock
-	(*Succession)(nil),         // 124: hb.Succession
-	(*LockSession)(nil),        // 125: hb.LockSession
-	(*Tombstone)(nil),          // 126: hb.Tombstone
-	(*Agreed)(nil),             // 127: hb.Agreed
-	(*TurnState)(nil),          // 128: hb.TurnState
-	(*Task)(nil),               // 129: hb.Task
-	(*Missing)(nil),            // 130: hb.Missing
-	(*Attempt)(nil),            // 131: hb.Attempt
-	(*ToRunner)(nil),           // 132: hb.ToRunner
-	(*FromRunner)(nil),         // 133: hb.FromRunner
-	(*RunnerHello)(nil),        // 134: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 135: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 136: hb.RunnerExec
-	(*RunnerUser)(nil),         // 137: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 138: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 139: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 140: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 141: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 142: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 143: hb.RunnerNote
-	nil,                        // 144: hb.Row.TagsEntry
-	nil,                        // 145: hb.MemberSettings.TagsEntry
-	nil,                        // 146: hb.Identity.TagsEntry
+	(*ReplicaFailure)(nil),     // 94: hb.ReplicaFailure
+	(*Batch)(nil),              // 95: hb.Batch
+	(*Checkpoint)(nil),         // 96: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 97: hb.ChangeStateMachine
+	(*Offer)(nil),              // 98: hb.Offer
+	(*Unable)(nil),             // 99: hb.Unable
+	(*Definition)(nil),         // 100: hb.Definition
+	(*Submit)(nil),             // 101: hb.Submit
+	(*Spec)(nil),               // 102: hb.Spec
+	(*FetchPlan)(nil),          // 103: hb.FetchPlan
+	(*Turns)(nil),              // 104: hb.Turns
+	(*Amount)(nil),             // 105: hb.Amount
+	(*Share)(nil),              // 106: hb.Share
+	(*Place)(nil),              // 107: hb.Place
+	(*Blob)(nil),               // 108: hb.Blob
+	(*Assign)(nil),             // 109: hb.Assign
+	(*Finish)(nil),             // 110: hb.Finish
+	(*Requeue)(nil),            // 111: hb.Requeue
+	(*Drain)(nil),              // 112: hb.Drain
+	(*Cancel)(nil),             // 113: hb.Cancel
+	(*Expire)(nil),             // 114: hb.Expire
+	(*DeleteTask)(nil),         // 115: hb.DeleteTask
+	(*Result)(nil),             // 116: hb.Result
+	(*Record)(nil),             // 117: hb.Record
+	(*Mark)(nil),               // 118: hb.Mark
+	(*Intent)(nil),             // 119: hb.Intent
+	(*Started)(nil),            // 120: hb.Started
+	(*Identity)(nil),           // 121: hb.Identity
+	(*Ledger)(nil),             // 122: hb.Ledger
+	(*HeldKey)(nil),            // 123: hb.HeldKey
+	(*Lock)(nil),               // 124: hb.Lock
+	(*Succession)(nil),         // 125: hb.Succession
+	(*LockSession)(nil),        // 126: hb.LockSession
+	(*Tombstone)(nil),          // 127: hb.Tombstone
+	(*Agreed)(nil),             // 128: hb.Agreed
+	(*TurnState)(nil),          // 129: hb.TurnState
+	(*Task)(nil),               // 130: hb.Task
+	(*Missing)(nil),            // 131: hb.Missing
+	(*Attempt)(nil),            // 132: hb.Attempt
+	(*ToRunner)(nil),           // 133: hb.ToRunner
+	(*FromRunner)(nil),         // 134: hb.FromRunner
+	(*RunnerHello)(nil),        // 135: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 136: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 137: hb.RunnerExec
+	(*RunnerUser)(nil),         // 138: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 139: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 140: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 141: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 142: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 143: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 144: hb.RunnerNote
+	nil,                        // 145: hb.Row.TagsEntry
+	nil,                        // 146: hb.MemberSettings.TagsEntry
+	nil,                        // 147: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	91,  // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
@@ -14829,7 +14986,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 40: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 41: hb.Welcome.log:type_name -> hb.Page
 	12,  // 42: hb.Rows.rows:type_name -> hb.Row
-	144, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	145, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 44: hb.Page.digest:type_name -> hb.Digest
 	49,  // 45: hb.Propose.command:type_name -> hb.Command
 	54,  // 46: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -14840,25 +14997,25 @@ var file_hb_proto_depIdxs = []int32{
 	27,  // 51: hb.MeshView.counts:type_name -> hb.LinkCounts
 	28,  // 52: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 53: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	101, // 54: hb.Grant.spec:type_name -> hb.Spec
-	105, // 55: hb.Grant.has:type_name -> hb.Share
-	101, // 56: hb.Explain.spec:type_name -> hb.Spec
+	102, // 54: hb.Grant.spec:type_name -> hb.Spec
+	106, // 55: hb.Grant.has:type_name -> hb.Share
+	102, // 56: hb.Explain.spec:type_name -> hb.Spec
 	38,  // 57: hb.Explained.candidates:type_name -> hb.Candidate
 	37,  // 58: hb.Explained.problems:type_name -> hb.TaskProblem
-	115, // 59: hb.Done.result:type_name -> hb.Result
+	116, // 59: hb.Done.result:type_name -> hb.Result
 	54,  // 60: hb.Enrolled.refused:type_name -> hb.Verdict
 	59,  // 61: hb.Enrolled.replaced:type_name -> hb.MemberSettings
 	49,  // 62: hb.Entry.commands:type_name -> hb.Command
 	55,  // 63: hb.Command.member_up:type_name -> hb.MemberUp
 	60,  // 64: hb.Command.member_down:type_name -> hb.MemberDown
-	100, // 65: hb.Command.submit:type_name -> hb.Submit
-	108, // 66: hb.Command.assign:type_name -> hb.Assign
-	109, // 67: hb.Command.finish:type_name -> hb.Finish
-	112, // 68: hb.Command.cancel:type_name -> hb.Cancel
+	101, // 65: hb.Command.submit:type_name -> hb.Submit
+	109, // 66: hb.Command.assign:type_name -> hb.Assign
+	110, // 67: hb.Command.finish:type_name -> hb.Finish
+	113, // 68: hb.Command.cancel:type_name -> hb.Cancel
 	92,  // 69: hb.Command.note:type_name -> hb.Note
-	110, // 70: hb.Command.requeue:type_name -> hb.Requeue
-	113, // 71: hb.Command.expire:type_name -> hb.Expire
-	111, // 72: hb.Command.drain:type_name -> hb.Drain
+	111, // 70: hb.Command.requeue:type_name -> hb.Requeue
+	114, // 71: hb.Command.expire:type_name -> hb.Expire
+	112, // 72: hb.Command.drain:type_name -> hb.Drain
 	61,  // 73: hb.Command.set_voters:type_name -> hb.SetVoters
 	62,  // 74: hb.Command.set_vote:type_name -> hb.SetVote
 	64,  // 75: hb.Command.forget:type_name -> hb.Forget
@@ -14868,7 +15025,7 @@ var file_hb_proto_depIdxs = []int32{
 	73,  // 79: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
 	74,  // 80: hb.Command.fire:type_name -> hb.Fire
 	76,  // 81: hb.Command.release:type_name -> hb.Release
-	97,  // 82: hb.Command.offer:type_name -> hb.Offer
+	98,  // 82: hb.Command.offer:type_name -> hb.Offer
 	79,  // 83: hb.Command.create_token:type_name -> hb.CreateToken
 	80,  // 84: hb.Command.revoke_token:type_name -> hb.RevokeToken
 	81,  // 85: hb.Command.admit:type_name -> hb.Admit
@@ -14886,16 +15043,16 @@ var file_hb_proto_depIdxs = []int32{
 	57,  // 97: hb.Command.move_address:type_name -> hb.AddressMove
 	75,  // 98: hb.Command.unpause:type_name -> hb.Unpause
 	7,   // 99: hb.Command.set_health:type_name -> hb.Health
-	114, // 100: hb.Command.delete_task:type_name -> hb.DeleteTask
+	115, // 100: hb.Command.delete_task:type_name -> hb.DeleteTask
 	72,  // 101: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	96,  // 102: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	97,  // 102: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
 	12,  // 103: hb.MemberUp.rows:type_name -> hb.Row
 	50,  // 104: hb.VoteMoves.moves:type_name -> hb.Deed
-	145, // 105: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	146, // 105: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
 	66,  // 106: hb.AcquireLock.service:type_name -> hb.LockService
 	77,  // 107: hb.SetSchedule.schedule:type_name -> hb.Schedule
 	70,  // 108: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	101, // 109: hb.Schedule.spec:type_name -> hb.Spec
+	102, // 109: hb.Schedule.spec:type_name -> hb.Spec
 	78,  // 110: hb.Schedule.ended:type_name -> hb.LastEnd
 	78,  // 111: hb.Schedule.runs:type_name -> hb.LastEnd
 	91,  // 112: hb.Entrust.endorsements:type_name -> hb.Endorsement
@@ -14904,80 +15061,83 @@ var file_hb_proto_depIdxs = []int32{
 	87,  // 115: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
 	59,  // 116: hb.Credential.inherited:type_name -> hb.MemberSettings
 	91,  // 117: hb.Credential.endorsements:type_name -> hb.Endorsement
-	95,  // 118: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	94,  // 119: hb.StateMachine.batches:type_name -> hb.Batch
-	94,  // 120: hb.StateMachine.writers:type_name -> hb.Batch
-	95,  // 121: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	94,  // 122: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	95,  // 123: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	99,  // 124: hb.Offer.tasks:type_name -> hb.Definition
-	98,  // 125: hb.Offer.unable:type_name -> hb.Unable
-	104, // 126: hb.Offer.has:type_name -> hb.Amount
-	104, // 127: hb.Definition.need:type_name -> hb.Amount
-	101, // 128: hb.Submit.spec:type_name -> hb.Spec
-	107, // 129: hb.Spec.files:type_name -> hb.Blob
-	107, // 130: hb.Spec.input:type_name -> hb.Blob
-	106, // 131: hb.Spec.place:type_name -> hb.Place
-	104, // 132: hb.Spec.need:type_name -> hb.Amount
-	104, // 133: hb.Spec.at_most:type_name -> hb.Amount
-	107, // 134: hb.Spec.items:type_name -> hb.Blob
-	103, // 135: hb.Spec.turns:type_name -> hb.Turns
-	102, // 136: hb.Spec.fetch:type_name -> hb.FetchPlan
-	115, // 137: hb.Finish.result:type_name -> hb.Result
-	118, // 138: hb.Record.intent:type_name -> hb.Intent
-	119, // 139: hb.Record.started:type_name -> hb.Started
-	42,  // 140: hb.Record.ended:type_name -> hb.Done
-	117, // 141: hb.Record.mark:type_name -> hb.Mark
-	30,  // 142: hb.Intent.grant:type_name -> hb.Grant
-	146, // 143: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	127, // 144: hb.Ledger.members:type_name -> hb.Agreed
-	129, // 145: hb.Ledger.tasks:type_name -> hb.Task
-	126, // 146: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	77,  // 147: hb.Ledger.schedules:type_name -> hb.Schedule
-	89,  // 148: hb.Ledger.tokens:type_name -> hb.JoinToken
-	90,  // 149: hb.Ledger.credentials:type_name -> hb.Credential
-	88,  // 150: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	123, // 151: hb.Ledger.locks:type_name -> hb.Lock
-	52,  // 152: hb.Ledger.values:type_name -> hb.Value
-	51,  // 153: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 154: hb.Ledger.health:type_name -> hb.Health
-	122, // 155: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	93,  // 156: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	125, // 157: hb.Lock.sessions:type_name -> hb.LockSession
-	124, // 158: hb.Lock.succession:type_name -> hb.Succession
-	68,  // 159: hb.Lock.move:type_name -> hb.MoveLock
-	66,  // 160: hb.LockSession.service:type_name -> hb.LockService
-	59,  // 161: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 162: hb.Agreed.row:type_name -> hb.Row
-	97,  // 163: hb.Agreed.offer:type_name -> hb.Offer
-	128, // 164: hb.Agreed.turn_state:type_name -> hb.TurnState
-	56,  // 165: hb.Agreed.absence:type_name -> hb.Absence
-	57,  // 166: hb.Agreed.move:type_name -> hb.AddressMove
-	101, // 167: hb.Task.spec:type_name -> hb.Spec
-	131, // 168: hb.Task.attempts:type_name -> hb.Attempt
-	115, // 169: hb.Task.result:type_name -> hb.Result
-	130, // 170: hb.Task.missing:type_name -> hb.Missing
-	115, // 171: hb.Attempt.result:type_name -> hb.Result
-	105, // 172: hb.Attempt.has:type_name -> hb.Share
-	134, // 173: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	135, // 174: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	136, // 175: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	139, // 176: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	140, // 177: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	141, // 178: hb.ToRunner.read:type_name -> hb.RunnerRead
-	134, // 179: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	119, // 180: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 181: hb.FromRunner.ended:type_name -> hb.Done
-	142, // 182: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	143, // 183: hb.FromRunner.note:type_name -> hb.RunnerNote
-	119, // 184: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	137, // 185: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	138, // 186: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	187, // [187:187] is the sub-list for method output_type
-	187, // [187:187] is the sub-list for method input_type
-	187, // [187:187] is the sub-list for extension type_name
-	187, // [187:187] is the sub-list for extension extendee
-	0,   // [0:187] is the sub-list for field type_name
+	96,  // 118: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	95,  // 119: hb.StateMachine.batches:type_name -> hb.Batch
+	95,  // 120: hb.StateMachine.writers:type_name -> hb.Batch
+	96,  // 121: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	94,  // 122: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	94,  // 123: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	95,  // 124: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	96,  // 125: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	94,  // 126: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	100, // 127: hb.Offer.tasks:type_name -> hb.Definition
+	99,  // 128: hb.Offer.unable:type_name -> hb.Unable
+	105, // 129: hb.Offer.has:type_name -> hb.Amount
+	105, // 130: hb.Definition.need:type_name -> hb.Amount
+	102, // 131: hb.Submit.spec:type_name -> hb.Spec
+	108, // 132: hb.Spec.files:type_name -> hb.Blob
+	108, // 133: hb.Spec.input:type_name -> hb.Blob
+	107, // 134: hb.Spec.place:type_name -> hb.Place
+	105, // 135: hb.Spec.need:type_name -> hb.Amount
+	105, // 136: hb.Spec.at_most:type_name -> hb.Amount
+	108, // 137: hb.Spec.items:type_name -> hb.Blob
+	104, // 138: hb.Spec.turns:type_name -> hb.Turns
+	103, // 139: hb.Spec.fetch:type_name -> hb.FetchPlan
+	116, // 140: hb.Finish.result:type_name -> hb.Result
+	119, // 141: hb.Record.intent:type_name -> hb.Intent
+	120, // 142: hb.Record.started:type_name -> hb.Started
+	42,  // 143: hb.Record.ended:type_name -> hb.Done
+	118, // 144: hb.Record.mark:type_name -> hb.Mark
+	30,  // 145: hb.Intent.grant:type_name -> hb.Grant
+	147, // 146: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	128, // 147: hb.Ledger.members:type_name -> hb.Agreed
+	130, // 148: hb.Ledger.tasks:type_name -> hb.Task
+	127, // 149: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	77,  // 150: hb.Ledger.schedules:type_name -> hb.Schedule
+	89,  // 151: hb.Ledger.tokens:type_name -> hb.JoinToken
+	90,  // 152: hb.Ledger.credentials:type_name -> hb.Credential
+	88,  // 153: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	124, // 154: hb.Ledger.locks:type_name -> hb.Lock
+	52,  // 155: hb.Ledger.values:type_name -> hb.Value
+	51,  // 156: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 157: hb.Ledger.health:type_name -> hb.Health
+	123, // 158: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	93,  // 159: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	126, // 160: hb.Lock.sessions:type_name -> hb.LockSession
+	125, // 161: hb.Lock.succession:type_name -> hb.Succession
+	68,  // 162: hb.Lock.move:type_name -> hb.MoveLock
+	66,  // 163: hb.LockSession.service:type_name -> hb.LockService
+	59,  // 164: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 165: hb.Agreed.row:type_name -> hb.Row
+	98,  // 166: hb.Agreed.offer:type_name -> hb.Offer
+	129, // 167: hb.Agreed.turn_state:type_name -> hb.TurnState
+	56,  // 168: hb.Agreed.absence:type_name -> hb.Absence
+	57,  // 169: hb.Agreed.move:type_name -> hb.AddressMove
+	102, // 170: hb.Task.spec:type_name -> hb.Spec
+	132, // 171: hb.Task.attempts:type_name -> hb.Attempt
+	116, // 172: hb.Task.result:type_name -> hb.Result
+	131, // 173: hb.Task.missing:type_name -> hb.Missing
+	116, // 174: hb.Attempt.result:type_name -> hb.Result
+	106, // 175: hb.Attempt.has:type_name -> hb.Share
+	135, // 176: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	136, // 177: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	137, // 178: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	140, // 179: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	141, // 180: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	142, // 181: hb.ToRunner.read:type_name -> hb.RunnerRead
+	135, // 182: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	120, // 183: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 184: hb.FromRunner.ended:type_name -> hb.Done
+	143, // 185: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	144, // 186: hb.FromRunner.note:type_name -> hb.RunnerNote
+	120, // 187: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	138, // 188: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	139, // 189: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	190, // [190:190] is the sub-list for method output_type
+	190, // [190:190] is the sub-list for method input_type
+	190, // [190:190] is the sub-list for extension type_name
+	190, // [190:190] is the sub-list for extension extendee
+	0,   // [0:190] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -15064,12 +15224,13 @@ func file_hb_proto_init() {
 		(*Command_ChangeSchedules)(nil),
 		(*Command_ChangeStateMachine)(nil),
 	}
-	file_hb_proto_msgTypes[96].OneofWrappers = []any{
+	file_hb_proto_msgTypes[97].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
+		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[116].OneofWrappers = []any{
+	file_hb_proto_msgTypes[117].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -15078,7 +15239,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[132].OneofWrappers = []any{
+	file_hb_proto_msgTypes[133].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -15091,7 +15252,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[133].OneofWrappers = []any{
+	file_hb_proto_msgTypes[134].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -15106,7 +15267,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   147,
+			NumMessages:   148,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -24,7 +24,9 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// buildKV builds the manual's key-value store in a module of its own.
+// buildKV builds the manual's key-value store in a module of its own. Beside it, with the suffix
+// 1, is its version 1, which takes an append for a replacement. Both give up on a request after
+// the time in its query.
 func buildKV(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -32,7 +34,12 @@ func buildKV(t *testing.T) string {
 		hb=$(cd ../.. && pwd)
 		cp ../cmd/kv/main.go "$hb/go.sum" "$1" && cd "$1"
 		go mod init kv && go mod edit -require hb@v0.0.0 -replace "hb=$hb"
-		go build -mod=mod -buildvcs=false`, "sh", dir)
+		change() { grep -q "$1" main.go && sed -i "s/$1/$2/" main.go; }
+		change '10.time.Second' 'func() time.Duration { d, _ := time.ParseDuration(r.URL.RawQuery); return d }()'
+		go build -mod=mod -buildvcs=false
+		change 'const reads = 2' 'const reads = 1'
+		change 'if c.Append {' 'if false {'
+		go build -buildvcs=false -o kv1`, "sh", dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v:\n%s", err, out)
 	}
@@ -44,7 +51,10 @@ type kvCluster struct {
 	*cluster
 	program string
 	stores  map[*node]*exec.Cmd
+	argv    map[*node][]string // of each store, without its socket
 	began   time.Time
+	starts  atomic.Int64 // of stores
+	retried atomic.Int64 // writes that were repeated after a read
 
 	requests atomic.Int64
 	answered [3]atomic.Int64 // by node
@@ -102,10 +112,11 @@ func bounded(history []porcupine.Operation) (closed []porcupine.Operation) {
 func (k *kvCluster) restartStore(n *node) {
 	k.t.Helper()
 	k.killStore(n)
+	k.starts.Add(1)
 	socket := filepath.Join(n.Dir, "kv.sock")
 	_ = os.Remove(socket) // there is none at first
 	k.must(n, "wait", "ready", "--timeout", "90s")
-	cmd := exec.Command(k.program, socket)
+	cmd := exec.Command(k.argv[n][0], append(k.argv[n][1:], socket)...)
 	cmd.Env, cmd.Stderr = []string{"HB_SOCKET=" + n.Socket}, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
@@ -120,16 +131,19 @@ func (k *kvCluster) killStore(n *node) {
 	}
 }
 
-var errKVRefused = errors.New("the store has changed nothing")
+var (
+	errKVRefused = errors.New("the store has changed nothing")
+	errKVUnknown = errors.New("the store does not know the outcome")
+)
 
 // send sends a request to the store beside a node.
-func (k *kvCluster) send(n *node, q kvRequest) (string, error) {
+func (k *kvCluster) send(n *node, q kvRequest, limit time.Duration) (string, error) {
 	conn, err := net.Dial("unix", filepath.Join(n.Dir, "kv.sock"))
 	if err != nil {
 		return "", errKVRefused
 	}
 	defer conn.Close()
-	r, err := http.NewRequest(q.method, "http://kv/"+q.key, strings.NewReader(q.value))
+	r, err := http.NewRequest(q.method, fmt.Sprintf("http://kv/%s?%dns", q.key, limit), strings.NewReader(q.value))
 	if err != nil {
 		return "", err
 	}
@@ -144,6 +158,8 @@ func (k *kvCluster) send(n *node, q kvRequest) (string, error) {
 		return string(body), err
 	case http.StatusServiceUnavailable:
 		return "", errKVRefused
+	case http.StatusGatewayTimeout:
+		return "", errKVUnknown
 	}
 	return "", errors.New(string(body))
 }
@@ -152,14 +168,68 @@ func (k *kvCluster) send(n *node, q kvRequest) (string, error) {
 func (k *kvCluster) mustPut(n *node, key, value string) {
 	k.t.Helper()
 	k.eventually("a value is set", time.Minute, func() bool {
-		_, err := k.send(n, kvRequest{"PUT", key, value})
+		_, err := k.send(n, kvRequest{"PUT", key, value}, kvLimit)
 		return err == nil
 	})
 }
 
-const kvKeys = 4
+const kvKeys, kvLimit = 4, 10 * time.Second
 
-// work has two clients at each node read and write until stop is called.
+// pay writes a key of its own in a hurry. If the outcome is unknown, it reads the key, and writes
+// it again only if it is empty. The history then says that the first write never happened.
+func (k *kvCluster) pay(n *node, hurry time.Duration) (inTime bool) {
+	id, starts := fmt.Sprint("payment", k.requests.Add(1)), k.starts.Load()
+	write, read := kvRequest{"PUT", id, id}, kvRequest{"GET", id, ""}
+	var history []porcupine.Operation
+	do := func(q kvRequest, limit time.Duration) (string, error) {
+		call := time.Since(k.began)
+		got, err := k.send(n, q, limit)
+		history = append(history, porcupine.Operation{Input: q, Output: got, Call: int64(call), Return: int64(time.Since(k.began))})
+		return got, err
+	}
+	_, first := do(write, hurry)
+	if first != errKVUnknown && first != errKVRefused {
+		return true
+	}
+	history = nil
+	got, err := do(read, kvLimit)
+	if err != nil || first == errKVUnknown && got == id {
+		return err == nil
+	}
+	if _, err := do(write, kvLimit); err == nil && starts == k.starts.Load() { // only the same replica settles it
+		k.mutex.Lock()
+		defer k.mutex.Unlock()
+		if k.history = append(k.history, history...); first == errKVUnknown {
+			k.retried.Add(1)
+		}
+	}
+	return false
+}
+
+// upgrade replaces the stores one at a time, first by version 2 that writes version 1, and then
+// by one that writes version 2. The last store is forgotten in the first round, and must stop.
+func (k *kvCluster) upgrade(*node) {
+	k.t.Helper()
+	restart := func(n *node, writes string) {
+		k.argv[n] = []string{k.program, "-writes", writes}
+		k.restartStore(n)
+	}
+	forgotten := k.nodes[2]
+	for _, n := range k.nodes[:2] {
+		restart(n, "1")
+		k.progress(nil)
+	}
+	restart(k.nodes[0], "2")
+	k.progress(forgotten)
+	k.eventually("hb check names the store that has stopped", time.Minute, func() bool {
+		return strings.Contains(k.hb(k.nodes[0], "check").out, "@"+forgotten.Name+" stopped")
+	})
+	restart(forgotten, "2")
+	k.progress(nil)
+	restart(k.nodes[1], "2")
+}
+
+// work has two clients at each node read and write, and a third pay, until stop is called.
 func (k *kvCluster) work() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
@@ -168,7 +238,7 @@ func (k *kvCluster) work() (stop func()) {
 			for pace := time.Tick(5 * time.Millisecond); ctx.Err() == nil; <-pace {
 				q := kvRequest{[]string{"GET", "GET", "PUT", "POST", "POST"}[rand.IntN(5)], fmt.Sprint(rand.IntN(kvKeys)), fmt.Sprint(k.requests.Add(1), " ")}
 				o := porcupine.Operation{Input: q, Call: int64(time.Since(k.began)), Return: math.MaxInt64}
-				if got, err := k.send(k.nodes[i/2], q); err == nil {
+				if got, err := k.send(k.nodes[i/2], q, kvLimit); err == nil {
 					o.Output, o.Return = got, int64(time.Since(k.began))
 					k.answered[i/2].Add(1)
 				} else if q.method == "GET" || errors.Is(err, errKVRefused) {
@@ -177,6 +247,18 @@ func (k *kvCluster) work() (stop func()) {
 				k.mutex.Lock()
 				k.history = append(k.history, o)
 				k.mutex.Unlock()
+			}
+		})
+	}
+	for _, n := range k.nodes {
+		clients.Go(func() {
+			hurry := time.Millisecond // follows the time at which half of the writes get through
+			for pace := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-pace {
+				if k.pay(n, rand.N(2*hurry)) {
+					hurry = max(hurry*3/4, time.Microsecond)
+				} else {
+					hurry = min(hurry*4/3, 100*time.Millisecond)
+				}
 			}
 		})
 	}
@@ -256,15 +338,17 @@ func (k *kvCluster) restore() {
 func TestTheKeyValueStoreOfTheManualIsLinearizable(t *testing.T) {
 	t.Parallel()
 	l, c := lanCluster(t, 3)
-	k := &kvCluster{cluster: c, program: buildKV(t), stores: map[*node]*exec.Cmd{}, began: time.Now()}
+	k := &kvCluster{cluster: c, program: buildKV(t), stores: map[*node]*exec.Cmd{}, argv: map[*node][]string{}, began: time.Now()}
 	c.startAll()
 	for _, n := range c.nodes {
 		c.must(n, "wait", "ready", "voters=3", "leader", "--timeout", "90s")
+		k.argv[n] = []string{k.program + "1"}
 		k.restartStore(n)
 		t.Cleanup(func() { k.killStore(n) })
 	}
 	stop := k.work()
 	for _, fault := range []func(leader *node){
+		k.upgrade,
 		func(n *node) { c.kill(n); k.progress(n); c.start(n) },
 		func(n *node) { l.plug(c.at(n), false); k.progress(n); l.plug(c.at(n), true) },
 		k.restartStore,
@@ -281,5 +365,7 @@ func TestTheKeyValueStoreOfTheManualIsLinearizable(t *testing.T) {
 	if result := porcupine.CheckOperationsTimeout(kvModel(), bounded(k.history), 2*time.Minute); result != porcupine.Ok {
 		t.Errorf("porcupine calls the history of %d operations %s", len(k.history), result)
 	}
-	t.Logf("%d operations", len(k.history))
+	if t.Logf("%d operations; %d writes were repeated after a read", len(k.history), k.retried.Load()); k.retried.Load() == 0 {
+		t.Error("no client has read and then retried")
+	}
 }

@@ -192,6 +192,7 @@ func (a *apiTour) data() {
 	m := a.call(`POST /v1/state-machines/{name}/batches {"writer":"1","number":"1","data":"YQ=="}`, "m")
 	a.calls("m", "GET /v1/state-machines/{name}/batches", "GET /v1/state-machines",
 		fmt.Sprintf(`POST /v1/state-machines/{name}/checkpoint {"history":%q,"position":%q,"size":1,"data":"YQ=="}`, m["history"], m["position"]),
+		`POST /v1/state-machines/{name}/failure {"text":"NaN"}`, "GET /v1/status",
 		"GET /v1/state-machines/{name}/batches", "POST /v1/state-machines/{name}/delete")
 	session := `"session":"` + strings.Repeat("a", 32) + `"`
 	a.calls("", `POST /v1/locks {"name":"l","wait":true,"service":true,`+session+`}`, "POST /v1/locks/renew {"+session+"}", "GET /v1/locks",

@@ -13,14 +13,23 @@ const uploadPatience = 5 * time.Second
 
 // Context is what the ledger knows about a command.
 type Context struct {
-	Fence core.Fence
-	Wall  int64  // the time of its entry, in Unix nanoseconds
-	By    string // who asked for it, as USER@MEMBER
+	Features core.Features
+	Fence    core.Fence
+	Wall     int64  // the time of its entry, in Unix nanoseconds
+	By       string // who asked for it, as USER@MEMBER
 	// Owns reports whether a USER@MEMBER is the user who asked.
 	Owns func(by string) bool
 	// Admits reports whether a shared limit and its reserves allow a total, of which own
 	// belongs to that user.
 	Admits func(limit, total, own int) bool
+}
+
+// Needs returns the feature level from which a command may be proposed.
+func Needs(c *wire.ChangeStateMachine) core.Features {
+	if c.GetBatch().GetVersion() > 0 || c.GetCheckpoint().GetVersion() > 0 || c.GetCheckpoint().GetRewrite() || c.GetFailure() != nil {
+		return core.FeaturesFSMVersions
+	}
+	return core.FeaturesFSM
 }
 
 // Apply carries out a command, or returns why not. A refused command changes nothing.
@@ -40,10 +49,12 @@ func (s *Set) Apply(x Context, c *wire.ChangeStateMachine) *core.Fault {
 		return f
 	case c.GetCheckpoint() != nil:
 		return s.addPart(x, m, c.GetCheckpoint())
-	case !c.GetDelete():
+	case !c.GetDelete() && c.GetFailure() == nil:
 		return core.Faultf(core.CodeBadInput, "the command changes nothing")
 	case !known:
 		return core.Faultf(core.CodeUnheard, "there is no state machine %s", c.Name)
+	case c.GetFailure() != nil:
+		return m.report(x, c.GetFailure())
 	}
 	s.list = slices.Delete(s.list, i, i+1)
 	return nil
@@ -61,7 +72,18 @@ func (s *Set) hasRoom(x Context, limit, more int, size func(*machine) int) bool 
 }
 
 func full(format string, args ...any) *core.Fault {
-	return core.Faultf(core.CodeBusy, format, args...).WithHint("GET /v1/state-machines lists all with their sizes; see hb-api(7)")
+	return core.Faultf(core.CodeBusy, format, args...).WithHint("hb status shows their sizes; hb-api(7) says how to make one smaller")
+}
+
+// reserveFor returns by how much a batch may exceed the limits of commands.
+func reserveFor(x Context, b *wire.Batch) int {
+	switch {
+	case x.Features < core.FeaturesFSMVersions || len(b.Data) > smallBytes:
+		return 0
+	case len(b.Data) == 0:
+		return 2 * reserveBytes
+	}
+	return reserveBytes
 }
 
 // addBatch appends a batch, unless it or a later one of its writer is there already.
@@ -76,9 +98,9 @@ func (s *Set) addBatch(x Context, m *machine, b *wire.Batch) *core.Fault {
 		return core.Faultf(core.CodeNo, "%s no longer remembers who wrote to it right after position %d", m.Name, b.Position)
 	case m.History == 0 && !s.hasRoom(x, MaxMachines, 1, func(*machine) int { return 1 }):
 		return full("there is no room for %s: the limit is %d state machines", m.Name, MaxMachines)
-	case m.bytes+sizeOf(b) > MaxCommandsBytes:
+	case m.bytes+sizeOf(b) > MaxCommandsBytes+reserveFor(x, b):
 		return full("%s needs a checkpoint: its commands have %d bytes, and the limit is %d", m.Name, m.bytes, MaxCommandsBytes)
-	case !s.hasRoom(x, MaxAllCommandsBytes, sizeOf(b), func(m *machine) int { return m.bytes }):
+	case !s.hasRoom(x, MaxAllCommandsBytes+reserveFor(x, b), sizeOf(b), func(m *machine) int { return m.bytes }):
 		return full("there is no room for commands: the limit for all state machines is %d bytes", MaxAllCommandsBytes)
 	case i >= 0:
 		m.Writers = slices.Delete(m.Writers, i, i+1)
@@ -87,8 +109,8 @@ func (s *Set) addBatch(x Context, m *machine, b *wire.Batch) *core.Fault {
 		m.Writers = slices.Delete(m.Writers, 0, 1)
 	}
 	m.Writers = append(m.Writers, &wire.Batch{Writer: b.Writer, Number: b.Number, Position: uint64(x.Fence)})
-	m.Batches = append(m.Batches, &wire.Batch{Writer: b.Writer, Number: b.Number, Position: uint64(x.Fence), Data: b.Data})
-	m.bytes += sizeOf(b)
+	m.Batches = append(m.Batches, &wire.Batch{Writer: b.Writer, Number: b.Number, Position: uint64(x.Fence), Data: b.Data, Version: b.Version})
+	m.bytes, m.Version = m.bytes+sizeOf(b), max(m.Version, b.Version)
 	return nil
 }
 
@@ -96,36 +118,47 @@ func (s *Set) addBatch(x Context, m *machine, b *wire.Batch) *core.Fault {
 func (m *machine) reserved() int { return int(max(m.Checkpoint.GetSize(), m.Upload.GetSize())) }
 
 // addPart takes the next part of a checkpoint. The last one replaces the old checkpoint and
-// the batches that the new one includes.
+// the batches that the new one includes. A rewrite takes a position of its own, so that every
+// replica restores it.
 func (s *Set) addPart(x Context, m *machine, part *wire.Checkpoint) *core.Fault {
 	rest, known := m.after(part.History, part.Position)
 	up, end := m.Upload, part.Offset+uint64(len(part.Data))
-	same := up.GetWriter() == part.Writer && up.GetPosition() == part.Position && up.GetSize() == part.Size
+	same := up.GetWriter() == part.Writer && up.GetPosition() == part.Position && up.GetSize() == part.Size &&
+		up.GetVersion() == part.Version && up.GetRewrite() == part.Rewrite
+	replaced := Page{Checkpoint: m.Checkpoint, Batches: m.Batches[:len(m.Batches)-len(rest)]}
 	switch {
 	case part.Size > MaxCheckpointBytes:
 		return core.Faultf(core.CodeBadInput, "the checkpoint has %d bytes: at most %d are allowed", part.Size, MaxCheckpointBytes)
 	case part.Offset > part.Size || end > part.Size:
 		return core.Faultf(core.CodeBadInput, "the part ends beyond the %d bytes of its checkpoint", part.Size)
-	case !known || part.Position == m.Checkpoint.GetPosition():
+	case part.Rewrite && (!known || len(rest) > 0 || m.History == 0):
+		return core.Faultf(core.CodeNo, "%s has changed since its state was read", m.Name)
+	case !known || part.Position == m.Checkpoint.GetPosition() && !part.Rewrite:
 		return core.Faultf(core.CodeNo, "the checkpoint is out of date: %s has no batch at its position", m.Name)
-	case part.Offset > 0 && (!same || part.Offset != uint64(len(up.GetData()))):
+	case part.Offset == 0 && part.Version < replaced.Version():
+		return core.Faultf(core.CodeBadInput, "a checkpoint of version %d cannot replace what %s has of version %d", part.Version, m.Name, replaced.Version())
+	case part.Offset > 0 && (!same || part.Offset != uint64(m.upload.size())):
 		return core.Faultf(core.CodeNo, "the part does not continue the checkpoint that %s is receiving", m.Name)
 	case up != nil && up.Writer != part.Writer && time.Duration(x.Wall-m.UploadNanos).Abs() < uploadPatience:
 		return core.Faultf(core.CodeNo, "%s is receiving another checkpoint", m.Name)
 	case !s.hasRoom(x, MaxCheckpointsBytes, int(part.Size)-m.reserved(), (*machine).reserved):
 		return full("there is no room for a larger checkpoint: the limit for all state machines is %d bytes", MaxCheckpointsBytes)
 	}
-	// A snapshot may share the data so far, but does not see what is appended.
-	m.Upload = &wire.Checkpoint{Writer: part.Writer, Position: part.Position, Size: part.Size}
-	if m.UploadNanos = x.Wall; part.Offset > 0 {
-		m.Upload.Data = up.Data
+	if m.UploadNanos = x.Wall; part.Offset == 0 {
+		m.Upload, m.upload = &wire.Checkpoint{Writer: part.Writer, Position: part.Position, Size: part.Size, Version: part.Version, Rewrite: part.Rewrite}, nil
 	}
-	if m.Upload.Data = append(m.Upload.Data, part.Data...); end < part.Size {
+	if m.upload.add(part.Data); end < part.Size {
 		return nil
 	}
-	for _, b := range m.Batches[:len(m.Batches)-len(rest)] {
+	for _, b := range replaced.Batches {
 		m.bytes -= sizeOf(b)
 	}
-	m.Checkpoint, m.Batches, m.Upload = m.Upload, slices.Clone(rest), nil
+	m.Growing = x.Features >= core.FeaturesFSMVersions && part.Size > m.Checkpoint.GetSize()*33/32
+	m.Checkpoint = &wire.Checkpoint{Writer: part.Writer, Position: part.Position, Size: part.Size, Version: part.Version}
+	if part.Rewrite {
+		m.Checkpoint.Position = uint64(x.Fence)
+	}
+	m.checkpoint, m.Batches, m.Version = m.upload, slices.Clone(rest), max(m.Version, part.Version)
+	m.Upload, m.upload, m.CheckpointFailure = nil, nil, nil
 	return nil
 }

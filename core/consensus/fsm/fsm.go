@@ -11,12 +11,13 @@
 //     batches, and the last number of the recent writers is kept (Ongaro 2014, section 6.3).
 //     A batch that a forgotten writer may have stored already is refused.
 //   - A checkpoint replaces only an older one of the same history.
-//   - Checkpoints have limits of their own, so that one can make room for commands.
+//   - A checkpoint has at least the version of everything that it replaces.
+//   - Checkpoints have limits of their own, so that one can make room for commands. A state
+//     that no checkpoint holds any more can be rewritten, which needs no room for commands.
 package fsm
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -33,6 +34,11 @@ const (
 	MaxCheckpointBytes  = 16 << 20
 	MaxAllCommandsBytes = 64 << 20
 	MaxCheckpointsBytes = 64 << 20
+
+	// Batches of up to smallBytes may exceed the limits of commands by reserveBytes, so that a
+	// full machine still takes deletions. Empty ones, which settle unknown outcomes, get twice that.
+	smallBytes   = 1 << 10
+	reserveBytes = 1 << 20
 
 	// batchOverhead is what a batch counts besides its data.
 	batchOverhead = 128
@@ -52,6 +58,8 @@ type Set struct {
 type machine struct {
 	*wire.StateMachine
 	bytes int // of its batches
+	// The data of Checkpoint and Upload, whose own fields are empty.
+	checkpoint, upload chunks
 }
 
 func sizeOf(b *wire.Batch) int { return len(b.Data) + batchOverhead }
@@ -84,6 +92,7 @@ type Summary struct {
 	// Position is that of the last batch, and Checkpoint that of the last one in the checkpoint.
 	Position, Checkpoint          uint64
 	CommandBytes, CheckpointBytes int
+	Version                       uint32 // the highest of its commands and its checkpoint
 }
 
 // Names returns the names of all state machines, sorted.
@@ -97,14 +106,17 @@ func (s *Set) Names() (names []string) {
 // Summary describes the state machine of a name.
 func (s *Set) Summary(name string) Summary {
 	m := s.find(name)
-	sum := Summary{
-		Name: name, By: m.By, History: m.History, Position: m.Checkpoint.GetPosition(), Checkpoint: m.Checkpoint.GetPosition(),
-		CommandBytes: m.bytes, CheckpointBytes: len(m.Checkpoint.GetData()),
+	return Summary{
+		Name: name, By: m.By, History: m.History, Position: m.position(), Checkpoint: m.Checkpoint.GetPosition(),
+		CommandBytes: m.bytes, CheckpointBytes: int(m.Checkpoint.GetSize()), Version: m.Version,
 	}
+}
+
+func (m *machine) position() uint64 {
 	if n := len(m.Batches); n > 0 {
-		sum.Position = m.Batches[n-1].Position
+		return m.Batches[n-1].Position
 	}
-	return sum
+	return m.Checkpoint.GetPosition()
 }
 
 // A Page is what a replica must apply next. It is read only.
@@ -114,7 +126,17 @@ type Page struct {
 	// initial state if that is nil.
 	Reset      bool
 	Checkpoint *wire.Checkpoint
+	Data       [][]byte // of Checkpoint, in pieces
 	Batches    []*wire.Batch
+}
+
+// Version returns the highest version in the page.
+func (p Page) Version() uint32 {
+	version := p.Checkpoint.GetVersion()
+	for _, b := range p.Batches {
+		version = max(version, b.Version)
+	}
+	return version
 }
 
 // pageBytes is the size at which a page takes no more batches.
@@ -130,7 +152,7 @@ func (s *Set) Page(name string, history, position uint64) Page {
 	}
 	page := Page{History: m.History, Reset: !complete, Batches: batches[:n:n]}
 	if page.Reset {
-		page.Checkpoint = m.Checkpoint
+		page.Checkpoint, page.Data = m.Checkpoint, m.checkpoint
 	}
 	return page
 }
@@ -139,12 +161,16 @@ func (s *Set) Page(name string, history, position uint64) Page {
 // checkpoint. That is one writer in each interval, so that replicas do not all store the same.
 func (s *Set) CheckpointDue(name string, position uint64) bool {
 	m := s.find(name)
-	interval, end, all := min(max(len(m.Checkpoint.GetData()), minInterval), maxInterval), m.bytes, 0
+	size := int(m.Checkpoint.GetSize())
+	interval, end, all := min(max(size, minInterval), maxInterval), m.bytes, 0
 	for _, other := range s.list {
 		all += other.bytes
 	}
 	if all < roomyBytes && interval > minInterval {
 		interval *= 2
+	}
+	if m.Growing && !near(size, MaxCheckpointBytes) { // so that it is seen near its limit before it is beyond
+		interval = min(interval, MaxCheckpointBytes*13/16-size)
 	}
 	for _, b := range slices.Backward(m.Batches) {
 		if b.Position <= position {
@@ -159,37 +185,6 @@ func (s *Set) CheckpointDue(name string, position uint64) bool {
 // replicas have applied.
 func (s *Set) Begin(epoch core.Epoch) {
 	for _, m := range s.list {
-		m.History, m.Upload = (m.History+uint64(epoch)<<1)|1, nil
+		m.History, m.Upload, m.upload = (m.History+uint64(epoch)<<1)|1, nil, nil
 	}
-}
-
-// Records returns the machines as they are now, for a snapshot. Later changes do not alter them.
-func (s *Set) Records() (records []*wire.StateMachine) {
-	for _, m := range s.list {
-		records = append(records, &wire.StateMachine{
-			Name: m.Name, By: m.By, History: m.History, Checkpoint: m.Checkpoint, Batches: slices.Clip(m.Batches),
-			Writers: slices.Clone(m.Writers), Forgotten: m.Forgotten, Upload: m.Upload, UploadNanos: m.UploadNanos,
-		})
-	}
-	return records
-}
-
-// Load returns the set that has these records, which it keeps. It fails if they contradict
-// each other, or have a position beyond the log index applied.
-func Load(records []*wire.StateMachine, applied uint64) (Set, error) {
-	var s Set
-	for i, r := range records {
-		m, last := &machine{StateMachine: r}, r.Checkpoint.GetPosition()
-		ok := r.History != 0 && (i == 0 || records[i-1].Name < r.Name) && len(r.Writers) <= MaxWriters &&
-			r.Checkpoint.GetSize() == uint64(len(r.Checkpoint.GetData()))
-		for _, b := range r.Batches {
-			ok, last = ok && b.Position > last, b.Position
-			m.bytes += sizeOf(b)
-		}
-		if !ok || core.Fence(last).Index() > applied {
-			return Set{}, fmt.Errorf("the record of the state machine %q is inconsistent", r.Name)
-		}
-		s.list = append(s.list, m)
-	}
-	return s, nil
 }

@@ -18,13 +18,26 @@ type scene struct {
 	t     *testing.T
 	index uint64
 	wall  time.Duration
+	by    string
+	old   bool // the cluster is at the first level that has state machines
+}
+
+// Records returns the set as a snapshot has it.
+func (s *scene) Records() []*wire.StateMachine {
+	frozen := s.Freeze()
+	var l wire.Ledger
+	if err := proto.Unmarshal(bytes.Join(frozen.Encode(), nil), &l); err != nil {
+		s.t.Fatal(err)
+	}
+	return l.StateMachines
 }
 
 func (s *scene) try(c *wire.ChangeStateMachine) core.Code {
 	s.index++
 	f := s.Apply(Context{
-		Fence: core.NewFence(s.index, 0), Wall: int64(s.wall),
-		Owns: func(string) bool { return true }, Admits: func(limit, total, _ int) bool { return total <= limit },
+		Fence: core.NewFence(s.index, 0), Wall: int64(s.wall), By: s.by,
+		Features: map[bool]core.Features{true: core.FeaturesFSM, false: core.FeaturesNow}[s.old],
+		Owns:     func(string) bool { return true }, Admits: func(limit, total, _ int) bool { return total <= limit },
 	}, c)
 	if f == nil {
 		return 0
@@ -34,7 +47,10 @@ func (s *scene) try(c *wire.ChangeStateMachine) core.Code {
 
 func (s *scene) want(code core.Code, c *wire.ChangeStateMachine) {
 	s.t.Helper()
-	before := &wire.Ledger{StateMachines: s.Records()}
+	before := &wire.Ledger{}
+	if code != 0 {
+		before.StateMachines = s.Records()
+	}
 	if got := s.try(c); got != code {
 		s.t.Fatalf("got the code %d, want %d", got, code)
 	}
@@ -147,7 +163,7 @@ func TestOnlyACompleteNewerCheckpointOfTheSameHistoryCounts(t *testing.T) {
 	s.want(0, part(at[1], 2, 3, 1, []byte("bc")))
 	s.want(core.CodeNo, part(at[0], 1, 1, 0, x))
 	s.want(core.CodeNo, part(at[1], 1, 1, 0, x))
-	if p := s.Page("a", at[0].History, at[0].Position); !p.Reset || !bytes.Equal(p.Checkpoint.Data, []byte("abc")) || len(p.Batches) != 2 {
+	if p := s.Page("a", at[0].History, at[0].Position); !p.Reset || !bytes.Equal(bytes.Join(p.Data, nil), []byte("abc")) || len(p.Batches) != 2 {
 		t.Errorf("a replica behind the checkpoint gets %+v", p)
 	}
 	if p := s.Page("a", at[1].History, at[1].Position); p.Reset || len(p.Batches) != 2 {

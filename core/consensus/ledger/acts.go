@@ -139,6 +139,10 @@ func (s *State) deed(o *Outcome) (subject, text string) {
 		return s.name, fmt.Sprintf("key %d made", b.RotateKey.Generation)
 	case *wire.Command_MoveLock:
 		return b.MoveLock.Name, s.moveText(b.MoveLock)
+	case *wire.Command_ChangeStateMachine:
+		if b.ChangeStateMachine.GetDelete() && s.features >= core.FeaturesFSMVersions {
+			return b.ChangeStateMachine.Name, deedMachineDeleted
+		}
 	case *wire.Command_Deed:
 		return b.Deed.Subject, b.Deed.Text
 	}

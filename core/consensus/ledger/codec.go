@@ -22,12 +22,14 @@ const Format = 1
 // Version is the ledger as of one moment. Nothing that is applied later changes
 // it, so that others may take their time with it; one at a time.
 type Version struct {
-	ledger *wire.Ledger // all but the tasks
-	tasks  []kept
+	ledger   *wire.Ledger // all but the tasks and the state machines
+	tasks    []kept
+	machines fsm.Set // until they are encoded
 
 	// What is not packed already, encoded: all but the tasks, then the open ones
 	// and where each ends.
 	head, open []byte
+	shared     [][]byte // the state machines
 	ends       []int
 	sum        uint32 // of all bytes
 }
@@ -54,9 +56,8 @@ func (s *State) Version() *Version {
 			Acts: s.acts, Health: s.health,
 			Archived: s.archive.index, ArchivedSubmit: s.archive.submit, ArchivedMillis: s.archive.millis,
 			HeldKeys: slices.Clone(s.archive.keys.list), Abandoned: s.archive.abandoned,
-			StateMachines: s.machines.Records(),
 		},
-		tasks: s.View(),
+		tasks: s.View(), machines: s.machines.Freeze(),
 	}
 	return v
 }
@@ -69,6 +70,7 @@ func (v *Version) Encode() {
 		return
 	}
 	v.head = wire.Marshal(v.ledger)
+	v.shared, v.machines = v.machines.Encode(), fsm.Set{}
 	for _, k := range v.tasks {
 		if k.task != nil {
 			v.open = appendTask(v.open, k.task)
@@ -87,6 +89,11 @@ func (v *Version) pieces() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if !yield(v.head) {
 			return
+		}
+		for _, b := range v.shared {
+			if !yield(b) {
+				return
+			}
 		}
 		from, open := 0, v.ends
 		for _, k := range v.tasks {
@@ -192,11 +199,11 @@ func Decode(b []byte) (*State, error) {
 // from the rest. They are counted and judged first: records of nothing, two bytes
 // each, would take sixty times as much in a list that grows.
 func parts(b []byte) (head []byte, tasks [][]byte, err error) {
-	size, count := 0, 0
+	size, count, mixed := 0, 0, false
 	err = eachPart(b, func(part []byte, task bool) error {
 		switch {
 		case !task:
-			size += len(part)
+			size, mixed = size+len(part), count > 0
 		case len(part) < leastTask:
 			return fmt.Errorf("%w: a task of %d bytes", wire.ErrMalformed, len(part))
 		default:
@@ -207,11 +214,14 @@ func parts(b []byte) (head []byte, tasks [][]byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	head, tasks = make([]byte, 0, size), make([][]byte, 0, count)
+	head, tasks = b[:size], make([][]byte, 0, count) // as Encode orders them
+	if mixed {
+		head = make([]byte, 0, size)
+	}
 	return head, tasks, eachPart(b, func(part []byte, task bool) error {
 		if task {
 			tasks = append(tasks, part)
-		} else {
+		} else if mixed {
 			head = append(head, part...)
 		}
 		return nil

@@ -41,13 +41,13 @@ type request struct{ requests.Base }
 func (request) forReplicas() {}
 
 // List asks for the state machines of Names, or for all if Names is empty. The answer is a
-// []fsm.Summary.
+// []fsm.Status.
 type List struct {
 	request
 	Names []string
 }
 
-// Change asks to store a batch or a part of a checkpoint, or to delete a state machine. The
+// Change asks to store a batch, a part of a checkpoint or a failure, or to delete a state machine. The
 // answer is [Changed].
 type Change struct {
 	request
@@ -58,7 +58,7 @@ type Change struct {
 
 // Changed describes a state machine after a change, and perhaps later ones.
 type Changed struct {
-	fsm.Summary
+	fsm.Status
 	CheckpointDue bool // the writer should store a checkpoint
 }
 
@@ -74,7 +74,7 @@ type Next struct {
 func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case List:
-		p.env.Commit.ReadFor(id, func() { p.env.Clients.Reply(id, p.list(q.Names)) })
+		p.env.Commit.ReadFor(id, func() { p.env.Clients.Reply(id, p.list(q.Names...)) })
 	case Change:
 		p.change(id, q)
 	case Next:
@@ -86,19 +86,17 @@ func (p *Part) Handle(id uint64, q Request) {
 
 func (p *Part) machines() *fsm.Set { return ledger.StateMachines(p.env.View.Ledger()) }
 
-func (p *Part) list(names []string) (list []fsm.Summary) {
-	if len(names) == 0 {
-		names = p.machines().Names()
-	}
-	for _, name := range names {
-		list = append(list, p.machines().Summary(name))
-	}
-	return list
+func (p *Part) list(names ...string) []fsm.Status {
+	return p.machines().Statuses(p.env.View.Wall(), names...)
 }
 
 func (p *Part) change(id uint64, q Change) {
 	if p.env.View.Ledger().Features() < core.FeaturesFSM {
 		p.env.Clients.Reply(id, cluster.Unsupported("state machines"))
+		return
+	}
+	if p.env.View.Ledger().Features() < fsm.Needs(q.Command) {
+		p.env.Clients.Reply(id, cluster.Unsupported("versions, rewrites and failures of state machines"))
 		return
 	}
 	name := q.Command.Name
@@ -109,7 +107,7 @@ func (p *Part) change(id uint64, q Change) {
 				p.env.Clients.Reply(id, core.Faultf(core.CodeTimeout, "the change is in the log, but this node has not applied it yet"))
 				return
 			}
-			p.env.Clients.Reply(id, Changed{p.machines().Summary(name), p.machines().CheckpointDue(name, uint64(r.Fence))})
+			p.env.Clients.Reply(id, Changed{p.list(name)[0], p.machines().CheckpointDue(name, uint64(r.Fence))})
 		})
 	})
 }

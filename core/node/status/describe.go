@@ -166,6 +166,10 @@ func stateMachineText(c *wire.ChangeStateMachine) string {
 		text = fmt.Sprintf("%d of %d bytes of a checkpoint", part.Offset+uint64(len(part.Data)), part.Size)
 	} else if c.GetDelete() {
 		text = "delete"
+	} else if c.GetFailure().GetText() != "" {
+		text = "a replica reports: " + c.GetFailure().Text
+	} else if c.GetFailure() != nil {
+		text = "a replica runs again"
 	}
 	return "state machine " + c.GetName() + ": " + text
 }

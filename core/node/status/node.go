@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/fsm"
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/wire"
@@ -45,6 +46,7 @@ type View struct {
 	OnceBy                       string         // the member whose hb.toml makes tasks run at most once, if any
 	Faults                       FaultsView
 	RoundTrip                    time.Duration // to the leader or to a majority of the voters, whichever is longer
+	StateMachines                []fsm.Status
 }
 
 // A WorkView counts tasks. Ended counts those that have ended since this node started, by
@@ -108,6 +110,7 @@ func (p *Part) statusView() View {
 	v.OnceBy, v.Paused = p.view.Ledger().OnceBy(nil), p.view.Ledger().Paused()
 	v.CertifiedUntil, _, _ = p.host.Certificate()
 	v.MajorityZone, v.MajorityVotes = p.zoneMajority()
+	v.StateMachines = ledger.StateMachines(p.view.Ledger()).Statuses(p.view.Wall())
 	v.Members, v.MembersAlive = p.counts()
 	return v
 }

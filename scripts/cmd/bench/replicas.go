@@ -30,34 +30,67 @@ func (r registers) Restore(snapshot []byte) error {
 	return nil
 }
 
-// replicas measures the commands a second of a state machine with a replica on each of three
-// members, by turns with the puts of etcd. The clients share the replicas, as they share a
-// connection to each member of etcd.
+// replicas measures the speed and the memory of state machines.
 func (b *bench) replicas(ctx context.Context) ([]row, error) {
-	const clients, turns, goal = 64, 3, 2
-	nodes, end, err := b.cluster(3)
+	speed, err := b.replicaSpeed(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer end()
-	if err := settled(ctx, nodes); err != nil {
-		return nil, err
+	memory, err := b.replicaMemory(ctx)
+	return append(speed, memory...), err
+}
+
+// withReplicas starts three members of an hb with a replica on each. The caller calls end, also
+// after an error.
+func (b *bench) withReplicas(ctx context.Context, name, hb string) (r *rival, end func(), err error) {
+	nodes, stop, err := b.clusterOf(3, func(i *instance) { i.hb = hb })
+	if err != nil {
+		return nil, func() {}, err
 	}
-	var proposers []putter
+	var replicas []*client.Replica
+	end = func() {
+		closeAll(replicas)
+		stop()
+	}
+	if err := settled(ctx, nodes); err != nil {
+		return nil, end, err
+	}
 	for _, i := range nodes {
 		replica, err := client.New(i.socket()).Replicate(ctx, "bench", make(registers, benchKeys*entryBytes))
 		if err != nil {
-			return nil, err
+			return nil, end, err
 		}
-		defer replica.Close()
-		proposers = append(proposers, func(ctx context.Context) error {
+		replicas = append(replicas, replica)
+	}
+	return served(name, func(n int) putter {
+		return func(ctx context.Context) error {
 			command := make([]byte, 2+entryBytes)
 			binary.BigEndian.PutUint16(command, rand.N[uint16](benchKeys))
-			_, err := replica.Propose(ctx, command)
+			_, err := replicas[n%len(replicas)].Propose(ctx, command)
 			return err
-		})
+		}
+	}, nil), end, nil
+}
+
+func closeAll(replicas []*client.Replica) {
+	for _, r := range replicas {
+		_ = r.Close() // it never fails
 	}
-	rivals := []*rival{served("hb", func(n int) putter { return proposers[n%len(proposers)] }, nil)}
+}
+
+// replicaSpeed measures the commands a second of a state machine, by turns with another hb and
+// the puts of etcd. The clients share the replicas, as they share a connection to each member of etcd.
+func (b *bench) replicaSpeed(ctx context.Context) ([]row, error) {
+	const clients, turns, goal = 64, 3, 2
+	var rivals []*rival
+	for i, hb := range b.programs() {
+		r, end, err := b.withReplicas(ctx, []string{"hb", "the other hb"}[i], hb)
+		defer end()
+		if err != nil {
+			return nil, err
+		}
+		rivals = append(rivals, r)
+	}
 	if b.etcdProgram() != nil {
 		members, stop, err := b.etcdCluster(ctx, 3)
 		if err != nil {
@@ -85,9 +118,12 @@ func (b *bench) replicas(ctx context.Context) ([]row, error) {
 		{name: fmt.Sprintf("commands a second of a state machine, %d bytes, clients: %d", entryBytes, clients), measured: beside(rivals, rate, whole), met: true},
 		{name: "  p99 of that", measured: beside(rivals, p99, inTime), met: true},
 	}
-	if len(rivals) == 1 {
+	if b.beside != "" {
+		rows = append(rows, row{"  commands, relative to the other hb", fmt.Sprintf("%.2f", rate[0]/rate[1]), "≥ 1", rate[0] >= rate[1]})
+	}
+	if b.etcdProgram() == nil {
 		return append(rows, row{"beside etcd", "SKIPPED: it is neither built nor installed; scripts/bench --only replicas builds it", "", true}), nil
 	}
-	rows[0].goal, rows[0].met = fmt.Sprintf("≥ %d × etcd", goal), rate[0] >= goal*rate[1]
+	rows[0].goal, rows[0].met = fmt.Sprintf("≥ %d × etcd", goal), rate[0] >= goal*rate[len(rate)-1]
 	return rows, nil
 }

@@ -26,6 +26,8 @@ var guarantees = map[string][]string{
 	"A schedule that has not":         {"an overdue schedule"},
 	"Every replica applies":           {"a state machine stores a batch twice"},
 	"Read sees every command":         {"a node that lags resets a replica"},
+	"Once Read has returned":          {"Read leaves an outcome open"},
+	"No replica applies a version":    {"an old program's checkpoint"},
 	"A command is dropped only":       {"an older checkpoint replaces a newer"},
 	"All that the command of hb lock": {"holder: it releases before", "holder: the watchdog", "holder: the lease counts"},
 	"The context of a Go function":    {"a function outlives its lease"},

@@ -14,9 +14,19 @@ var libraryBugs = []bug{
 	}}}, "core/sim.TestReplicasApplyEachCommandOnceThroughFaults"},
 	{mutant{"an older checkpoint replaces a newer", []change{{
 		"core/consensus/fsm/apply.go",
-		"	case !known || part.Position == m.Checkpoint.GetPosition():\n",
+		"	case !known || part.Position == m.Checkpoint.GetPosition() && !part.Rewrite:\n",
 		"	case !known && false:\n",
 	}}}, "core/consensus/fsm.TestOnlyACompleteNewerCheckpointOfTheSameHistoryCounts"},
+	{mutant{"Read leaves an outcome open", []change{{
+		"core/client/replica_queue.go",
+		"r.queues.unknown.Add(1)",
+		"r.queues.unknown.Add(0)",
+	}}}, "core/client.TestACommandThatArrivesAfterAReadIsNotApplied"},
+	{mutant{"an old program's checkpoint erases newer commands", []change{{
+		"core/consensus/fsm/apply.go",
+		"part.Version < replaced.Version():",
+		"false:",
+	}}}, "core/consensus/fsm.TestNoCheckpointReplacesANewerVersion"},
 	{mutant{"a node that lags resets a replica", []change{{
 		"core/node/replicas/replicas.go",
 		"env.Commit.ReadFor(w.ID, func() { env.Clients.Reply(w.ID, w.page()) })",
