@@ -88,6 +88,8 @@ const (
 	FeaturesOutages     Features = 7 // the directory counts the recent outages of each member
 	FeaturesAlarms      Features = 7 // missed and interrupted runs are failures, retries count for their schedule, alarms have reserve slots
 	FeaturesFSMVersions Features = 8 // state machines have versions, failures, rewrites and a reserve; their deletion is remembered
+	FeaturesReadDigest  Features = 8 // a leader answers reads with its digests
+	FeaturesEndorse     Features = 8 // the signer endorses new voters
 	FeaturesAbsence     Features = 8 // the directory keeps how long each member was down, and ignores short restarts
 	FeaturesMoves       Features = 8 // the log says why votes and addresses have moved
 	FeaturesRejoin      Features = 8 // a member that has lapsed gets its settings back; one that never started lapses, too

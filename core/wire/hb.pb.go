@@ -2078,8 +2078,10 @@ type ReadIndexed struct {
 	Index         uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	Term          uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
 	Leader        uint64                 `protobuf:"fixed64,4,opt,name=leader,proto3" json:"leader,omitempty"`
-	Sum           uint64                 `protobuf:"fixed64,5,opt,name=sum,proto3" json:"sum,omitempty"`     // the leader's digest at index; 0: unknown
-	Digest        *Digest                `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"` // its digest where the asker was; absent: unknown
+	Sum           uint64                 `protobuf:"fixed64,5,opt,name=sum,proto3" json:"sum,omitempty"`                                   // the leader's digest at index; 0: unknown
+	Digest        *Digest                `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"`                               // its digest where the asker was; absent: unknown
+	Applied       uint64                 `protobuf:"varint,7,opt,name=applied,proto3" json:"applied,omitempty"`                            // as in the question
+	AppliedTerm   uint64                 `protobuf:"varint,8,opt,name=applied_term,json=appliedTerm,proto3" json:"applied_term,omitempty"` // of the leader's entry there; 0: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2154,6 +2156,20 @@ func (x *ReadIndexed) GetDigest() *Digest {
 		return x.Digest
 	}
 	return nil
+}
+
+func (x *ReadIndexed) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+func (x *ReadIndexed) GetAppliedTerm() uint64 {
+	if x != nil {
+		return x.AppliedTerm
+	}
+	return 0
 }
 
 // PositionAsk asks a member how far its log is.
@@ -13740,7 +13756,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04task\x18\x06 \x01(\fR\x04task\"5\n" +
 	"\tReadIndex\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
-	"\aapplied\x18\x02 \x01(\x04R\aapplied\"\x95\x01\n" +
+	"\aapplied\x18\x02 \x01(\x04R\aapplied\"\xd2\x01\n" +
 	"\vReadIndexed\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
@@ -13748,7 +13764,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x06leader\x18\x04 \x01(\x06R\x06leader\x12\x10\n" +
 	"\x03sum\x18\x05 \x01(\x06R\x03sum\x12\"\n" +
 	"\x06digest\x18\x06 \x01(\v2\n" +
-	".hb.DigestR\x06digest\"U\n" +
+	".hb.DigestR\x06digest\x12\x18\n" +
+	"\aapplied\x18\a \x01(\x04R\aapplied\x12!\n" +
+	"\fapplied_term\x18\b \x01(\x04R\vappliedTerm\"U\n" +
 	"\vPositionAsk\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x15\n" +
 	"\x05asked\x18\xa0\x06 \x01(\x03R\x05asked\x12\x19\n" +

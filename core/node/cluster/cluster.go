@@ -67,6 +67,7 @@ type Log interface {
 	Stored(index uint64) bool
 	Committing() bool
 	Term() uint64
+	TermAt(index uint64) (uint64, bool)
 	Commit() uint64
 	Voters() []core.RaftID
 	Joint() bool

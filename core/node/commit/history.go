@@ -82,7 +82,8 @@ func (p *Pipeline) checkHistory(m *wire.ReadIndexed) bool {
 	case !p.reads.inRound(m.Id):
 		return false
 	}
-	if m.Index < commit || p.Differs(m.Digest) {
+	term, known := p.view.Log().TermAt(m.Applied) // terms are kept for longer than digests
+	if m.Index < commit || p.Differs(m.Digest) || known && m.AppliedTerm != 0 && m.AppliedTerm != term {
 		p.host.Diverged(core.NodeID(m.Leader), min(m.Index+1, p.view.Log().Commit()))
 		return false
 	}

@@ -128,9 +128,10 @@ func (p *Pipeline) ReadAnswered(ticket uint64, result ReadIndex) {
 	r := &p.reads
 	if remote, ok := r.remote[ticket]; ok {
 		delete(r.remote, ticket)
+		term, _ := p.view.Log().TermAt(remote.Applied)
 		p.out.Answer(remote.from, &wire.Envelope{Body: &wire.Envelope_ReadIndexed{ReadIndexed: &wire.ReadIndexed{
 			Id: remote.Id, Index: result.Index, Term: result.Term, Leader: uint64(result.Leader),
-			Sum: p.DigestAt(result.Index).GetSum(), Digest: p.DigestAt(remote.Applied),
+			Sum: p.DigestAt(result.Index).GetSum(), Digest: p.DigestAt(remote.Applied), Applied: remote.Applied, AppliedTerm: term,
 		}}})
 		return
 	}

@@ -61,6 +61,8 @@ func (l log) Commit() uint64        { return l.c.Ledger.Applied() }
 func (l log) Voters() []core.RaftID { return l.c.Voters }
 func (l log) Joint() bool           { return false }
 
+func (l log) TermAt(uint64) (uint64, bool) { return l.c.Term, true }
+
 func (l log) Role(raft core.RaftID) string {
 	switch {
 	case !slices.Contains(l.c.Voters, raft):
