@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -67,15 +68,20 @@ func (m *Machine) outlasts(now core.Instant, p *placement, seconds float64) bool
 			work += float64(l.tasks.len()) * l.place.length.Seconds
 		}
 	}
-	for _, h := range m.hosts {
+	rate := func(h *host) float64 {
 		if !h.known || !h.usable() || p.objection(h) != "" {
-			continue
+			return 0
 		}
-		free := float64(h.slots()) * seconds
-		for _, left := range m.slotTimes(now, h) {
-			free -= min(left, seconds)
+		return 1 / p.length.Factor(h.speed, h.speed.Share())
+	}
+	for _, h := range m.hosts {
+		capacity += float64(h.slots()) * seconds * rate(h)
+	}
+	for i := 0; i < len(m.hosts) && work < capacity; i++ { // a long queue spares the look at every run
+		r := rate(m.hosts[i])
+		for _, left := range m.slotTimes(now, m.hosts[i]) {
+			work += min(left, seconds) * r
 		}
-		capacity += free / p.length.Factor(h.speed, h.speed.Share())
 	}
 	return work >= capacity
 }
@@ -89,7 +95,8 @@ func (m *Machine) fillRest(now core.Instant, tasks []deferred, emptySince map[*h
 	for _, d := range tasks {
 		var h *host
 		p := m.placementOf(now, d.waiting)
-		p.lane = m.queue.laneOf(d.waiting).key
+		l := m.queue.laneOf(d.waiting)
+		p.lane = l.key
 		if d.rival.host != nil && !m.blocked(d.spec, d.parent) {
 			m.avoid(now, p)
 			h = m.choose(now, p, func(h *host) bool {
@@ -105,7 +112,10 @@ func (m *Machine) fillRest(now core.Instant, tasks []deferred, emptySince map[*h
 			m.assign(now, p, d.waiting, h)
 			m.again = now // it may have hidden others of its lane
 		} else {
-			m.queue.push(d.waiting)
+			if l.mixed && d.apart == "" { // it must not hide the tasks of other jobs
+				d.apart = fmt.Sprint(d.key.Job)
+			}
+			m.move(d.waiting)
 			m.again = min(m.again, now.Add(lookAgain))
 		}
 	}
@@ -116,7 +126,7 @@ func (m *Machine) fillRest(now core.Instant, tasks []deferred, emptySince map[*h
 func (m *Machine) provenSlower(now core.Instant, p *placement, h *host, r rival, emptySince core.Instant) bool {
 	here, shortest, _ := m.model.Runs(now, p.key, h.speed)
 	there, _, longest := m.model.Runs(now.Add(-time.Hour), p.key, r.host.speed) // its runs are short, and would expire first
-	for _, g := range h.runs { // one that is about as old counts before it ends
+	for _, g := range h.runs {                                                  // one that is about as old counts before it ends
 		if here == 1 && g.key == p.key && g.begun && now.Sub(g.since).Seconds() > r.in+longest {
 			here++
 		}

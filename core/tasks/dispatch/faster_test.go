@@ -284,3 +284,25 @@ func TestALoneLongTaskWaitsForAFastMember(t *testing.T) {
 		t.Errorf("in the end it is on member %d", d.on(70))
 	}
 }
+
+func TestTasksThatWaitForAFastMemberHideNoOtherJob(t *testing.T) {
+	d := newDesk(t, 16, 1)
+	for n := range 8 {
+		s := weighted(1)
+		s.On = d.hosts[n%2].name
+		d.place(1+n, s)
+		d.endWith(1+n, took(time.Duration(1+n%2*19)*time.Second))
+	}
+	for n := range 16 + lookahead {
+		d.place(10+n, weighted(1))
+	}
+	if len(d.state.OpenOn(2)) > 0 {
+		t.Fatal("they do not wait")
+	}
+	other := weighted(1)
+	other.Name = "other"
+	d.place(99, other)
+	if at, after := d.again(99); at != 2 || after > 2*lookAgain {
+		t.Errorf("it is on %d after %v", at, after)
+	}
+}

@@ -109,7 +109,7 @@ type traits struct {
 	tried     []core.NodeID // see triedOf
 	unstarted bool          // its last attempt could not start
 	deferred  core.Instant  // when it first let others go ahead for a faster member, or Never
-	// apart is set once the task has been kept from a free member for failures. It then stands
+	// apart is set once the task has been kept from a free member. It then stands
 	// only in the way of its like.
 	apart string
 }
@@ -120,6 +120,7 @@ type lane struct {
 	place *placement
 	job   *jobShare
 	tasks heaped[waiting]
+	mixed bool // it has had tasks that do not share their evidence
 	age   age
 
 	rank   int64 // of the first task at this look at the queue, with its length
@@ -231,6 +232,7 @@ func (m *Machine) waitingOf(since core.Instant, t *wire.Task) waiting {
 // push adds a task to its lane, which it returns.
 func (q *queue) push(w waiting) *lane {
 	l := q.laneOf(w)
+	l.mixed = l.mixed || w.key.Job != l.place.key.Job
 	l.tasks.push(w)
 	return l
 }
