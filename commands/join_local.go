@@ -27,6 +27,8 @@ const (
 	pauseFile = "pause.lock"
 	// pauseLimit is how long a node may take for that.
 	pauseLimit = 20 * time.Second
+	// pauseTries is how often a node is asked that does not answer, as when it starts or ends.
+	pauseTries = 60
 )
 
 // isPaused reports whether a process has locked the pauseFile of a data directory.
@@ -105,17 +107,16 @@ func (n *localNode) Pause(ctx context.Context) (err error) {
 	// The cluster may have let the machine in by now, so this goes on when the caller's time is up.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pauseLimit)
 	defer cancel()
-	for ; ctx.Err() == nil; <-time.After(50 * time.Millisecond) {
+	for unanswered := 0; ctx.Err() == nil && unanswered < pauseTries; <-time.After(50 * time.Millisecond) {
 		if errors.Is(unix.Flock(int(n.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK) {
 			continue
 		}
 		if _, err := store.ReadOnly(n.data); !errors.Is(err, core.CodeError(core.CodeBusy)) {
 			return err
 		}
-		if !n.signalled && !n.reload(ctx) {
-			break
+		if n.signalled = n.signalled || n.reload(ctx); !n.signalled {
+			unanswered++
 		}
-		n.signalled = true
 	}
 	return core.Faultf(core.CodeBusy, "this command must change %s, but another process uses it", n.data).
 		WithHint("stop the node (systemctl stop hb), and run this command again")

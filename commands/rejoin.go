@@ -31,7 +31,7 @@ func (c *call) joinAgain(ctx context.Context, conf *config.Config, ended error) 
 				}
 			}
 		}
-		return addrs
+		return append(addrs, pki.KeptSeeds(s.data)...)
 	})
 	j.Find = func(ctx context.Context) ([]string, error) { return s.findSeeds(ctx, known()) }
 	ctx, cancel := context.WithTimeout(ctx, joinLimit)

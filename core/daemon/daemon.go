@@ -240,7 +240,7 @@ func (d *daemon) saveSnapshot(f node.SaveSnapshot) {
 
 // resolve answers ResolveSeeds.
 func (d *daemon) resolve() {
-	addrs, failed := resolve(d.ctx, *d.seeds.Load())
+	addrs, failed := resolve(d.ctx, d.allSeeds())
 	if d.ctx.Err() == nil {
 		d.tellUnresolved(failed)
 	}

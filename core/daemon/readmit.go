@@ -42,7 +42,7 @@ func (d *daemon) keepAdmitted() {
 				said = why.Error()
 				d.logger.line(true, fmt.Sprintf("this node's certificate has expired, and no member has renewed it yet: %v", why))
 			}
-		} else if seen := d.network.guard.Rejections(); (seen > rejections || d.keepsToken()) && d.hearsNobody() {
+		} else if seen := d.network.guard.Rejections(); seen > rejections && d.hearsNobody() || d.mayBeStranded() {
 			rejections = seen
 			_ = d.askForCertificate(own.Credentials)
 			pause = min(2*pause, outcastMost)
@@ -70,7 +70,7 @@ func (d *daemon) askForCertificate(own *pki.Credentials) (why error) {
 			<-d.Ask(d.ctx, node.Forgotten{Why: gone})
 			return gone
 		}
-		if err == nil && got.Server != own.Identity.Node && d.keepsToken() && d.hearsNobody() && !d.knows(got.Server) {
+		if err == nil && got.Server != own.Identity.Node && !d.knows(got.Server) && d.mayBeStranded() {
 			stranded := core.Faultf(core.CodeBadInput, enroll.Stranded)
 			<-d.Ask(d.ctx, node.Forgotten{Why: stranded})
 			return stranded
@@ -89,10 +89,15 @@ func (d *daemon) askForCertificate(own *pki.Credentials) (why error) {
 	return why
 }
 
-// keepsToken reports whether this machine can join again by itself.
-func (d *daemon) keepsToken() bool {
-	_, kept, _ := pki.KeptToken(d.options.Config.Node.Data)
-	return kept
+// mayBeStranded reports whether this machine could join again by itself, and knows of no leader
+// that is in its log.
+func (d *daemon) mayBeStranded() bool {
+	if _, kept, _ := pki.KeptToken(d.options.Config.Node.Data); !kept {
+		return false
+	}
+	v, is := (<-d.Ask(d.ctx, status.Get{})).Body.(status.View)
+	led := v.Leader.Self || slices.Contains(v.Voters, v.Leader.ID) || d.knows(v.Leader.ID)
+	return is && !led && v.Applied > 0 && v.Uptime >= outcastEvery
 }
 
 // knows reports whether this node's log has a member.
@@ -102,12 +107,11 @@ func (d *daemon) knows(id core.NodeID) bool {
 
 // hearsNobody reports whether this node is a member that reaches no other: it may have been
 // forgotten while it was off. Then nobody takes a stream from it, and only those who know its
-// address could tell it. A machine that comes and goes may hear others that were off with it,
-// so for that it is enough to know no leader.
+// address could tell it.
 func (d *daemon) hearsNobody() bool {
 	reply := <-d.Ask(d.ctx, status.Get{})
 	v, is := reply.Body.(status.View)
-	return is && v.Leader.ID == 0 && (v.MembersAlive <= 1 || v.Health == "isolated" || d.keepsToken()) && v.Uptime >= outcastEvery
+	return is && v.Leader.ID == 0 && (v.MembersAlive <= 1 || v.Health == "isolated") && v.Uptime >= outcastEvery
 }
 
 // elsewhere returns the addresses at which other members may be: those that discovery has
@@ -123,5 +127,5 @@ func (d *daemon) elsewhere() (addrs []string) {
 	for _, addr := range found {
 		addrs = append(addrs, addr.String())
 	}
-	return append(addrs, *d.seeds.Load()...)
+	return append(addrs, d.allSeeds()...)
 }

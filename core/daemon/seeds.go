@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hb/core/config"
+	"hb/core/trust/pki"
 	"hb/netutil"
 )
 
@@ -34,6 +35,11 @@ func resolve(ctx context.Context, seeds []string) (addrs []netip.AddrPort, faile
 	}
 	slices.SortFunc(addrs, netip.AddrPort.Compare)
 	return slices.Compact(addrs), failed
+}
+
+// allSeeds returns the configured seeds, and any that an automatic rejoin has left.
+func (d *daemon) allSeeds() []string {
+	return slices.Concat(*d.seeds.Load(), pki.KeptSeeds(d.options.Config.Node.Data))
 }
 
 // lookUp resolves HOST:PORT, or HOST alone with hb's port.

@@ -78,13 +78,16 @@ func (j Joining) anew(ctx context.Context) (*Admitted, error) {
 	if err := j.Local.Pause(ctx); err != nil {
 		return nil, err
 	}
+	if own, err := pki.Load(j.Data); err == nil && own.Identity.Node != j.self {
+		return Join(ctx, j) // at boot, the node and hb join both try, and the other was faster
+	}
 	p, previous := plan{Name: j.Name, Copied: j.NewMachine}, core.NodeID(0)
 	if _, comesAndGoes, _ := pki.KeptToken(j.Data); comesAndGoes && !j.NewMachine {
 		id, err := identityIn(j.Data)
 		if err != nil {
 			return nil, err
 		}
-		p.Tags, p.DroppedTags, previous = id.GetTags(), id.GetDroppedTags(), core.NodeID(id.GetNode())
+		p.Tags, p.DroppedTags, previous = id.GetTags(), id.GetDroppedTags(), j.self
 	}
 	ask := func(reuse bool) (*Admitted, error) {
 		keys, err := j.stage(p, reuse)

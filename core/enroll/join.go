@@ -39,6 +39,8 @@ type Joining struct {
 	// Waiting, unless nil, has Join ask again while ctx lasts if no member answers or none is
 	// found, or if the member to be replaced still counts as up. It is called with the reason before each new try.
 	Waiting func(why *core.Fault)
+
+	self core.NodeID // whose credentials Join has found; 0 if none
 }
 
 // Join gets credentials for a machine and keeps them in its data directory. What
@@ -57,6 +59,9 @@ func Join(ctx context.Context, j Joining) (*Admitted, error) {
 		}
 	}
 	own, err := pki.Load(j.Data)
+	if err == nil {
+		j.self = own.Identity.Node
+	}
 	switch {
 	case j.NewMachine:
 		return j.anew(ctx)
@@ -98,7 +103,9 @@ func (j Joining) hasLogOfCluster() bool {
 // machine a member.
 func (j Joining) save(dir string, got *Admitted) (err error) {
 	if got.byToken && got.ForgetAfter != 0 {
-		err = pki.KeepToken(dir, j.Token)
+		if err = pki.KeepToken(dir, j.Token); err == nil {
+			err = pki.KeepSeed(dir, got.By)
+		}
 	} else if got.byToken {
 		err = pki.DropToken(dir)
 	}

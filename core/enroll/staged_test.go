@@ -140,3 +140,27 @@ func TestAFoundingThatFailedHalfWayCanBeRepeated(t *testing.T) {
 		}
 	}
 }
+
+// A rival is a node that rejoins by itself just before it can be paused.
+type rival struct {
+	fakeNode
+	rejoin func()
+}
+
+func (r *rival) Pause(context.Context) error {
+	r.rejoin()
+	return nil
+}
+
+func TestJoinAndAnAutomaticRejoinAtOnceMakeOneMember(t *testing.T) {
+	d := newDoor(t)
+	j, old := d.worker()
+	if f := d.lapse(old, 0, 10*time.Minute); f != nil {
+		t.Fatal(f)
+	}
+	late := j
+	late.Local = &rival{rejoin: func() { _, err := Join(t.Context(), j); d.must(err) }}
+	if got, err := Join(t.Context(), late); err != nil || !got.Before {
+		t.Errorf("%v, %v", got, err)
+	}
+}

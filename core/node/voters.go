@@ -177,6 +177,7 @@ func (n *Node) setVote(id uint64, q SetVote) {
 // it once it is applied here.
 func (n *Node) wish(id uint64, c *wire.Command) {
 	n.commit.ProposeFor(id, c, func(commit.Result) {
+		n.tellPeers() // or an only voter would answer that it has nothing to change
 		n.commit.ReadFor(id, func() { n.status.Handle(id, status.GetVoters{}) })
 	})
 }

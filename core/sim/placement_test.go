@@ -170,6 +170,19 @@ func TestAMajorityOfWorkersIsReportedAndAnOnlyVoterForgetsThemAll(t *testing.T) 
 	}
 }
 
+func TestAnOnlyVoterNoticesManyWorkersGoAtOnce(t *testing.T) {
+	w := withWorkers(t, 24, time.Minute)
+	answer[status.VotersView](t, w, w.Ask(0, node.SetVoters{Target: 1}))
+	pass(t, w, 20*time.Second)
+	if v := answer[status.VotersView](t, w, w.Ask(0, node.SetVoters{Target: 3})); v.Settled && v.Voting != 3 {
+		t.Errorf("it calls %d voters settled", v.Voting)
+	}
+	answer[status.VotersView](t, w, w.Ask(0, node.SetVoters{Target: 1}))
+	pass(t, w, 5*time.Second)
+	w.PowerCut(others(w, 0)...)
+	until(t, w, 2*time.Minute, func() bool { return w.referee.let.lapses == 24 })
+}
+
 func TestEveryMemberHasTheEventOfAMovedVote(t *testing.T) {
 	w := startCluster(t, 65, 4)
 	voters, members := byRole(w)

@@ -88,6 +88,34 @@ func (l *lan) card(host int, network, prefix string) {
 	l.on(host, "link set %s up", network)
 }
 
+func TestAMemberReturnsFromItsFallbackAddressAfterARestart(t *testing.T) {
+	t.Parallel()
+	l, c := founded(t, 3)
+	first, moving := c.nodes[0], c.nodes[2]
+	for host := range c.nodes {
+		l.card(host, "pub", fmt.Sprintf("198.51.100.%d/24", host+1))
+	}
+	l.on(2, "route add default dev pub")
+	stored := func(addr string) {
+		untilTrue(t, "it has stored "+addr, func() bool {
+			text, _ := os.ReadFile(filepath.Join(moving.Data(), "address"))
+			return strings.HasPrefix(string(text), addr+"\n")
+		})
+	}
+	warns := func() bool { return strings.Contains(c.hb(first, "check").out, "fallback address 198.51.100.3") }
+	stored("10.77.0.3")
+	l.address(2, 0)
+	untilTrue(t, "hb check warns", warns)
+	stored("198.51.100.3")
+	c.kill(moving)
+	l.address(2, 3)
+	c.start(moving)
+	c.foundAt(moving, first, 3)
+	untilTrue(t, "both moves are events, and the warning is gone", func() bool {
+		return strings.Count(c.must(first, "events", "--since", "0", "--kind", "address-moved"), "advertise") == 2 && !warns()
+	})
+}
+
 // natCard gives a host the default route by a card that has the same address on all
 // hosts, and leads to none of them.
 func (l *lan) natCard(host int) {

@@ -140,6 +140,7 @@ func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 	old, known := s.members[id]
 	if admitted, ok := s.admission.credentials[id]; ok && !known && s.features >= core.FeaturesPending {
 		old, known = &wire.Agreed{Row: &wire.Row{Id: c.Node, Name: admitted.Name}}, true
+		old.Drained, old.Vote = admitted.Inherited.GetDrained(), admitted.Inherited.GetVote()
 	}
 	switch _, buried := s.graves[id]; {
 	case buried:

@@ -63,6 +63,8 @@ type Controller struct {
 
 // A peer is what the Controller remembers of a Raft ID.
 type peer struct {
+	node     core.NodeID
+	name     string // kept for a voter whose node has taken another Raft ID
 	up       bool
 	since    core.Instant // when up last changed
 	answered core.Instant // when it last answered this leader
@@ -81,7 +83,7 @@ func (c *Controller) SetMembers(now core.Instant, members []Member, target int, 
 	c.members, c.target, c.wiped, c.replan = members, target, wiped, now
 	for _, m := range members {
 		if p, up := c.peers[m.Raft], m.Up && !m.Left; p == nil {
-			c.peers[m.Raft] = &peer{up: up, since: now}
+			c.peers[m.Raft] = &peer{node: m.Node, name: m.Name, up: up, since: now}
 		} else if p.up != up {
 			p.up, p.since = up, now
 		}
@@ -91,7 +93,7 @@ func (c *Controller) SetMembers(now core.Instant, members []Member, target int, 
 		for _, m := range members {
 			listed[m.Raft] = true
 		}
-		maps.DeleteFunc(c.peers, func(id core.RaftID, _ *peer) bool { return !listed[id] })
+		maps.DeleteFunc(c.peers, func(id core.RaftID, _ *peer) bool { return !listed[id] && !slices.Contains(wiped, id) })
 	}
 }
 
@@ -198,7 +200,8 @@ func (c *Controller) candidates(now core.Instant, r Raft) (all set, expires core
 		})
 	}
 	for _, id := range without(r.Voters, all.ids()) {
-		all = append(all, &candidate{Member: Member{Raft: id}})
+		p := cmp.Or(c.peers[id], &peer{})
+		all = append(all, &candidate{Member: Member{Raft: id, Node: p.node, Name: p.name}})
 	}
 	for _, m := range all {
 		m.voter, m.learner = slices.Contains(r.Voters, m.Raft), slices.Contains(r.Learners, m.Raft)

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -118,6 +119,9 @@ func TestAVoterThatHasLostItsLogIsReplacedAtOnce(t *testing.T) {
 	wiped.raft, wiped.disk = 200, medium{}
 	w.start(wiped)
 	w.until("it votes under its new ID", 2*time.Second, func() bool { return w.isVoter(wiped) && w.votersAre(3)() })
+	if !strings.Contains(fmt.Sprint(w.notes), fmt.Sprint(wiped.n, " votes again: it had lost its log")) {
+		t.Error(w.notes)
+	}
 }
 
 func TestAJointConfigurationEndsAfterAFailedTransfer(t *testing.T) {

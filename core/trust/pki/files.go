@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -26,6 +27,7 @@ const (
 	certName = "node.crt" // the node's certificate, then the CA's
 	markName = "founded"  // empty: that the cluster was founded here
 	joinName = "token"    // by which the node joined, if it is for machines that come and go
+	seedName = "seed"     // the member that accepted that token
 	hostName = "machine"  // the record of core/trust/machine
 	pemKey   = "PRIVATE KEY"
 	pemCert  = "CERTIFICATE"
@@ -132,6 +134,25 @@ func KeptToken(data string) (t Token, kept bool, err error) {
 func DropToken(data string) error {
 	if err := os.Remove(filepath.Join(data, dirName, joinName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return core.Faultf(core.CodeIO, "%v", err)
+	}
+	return nil
+}
+
+// KeepSeed durably stores the address of the member that has let a node in. After an automatic
+// rejoin, the node may know no other.
+func KeepSeed(data, addr string) error {
+	dir := filepath.Join(data, dirName)
+	if err := writeFile(dir, seedName, []byte(addr+"\n")); err != nil {
+		return core.Faultf(core.CodeIO, "cannot store a member's address in %s: %v", dir, err)
+	}
+	return nil
+}
+
+// KeptSeeds returns what KeepSeed has stored, or nothing.
+func KeptSeeds(data string) []string {
+	text, _ := os.ReadFile(filepath.Join(data, dirName, seedName))
+	if at, err := netip.ParseAddrPort(string(bytes.TrimSpace(text))); err == nil { // a name is a seed already
+		return []string{at.String()}
 	}
 	return nil
 }
