@@ -228,3 +228,29 @@ func TestManySearchesTryOneRelayEach(t *testing.T) {
 		t.Errorf("%d probes in one round, want a direct and a relayed one for each of %d peers", r.probes, peers)
 	}
 }
+
+func TestTheRelayThatThePeerUsesIsTriedThoughItIsNoCandidate(t *testing.T) {
+	const relay = 50
+	r := newRig(t, relay)
+	r.breakLink()
+	for range 2 {
+		r.step(Asked{Peer: peer, Via: relay})
+		r.pass(time.Second, true)
+	}
+	r.want(Link{Peer: peer, Via: relay})
+}
+
+func TestProbesThatWaitedForAHandshakeAreNoRoundTrips(t *testing.T) {
+	r := newRig(t)
+	r.m.opt.Relays = func(core.NodeID) []core.NodeID { return []core.NodeID{1} }
+	r.breakLink()
+	r.pass(4*time.Second, true)
+	for _, sent := range slices.Clone(r.m.paths[peer].open) {
+		if sent.via == 1 {
+			r.step(Answered{Peer: peer, Nonce: sent.nonce})
+		}
+	}
+	if r.want(Link{Peer: peer, Via: 1}); r.m.RTT(peer) != 0 {
+		t.Errorf("the round trip is %v", r.m.RTT(peer))
+	}
+}

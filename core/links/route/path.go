@@ -258,6 +258,8 @@ func (m *Machine) switchTo(now core.Instant, p *path, via core.NodeID) {
 	}
 	if via != p.via {
 		p.via, p.samples = via, samples{}
+		// The other probes have waited for the same handshake, and do not show the round trip.
+		p.open = slices.DeleteFunc(p.open, func(s sentProbe) bool { return s.via == via })
 		m.put(Switched{Peer: p.peer, Via: via})
 	}
 }
