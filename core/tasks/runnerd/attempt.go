@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"fmt"
 	"sync"
 	"syscall"
 	"time"
@@ -21,6 +22,10 @@ type attempt struct {
 	cgroup *cgroup
 	*surroundings
 	oomKillsBefore int
+	// unkillable is closed reapPatience after the first SIGKILL. A process that is still there hangs
+	// in the kernel, and will run none of its own code again.
+	unkillable chan struct{}
+	firstKill  sync.Once
 
 	mu      sync.Mutex
 	pid     int  // 0 before it is a process
@@ -55,6 +60,9 @@ func (a *attempt) signal(sig syscall.Signal) {
 	if a.pid != 0 && !a.reaped {
 		a.wished = true
 		a.family.signal(a, sig)
+		if sig == syscall.SIGKILL && a.exec.Until == 0 { // a key stays taken while a write may be under way
+			a.firstKill.Do(func() { time.AfterFunc(reapPatience, func() { close(a.unkillable) }) })
+		}
 	}
 }
 
@@ -210,6 +218,10 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 	case empty:
 		a.cgroups.give(a.cgroup)
 	}
+	if p.stuck != nil {
+		a.abandon(p, result)
+		return nil
+	}
 	a.family.forget(p.pid)
 	status, usage, err := p.reap()
 	a.family.strays() // reaps them: whoever hears of the end finds no process of the attempt
@@ -225,6 +237,17 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 		a.blameMemory(result, oom)
 	}
 	return nil
+}
+
+// abandon ends an attempt whose process has not died of SIGKILL, and reaps that whenever it does.
+func (a *attempt) abandon(p *process, result *wire.Result) {
+	result.Signal, result.Exit = int32(syscall.SIGKILL), 128+int32(syscall.SIGKILL)
+	a.note(result, fmt.Sprintf("hb: process %d was killed, but still hangs in the kernel, perhaps on a dead mount\n", p.pid))
+	go func() {
+		<-p.stuck
+		a.family.forget(p.pid)
+		_, _, _ = p.reap()
+	}()
 }
 
 // account fills in how a process ended.

@@ -17,6 +17,8 @@ import (
 type process struct {
 	pid   int
 	watch *os.File // readable when it has ended; nil where the kernel has no such file
+	// stuck is set if the wait for it was given up, and closed when it has ended after all.
+	stuck chan struct{}
 }
 
 // fork makes a process whose timers may be so late, and that ends with this one: its
@@ -81,6 +83,20 @@ func (p *process) await() {
 		if err := unix.Waitid(unix.P_PID, p.pid, nil, unix.WEXITED|unix.WNOWAIT, nil); err != unix.EINTR {
 			return
 		}
+	}
+}
+
+// awaitOr is await, but gives up when quit is closed.
+func (p *process) awaitOr(quit <-chan struct{}) {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		p.await()
+	}()
+	select {
+	case <-ended:
+	case <-quit:
+		p.stuck = ended
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -98,11 +99,29 @@ func (a *attempt) lookUp(result *wire.Result) (string, *refusal) {
 	}
 	var path string
 	var bad *refusal
-	if a.lookups.do(program, timeout, func() { path, bad = locate(program, cwd, texts(a.exec.Env)) }) {
+	first, interpreter := program, interpreterOf(texts(a.exec.Argv))
+	program = cmp.Or(interpreter, program)
+	if a.lookups.do(program, timeout, func() {
+		if path, bad = locate(first, cwd, texts(a.exec.Env)); interpreter != "" {
+			_, _ = locate(interpreter, cwd, nil) // the launcher reports what is wrong with it
+		}
+	}) {
 		return path, bad
 	}
 	result.TimedOut, result.Cancelled = limited, !limited
 	return "", &refusal{core.CodeTaskLost, fmt.Sprintf("the file system of %s, or of its working directory, does not answer", program)}
+}
+
+// interpreterOf returns the interpreter of a task with --script, or "". Such a command is a shell
+// that launches the interpreter, perhaps with one option, on api.ScriptPath.
+func interpreterOf(argv []string) string {
+	script := slices.Index(argv, "/dev/fd/3")
+	for i := script - 1; i > 2 && i >= script-2 && argv[0] == "/bin/sh"; i-- {
+		if filepath.IsAbs(argv[i]) {
+			return argv[i]
+		}
+	}
+	return ""
 }
 
 // locate finds a program, and touches what fork and exec will need. If they hang, so does this

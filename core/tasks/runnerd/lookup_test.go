@@ -1,14 +1,17 @@
 package runnerd
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"hb/core/proc"
 	"hb/core/wire"
 )
 
@@ -33,15 +36,42 @@ func TestAStartThatHangsEndsAndDelaysNoOther(t *testing.T) {
 	}
 	w := newWorkshop(t)
 	w.start(spec{argv: []string{script}})
+	w.start(spec{argv: []string{"/bin/sh", "-c", `exec "$@"`, "name", program, "-e", "/dev/fd/3"}})
 	w.start(shell("exit 7"))
 	if r := w.result(); r.Exit != 7 || r.Unstarted {
 		t.Errorf("the other: %v", r)
 	}
-	if r := w.result(); !r.Hung() || !strings.Contains(r.Error, "does not answer") {
-		t.Errorf("without a time limit: %v", r)
+	for range 2 {
+		if r := w.result(); !r.Hung() || !strings.Contains(r.Error, "does not answer") {
+			t.Errorf("without a time limit: %v", r)
+		}
 	}
 	w.send(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: &wire.RunnerExec{Fence: 1, Argv: [][]byte{[]byte(program)}, LimitNanos: int64(time.Second)}}})
 	if r := w.result(); !r.TimedOut || !r.Unstarted || r.Cancelled {
 		t.Errorf("with one: %v", r)
+	}
+}
+
+// A process that cgroup v1 has frozen survives SIGKILL, like one that hangs on a dead mount.
+func TestAnAttemptEndsAlthoughItsProcessCannotBeKilled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: a process that survives SIGKILL is NOT tested")
+	}
+	freezer, err := os.MkdirTemp("/sys/fs/cgroup/freezer", "hb-test")
+	if err != nil {
+		t.Skipf("SKIPPED: no freezer (%v), so a process that survives SIGKILL is NOT tested", err)
+	}
+	defer os.Remove(freezer)
+	w := newWorkshop(t)
+	f := w.start(spec{argv: []string{"sleep", "100"}})
+	pid := int(w.started().Pid)
+	defer proc.AwaitEnd(pid, patience)
+	defer set(freezer, "freezer.state", "THAWED")
+	if err := errors.Join(set(freezer, "cgroup.procs", strconv.Itoa(pid)), set(freezer, "freezer.state", "FROZEN")); err != nil {
+		t.Fatal(err)
+	}
+	w.terminate(f, 0)
+	if r := w.result(); !r.Cancelled || !strings.Contains(string(r.StderrTail), "still hangs") {
+		t.Error(r)
 	}
 }

@@ -96,7 +96,7 @@ func pumpUntil(p *process, stdout, stderr *outlet) (ended time.Time) {
 		o.file = os.NewFile(uintptr(o.fd), "output")
 		pumps.Go(o.pump)
 	}
-	p.await()
+	p.awaitOr(stdout.a.unkillable)
 	ended = time.Now()
 	stdout.a.spool.release()
 	deadline := ended.Add(leaveTime)
