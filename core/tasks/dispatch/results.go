@@ -34,6 +34,8 @@ func (m *Machine) learnFinish(now core.Instant, o *ledger.Outcome) {
 	result := exclude.Result{Task: g.task, Member: g.node, Took: time.Duration(r.EndedNanos - r.StartedNanos)}
 	if !r.Good() {
 		result.Failure = ledger.Ending(r)
+	} else if g.spec.On != "" { // somebody has checked a repair
+		m.failures.Withdraw(g.spec.By, g.spec.Name, g.node)
 	}
 	if r.Good() || g.spec.On == "" && !g.spec.All {
 		m.failures.Record(now, g.series, result)

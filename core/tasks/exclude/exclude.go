@@ -4,9 +4,9 @@
 //
 // A member is a suspect once it has failed two tasks of a job in a row, or more if the job's tasks
 // fail now and then anyway. It gets no more of them until the others have shown what they do. If
-// they fail too, it is treated like them. If one succeeds, the suspect gets a single trial after 4
-// further successes or a minute, and four times as late after each trial that fails. One success
-// clears it.
+// they fail too, it is treated like them. Otherwise it gets single trials: after 4 successes
+// elsewhere or 2 seconds, then after 16 or a minute, and then four times as late each time. One
+// success clears it.
 package exclude
 
 import (
@@ -24,6 +24,8 @@ const MaxWait = 10 * time.Minute
 
 const (
 	minStreak = 2
+	// firstTrial comes soon, because a healthy member may have drawn two bad lines.
+	firstTrial = 2 * time.Second
 	// chance is how unlikely a streak must be, at the rate at which the job fails anyway.
 	chance = 0.002
 	// A suspect waits for the others' results only for waitIdle if none of them runs the job. If most
@@ -120,12 +122,17 @@ func (t *Tracker) Record(now core.Instant, key Job, res Result) {
 		return
 	case r.failures == 1:
 		r.second = now
-	case j.suspects(r) && now.Sub(r.last) > res.Took && (j.successes > r.before || now.Sub(r.last) >= time.Minute):
+	case j.suspects(r) && now.Sub(r.last) > res.Took && (j.successes > r.before || now.Sub(r.last) >= firstTrial):
 		r.trials++
 	}
 	r.failures, r.last, r.result, r.before = r.failures+1, now, res, j.successes
 	r.longest = max(r.longest, res.Took)
 	t.findings[finding] = j
+}
+
+// Withdraw drops the finding about a member and a user's lists of a program.
+func (t *Tracker) Withdraw(user, name string, member core.NodeID) {
+	delete(t.findings, findingKey{user: user, name: name, member: member})
 }
 
 // touch returns a job's evidence. At maxJobs, it forgets those without a recent result.
@@ -181,7 +188,11 @@ func (j *job) works(r *record) bool { return !j.suspects(r) && r.successes > 2*r
 // chance, and are rarer if a failure takes long.
 func (j *job) trialDue(now core.Instant, r *record) bool {
 	scale, age := math.Pow(4, float64(min(r.trials, 5))*(1-2*j.rate())), now.Sub(r.last)
-	return age >= MaxWait || age/4 >= r.result.Took && (float64(j.successes-r.before) >= 4*scale || age.Minutes() >= scale)
+	pause := time.Duration(scale / 4 * float64(time.Minute))
+	if r.trials == 0 {
+		pause = firstTrial
+	}
+	return age >= MaxWait || age/4 >= r.result.Took && (float64(j.successes-r.before) >= 4*scale || age >= pause)
 }
 
 // A Suspect is a member that should get a job's task only if no other has room.

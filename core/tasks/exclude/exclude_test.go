@@ -2,6 +2,7 @@ package exclude
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,10 +37,10 @@ func TestWhoIsKeptFromAJob(t *testing.T) {
 		"all fail":                  {results: "CCAAB"},
 		"most fail":                 {results: "CCBB", kept: "bc"},
 		"most fail, one is silent":  {results: "CCBB", after: waitMost},
-		"most fail, one succeeds":   {results: "CCBBa", after: waitMost, kept: "bc", findings: 2},
+		"most fail, one succeeds":   {results: "CCBBa", kept: "bc", findings: 2},
 		"a trial after successes":   {results: "CCabab", findings: 1},
-		"a trial after a minute":    {results: "CCa", after: time.Minute, findings: 1},
-		"the next trial is later":   {results: "CCababCabababab", after: time.Minute, kept: "c", findings: 1},
+		"a trial after a pause":     {results: "CCa", after: firstTrial, findings: 1},
+		"the next trial is later":   {results: "CCababCabababab", after: 59 * time.Second, kept: "c", findings: 1},
 		"but not without end":       {results: "CCaCaCaCaCa", after: MaxWait, findings: 1},
 		"a success clears":          {results: "CCac"},
 		"it breaks later":           {results: "abcCCCa", kept: "c", findings: 1},
@@ -50,7 +51,7 @@ func TestWhoIsKeptFromAJob(t *testing.T) {
 		var tracker Tracker
 		now, kept := play(&tracker, list, c.results).Add(c.after), ""
 		for _, s := range tracker.Suspects(now, list, []core.NodeID{'a', 'b', 'c'}, func(id core.NodeID) bool { return id == 'a' && !c.idle }) {
-			if s.Excluded && !s.Trial {
+			if s.Excluded && (!s.Trial || !strings.Contains(c.results, "a")) { // without a success, see how long it waits
 				kept += string(rune(s.Member))
 			}
 		}
