@@ -161,7 +161,7 @@ func (c *call) nearest(e *api.Explanation) (few *api.Explanation, rest string) {
 }
 
 func tableOf(e *api.Explanation) *render.Table {
-	t := &render.Table{Header: []string{"NODE", "SLOTS USED", "OTHER LOAD", "RELATIVE TIME", "FINISH IN", "RESULT", "STRESS"}, Shrink: []int{0, 5}}
+	t := &render.Table{Header: []string{"NODE", "SLOTS USED", "OTHER LOAD", "RELATIVE TIME", "FINISH IN", "RESULT", "STRESS", "FREE MEM", "LAST RUNS"}, Shrink: []int{0, 5}}
 	for _, candidate := range e.Candidates {
 		others, done, choice := "", "", orEmpty(candidate.Why)
 		if candidate.Others != nil {
@@ -173,11 +173,15 @@ func tableOf(e *api.Explanation) *render.Table {
 		if e.Choice != nil && candidate.Node == *e.Choice {
 			choice = "chosen"
 		}
+		memory := ""
+		if candidate.FreeMemory != nil {
+			memory = fmt.Sprintf("%.1fG", float64(*candidate.FreeMemory)/(1<<30))
+		}
 		tasks := number(candidate.Busy)
 		if candidate.Slots != nil {
 			tasks += "/" + number(candidate.Slots)
 		}
-		t.Rows = append(t.Rows, []string{candidate.Node, tasks, others, fmt.Sprintf("%.2g", candidate.Slowness), done, choice, number(candidate.Stress)})
+		t.Rows = append(t.Rows, []string{candidate.Node, tasks, others, fmt.Sprintf("%.2g", candidate.Slowness), done, choice, number(candidate.Stress), memory, orEmpty(candidate.LastRuns)})
 	}
 	return t
 }

@@ -276,6 +276,10 @@ type Candidate struct {
 	Completion *float64 `json:"completion_seconds"`
 	Why        *string  `json:"why"`    // what keeps the task from running there now
 	Stress     *int     `json:"stress"` // 0 to 1000
+	// FreeMemory is how many bytes of memory the member reports as available.
+	FreeMemory *int64 `json:"free_memory_bytes,omitempty"`
+	// LastRuns says how the last tasks of the same job have fared there.
+	LastRuns *string `json:"last_runs,omitempty"`
 }
 
 // Submitted is the shape hb.submitted/1; Node is null while it is queued.

@@ -164,7 +164,7 @@ func explanationOf(v *wire.Explained) Explanation {
 			Node: c.Name, Busy: known(int(c.Busy), true), Slots: known(int(c.Slots), c.Known),
 			Others: known(float64(c.OthersPermille)/1000, c.Known), Slowness: c.Slowness, Stress: known(int(c.Stress), c.Known),
 			Completion: known(time.Duration(c.CompletionNanos).Seconds(), c.CompletionNanos != 0),
-			Why:        text(c.Why),
+			Why:        text(c.Why), LastRuns: text(c.Evidence), FreeMemory: known(int64(c.FreeMemoryMib)<<20, c.FreeMemoryMib > 0),
 		})
 	}
 	return out
