@@ -36,6 +36,7 @@ type grant struct {
 	started   bool         // its runner has said that it runs, or how it ended
 	excused   core.Instant // when it last had a reason not to have started
 	recalled  bool         // its runner was asked to give it back
+	exempt    bool         // from an earlier eviction: a rolling run needs its member drained
 	abandoned bool         // it is being taken back without its runner's word
 	spec      *wire.Spec
 	job       *jobShare      // nil if its member is unknown
@@ -101,6 +102,7 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 		if h := m.byID[g.node]; h != nil {
 			g.key, g.series = estimate.KeyOf(t.Spec), m.seriesOf(t)
 			m.firstRuns[g.key] = cmp.Or(m.firstRuns[g.key], g)
+			g.exempt = h.row.Evict && t.Spec.Turns != nil
 			h.open++
 			g.need = had(open)
 			g.width = h.width(g.need)
@@ -129,7 +131,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		m.takeBack(now, g, why, false)
 		return
 	}
-	kill := g.cancelled || h.row.Evict
+	kill := g.cancelled || h.row.Evict && !g.exempt
 	if g.held && !kill {
 		m.wakeAt(g, core.Never)
 		return

@@ -321,3 +321,19 @@ func TestOldRecordsAreExpired(t *testing.T) {
 		t.Fatal("it is still there")
 	}
 }
+
+func TestAnEvictionLetsLaterStepsRunAndOtherTasksWait(t *testing.T) {
+	d := newCurrentDesk(t, 2)
+	s, id := job(), tid(1)
+	s.All, s.Once, s.Parallel, s.Turns = true, true, 1, &wire.Turns{}
+	d.submit(1, s)
+	turn := drain(1, true, false)
+	turn.GetDrain().Turn = id[:]
+	d.apply(turn, drain(1, true, true))
+	if got := shape(d.settle()); got != "grant 0 to 1;" {
+		t.Errorf("the step gets %q", got)
+	}
+	if d.place(256, jobOn("web1")) != 0 {
+		t.Error("a task is assigned, only to be killed")
+	}
+}

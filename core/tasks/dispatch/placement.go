@@ -47,10 +47,12 @@ const notItsMember = "is not the member of this element"
 // objection returns what keeps a task from a host, or "".
 func (p *placement) objection(h *host) string {
 	switch {
-	case p.target != 0 && h.id == p.target:
-		return ""
-	case p.target != 0:
+	case p.target != 0 && h.id != p.target:
 		return notItsMember
+	case h.row.Evict && p.pinned() && p.spec.Turns == nil: // the grant would be taken back at once
+		return "drained with --kill-after, until hb resume"
+	case p.target != 0:
+		return ""
 	case p.suspect(h).Excluded:
 		return fmt.Sprintf("failed %d tasks of this job in a row", p.suspect(h).Failures)
 	case slices.Contains(p.passed, h.id):
