@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"syscall"
 )
 
@@ -22,8 +21,18 @@ func isMediaError(err error) bool {
 }
 
 // readFile reads a whole file. After a media error it reads each block again, and returns
-// filler for those that still fail.
+// filler for those that still fail. A file with a bad inode is one block of filler.
 func readFile(fs FS, name string) ([]byte, error) {
+	data, err := readBlocks(fs, name)
+	if isMediaError(err) {
+		return fillerBlock(), nil
+	}
+	return data, err
+}
+
+func fillerBlock() []byte { return bytes.Repeat([]byte(filler), block/len(filler)) }
+
+func readBlocks(fs FS, name string) ([]byte, error) {
 	f, err := fs.Open(name)
 	if err != nil {
 		return nil, err
@@ -43,7 +52,7 @@ func readFile(fs FS, name string) ([]byte, error) {
 	for at := n - n%block; at < len(data); at += block {
 		part := data[at:min(at+block, len(data))]
 		if _, err := f.ReadAt(part, int64(at)); isMediaError(err) {
-			copy(part, strings.Repeat(filler, block/len(filler)))
+			copy(part, fillerBlock())
 		} else if err != nil && err != io.EOF {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -88,5 +89,29 @@ func TestNoUnreadableBlockLosesAnythingInSilence(t *testing.T) {
 	}
 	if counts["refused"] > 0 || counts["damaged"] == 0 || counts["remarked"] < 16 {
 		t.Error(counts)
+	}
+}
+
+// badInode is a file system on which one file cannot be opened.
+type badInode struct {
+	FS
+	name string
+}
+
+func (b badInode) Open(name string) (File, error) {
+	if name == b.name {
+		return nil, syscall.EIO
+	}
+	return b.FS.Open(name)
+}
+
+func TestASegmentThatCannotBeOpenedIsDamaged(t *testing.T) {
+	for number, covered := range map[uint64]bool{1: true, 3: false} {
+		m, _ := longLog(t, 100)
+		s, r := mustOpen(t, badInode{m, segmentName(walDir, number)})
+		if (r.Damaged == nil) != covered {
+			t.Errorf("segment %d: %v", number, r.Damaged)
+		}
+		must(t, s.SetAside())
 	}
 }
