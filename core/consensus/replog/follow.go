@@ -249,6 +249,9 @@ func (l *Log) takePiece(from core.NodeID, p *wire.Page) string {
 		f.piece = nil
 		return "a piece of a snapshot does not fit the one before"
 	}
+	if have, size := len(f.piece.Data), int(p.GetSnapshotSize()); have >= size/32 { // growing in steps would take it several times over
+		f.piece.Data = slices.Grow(f.piece.Data, size-have)
+	}
 	f.piece.Data = append(f.piece.Data, p.GetSnapshotData()...)
 	if uint64(len(f.piece.Data)) < p.GetSnapshotSize() {
 		if len(p.GetSnapshotData()) == 0 {

@@ -106,6 +106,9 @@ func (w *wal) write(records []*wire.Record) error {
 	}
 	w.tip = t
 	w.reached()
+	for w.on && len(w.entries) > 0 && w.entries[0].index <= t.hard.GetCommit() { // as Audit does, which comes too rarely under load
+		w.entries[0], w.entries = entry{}, w.entries[1:]
+	}
 	return nil
 }
 
