@@ -141,10 +141,11 @@ The program's **Warn** function, by default its standard logger, and **hb check*
 - the checkpoint, the commands, or those of all state machines take three quarters of their limit.
 
 Only a user who may propose can report a failure. Close finishes a checkpoint that is under way, and
-a program's first Propose stores one that is overdue. Each waits for at most ten seconds.
+a program's first Propose stores one that is overdue. Each waits for at most ten seconds, or until
+a running Snapshot returns.
 
 Without checkpoints, commands fill their room and are refused with ErrBusy. A reserve of 1 MiB
-still takes those below 1 KiB, about 7,000 deletions. If that is not enough, edit the state itself:
+still takes those of up to 1,000 bytes, about 7,000 deletions. If that is not enough, edit the state itself:
 
     s := store{}
     err := c.RewriteStateMachine(ctx, "kv", s, versions, func() error {

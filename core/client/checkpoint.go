@@ -176,7 +176,7 @@ func (r *Replica) snapshotLocked() (*api.CheckpointPart, []byte, error) {
 // The change is atomic. If a command was stored meanwhile, nothing changes, and the error matches
 // ErrConflict. After ErrUnknownOutcome the change is made once or never.
 func (c *Client) RewriteStateMachine(ctx context.Context, name string, m StateMachine, o ReplicaOptions, edit func() error) error {
-	r, err := c.ReplicateWith(ctx, name, m, o)
+	r, err := c.replicate(ctx, name, m, o, true)
 	if err != nil {
 		return err
 	}

@@ -98,6 +98,10 @@ func (c *Client) Replicate(ctx context.Context, name string, m StateMachine) (*R
 
 // ReplicateWith is like Replicate, which reads and writes version 0.
 func (c *Client) ReplicateWith(ctx context.Context, name string, m StateMachine, o ReplicaOptions) (*Replica, error) {
+	return c.replicate(ctx, name, m, o, false)
+}
+
+func (c *Client) replicate(ctx context.Context, name string, m StateMachine, o ReplicaOptions, oneOff bool) (*Replica, error) {
 	if o.Writes > o.Reads {
 		return nil, core.Faultf(core.CodeUsage, "a replica that writes version %d must read it, but Reads is %d", o.Writes, o.Reads)
 	}
@@ -111,7 +115,7 @@ func (c *Client) ReplicateWith(ctx context.Context, name string, m StateMachine,
 		return nil, err
 	}
 	r.upkeep.overdue.Store(isOverdue(found))
-	r.at.changed = make(chan struct{})
+	r.health.oneOff, r.at.changed = oneOff, make(chan struct{})
 	r.ctx, r.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	r.workers.Go(func() { r.stop(r.follow()) })
 	r.startWorkers()
@@ -127,7 +131,7 @@ func (c *Client) ReplicateWith(ctx context.Context, name string, m StateMachine,
 }
 
 // Close stops the replica. The cluster keeps its state. Close first finishes a checkpoint that
-// is under way, for at most ten seconds.
+// is under way, for at most ten seconds, and waits for a running method of the StateMachine.
 func (r *Replica) Close() error {
 	r.awaitCheckpoint(context.Background())
 	r.stop(ErrClosed)

@@ -20,6 +20,7 @@ const reportLimit = 2 * time.Second
 
 // replicaHealth is what a replica knows to be wrong.
 type replicaHealth struct {
+	oneOff  bool                  // it only loads the state for a rewrite, and reports nothing to the cluster
 	started atomic.Bool           // Replicate has succeeded
 	outage  atomic.Pointer[error] // why the cluster does not answer; nil: it does
 
@@ -45,9 +46,9 @@ func (r *Replica) observe(ctx context.Context, m *api.StateMachine, err error) {
 // diagnose asks the node whether it has a leader, until ctx ends. A request that waits for one is
 // refused only after seconds, when its caller may have given up.
 func (r *Replica) diagnose(ctx context.Context) {
-	for ok := true; ok; ok = sleep(ctx, retryPause) {
-		l, err := r.client.Leader(ctx, true)
-		if err == nil && l.ID == nil {
+	for ok := true; ok; ok = sleep(ctx, 2*retryPause) {
+		s, err := r.client.Status(ctx)
+		if err == nil && s.Leader.ID == nil {
 			err = core.Faultf(core.CodeNoQuorum, "the node knows no leader")
 		}
 		if isOutage(err) {
@@ -97,6 +98,9 @@ func (r *Replica) fail(err error) {
 
 // report passes a failure on to hb check, if this user may and the cluster can take it.
 func (r *Replica) report(ctx context.Context, f api.ReplicaFailure) {
+	if r.health.oneOff {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, reportLimit)
 	defer cancel()
 	f.Text = fmt.Sprintf("%.200s", strings.Join(strings.FieldsFunc(strings.ToValidUTF8(f.Text, "?"), unicode.IsControl), " "))

@@ -124,6 +124,9 @@ func TestAReplicaStopsAtAVersionThatItDoesNotRead(t *testing.T) {
 	if _, err := unaware.Replicate(t.Context(), t.Name(), &counter{}); !errors.Is(err, client.ErrBadInput) {
 		t.Errorf("a program that knows no versions gets %v", err)
 	}
+	if err := direct().RewriteStateMachine(t.Context(), t.Name(), &counter{}, client.ReplicaOptions{Reads: 1}, func() error { return nil }); err != nil {
+		t.Error(err) // it keeps the version, and is no replica that has come back
+	}
 	if m := described(t); m.Version != 1 || !m.ReplicaStopped {
 		t.Errorf("%+v", m)
 	}

@@ -62,7 +62,7 @@ func (r *replica) follow() {
 		page, _ := answer.(fsm.Page)
 		before := r.state
 		if page.Reset {
-			r.history, r.position, r.state = page.History, page.Checkpoint.GetPosition(), string(page.Checkpoint.GetData())
+			r.history, r.position, r.state = page.History, page.Checkpoint.GetPosition(), string(slices.Concat(page.Data...))
 		}
 		for _, b := range page.Batches {
 			r.position, r.state = b.Position, r.state+string(b.Data)

@@ -157,7 +157,7 @@ func (k *kvCluster) send(n *node, q kvRequest, limit time.Duration) (string, err
 	case http.StatusOK:
 		return string(body), err
 	case http.StatusServiceUnavailable:
-		return "", errKVRefused
+		return string(body), errKVRefused
 	case http.StatusGatewayTimeout:
 		return "", errKVUnknown
 	}
@@ -279,6 +279,15 @@ func (k *kvCluster) progress(but *node) {
 	}
 }
 
+// refuses waits until the store of a node without a leader says so, and that it has changed nothing.
+func (k *kvCluster) refuses(n *node) {
+	k.t.Helper()
+	k.eventually("a write is refused for lack of a leader", time.Minute, func() bool {
+		why, err := k.send(n, kvRequest{"PUT", "cut-off", ""}, time.Second)
+		return err == errKVRefused && strings.Contains(why, "the node knows no leader")
+	})
+}
+
 // compactWithout writes so much while a node is down that the others delete what it lacks.
 func (k *kvCluster) compactWithout(n *node) {
 	k.t.Helper()
@@ -350,7 +359,7 @@ func TestTheKeyValueStoreOfTheManualIsLinearizable(t *testing.T) {
 	for _, fault := range []func(leader *node){
 		k.upgrade,
 		func(n *node) { c.kill(n); k.progress(n); c.start(n) },
-		func(n *node) { l.plug(c.at(n), false); k.progress(n); l.plug(c.at(n), true) },
+		func(n *node) { l.plug(c.at(n), false); k.progress(n); k.refuses(n); l.plug(c.at(n), true) },
 		k.restartStore,
 		k.compactWithout,
 		k.wipe,
