@@ -208,7 +208,7 @@ func missing(path string, a, b, now any) (problems []string) {
 func happened(a, b any) bool {
 	fields, _ := a.(map[string]any)
 	others, _ := b.(map[string]any)
-	return fields["time"] != others["time"] || fields["name"] == "unplaced" || fields["name"] == "late" // figures that count tasks by their age
+	return fields["time"] != others["time"] || fields["name"] == "unplaced" // a figure that counts tasks by their age
 }
 
 // same finds the element of a list that stands for the same thing: by what names it, or
