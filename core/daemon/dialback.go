@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/node/probe"
 	"hb/core/node/status"
 )
 
@@ -20,7 +21,7 @@ import (
 
 const (
 	// dialBackPath answers 204 if the member at the address "member" also answers at the IP
-	// address "at", and 502 if it answers only at the first.
+	// address "at", and 502 if TCP or UDP works only at the first.
 	dialBackPath = "/dial-back"
 	// dialBackLimit bounds each connection.
 	dialBackLimit = 3 * time.Second
@@ -37,14 +38,22 @@ func (d *daemon) serveDialBack(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
+	home := netip.AddrPortFrom(at, member.Port())
 	switch peer := d.network.guard.PeerAt(r.Context(), member, dialBackLimit); {
 	case peer == 0:
 		w.WriteHeader(http.StatusServiceUnavailable)
-	case peer != d.network.guard.PeerAt(r.Context(), netip.AddrPortFrom(at, member.Port()), dialBackLimit):
+	case peer != d.network.guard.PeerAt(r.Context(), home, dialBackLimit),
+		!d.answersUDP(r.Context(), home) && d.answersUDP(r.Context(), member):
 		w.WriteHeader(http.StatusBadGateway)
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
+}
+
+// answersUDP reports whether a node answers datagrams at an address.
+func (d *daemon) answersUDP(ctx context.Context, at netip.AddrPort) bool {
+	view, _ := (<-d.Ask(ctx, probe.Target{Addr: at})).Body.(probe.View)
+	return view.UDP.OK
 }
 
 // reachedHome returns the first of homes at which some living members reach this node, while
@@ -72,7 +81,7 @@ func (d *daemon) reachedHome(homes []netip.Addr, members []status.MemberView) ne
 
 // askDialBack returns the HTTP status with which a member answers, or 0.
 func (d *daemon) askDialBack(member netip.AddrPort, query url.Values) int {
-	ctx, cancel := context.WithTimeout(d.ctx, 3*dialBackLimit)
+	ctx, cancel := context.WithTimeout(d.ctx, 5*dialBackLimit)
 	defer cancel()
 	conn, err := d.network.guard.Call(ctx, member)
 	if err != nil {
