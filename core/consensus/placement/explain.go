@@ -33,7 +33,9 @@ func (p *plan) moves(target int) (moves []Move) {
 		case from.Left:
 			why = "it has left"
 		case from.Wish >= Demoted:
-			why = "it is demoted or leaves"
+			why = "it is demoted or leaves (hb voters auto " + from.name() + " ends a demotion)"
+		case len(p.old) == 2:
+			why = p.next[0].name() + " has taken it over (hb voters promote chooses the only voter)"
 		case len(p.next) < target:
 			why = fmt.Sprintf("too few members are left for %d voters (hb voters promote chooses who stays)", len(p.next)+2)
 		}

@@ -131,7 +131,9 @@ func TestAJointConfigurationEndsAfterAFailedTransfer(t *testing.T) {
 	leader, heir := w.leader(), w.sites[1]
 	last := leader.log.LastIndex()
 	w.aim(3)
-	w.until("the change is proposed", time.Second, func() bool { return leader.log.LastIndex() > last })
+	w.until("the change is proposed", time.Second, func() bool {
+		return leader.log.LastIndex() > last && changesConf(leader.log.EntryAt(leader.log.LastIndex()))
+	})
 	w.cut = func(a, b int) bool { return a == heir.n || b == heir.n }
 	w.step(leader, Transfer{To: heir.raft})
 	w.until("it is applied", time.Second, leader.log.Joint)
