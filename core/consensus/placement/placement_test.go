@@ -83,6 +83,8 @@ func TestChoose(t *testing.T) {
 		{"shrinking drops the dead", "V V V V!- V!_", 3, "123", "n4 loses its vote"},
 		{"and workers", "V$ V$ V", 1, "3", ""},
 		{"but keeps a quorum", "V$ V$ V_", 1, "1", ""},
+		{"if all leave, the leader stays", "V# V# V#", 3, "1", ""},
+		{"also beside a dead voter", "V# V# V_", 3, "1", ""},
 		{"the dead inherit no majority", "V V# V# V_ V_", 5, "1", "too few members"},
 	} {
 		p := choose(parse(c.members), c.target, true)

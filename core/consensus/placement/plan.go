@@ -14,8 +14,8 @@ type plan struct {
 func choose(all set, target int, rested bool) plan {
 	p := plan{ranking: newRanking(all), old: all.filter(func(c *candidate) bool { return c.voter })}
 	pool := all.filter((*candidate).eligible)
-	if len(pool) == 0 {
-		p.next = p.old
+	if !slices.ContainsFunc(pool, func(c *candidate) bool { return !c.failed }) && len(p.old.filter((*candidate).leaving)) > 0 {
+		p.next = p.old.filter(isLeader) // all that work want to go, but one must stay
 		return p
 	}
 	p.next = p.old.filter((*candidate).eligible)
