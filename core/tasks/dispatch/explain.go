@@ -69,7 +69,9 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	p := m.placementOf(now, m.waitingOf(now, t))
 	m.avoid(now, p)
 	only := m.only(p)
-	e := Explanation{Demand: inTime(p.length.Seconds)}
+	length := p.length
+	length.Seconds = cmp.Or(length.Seconds, m.model.Typical())
+	e := Explanation{Demand: inTime(length.Seconds)}
 	for _, h := range m.hosts {
 		if h.state == ledger.Left {
 			continue // another member may have its name by now
@@ -82,10 +84,10 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 		switch {
 		case c.Why != "":
 		case m.fits(p, h):
-			c.Cost, c.Completion = h.cost(), inTime(p.length.Seconds*h.factor(p.length))
+			c.Cost, c.Completion = h.cost(), inTime(length.Seconds*h.factor(length))
 		default:
 			c.Why = m.crowded(p, h)
-			c.Completion = inTime(m.roomIn(now, h, ledger.NeedOn(spec, h.row.Offer)) + h.seconds(p.length))
+			c.Completion = inTime(m.roomIn(now, h, ledger.NeedOn(spec, h.row.Offer)) + h.seconds(length))
 		}
 		e.Candidates = append(e.Candidates, c)
 	}

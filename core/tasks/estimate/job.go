@@ -1,6 +1,7 @@
 package estimate
 
 import (
+	"cmp"
 	"hash/fnv"
 	"math"
 	"slices"
@@ -84,6 +85,7 @@ type Model struct {
 	// A job moves to jobs with each run. When that is full, it replaces older.
 	jobs, older map[uint64]*job
 	entries     int
+	typical     float64 // the moving average of the seconds of all runs
 }
 
 type job struct {
@@ -152,6 +154,10 @@ func (m *Model) Length(k Key) Length {
 	return Length{Seconds: max(0, k.weight), Risk: 1.25, Own: k.weight > 0}
 }
 
+// Typical returns the seconds that tasks of any job have lately taken, or 0. It is shown for a
+// task without a Length, and decides nothing.
+func (m *Model) Typical() float64 { return m.typical }
+
 // Runs returns how many recent runs of a task's job on a member there are, and the seconds that
 // the shortest and the longest took.
 func (m *Model) Runs(now core.Instant, k Key, member *Member) (n int, least, most float64) {
@@ -190,6 +196,7 @@ func (m *Model) Record(ended core.Instant, k Key, member *Member, result *wire.R
 	}
 	waited, computed := max(0, 1-cpu/member.Share()), cpu/member.processor()
 	r := run{member, seconds * (waited + computed), waited / (waited + computed)}
+	m.typical = 0.9*cmp.Or(m.typical, took.Seconds()) + 0.1*took.Seconds()
 	j := m.touch(k.Job)
 	before := j.secondsOn(member)
 	if len(before) > 0 {
