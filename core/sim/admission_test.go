@@ -235,11 +235,12 @@ func TestNobodyGetsInButByAGoodTokenWhateverHappens(t *testing.T) {
 	}
 	let := 0
 	all := map[string]int{}
-	for seed := range seeds {
+	tooLittle := func() bool { return let < 30 || all["exit 77"] < 60 || all["came back"] < 5 || all["lost a disk"] < 3 }
+	for seed := uint64(0); seed < seeds || seed < 2*seeds && tooLittle(); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { let += crushed(t, seed, all) })
 	}
 	t.Logf("%d machines were let in; the answers: %v", let, all)
-	if let < 30 || all["exit 77"] < 60 || all["came back"] < 5 || all["lost a disk"] < 3 {
+	if tooLittle() {
 		t.Error("too little happened")
 	}
 }

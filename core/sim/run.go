@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -122,6 +123,21 @@ func (w *World) report() Report {
 // open: one that has lost its member many times waits long for its next turn.
 const patience = dispatch.RetryMost + 15*time.Second
 
+// rollingWaits returns how long the open rolling runs may wait, one after the other, for members
+// that are down.
+func (w *World) rollingWaits() (sum time.Duration) {
+	waits := func(turn ledger.Turn) bool {
+		m, _ := w.referee.ledger.Member(turn.Node)
+		return !turn.Over && m.GetState() != ledger.Up
+	}
+	for _, id := range w.crowd.tasks {
+		if t := w.referee.task(id); t.GetSpec().GetTurns() != nil && slices.ContainsFunc(w.referee.ledger.Turns(id), waits) {
+			sum += ledger.ReturnWithin(t.Spec)
+		}
+	}
+	return sum
+}
+
 // idle says whether nothing is under way any more.
 func (w *World) idle() bool {
 	if len(w.crowd.doing) > 0 || len(w.referee.promises.open) > 0 {
@@ -138,7 +154,7 @@ func (w *World) idle() bool {
 // finish checks what must hold once everything is healed and quiet: liveness
 // and agreement.
 func (w *World) finish() {
-	w.Until(w.idle, patience)
+	w.Until(w.idle, patience+w.rollingWaits())
 	w.eachEnded()
 	w.noLockIsLeft()
 	for _, client := range sortedKeys(w.crowd.doing) {
