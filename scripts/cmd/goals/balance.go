@@ -31,7 +31,7 @@ func balanceGoals() []goal {
 		{what: "balance: imbalance with reports 1 s and 30 s old, others using a fifth", best: "–", want: "at most 1.10 and 1.20", measure: imbalances},
 		{what: "balance: one of ten members turns 10 times slower", best: "LATE 2×, C3 3×", want: "no new work after 2 heartbeats, at most 1.15 × oracle",
 			measure: func(s scale) (string, verdict) { return straggler(s, false) },
-			tried: "it still gets tasks that end in time: shutting it out gains nothing, and costs much if it recovers"},
+			tried:   "it still gets tasks that end in time: shutting it out gains nothing, and costs much if it recovers"},
 		{what: "balance: the same, and the member does not know", best: "–", want: "the same",
 			measure: func(s scale) (string, verdict) { return straggler(s, true) },
 			tried:   "nobody can see it before tasks are overdue, which takes as long as a task does"},
