@@ -14,10 +14,10 @@ import (
 func TestAStoredEventDoesNotHideTheReplayOfEarlierTasks(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		const event, start = `{"cursor": "%d", "index": "%d", "kind": %q}` + "\n", uint64(1) << api.CursorInstanceBits
-		fmt.Fprintf(w, event, start, 9, "agreed-down")
-		fmt.Fprintf(w, event, 2*start, 3, "task-queued")
-		fmt.Fprintf(w, event, 2*start+1, 7, "task-done")
-		fmt.Fprintf(w, event, 2*start+2, 9, "agreed-down")
+		_, _ = fmt.Fprintf(w, event, start, 9, "agreed-down")
+		_, _ = fmt.Fprintf(w, event, 2*start, 3, "task-queued")
+		_, _ = fmt.Fprintf(w, event, 2*start+1, 7, "task-done")
+		_, _ = fmt.Fprintf(w, event, 2*start+2, 9, "agreed-down")
 	}))
 	defer node.Close()
 	c, got := client.New(), ""

@@ -52,35 +52,35 @@ func writePage(w io.Writer, page fsm.Page) error {
 		size += 128 + len(b.Data)
 	}
 	out := bufio.NewWriterSize(w, min(size*4/3, 64<<10)) // it keeps its first error for Flush
-	fmt.Fprintf(out, `{"schema":"hb.batches/1","history":"%d","reset":%t,"position":"%d","checkpoint":`, page.History, page.Reset, page.Checkpoint.GetPosition())
+	_, _ = fmt.Fprintf(out, `{"schema":"hb.batches/1","history":"%d","reset":%t,"position":"%d","checkpoint":`, page.History, page.Reset, page.Checkpoint.GetPosition())
 	writeData(out, page.Checkpoint.GetVersion(), page.Data...)
-	fmt.Fprint(out, `,"batches":[`)
+	_, _ = fmt.Fprint(out, `,"batches":[`)
 	for i, b := range page.Batches {
 		if i > 0 {
-			fmt.Fprint(out, ",")
+			_, _ = fmt.Fprint(out, ",")
 		}
-		fmt.Fprintf(out, `{"position":"%d","writer":"%d","number":"%d","data":`, b.Position, b.Writer, b.Number)
+		_, _ = fmt.Fprintf(out, `{"position":"%d","writer":"%d","number":"%d","data":`, b.Position, b.Writer, b.Number)
 		writeData(out, b.Version, b.Data)
-		fmt.Fprint(out, "}")
+		_, _ = fmt.Fprint(out, "}")
 	}
-	fmt.Fprint(out, "]}\n")
+	_, _ = fmt.Fprint(out, "]}\n")
 	return out.Flush()
 }
 
 // writeData writes pieces as one JSON value, and then the field with their version.
 func writeData(out *bufio.Writer, version uint32, pieces ...[]byte) {
 	if len(pieces) == 0 || len(pieces[0]) == 0 {
-		fmt.Fprint(out, "null")
+		_, _ = fmt.Fprint(out, "null")
 	} else {
-		fmt.Fprint(out, `"`)
+		_, _ = fmt.Fprint(out, `"`)
 		encoder := base64.NewEncoder(base64.StdEncoding, out)
 		for _, b := range pieces {
 			_, _ = encoder.Write(b)
 		}
 		_ = encoder.Close()
-		fmt.Fprint(out, `"`)
+		_, _ = fmt.Fprint(out, `"`)
 	}
 	if version > 0 {
-		fmt.Fprintf(out, `,"version":%d`, version)
+		_, _ = fmt.Fprintf(out, `,"version":%d`, version)
 	}
 }

@@ -87,7 +87,7 @@ func (d *daemon) askDialBack(member netip.AddrPort, query url.Values) int {
 	if err != nil {
 		return 0
 	}
-	context.AfterFunc(ctx, func() { conn.Close() })
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	request := &http.Request{Method: http.MethodPost, URL: &url.URL{Host: "member", Path: dialBackPath, RawQuery: query.Encode()}}
 	if request.Write(conn) != nil {
 		return 0

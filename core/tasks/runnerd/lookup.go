@@ -132,7 +132,7 @@ func locate(program, cwd string, env []string) (string, *refusal) {
 		return "", &refusal{core.CodeTaskLost, fmt.Sprintf("cannot change to %s: %v", cwd, netutil.Reason(err))}
 	}
 	if fd, err := unix.Open(cwd, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0); err == nil {
-		unix.Close(fd)
+		_ = unix.Close(fd)
 	}
 	path, bad := find(program, cwd, env)
 	if bad != nil {

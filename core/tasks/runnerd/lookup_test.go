@@ -22,7 +22,7 @@ func hangingProgram(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { f.Close() })
+	t.Cleanup(func() { _ = f.Close() })
 	if _, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_WRLCK); err != nil {
 		t.Skipf("SKIPPED: this file system has no leases (%v), so a start that hangs is NOT tested", err)
 	}
@@ -61,12 +61,12 @@ func TestAnAttemptEndsAlthoughItsProcessCannotBeKilled(t *testing.T) {
 	if err != nil {
 		t.Skipf("SKIPPED: no freezer (%v), so a process that survives SIGKILL is NOT tested", err)
 	}
-	defer os.Remove(freezer)
+	defer func() { _ = os.Remove(freezer) }()
 	w := newWorkshop(t)
 	f := w.start(spec{argv: []string{"sleep", "100"}})
 	pid := int(w.started().Pid)
 	defer proc.AwaitEnd(pid, patience)
-	defer set(freezer, "freezer.state", "THAWED")
+	defer func() { _ = set(freezer, "freezer.state", "THAWED") }()
 	if err := errors.Join(set(freezer, "cgroup.procs", strconv.Itoa(pid)), set(freezer, "freezer.state", "FROZEN")); err != nil {
 		t.Fatal(err)
 	}

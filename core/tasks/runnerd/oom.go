@@ -20,7 +20,7 @@ func raiseOOMScore(pid int) {
 	if err != nil {
 		return // it has ended
 	}
-	defer unix.Close(fd)
+	defer func() { _ = unix.Close(fd) }()
 	_, _ = unix.Write(fd, []byte("1000"))
 }
 
