@@ -218,7 +218,9 @@ func (n *Node) stale(m *wire.Agreed, row member.Row) bool {
 	case m.State == ledger.Left:
 		return false // comes back with a newer instance only
 	}
-	return m.Row.Addr != row.Addr.String() || m.Row.Name != row.Name || m.Row.Raft != uint64(row.Raft) || m.Row.Version != row.Version || m.Row.Features != uint32(row.Features) || !maps.Equal(m.Row.Tags, row.Tags)
+	// A change of tags raises the incarnation. A row at 0, such as one replayed from the log, is never the newer.
+	retagged := row.Incarnation > 0 && !maps.Equal(m.Row.Tags, row.Tags)
+	return m.Row.Addr != row.Addr.String() || m.Row.Name != row.Name || m.Row.Raft != uint64(row.Raft) || m.Row.Version != row.Version || m.Row.Features != uint32(row.Features) || retagged
 }
 
 // overdueAfter is how long a member may take that has said that it will be back: as

@@ -113,3 +113,16 @@ func TestANodeHasTheAgreedTagsRightAfterARestart(t *testing.T) {
 	}
 	answer[tasks.Submitted](t, w, submit)
 }
+
+func TestANewLeaderWritesNoOldTagsBack(t *testing.T) {
+	w := startCluster(t, 43, 3)
+	id := w.Node(2).ID()
+	answer[node.TagsView](t, w, w.Ask(2, node.SetTags{Set: map[string]string{"gpu": "yes"}}))
+	pass(t, w, time.Second)
+	w.PowerCut(0, 1, 2)
+	w.Start(2)
+	pass(t, w, 20*time.Second)
+	if m, _ := w.referee.ledger.Member(id); m.Row.Tags["gpu"] != "yes" {
+		t.Errorf("the log has the tags %v", m.Row.Tags)
+	}
+}
