@@ -138,11 +138,17 @@ func (c *crush) bury() {
 			c.ended["came back"]++
 			continue
 		}
-		c.w.Wipe(i)
-		c.blank[i] = true
-		h.foreseen, h.until = 0, 0
-		h.powerOn()
+		c.reinstall(i)
 	}
+}
+
+// reinstall makes a stopped host a blank machine.
+func (c *crush) reinstall(i int) {
+	h := c.w.hosts[i]
+	c.w.Wipe(i)
+	c.blank[i] = true
+	h.foreseen, h.until = 0, 0
+	h.powerOn()
 }
 
 // hurt does something to the leader a few milliseconds from now: in the middle of
@@ -329,7 +335,13 @@ func (c *crush) settle() {
 	c.tokens = c.tokens[len(c.tokens)-1:]
 	for range 200 {
 		c.bury()
-		for i := range w.hosts {
+		for i, h := range w.hosts {
+			// Nobody has the address of a node that was forgotten before it was heard. Its daemon, which
+			// is not simulated, asks and exits.
+			if h.up() && w.referee.let.gone[c.id(i)] && w.Node(i).Part().Applied == 0 {
+				w.Kill(i)
+				c.reinstall(i)
+			}
 			c.knock(i)
 		}
 		pass(t, w, time.Second)

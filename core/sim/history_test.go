@@ -66,6 +66,7 @@ func TestMembersWithAnotherHistoryStop(t *testing.T) {
 			}
 			w.Partition([]int{a, member}, rest)
 			w.RollBack(rest[0], backup)
+			pass(t, w, 10*time.Millisecond) // a heartbeat that is under way would show the voter what it has lost
 			forgetAfter(w, body, index)
 			for _, i := range []int{a, member} {
 				w.Foresee(i, core.CodeBadInput)
