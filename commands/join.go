@@ -190,8 +190,8 @@ func (s *setup) joining(host []string) enroll.Joining {
 	}
 }
 
-// findSeeds returns the members to ask if the call names none: the seeds and known addresses,
-// or else those on the local network. A seed's program runs each time, as it may print more later.
+// findSeeds returns the configured seeds and known addresses or, if there are none, the members
+// on the local network. Seed programs run on every call, because their output may change.
 func (s *setup) findSeeds(ctx context.Context, known []string) ([]string, error) {
 	hosts, failed := config.ExpandSeeds(ctx, s.conf.Cluster.Seeds)
 	hosts = withPorts(hosts)

@@ -85,8 +85,8 @@ func (w *World) promoteHung(voter, member int) {
 	w.setValues(member, "new", 1)
 }
 
-// rollBackMajority puts the disks of a majority back, and lets them commit another history than
-// the rest has. Either history may be the longer, and have the higher term.
+// rollBackMajority restores a majority's disks from backups and has it commit entries that
+// conflict with those of rest. Either side may end with the longer log or the higher term.
 func (w *World) rollBackMajority(luck *rand.Rand, majority, rest []int) {
 	history := func(value string) {
 		for k := range luck.IntN(3) * (len(majority) - 1) {

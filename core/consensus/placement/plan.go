@@ -109,9 +109,9 @@ func needed(from, to *candidate) bool {
 	return from.Ephemeral && !to.Ephemeral && to.healthy()
 }
 
-// harmless reports whether the cluster survives as many failures during a swap as before.
-// An intermittent voter need not be healthy to be replaced: it might never be so for long
-// enough. A single vote stays, because it can only move by way of two voters.
+// harmless reports whether moving a vote preserves fault tolerance. All voters must be healthy,
+// except an intermittent one that is being replaced, which might never qualify. A sole voter is
+// not replaced, because both members would be needed for a quorum during the change.
 func (p *plan) harmless(from, to *candidate) bool {
 	return len(p.old) > 1 && to.healthy() && !slices.ContainsFunc(p.old, func(c *candidate) bool {
 		return !c.healthy() && !(c == from && c.Intermittent && !to.Intermittent)

@@ -25,7 +25,8 @@ type RoundTrip struct{ Quorum time.Duration }
 
 func (RoundTrip) event() {}
 
-// stretchFor returns how much longer than usual a tick is at a round trip.
+// stretchFor returns the time to add to each tick so that an election timeout spans
+// electionTrips round trips of length rtt.
 func (l *Log) stretchFor(rtt time.Duration) time.Duration {
 	return max(0, electionTrips*rtt/electionTicks-l.opt.Tick)
 }

@@ -118,8 +118,8 @@ func (l *Log) issue(p pending) {
 	l.disk.pending = append(l.disk.pending, p)
 }
 
-// flushCommit writes a commit index that found nothing to ride on. It waits until the disk has
-// been idle for some syncs, so that it does not delay the next entry or vote.
+// flushCommit persists a commit index that no other write has included. To avoid delaying an
+// entry or a vote, it does nothing until the disk has been idle for transferSyncs sync times.
 func (l *Log) flushCommit() {
 	if len(l.disk.pending) > 0 || l.disk.installing != 0 || l.Term() == 0 || l.now.Sub(l.disk.since) < transferSyncs*min(l.disk.took, slowestSync) {
 		return

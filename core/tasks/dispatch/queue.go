@@ -50,9 +50,9 @@ func keysOf(spec *wire.Spec) string {
 	return keys
 }
 
-// kindOf is the same for tasks of about the same length: of weights that differ by less than a
-// fifth, of one job that has run before, or else of one program. Where there are very many, some
-// share a lane, and the first speaks for all.
+// kindOf returns a bucket for tasks of similar duration. Tasks are grouped by weight (within 20%),
+// by job if it has run before, or else by program. Groups that collide share a lane, which is
+// scheduled by the estimate for its first task.
 func (m *Machine) kindOf(spec *wire.Spec, key estimate.Key) int {
 	const steps, kinds = 4, 251
 	switch {

@@ -87,7 +87,7 @@ func (j *balanceJob) reportBusy(ctx context.Context) {
 	}
 }
 
-// writeStat overwrites that file in place, so that it is never empty.
+// writeStat overwrites the job's stat file in place, so that a reader never finds it empty.
 func (j *balanceJob) writeStat(seconds int) error {
 	f, err := os.OpenFile(filepath.Join(j.dir, "stat"), os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {

@@ -1,6 +1,6 @@
 package main
 
-// logRules switch off the rules that replog adds to Raft.
+// logRules lists mutants that each disable one rule that hb adds to Raft.
 var logRules = []bug{
 	{mutant{"without endorsements", []change{{
 		"core/node/rights.go",
