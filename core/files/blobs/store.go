@@ -250,7 +250,8 @@ func (s *Store) name(id ID, all sums, sums, contents string) error {
 	if err := errors.Join(os.Chtimes(contents, now, now), os.Rename(contents, s.Path(id))); err != nil {
 		return err
 	}
-	s.states[id] = &copyState{checked: true, modified: modified(s.Path(id))}
+	stored, _ := s.Size(id)
+	s.states[id] = &copyState{checked: true, modified: modified(s.Path(id)), size: stored}
 	s.remember(id, all)
 	s.noteLarge(id, all.size, now)
 	return nil

@@ -18,6 +18,8 @@ type copyState struct {
 	// modified is the time that this process last gave the file. Any other shows that
 	// another program has written to it.
 	modified int64
+	// size reveals a write whose modification time a concurrent touch has replaced.
+	size int64
 }
 
 // state returns the state of a blob. The caller holds the lock.
@@ -45,10 +47,11 @@ func (s *Store) touch(id ID, now time.Time) bool {
 		return false
 	}
 	state := s.state(id)
-	if before != state.modified {
+	size, _ := s.Size(id)
+	if before != state.modified || size != state.size {
 		state.checked, state.synced = false, false
 	}
-	state.modified = modified(path)
+	state.modified, state.size = modified(path), size
 	return true
 }
 
