@@ -3,6 +3,8 @@ package commands
 import (
 	"strconv"
 	"strings"
+
+	"hb/core/consensus/ledger"
 )
 
 // parseArray reads --array: 1-N.
@@ -15,7 +17,10 @@ func parseArray(word string) (uint32, error) {
 	if err == nil && is && n > 0 {
 		return uint32(n), nil
 	}
-	fault := usage("--array %s: must be 1-N, like 1-10", word)
+	fault := usage("--array %s: must be 1-N, like 1-10, with N at most %d", word, ledger.MaxElements)
+	if err == nil && n > 0 && n <= ledger.MaxElements {
+		return 0, fault.WithHint("did you mean --array 1-%d?", n)
+	}
 	if _, most, is := strings.Cut(word, "%"); is { // as with sbatch
 		return 0, fault.WithHint("--parallel %s runs so many at once", most)
 	}

@@ -53,6 +53,7 @@ func (o *taskOptions) addLines(c *console.Console, job *client.Job) (err error) 
 	}
 	if !o.Null {
 		warnOfReturns(c, job.Lines)
+		warnOfBlanks(c, job.Lines)
 	}
 	warnOfParallelHabits(c, o.Command)
 	for _, word := range o.Send {

@@ -106,3 +106,25 @@ func warnOfReturns(c *console.Console, lines [][]byte) {
 		c.Notef("hb: %d of %d lines end with a carriage return, as on Windows, which the command gets, too\nhint: dos2unix removes them", n, len(lines))
 	}
 }
+
+// warnOfBlanks warns of white space that an editor does not show. It is kept, because a file's
+// name may have it.
+func warnOfBlanks(c *console.Console, lines [][]byte) {
+	blank, trailing := 0, 0
+	for _, line := range lines {
+		if len(bytes.TrimSpace(line)) == 0 {
+			blank++
+		} else if bytes.HasSuffix(line, []byte(" ")) { // a final tab may precede an empty column
+			trailing++
+		}
+	}
+	if blank > 0 {
+		c.Notef("hb: %d of %d lines have only white space, and the command runs for them, too", blank, len(lines))
+	}
+	if trailing > 0 {
+		c.Notef("hb: %d of %d lines end with a space, which the command gets, too", trailing, len(lines))
+	}
+	if blank+trailing > 0 {
+		c.Notef("hint: sed 's/[[:space:]]*$//' removes it")
+	}
+}

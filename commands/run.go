@@ -91,7 +91,8 @@ what you send. Files can have up to 64 GiB together. Each member gets them only
 once, from any member that has them, and of files that it got before only those
 that have changed. --exclude leaves files out, of --send and of --fetch: a
 pattern without a slash matches a name at any depth, one with a slash a path in
-the task's directory. *, ?, [a-z], [!a-z] and [[:digit:]] are as in rsync.
+the task's directory. *, ?, [a-z], [!a-z] and [[:digit:]] are as in rsync. But
+build/ also matches a file; '**/build/*' matches only what directories contain.
 
 --fetch copies what the task leaves in its directory, whatever the exit code is:
 out/a.mp3 to out/a.mp3 here, or to TO. TO is a directory if it ends in a slash,

@@ -15,6 +15,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/bundle"
 	"hb/core/client"
 	"hb/core/items"
 	"hb/core/text/hostlist"
@@ -131,7 +132,16 @@ func (o *taskOptions) job(c *console.Console) (_ *client.Job, err error) {
 			return job, err
 		}
 	}
-	return job, job.Prepare()
+	if err := job.Prepare(); err != nil {
+		return job, err
+	}
+	for _, files := range append([][]client.File{job.Send}, job.LineFiles...) {
+		if warning := bundle.SlashWarning(files); warning != "" {
+			c.Notef("hb: %s", render.Safe(warning))
+			break
+		}
+	}
+	return job, nil
 }
 
 // readOrder splits the lists of tasks that spec waits for.

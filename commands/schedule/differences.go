@@ -36,6 +36,9 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 	if strings.HasSuffix(e.Command, `\`) {
 		conv.noteAt(e, `the \ at its end is dropped; Debian's cron passes it to the command`)
 	}
+	if withoutBlanks(e) != nil && conv.prefix+conv.group == "" {
+		conv.noteAt(e, "the blanks at its end count towards its name: remove them now, or a later import without them adds a second job")
+	}
 	if why := debianRefuses(e); why != "" {
 		conv.noteAt(e, "Debian's cron refuses %s, and then runs no job of the file; hb runs them", why)
 	}
@@ -88,6 +91,18 @@ func (conv *conversion) remarkOnMail(e *cron.Entry, user string) {
 	}
 	if to == "" {
 		return
+	}
+	for _, kv := range e.Env {
+		name, value, _ := strings.Cut(kv, "=")
+		if (name == "MAILTO" || name == "MAILFROM") && strings.Contains(value, "$") {
+			conv.noteAt(e, "%s is used as it stands, while cronie expands the variables in it; write the address out", name)
+		}
+		if name == "MAILFROM" && value != "" {
+			conv.noteAt(e, "MAILFROM sets only the From header; cronie also makes it the envelope sender, which gets bounces")
+		}
+		if name == "CONTENT_TYPE" || name == "CONTENT_TRANSFER_ENCODING" {
+			conv.noteAt(e, "%s has no effect on the mail", name)
+		}
 	}
 	if startsBackground(e) {
 		conv.noteAt(e, "MAILTO: the mail waits for the background processes and has their output, as in cronie; Debian's cron leaves it out")

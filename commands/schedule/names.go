@@ -59,8 +59,8 @@ func (conv *conversion) keepNames(tasks string, entries []cron.Entry) {
 
 // nameFor returns the name of a job: that of its system crontab, or that of its program with a
 // checksum, because other crontabs run the same programs. former are the other names that an
-// import of the same line may have given: without --group, or with the variables in the checksum,
-// as hb 0.3 has them.
+// import of the same line may have given: without --group, without trailing blanks, or with the
+// variables in the checksum, as hb 0.3 has them.
 func (conv *conversion) nameFor(e *cron.Entry) (name string, former []string) {
 	sum := conv.lineSum(e)
 	if kept := conv.names.kept[sum]; len(kept) > 0 {
@@ -78,11 +78,25 @@ func (conv *conversion) nameFor(e *cron.Entry) (name string, former []string) {
 	if len(e.Env) > 0 {
 		former = append(former, conv.names.former.take(program+conv.lineSum(e, e.Env...)))
 	}
+	if trimmed := withoutBlanks(e); trimmed != nil {
+		former = append(former, conv.names.former.take(program+conv.lineSum(trimmed)))
+	}
 	if conv.group != "" {
 		former = append(former, conv.names.former.take(program+sum))
 		sum = checksum(sum, conv.group)
 	}
 	return conv.names.given.take(program + sum), former
+}
+
+// withoutBlanks returns a copy of e without the blanks at the end of its line, or nil if it has
+// none that the shell would ignore.
+func withoutBlanks(e *cron.Entry) *cron.Entry {
+	trimmed := *e
+	trimmed.Command = strings.TrimRight(e.Command, " \t")
+	if trimmed.Command == e.Command || e.Input != "" || strings.HasSuffix(trimmed.Command, `\`) {
+		return nil
+	}
+	return &trimmed
 }
 
 // importedProgram returns what stands before the checksum in a name that nameFor gave, or "".

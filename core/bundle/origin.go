@@ -32,6 +32,7 @@ const (
 	unchangedComment = "hb unchanged"
 	changedComment   = "hb changed " // and the Unix time in nanoseconds that it was sent with
 	skippedComment   = "hb skipped " // and why, in a global header
+	warningComment   = "hb warning " // and its text, in a global header
 )
 
 // Results makes Pack treat an Item as what a task has left in its directory.

@@ -61,6 +61,8 @@ type packer struct {
 	items  map[string]bool  // the names of all items
 	linked map[inode]string // the first name of each file that has several
 
+	warning string // see checkSlash
+
 	Item // that is packed now
 }
 
@@ -214,12 +216,17 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 	}
 	for _, e := range entries {
 		shown, name := filepath.Join(shown, e.Name()), path.Join(name, e.Name())
-		takes, below := p.Filter.Takes(p.Name, name)
+		root, filtered := p.Name, name
 		if p.In != nil {
-			takes, below = p.Filter.Takes(p.Path, shown)
+			root, filtered = p.Path, shown
 		}
-		switch {
-		case !takes && !(below && e.IsDir()):
+		switch takes, below := p.Filter.Takes(root, filtered); {
+		case !takes && !e.IsDir():
+			if err := p.checkSlash(root, filtered, shown); err != nil {
+				return err
+			}
+			continue
+		case !takes && !below:
 			continue
 		case p.items[name]:
 			return twice(name)

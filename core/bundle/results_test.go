@@ -81,3 +81,20 @@ func FuzzParseManifest(f *testing.F) {
 		}
 	})
 }
+
+func TestABundleWithAWarningIsWhole(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"build", "kept"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var packed, got bytes.Buffer
+	err := Pack(&packed, []Item{{Path: dir, Name: ".", Filter: &Filter{Exclude: []string{"build/"}}, Results: &Results{Skip: true}}})
+	if err != nil || !bytes.Contains(packed.Bytes(), []byte(warningComment)) {
+		t.Fatalf("Pack wrote no warning: %v", err)
+	}
+	if err := Contents(&got, &packed); err != nil || got.String() != "kept" {
+		t.Errorf("Contents = %q, %v; want kept", &got, err)
+	}
+}

@@ -52,6 +52,9 @@ func (o Unpacker) Unpack(r io.Reader, into *os.Root) error {
 func Contents(w io.Writer, r io.Reader) error {
 	files := 0
 	err := Walk(r, func(e *Entry) error {
+		if e.Warning != "" {
+			return nil
+		}
 		switch files++; {
 		case e.Skipped != "":
 			return core.Faultf(core.CodeBadInput, "%s", e.Skipped)
@@ -131,6 +134,9 @@ type directory struct {
 }
 
 func (u *unpacker) entry(e *Entry) error {
+	if e.Warning != "" {
+		return nil
+	}
 	if e.Skipped != "" {
 		return core.Faultf(core.CodeBadInput, "%s", e.Skipped)
 	}

@@ -17,6 +17,7 @@ import (
 // Entry is a file, directory or link in a bundle, or a note about one that was left out.
 type Entry struct {
 	Skipped string // why the sender left something out; the other fields are empty then
+	Warning string // like Skipped, but the bundle has all that was asked for
 
 	Name     string      // clean, and below the bundle's directory
 	Mode     fs.FileMode // the type and permissions
@@ -38,6 +39,9 @@ func Walk(r io.Reader, visit func(*Entry) error) error {
 		if h.Typeflag == tar.TypeXGlobalHeader {
 			if why, skipped := strings.CutPrefix(h.PAXRecords[commentKey], skippedComment); skipped && why != "" {
 				return visit(&Entry{Skipped: why})
+			}
+			if text, ok := strings.CutPrefix(h.PAXRecords[commentKey], warningComment); ok && text != "" {
+				return visit(&Entry{Warning: text})
 			}
 			return nil
 		}

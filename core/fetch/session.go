@@ -47,6 +47,7 @@ type Session struct {
 	seed    maphash.Seed
 	locks   [64]sync.Mutex // by place: held while a file is compared and replaced
 	stdout  sync.Mutex
+	warned  sync.Once // the elements of a task would all repeat a warning
 }
 
 // place names a file by its directory's identity, whatever links lead there.

@@ -99,6 +99,10 @@ func (x *transfer) relative(name string) (string, error) {
 
 func (x *transfer) entry(e *bundle.Entry) error {
 	x.release()
+	if e.Warning != "" {
+		x.warned.Do(func() { x.notify("%s", e.Warning) })
+		return nil
+	}
 	if e.Skipped != "" {
 		x.matched = true
 		x.fail(core.Faultf(core.CodeBadInput, "%s", e.Skipped))
