@@ -138,7 +138,7 @@ func runNode(c *call) error {
 		doctor.KeepEnd(o.Config.Node.Data, err)
 		_ = o.Notify.Tell("STATUS=" + lastWord(err)) // for systemctl status and hb doctor
 	}
-	return err
+	return explainSystemNode(err, o.Config.Node.Data, dev)
 }
 
 // runMember runs a node. If the cluster has forgotten it, because it was down for longer than
@@ -311,7 +311,9 @@ func nodeOptions(c *call, conf *config.Config) *daemon.Options {
 		Log:     console.ForJournal(c.stderr, os.Getenv("JOURNAL_STREAM")),
 		Ready: func(info daemon.Info) {
 			doctor.KeepEnd(info.DataDir, nil)
-			fmt.Fprintf(c.stdout, "export HB_SOCKET=%s\n", shellWord(info.Socket))
+			if dev || !console.IsJournal(c.App.Writer, os.Getenv("JOURNAL_STREAM")) {
+				fmt.Fprintf(c.stdout, "export HB_SOCKET=%s\n", shellWord(info.Socket))
+			}
 		},
 	}
 	if c.quiet {

@@ -151,6 +151,7 @@ func (c *call) setup() (*setup, error) {
 	if s.data == "" {
 		return nil, core.Faultf(core.CodeConfig, "HOME is not set, so that there is no place for data").WithHint("name one with --data")
 	}
+	s.warnOfSecondNode()
 	s.local = newLocalNode(s.data, s.conf)
 	return s, s.hearIPv6()
 }

@@ -20,19 +20,24 @@ type journal struct{ w io.Writer }
 // ForJournal returns the writer for standard error, which gives each line its priority
 // if that is the journal's, as JOURNAL_STREAM says by the file's numbers.
 func ForJournal(stderr io.Writer, stream string) io.Writer {
-	own, is := stderr.(*os.File)
+	if IsJournal(stderr, stream) {
+		return journal{stderr}
+	}
+	return stderr
+}
+
+// IsJournal reports whether w is the file that stream, the value of JOURNAL_STREAM, names.
+func IsJournal(w io.Writer, stream string) bool {
+	own, is := w.(*os.File)
 	if !is || stream == "" {
-		return stderr
+		return false
 	}
 	info, err := own.Stat()
 	if err != nil {
-		return stderr
+		return false
 	}
 	file, ok := info.Sys().(*syscall.Stat_t)
-	if !ok || fmt.Sprintf("%d:%d", file.Dev, file.Ino) != stream {
-		return stderr
-	}
-	return journal{own}
+	return ok && fmt.Sprintf("%d:%d", file.Dev, file.Ino) == stream
 }
 
 // Write writes a line with its priority: that of a notice is the journal's default.
