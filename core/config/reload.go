@@ -13,7 +13,7 @@ import (
 func (k key) live() bool {
 	switch k.path() {
 	case "node.has", "node.slots", "node.allow_exec", "node.allow_setuid", "node.run_as", "node.run_once", "node.reboot", "socket.read", "socket.output", "socket.submit", "socket.admin", "socket.owners_only",
-		"cluster.seeds", "copy.into":
+		"node.tags", "cluster.seeds", "copy.into":
 		return true
 	}
 	return strings.HasPrefix(k.section, tasksSection+".")

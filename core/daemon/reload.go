@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"time"
 
@@ -89,6 +90,9 @@ func (d *daemon) takeOver(conf *config.Config, holds *Options, may *definitions)
 	if fault != nil {
 		return fault
 	}
+	if fault := d.reloadTags(holds.Config.Node.Tags, o.Config.Node.Tags); fault != nil {
+		return fault
+	}
 	next := openDefinitions(&o, d.logger.line)
 	d.judgeBy(&gate)
 	d.seeds.Store(&o.Config.Cluster.Seeds)
@@ -99,6 +103,18 @@ func (d *daemon) takeOver(conf *config.Config, holds *Options, may *definitions)
 	}
 	d.awaitOffer()
 	return nil
+}
+
+// reloadTags gives the node changed tags, and waits a few seconds for the log to have them.
+func (d *daemon) reloadTags(old, tags map[string]string) *core.Fault {
+	if maps.Equal(old, tags) {
+		return nil
+	}
+	fault, _ := (<-d.Ask(d.ctx, node.SetTags{Set: tags, Reload: true})).Body.(*core.Fault)
+	if fault != nil && fault.Code == core.CodeNoQuorum { // the next leader records them
+		return nil
+	}
+	return fault
 }
 
 // awaitOffer returns when the log says what this node runs: whoever reloads it submits

@@ -14,7 +14,7 @@ import (
 	"hb/core/wire"
 )
 
-// A node's tags are those that it was started with, and over them what was changed
+// A node's tags are those of its configuration, and over them what was changed
 // since (hb tag), which its identity file keeps. A change is on disk before anybody
 // hears of it. Then the node tells it like anything else about itself, under its next
 // incarnation; the leader puts it into the log, by which tasks are placed.
@@ -66,12 +66,16 @@ func (n *Node) ownTags() map[string]string {
 
 // setTags changes them.
 func (n *Node) setTags(id uint64, q SetTags) {
+	if q.Reload {
+		n.reloadTags(id, q.Set)
+		return
+	}
 	if !n.self.Joined {
 		n.clients.Reply(id, core.Faultf(core.CodeBusy, "%s is not in a cluster yet", n.self.Name).WithHint("hb wait ready waits until it is"))
 		return
 	}
 	before := n.tags
-	n.changeTags(q)
+	n.tags.change(q, n.opts.Tags)
 	if err := wire.CheckLabels(n.self.Name, n.self.Version, n.ownTags()); err != nil {
 		n.tags = before
 		n.clients.Reply(id, core.Faultf(core.CodeBadInput, "these tags cannot be sent to the other members: %v", err))
@@ -79,6 +83,25 @@ func (n *Node) setTags(id uint64, q SetTags) {
 	}
 	n.saveIdentity(n.self.Cluster, n.self.ClusterName)
 	n.commit.Audit(id, n.self.Name, tagsText(q))
+	n.clients.Wait(&retagging{Pending: requests.Pending{ID: id}, n: n, save: n.self.saves, limit: n.now.Add(tagsLimit)})
+}
+
+// reloadTags replaces the configured tags. Those of hb tag still override them, as after a restart.
+func (n *Node) reloadTags(id uint64, configured map[string]string) {
+	before := n.opts.Tags
+	n.opts.Tags = configured
+	own := n.ownTags()
+	if err := wire.CheckLabels(n.self.Name, n.self.Version, own); err != nil {
+		n.opts.Tags = before
+		n.clients.Reply(id, core.Faultf(core.CodeBadInput, "the tags of hb.toml do not fit beside those of hb tag: %v", err))
+		return
+	}
+	for _, k := range slices.Sorted(maps.Keys(configured)) {
+		if v := configured[k]; v != before[k] && v != own[k] {
+			n.log(true, fmt.Sprintf("the tag %s of hb.toml has no effect, because hb tag overrides it; hb tag %q ends that", k, k+"="+v))
+		}
+	}
+	n.tagsSaved()
 	n.clients.Wait(&retagging{Pending: requests.Pending{ID: id}, n: n, save: n.self.saves, limit: n.now.Add(tagsLimit)})
 }
 
@@ -101,11 +124,10 @@ func tagsText(q SetTags) string {
 // tagsTold is how many bytes of them are written down.
 const tagsTold = 200
 
-// changeTags works out what is to be kept: nothing of what the node is started with
-// anyway.
-func (n *Node) changeTags(q SetTags) {
-	set, dropped := map[string]string{}, slices.Clone(n.tags.dropped)
-	maps.Copy(set, n.tags.set)
+// change applies q. It keeps only what differs from the configured tags.
+func (t *tags) change(q SetTags, configured map[string]string) {
+	set, dropped := map[string]string{}, slices.Clone(t.dropped)
+	maps.Copy(set, t.set)
 	for _, k := range q.Drop {
 		delete(set, k)
 		dropped = append(dropped, k)
@@ -113,13 +135,13 @@ func (n *Node) changeTags(q SetTags) {
 	for k, v := range q.Set { // in any order: each is a key of its own
 		set[k] = v
 		dropped = slices.DeleteFunc(dropped, func(d string) bool { return d == k })
-		if given, is := n.opts.Tags[k]; is && given == v {
+		if given, is := configured[k]; is && given == v {
 			delete(set, k)
 		}
 	}
-	dropped = slices.DeleteFunc(dropped, func(k string) bool { _, given := n.opts.Tags[k]; return !given })
+	dropped = slices.DeleteFunc(dropped, func(k string) bool { _, given := configured[k]; return !given })
 	slices.Sort(dropped)
-	n.tags.set, n.tags.dropped = set, slices.Compact(dropped)
+	t.set, t.dropped = set, slices.Compact(dropped)
 }
 
 // tagsSaved tells everybody of the tags once all that was asked for is on disk.
@@ -156,6 +178,8 @@ type SetTags struct {
 	requests.Base
 	Set  map[string]string
 	Drop []string
+	// Reload makes Set replace the configured tags instead.
+	Reload bool
 }
 
 // TagsView is a node's labels.

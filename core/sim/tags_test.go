@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -125,4 +127,32 @@ func TestANewLeaderWritesNoOldTagsBack(t *testing.T) {
 	if m, _ := w.referee.ledger.Member(id); m.Row.Tags["gpu"] != "yes" {
 		t.Errorf("the log has the tags %v", m.Row.Tags)
 	}
+}
+
+func TestAReloadReplacesOnlyTheConfiguredTags(t *testing.T) {
+	w := startCluster(t, 41, 3)
+	reload := func(tags map[string]string) *Call { return w.Ask(1, node.SetTags{Set: tags, Reload: true}) }
+	has := func(c *Call, want map[string]string) {
+		t.Helper()
+		if got := answer[node.TagsView](t, w, c).Tags; !maps.Equal(got, want) {
+			t.Fatalf("the log has the tags %v, want %v", got, want)
+		}
+	}
+	answer[node.TagsView](t, w, w.Ask(1, node.SetTags{Set: map[string]string{"disk": "big"}}))
+	has(reload(map[string]string{"role": "db", "disk": "small"}), map[string]string{"role": "db", "disk": "big"})
+	has(reload(nil), map[string]string{"disk": "big"})
+	if f := answer[*core.Fault](t, w, reload(map[string]string{"x": strings.Repeat("x", wire.MaxTags)})); f.Code != core.CodeBadInput {
+		t.Errorf("tags that are too long: %v", f)
+	}
+	has(w.Ask(1, node.SetTags{}), map[string]string{"disk": "big"})
+
+	w.Kill(0)
+	w.Kill(2)
+	if f := answer[*core.Fault](t, w, reload(map[string]string{"role": "web"})); f.Code != core.CodeNoQuorum {
+		t.Errorf("without a quorum: %v", f)
+	}
+	w.Restart(0)
+	w.Restart(2)
+	reach(t, w, 60*time.Second, node.Condition{Kind: "ready"}, node.Condition{Kind: "members", N: 3})
+	has(w.Ask(1, node.SetTags{}), map[string]string{"role": "web", "disk": "big"})
 }
