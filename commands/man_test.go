@@ -74,7 +74,7 @@ const apiWords = "# LOCAL API\nThe socket serves HTTP/1.1 with the JSON that --j
 	"the user that it runs as, and administrators may read the files that it was sent and those that it produced.\n"
 
 // guides are the pages that are written by hand, as Markdown.
-var guides = []string{"hb-benchmarks.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-operations.7", "hb-security.7"}
+var guides = []string{"hb-benchmarks.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-library.7", "hb-operations.7", "hb-security.7"}
 
 // manFiles returns the files of the manual by name: each page as roff and as Markdown, and the index.
 var manFiles = sync.OnceValue(func() map[string][]byte {
@@ -96,7 +96,7 @@ var manFiles = sync.OnceValue(func() map[string][]byte {
 	}
 	files := map[string][]byte{"README.md": []byte(manIndex(hosted))}
 	for name, source := range sources {
-		files[name], files[name+".md"] = md2man.Render([]byte(source)), []byte(hosted[name])
+		files[name], files[name+".md"] = []byte(wrapTables(string(md2man.Render([]byte(source))))), []byte(hosted[name])
 	}
 	return files
 })
@@ -120,7 +120,7 @@ func hbPage(app *cli.App) string {
 		}
 	})
 	b.WriteString("# FLAGS\n" + flagList(app.Flags) + durationWords + exitStatus() + "\n" + environmentWords + "\n" + fileWords + "\n" + viaWords + "\n" + apiWords)
-	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-jobs**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-api**(7), **hb.toml**(5)\n")
+	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-jobs**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-library**(7), **hb-api**(7), **hb.toml**(5)\n")
 	return b.String()
 }
 
@@ -233,7 +233,7 @@ func TestManPagesRenderWithoutWarnings(t *testing.T) {
 		if strings.HasSuffix(name, ".md") {
 			continue
 		}
-		cmd := exec.Command("groff", "-man", "-Tutf8", "-ww", "-z", "-P-c")
+		cmd := exec.Command("groff", "-t", "-man", "-Tutf8", "-ww", "-z", "-P-c")
 		cmd.Stdin = bytes.NewReader(text)
 		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("%s: %v\n%s", name, err, out)

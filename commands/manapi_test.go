@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -24,7 +22,7 @@ A node serves HTTP/1.1 with JSON on its Unix socket: /run/hb/hb.sock if root run
 otherwise the one that **HB_SOCKET** or hb.toml(5) names. The host name in a URL can be
 anything. An answer has the same fields that the **hb** command of that name prints with
 --json. GET /v1/openapi.json returns this page as OpenAPI 3.0, from which clients can be
-generated. Later versions only add fields.
+generated. Later versions only add fields. For Go programs, see **hb-library**(7).
 
 IDs, indexes, terms, cursors and fencing tokens are strings, because they have 64 bits.
 Times are in RFC 3339 and UTC, durations are numbers of seconds, and unknown values are
@@ -77,93 +75,6 @@ comes through a proxy is the user that the proxy runs as, here www-data, with th
 These include submitting tasks, unless **submit** under [socket] in hb.toml says otherwise;
 **limit_except** is what lets only requests through that read.
 
-# THE GO LIBRARY
-Go programs use the package **hb/core/client**, as the command line does. It finds the socket,
-continues over restarts of the node, and keeps leases: the context of a function under
-**WithLock** or **WhileLeader** is cancelled two seconds before its lease ends, even if the node
-hangs. With a lease shorter than ten seconds, that margin is a fifth of the lease.
-hb cannot kill a function, so it must return by then, or rely on its fencing token.
-
-    c, err := client.Open()
-    err = c.WithLock(ctx, "backup", func(ctx context.Context, fence uint64) error { ... })
-    task, err := c.Submit(ctx, client.Job{Argv: []string{"wc"}, Stdin: file})
-    for event, err := range task.Follow(ctx) { ... }
-    for value, err := range c.Watch(ctx, "config") { ... }
-    for members, err := range c.WatchMembers(ctx) { ... }
-
-The module is called hb, so your go.mod says where it is, in a checkout or at a git URL:
-
-    require hb v0.0.0
-    replace hb => ../hb
-    // or: replace hb => git.example.org/hb.git v0.3.0
-
-Then run **go mod tidy**, for a private URL with GOPRIVATE=git.example.org. **go doc -all
-hb/core/client** is the reference. A program cannot embed a node; for your tests,
-**hb/core/client/clienttest** starts one. Only these two packages and **hb/core/api** keep
-their names in later releases. The client and the types also build for macOS and Windows, but hold
-locks and download files only on Linux.
-
-# REPLICATED STATE MACHINES
-A program replicates its own state by giving **Replicate** a name and three methods: Apply, Snapshot
-and Restore. **Propose** has every replica apply a command, and returns the result. **Read** is
-linearizable. The cluster keeps the last checkpoint and the commands after it;
-replicas store checkpoints by themselves. hb-guarantees(7) has the guarantees, and
-hb-limits(7) the sizes. Rights are those of values: every reader sees the commands, and every
-submitter may propose or delete, unless **owners_only** is set. Programs in other languages use the
-routes below /v1/state-machines.
-
-**hb status**, **hb snapshot inspect** and the metrics hb_state_machine_\* show state machines.
-**hb unset --state-machine** deletes one, and **hb events** says who did.
-
-## Retries
-After **ErrUnknownOutcome**, call **Read** on the same replica. If the command is not in the state,
-it never will be, and you can propose it again. That Read stores an empty batch. To retry across a
-restart of the program, put an ID into the command, and have Apply skip IDs that it has seen.
-
-## Upgrading a program
-Give **ReplicateWith** the highest version that the program **Reads**, and the one that it **Writes**.
-Replicate uses 0 for both. Take a new version whenever an older program would apply a command or
-restore a snapshot differently. To upgrade the store below from version 1 without a pause:
-
-1. On one machine at a time, start the new program as **kv SOCKET**. It reads version 2, but writes
-commands and snapshots that version 1 understands. You can still go back.
-2. When no old program is left, restart each as **kv -writes 2 SOCKET**. Now you cannot.
-
-A replica that was forgotten stops with a **VersionError**, or with ErrBadInput if it was built with
-hb 0.4. Snapshot must keep all that Apply has taken in, whatever the program writes: a checkpoint
-gets the highest version that its replica has applied.
-
-## Checkpoints and limits
-The program's **Warn** function, by default its standard logger, and **hb check** get a warning when
-
-- a checkpoint fails, until one succeeds; the replica tries again at least once a minute;
-- a replica stops because of Restore or a version: for a day, or until that user starts one on that member again;
-- the checkpoint, the commands, or those of all state machines take three quarters of their limit.
-
-Only a user who may propose can report a failure. Close finishes a checkpoint that is under way, and
-a program's first Propose stores one that is overdue. Each waits for at most ten seconds, or until
-a running Snapshot returns.
-
-Without checkpoints, commands fill their room and are refused with ErrBusy. A reserve of 1 MiB
-still takes those of up to 1,000 bytes, about 7,000 deletions. If that is not enough, edit the state itself:
-
-    s := store{}
-    err := c.RewriteStateMachine(ctx, "kv", s, versions, func() error {
-        delete(s, "/large")
-        return nil
-    })
-
-All replicas restore the result. If a command was stored meanwhile, nothing changes (ErrConflict).
-
-Every member, voter or not, keeps all checkpoints and commands in memory, and writes them to disk
-again after each 16 MiB of log. While they are written to, allow each member 70 MiB of memory and four
-times the size of all states: over 300 MiB at the limits. hb-benchmarks(7) has measurements.
-
-Versions, rewrites, the reserve and failures in hb check need hb 0.5 on all members.
-
-## A complete key-value store
-
-{{kv}}
 # ERRORS
 An error is {"error":{"code","message","hint"}}. The code is the exit status of the command
 line in the same case (hb(1)). The HTTP status follows from it: 400 for 64, 403 for 77, 404
@@ -247,8 +158,9 @@ with any keys. A field that is called optional may be absent.
 			if !slices.Contains(s.Required, key) {
 				text += "; optional"
 			}
-			fmt.Fprintf(&b, "**%s**\n:   %s\n\n", marked(key), marked(strings.TrimSuffix(text+": "+field.Description, ": ")))
+			fmt.Fprintf(&b, "- **%s** %s\n", marked(key), marked(strings.TrimSuffix(text+": "+field.Description, ": ")))
 		}
+		b.WriteString("\n")
 	}
 	return b.String()
 }
@@ -272,12 +184,7 @@ func apiPage() string {
 		return "nothing"
 	}
 	var b strings.Builder
-	kv, err := os.ReadFile("../scripts/cmd/kv/main.go")
-	if err != nil {
-		panic(err)
-	}
-	code := regexp.MustCompile(`(?m)^(.)`).ReplaceAllString(strings.ReplaceAll(string(kv), "\t", "    "), "    $1")
-	b.WriteString(strings.Replace(apiHead, "{{kv}}", code, 1) + "# ROUTES\n")
+	b.WriteString(apiHead + "# ROUTES\n")
 	for _, path := range slices.Sorted(maps.Keys(doc.Paths)) {
 		for _, method := range slices.Sorted(maps.Keys(doc.Paths[path])) {
 			r := doc.Paths[path][method]
@@ -297,6 +204,6 @@ func apiPage() string {
 			fmt.Fprintf(&b, "Answers: %s%s\n\n", marked(fields(r.Responses["200"].Content)), stream)
 		}
 	}
-	b.WriteString(apiTypes(doc.Components.Schemas) + "# SEE ALSO\n**hb**(1), **hb.toml**(5)\n")
+	b.WriteString(apiTypes(doc.Components.Schemas) + "# SEE ALSO\n**hb**(1), **hb.toml**(5), **hb-library**(7)\n")
 	return b.String()
 }

@@ -61,7 +61,7 @@ func toHosted(source string) string {
 
 // toMd2man converts a guide for md2man. A man page has neither links nor pictures.
 func toMd2man(hosted string) string {
-	text := outsideFences(hosted, func(line string) string {
+	text := outsideFences(listBroadTables(hosted), func(line string) string {
 		if strings.HasPrefix(line, "##") {
 			return line[1:]
 		}

@@ -1,6 +1,6 @@
 // Package client gives Go programs what the hb command has: the members of a cluster, locks,
 // leadership, tasks and shared values. It also replicates a program's own [StateMachine].
-// The command line is built on it.
+// The command line is built on it, and hb-library(7) is its guide.
 //
 // A Client talks to the node on this machine over a Unix socket, with the rights of the
 // program's user. A program cannot embed a node, because a node runs tasks by starting its

@@ -15,7 +15,7 @@ import (
 )
 
 // buildElsewhere builds scripts/cmd/library in a new module, which gets hb from a git URL as
-// hb-api(7) describes. Git maps the URL to a local repository.
+// hb-library(7) describes. Git maps the URL to a local repository.
 func buildElsewhere(t *testing.T) string {
 	t.Helper()
 	if _, err := exec.LookPath("git"); err != nil {

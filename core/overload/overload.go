@@ -4,7 +4,9 @@
 // would take slow peers for dead, retry what is merely queued, and so add to the load. With
 // hundreds of nodes on a few cores, that feedback never ends. So a node has one [Gauge],
 // and all protocols follow one rule: each timeout, and each pause between two pieces of
-// optional work, is longer by the gauge's slack. Commits and answers never wait for it.
+// optional work, is longer by the gauge's slack. Commits and answers never wait for it,
+// and probes and heartbeats overtake all other work. The price is later detection: the connections
+// that show a killed node at once may take a minute to open.
 //
 // The slack is ten times the recent delay, for which there are three kinds of evidence. Late
 // timers show a CPU quota or a crowded hypervisor. Time spent in the run queue shows a crowded kernel,

@@ -72,7 +72,7 @@ func (s *Set) hasRoom(x Context, limit, more int, size func(*machine) int) bool 
 }
 
 func full(format string, args ...any) *core.Fault {
-	return core.Faultf(core.CodeBusy, format, args...).WithHint("hb status shows their sizes; hb-api(7) says how to make one smaller")
+	return core.Faultf(core.CodeBusy, format, args...).WithHint("hb status shows their sizes; hb-library(7) says how to make one smaller")
 }
 
 // reserveFor returns by how much a batch may exceed the limits of commands.

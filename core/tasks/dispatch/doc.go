@@ -63,7 +63,7 @@
 // A task is overtaken when another takes a key or a member that it could have used, out of
 // the order of rank. After maxOvertaken times, and patience, it is overdue, and goes first
 // regardless of shares (aging.go). If it needs several things at once, a member and then its
-// keys are reserved for it.
+// keys are reserved for it, for one such task at a time.
 //
 // # Alarms
 //

@@ -63,7 +63,7 @@ func longestIdle(t *testing.T, seed uint64, names int, broken bool) (longest tim
 	return longest
 }
 
-// The limits are those of hb-design(7), plus the steps in which the test looks.
+// The limits are those of hb-limits(7), plus the steps in which the test looks.
 func TestNoTaskWaitsBesideAFreeSlotForLongerThanTheManualSays(t *testing.T) {
 	for name, c := range map[string]struct {
 		names  int
