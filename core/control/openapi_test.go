@@ -86,6 +86,7 @@ var operations = map[string]operation{
 	"GET /v1/keys":               {id: "keys", summary: "list the generations of the key that encrypts datagrams, without the key itself", answer: Keys{}},
 	"POST /v1/keys/rotate":       {id: "rotateKeys", summary: "replace the key that encrypts datagrams", answer: Keys{}},
 	"GET /v1/snapshot":           {id: "snapshot", summary: "fetch the state of the cluster as one file", query: []string{staleQuery}, answer: octets{}},
+	"GET /debug/pprof/{name}":    {id: "profile", summary: "fetch a profile of the node for go tool pprof: profile (CPU), allocs, heap, goroutine or threadcreate; or trace, for go tool trace", query: []string{"seconds integer: how long profile (default 30) or trace (default 1) records, at most 300", "debug integer: 1 or 2 gives the other profiles as text"}, answer: octets{}},
 	"GET /v1/locks":              {id: "locks", summary: "list the locks that are held", answer: Locks{}},
 	"POST /v1/locks":             {id: "holdLock", summary: "get a lock and hold it: each line says for how long it is surely held; closing the connection releases it", query: []string{confirmQuery}, body: NewLock{}, answer: Lock{}, stream: true},
 	"POST /v1/locks/renew":       {id: "renewLock", summary: "say that the client of an open session is alive, and learn how much of its lease is left", body: LockRenewal{}, answer: Lock{}},

@@ -83,7 +83,7 @@ var access = map[string]struct {
 	"POST /v1/leader/transfer": {Admin, anybodys}, "POST /v1/drain": {Admin, anybodys}, "POST /v1/resume": {Admin, anybodys},
 	"POST /v1/tags": {Admin, anybodys}, "POST /v1/leave": {Admin, anybodys}, "POST /v1/forget": {Admin, anybodys},
 	"POST /v1/voters": {Admin, anybodys}, "POST /v1/voters/vote": {Admin, anybodys}, "POST /v1/turns": {Admin, anybodys},
-	"POST /v1/keys/rotate": {Admin, anybodys}, "GET /v1/snapshot": {Admin, anybodys},
+	"POST /v1/keys/rotate": {Admin, anybodys}, "GET /v1/snapshot": {Admin, anybodys}, "GET /debug/pprof/{name}": {Admin, anybodys},
 	"GET /v1/tokens": {Admin, anybodys}, "POST /v1/tokens": {Admin, anybodys}, "POST /v1/tokens/{id}/revoke": {Admin, anybodys},
 }
 

@@ -91,5 +91,7 @@ func (s server) routes() map[string]route {
 
 		"GET /metrics":         {Read, http.HandlerFunc(s.metrics)},
 		"GET /v1/openapi.json": {Read, http.HandlerFunc(s.described)},
+
+		"GET /debug/pprof/{name}": {Admin, http.HandlerFunc(serveProfile)},
 	}
 }
