@@ -36,6 +36,7 @@ type watcher struct {
 
 // A stamp is what a file looked like when it was last inspected.
 type stamp struct {
+	path    string      // set only for a segment that has been active
 	info    os.FileInfo // nil: it is new
 	written bool        // by the store, since info was taken
 }
@@ -62,11 +63,11 @@ func (w *watcher) inspect(path string, was *stamp) {
 	}
 }
 
-// matches reports whether path is still the same file, of the same size. It does not ask for the
+// matches reports whether s.path is still the same file, of the same size. It does not ask for the
 // file's times: on Linux 6.13 and later, that makes the next sync write the inode, too.
-func (s *stamp) matches(path string) bool {
+func (s *stamp) matches() bool {
 	var is unix.Statx_t
-	if s.info == nil || unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_SIZE, &is) != nil {
+	if s.info == nil || unix.Statx(unix.AT_FDCWD, s.path, 0, unix.STATX_INO|unix.STATX_SIZE, &is) != nil {
 		return false
 	}
 	was := s.info.Sys().(*syscall.Stat_t)
@@ -79,17 +80,26 @@ func (c *chain) inspectActive() {
 		return
 	}
 	s := c.active()
-	if path := c.name(s.number); !s.stamp.matches(path) {
-		c.inspect(path, &s.stamp)
+	if s.stamp.path == "" {
+		s.stamp.path = c.name(s.number)
 	}
-	if c.altered != nil || c.blank() {
-		return
+	if !s.stamp.matches() {
+		c.inspect(s.stamp.path, &s.stamp)
+	}
+	if c.altered == nil && !c.hasLastFrame() {
+		c.altered = Altered(s.stamp.path + " was overwritten")
+	}
+}
+
+// hasLastFrame reports whether the header of the last frame is still in the active segment.
+func (c *chain) hasLastFrame() bool {
+	if c.blank() {
+		return true
 	}
 	var b [headSize]byte
 	_, _ = c.file.ReadAt(b[:], c.at) // what cannot be read is no header
-	if h, ok := readHead(b[:], s.salt); !ok || h.seq != c.seq {
-		c.altered = Altered(c.name(s.number) + " was overwritten")
-	}
+	h, ok := readHead(b[:], c.active().salt)
+	return ok && h.seq == c.seq
 }
 
 // Audit checks that every file is as the store has left it, and then updates the checkpoint. From

@@ -112,7 +112,10 @@ func (c *chain) seal() error {
 // frame of a segment is a base or a resume, whatever h says. ErrFull leaves the
 // chain as it was, but for what is written over next time.
 func (c *chain) write(h head, parts ...[]byte) error {
-	c.inspectActive()
+	// The new frame would hide that the last one is gone. Other changes show after the sync.
+	if c.on && (c.blank() || !c.hasLastFrame()) {
+		c.inspectActive()
+	}
 	c.active().stamp.written = true
 	h.seq = c.seq + 1
 	if c.blank() && h.kind != kindSeal {

@@ -94,7 +94,11 @@ func (r realFS) Create(name string) (File, error) {
 func (r realFS) Open(name string) (File, error) { return open(r.Path(name), os.O_RDWR) }
 
 func open(name string, flags int) (File, error) {
-	f, err := os.OpenFile(name, flags, 0o600)
+	// Each commit reads a header back. Without O_NOATIME that would write the inode, too.
+	f, err := os.OpenFile(name, flags|unix.O_NOATIME, 0o600)
+	if errors.Is(err, unix.EPERM) { // only the file's owner may use the flag
+		f, err = os.OpenFile(name, flags, 0o600)
+	}
 	if err != nil {
 		return nil, err
 	}
