@@ -23,6 +23,11 @@ const (
 	pullRetry = 2 * time.Second
 	// pullPause is the wait before the next pull from a spool that does not exist yet.
 	pullPause = 50 * time.Millisecond
+	// eagerElements is how many elements of a task are pulled as soon as they start. Clients read
+	// that many at once, so later ones cannot count on a reader from their first byte anyway.
+	eagerElements = 32
+	// shortElement is how long the first pull for a later element waits for it to end.
+	shortElement = 150 * time.Millisecond
 	// stuckRetries is the number of retries after which a runner process may count as stuck.
 	stuckRetries = 3
 	// unreachableAfter is how long the member of a closed attempt may be unreachable before
@@ -52,8 +57,24 @@ type Output struct {
 // Weight returns how much o counts while it waits for its client.
 func (o Output) Weight() int { return len(o.Data) + outputOverhead }
 
-func (p *Part) handleFollowOutput(id uint64, q FollowOutput, t *wire.Task) {
-	p.clients.Wait(&outputReader{Pending: requests.Pending{ID: id}, part: p, task: t, follow: q.Follow, paced: q.Paced})
+// handleFollowOutput starts a reader. A client that follows a large array asks for each element, so
+// two steps are saved while the array runs. There is no linearizable read: the ledger has the element,
+// and the answer lasts until its end. And the first pull is put off; see awaitEnd.
+func (p *Part) handleFollowOutput(id uint64, q FollowOutput) {
+	r := &outputReader{Pending: requests.Pending{ID: id}, part: p, follow: q.Follow, paced: q.Paced}
+	start := func(t *wire.Task) {
+		r.task = t
+		p.clients.Wait(r)
+	}
+	state := p.view.Ledger()
+	if t, ok := state.Task(q.Task); ok && q.Follow && t.N > eagerElements && p.view.Leader().ID != 0 {
+		if _, parentEnded, _ := state.Ended(core.TaskID(t.Parent)); !parentEnded {
+			r.deferred, r.due = true, core.Never
+			start(t)
+			return
+		}
+	}
+	p.readTask(id, q.Task, start)
 }
 
 // HandleOutputChunk passes a chunk to the client whose pull it answers.
@@ -96,6 +117,8 @@ type outputReader struct {
 	paced  bool
 
 	task      *wire.Task // as last seen; use record
+	checked   uint64     // the applied index at which task was looked up
+	deferred  bool       // the first pull is put off; see awaitEnd
 	recalling bool       // the task has left the ledger, and the history was asked
 
 	attempt int    // index into the task's attempts
@@ -118,9 +141,11 @@ const pausedPull = ^uint64(0)
 // record returns the current record of the task. While that is looked up in the history, it
 // returns the last one that it has seen.
 func (r *outputReader) record() *wire.Task {
-	if ended(r.task) {
+	applied := r.part.view.Ledger().Applied()
+	if r.checked == applied || ended(r.task) {
 		return r.task
 	}
+	r.checked = applied
 	id := core.TaskID(r.task.Id)
 	if t, ok := r.part.view.Ledger().Task(id); ok {
 		r.task = t
@@ -133,6 +158,9 @@ func (r *outputReader) record() *wire.Task {
 
 // Serve repeats an unanswered pull, skips a closed attempt whose runner is gone, and advances.
 func (r *outputReader) Serve() core.Instant {
+	if r.deferred && r.awaitEnd() {
+		return r.due
+	}
 	p := r.part
 	late, mayBeStuck := p.view.Now() >= r.due, r.retries >= stuckRetries
 	if r.pull != 0 && (late || mayBeStuck) {
@@ -154,6 +182,34 @@ func (r *outputReader) Serve() core.Instant {
 		return core.Never
 	}
 	return r.due
+}
+
+// awaitEnd reports whether the first pull is still put off. If the task has ended meanwhile and its
+// record has all of the output, awaitEnd sends that, and nothing is pulled.
+func (r *outputReader) awaitEnd() bool {
+	t, now := r.record(), r.part.view.Now()
+	if len(t.Attempts) > 0 {
+		r.due = core.Earlier(r.due, now.Add(shortElement))
+	}
+	if r.deferred = !ended(t) && now < r.due; r.deferred {
+		return true
+	}
+	if out, ok := recordedOutput(t); ok {
+		if r.attempt++; len(out.Data) > 0 {
+			r.part.clients.Stream(r.ID, out)
+		}
+	}
+	return false
+}
+
+// recordedOutput returns the output in a task's record, and whether it equals that in the spool.
+// A record does not say how two streams were interleaved.
+func recordedOutput(t *wire.Task) (Output, bool) {
+	r := t.Result
+	if len(t.Attempts) != 1 || t.Status != ledger.Succeeded || r.Truncated || r.OutputLost != "" || len(r.StderrTail) > 0 || len(r.StdoutTail) >= ledger.KeepTail {
+		return Output{}, false
+	}
+	return Output{Attempt: t.Attempts[0].N, Stream: 1, Data: r.StdoutTail}, true
 }
 
 // advance pulls the next chunk if the client has room for it, or ends the request if all

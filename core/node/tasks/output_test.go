@@ -190,3 +190,46 @@ func TestOutputWaitsLongerForARelayOnASlowNetwork(t *testing.T) {
 	f.answerPull(&wire.OutputChunk{Data: record(1, "late")})
 	f.wantOutput(id, "1/1/late")
 }
+
+// followElement starts a late element of a large array and follows it.
+func (f *fixture) followElement() (id uint64, element core.TaskID, fence uint64) {
+	f.t.Helper()
+	f.submit(taskID(1), specWith(&wire.Spec{Array: 5000}))
+	element = ledger.ElementID(taskID(1), 40)
+	fence = f.assign(element, 2)
+	return f.ask(tasks.FollowOutput{Task: element, Follow: true}), element, fence
+}
+
+func TestShortElementIsPulledOnlyIfItsRecordLacksOutput(t *testing.T) {
+	for name, tt := range map[string]struct {
+		result *wire.Result
+		pulls  int
+		output []string
+	}{
+		"silent":         {&wire.Result{}, 0, nil},
+		"one line":       {&wire.Result{StdoutTail: []byte("a")}, 0, []string{"1/1/a"}},
+		"two streams":    {&wire.Result{StdoutTail: []byte("a"), StderrTail: []byte("b")}, 1, nil},
+		"cut by the log": {&wire.Result{StdoutTail: make([]byte, 129)}, 1, nil},
+		"lost":           {&wire.Result{OutputLost: "disk full"}, 1, nil},
+		"failed":         {&wire.Result{Exit: 1}, 1, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			id, element, fence := f.followElement()
+			f.apply(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: element[:], Fence: fence, Result: tt.result}}})
+			f.Settle()
+			f.wantOutput(id, tt.output...)
+			if _, done := f.Answer(id); len(f.pulls()) != tt.pulls || done != (tt.pulls == 0) {
+				t.Errorf("%d pulls, want %d; answered: %v", len(f.pulls()), tt.pulls, done)
+			}
+		})
+	}
+}
+
+func TestLongElementIsFollowedWhileItRuns(t *testing.T) {
+	f := newFixture(t)
+	id, _, _ := f.followElement()
+	f.Pass(200 * time.Millisecond)
+	f.answerPull(&wire.OutputChunk{Data: record(1, "a")})
+	f.wantOutput(id, "1/1/a")
+}

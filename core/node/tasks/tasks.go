@@ -93,7 +93,7 @@ func (p *Part) Handle(id uint64, q Request) {
 	case Delete:
 		p.readTask(id, q.Task, func(t *wire.Task) { p.handleDelete(id, t) })
 	case FollowOutput:
-		p.readTask(id, q.Task, func(t *wire.Task) { p.handleFollowOutput(id, q, t) })
+		p.handleFollowOutput(id, q)
 	case List:
 		p.handleList(id, q)
 	case ListElements:
