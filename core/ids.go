@@ -88,7 +88,7 @@ func (id TaskID) IsZero() bool { return id == TaskID{} }
 
 // String gives the 26 lower-case characters by which users see the ID.
 func (id TaskID) String() string {
-	b := []byte(taskText.EncodeToString(id[:]))
+	b := taskText.AppendEncode(make([]byte, 0, 32), id[:])
 	for i, c := range b {
 		if c >= 'A' && c <= 'Z' {
 			b[i] = c + 'a' - 'A'

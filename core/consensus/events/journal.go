@@ -13,7 +13,8 @@ import (
 const (
 	// KeepFrequent is how many events of tasks and values are kept at most. When there are
 	// more, the older half is dropped.
-	KeepFrequent = 10_000
+	KeepFrequent  = 10_000
+	frequentBlock = KeepFrequent / 100
 	// KeepFor is how long the other events are kept. The newest ledger.KeepActs administrative
 	// ones stay in any case.
 	KeepFor = 30 * 24 * time.Hour
@@ -32,7 +33,7 @@ type Journal struct {
 	first uint64 // the first cursor of this start
 	next  uint64
 
-	frequent     []Record
+	frequent     [][]Record // in blocks of frequentBlock, so that growth copies nothing
 	lostFrequent loss
 	applied      place // how far this start has followed the log
 
@@ -126,13 +127,7 @@ func (j *Journal) Add(rec Record) Record {
 		j.applied = place{rec.Index, rec.Wall}
 	}
 	if Frequent(rec.Kind) || rec.OnlyFrequent {
-		if len(j.frequent) >= KeepFrequent {
-			for i := range j.frequent[:KeepFrequent/2] {
-				j.lostFrequent.add(&j.frequent[i])
-			}
-			j.frequent = slices.Clone(j.frequent[KeepFrequent/2:])
-		}
-		j.frequent = append(j.frequent, rec)
+		j.addFrequent(rec)
 		return rec
 	}
 	j.dropEarlierCopy(rec)
@@ -144,6 +139,22 @@ func (j *Journal) Add(rec Record) Record {
 	j.trim(rec.Wall)
 	j.save()
 	return rec
+}
+
+func (j *Journal) addFrequent(rec Record) {
+	if n := len(j.frequent); n == 0 || len(j.frequent[n-1]) == frequentBlock {
+		if n*frequentBlock >= KeepFrequent {
+			for _, block := range j.frequent[:n/2] {
+				for i := range block {
+					j.lostFrequent.add(&block[i])
+				}
+			}
+			j.frequent = slices.Delete(j.frequent, 0, n/2)
+		}
+		j.frequent = append(j.frequent, make([]Record, 0, frequentBlock))
+	}
+	last := &j.frequent[len(j.frequent)-1]
+	*last = append(*last, rec)
 }
 
 // Has reports whether an event of the log is stored from before this start.
@@ -250,7 +261,7 @@ func (j *Journal) After(since uint64, now int64) []Record {
 	if l := j.lostFrequent; l.Cursor > since && l.Wall != 0 && (since == 0 || l.Cursor >= j.first) {
 		gap(l, true, "earlier events of tasks and values are not kept; hb tasks lists the tasks")
 	}
-	for _, list := range [][]Record{j.stored, j.frequent} {
+	for _, list := range append([][]Record{j.stored}, j.frequent...) {
 		from, _ := slices.BinarySearchFunc(list, since+1, byCursor)
 		for _, rec := range list[from:] {
 			if rec.Kind != "" {

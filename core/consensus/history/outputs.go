@@ -79,7 +79,7 @@ func (h *Tasks) indexOutputs(t *wire.Task, by owner) error {
 	var b Batch
 	r := elementReader{db: h.db, of: t}
 	for n, e := 0, t; ; {
-		for i, a := range e.Attempts {
+		for i, a := range e.GetAttempts() {
 			if a.Node != h.self.Load() || i == len(e.Attempts)-1 && leftNothing(e) {
 				continue
 			}
@@ -97,7 +97,7 @@ func (h *Tasks) indexOutputs(t *wire.Task, by owner) error {
 			return nil
 		}
 		var err error
-		if e, err = r.read(n); err != nil {
+		if e, err = r.readIfOn(n, h.self.Load()); err != nil {
 			return err
 		}
 	}

@@ -231,6 +231,28 @@ func (r *elementReader) part(kind byte, number int) ([]byte, error) {
 
 // read returns element n, counted from 1.
 func (r *elementReader) read(n int) (*wire.Task, error) {
+	record, err := r.encoded(n)
+	if err != nil {
+		return nil, err
+	}
+	e := &wire.Task{}
+	err = wire.Unmarshal(record, e)
+	e.Spec = r.of.Spec
+	return e, err
+}
+
+// readIfOn is like read, but may return nil if the element had no attempt on a member. That saves
+// decoding most elements in a large cluster.
+func (r *elementReader) readIfOn(n int, member uint64) (*wire.Task, error) {
+	record, err := r.encoded(n)
+	if err != nil || !bytes.Contains(record, protowire.AppendFixed64(make([]byte, 0, 8), member)) {
+		return nil, err
+	}
+	return r.read(n)
+}
+
+// encoded returns the bytes of element n.
+func (r *elementReader) encoded(n int) ([]byte, error) {
 	if number := (n - 1) / partRecords; r.records == nil || number != r.number {
 		part, err := r.part(recordsPart, number)
 		if err != nil {
@@ -248,10 +270,7 @@ func (r *elementReader) read(n int) (*wire.Task, error) {
 	if at < 0 || at >= len(r.records) {
 		return nil, errPartMissing
 	}
-	e := &wire.Task{}
-	err := wire.Unmarshal(r.records[at], e)
-	e.Spec = r.of.Spec
-	return e, err
+	return r.records[at], nil
 }
 
 // Blobs yields the ID of each blob that a record refers to.

@@ -62,9 +62,9 @@ func (s *State) raiseTo(level core.Features) {
 func Understood(e *wire.Entry) error {
 	for i, c := range e.GetCommands() {
 		if note := c.GetNote(); note != nil && len(c.ProtoReflect().GetUnknown())+len(note.ProtoReflect().GetUnknown()) == 0 {
-			continue // most of a busy log are notes, which are plain: strange costs as much as their other handling
+			continue // most of a busy log are notes, which are plain: hasUnknown costs as much as their other handling
 		}
-		if strange(c.ProtoReflect()) {
+		if hasUnknown(c.ProtoReflect()) {
 			return core.Faultf(core.CodeConfig, "command %d of a log entry says more than this version of hb knows", i).
 				WithHint("the cluster runs a newer hb: install the same here")
 		}
@@ -72,23 +72,38 @@ func Understood(e *wire.Entry) error {
 	return nil
 }
 
-// strange says whether there are unknown fields in a message or within it.
-func strange(m protoreflect.Message) bool {
+// hasUnknown reports whether m or a message within it has unknown fields. It does not use Range,
+// which would read every scalar field by reflection.
+func hasUnknown(m protoreflect.Message) bool {
 	if len(m.GetUnknown()) > 0 {
 		return true
 	}
-	found := false
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case f.Message() == nil || f.IsMap():
-		case f.IsList():
-			for i := range v.List().Len() {
-				found = found || strange(v.List().Get(i).Message())
-			}
-		default:
-			found = strange(v.Message())
+	fields, oneofs := m.Descriptor().Fields(), m.Descriptor().Oneofs()
+	for i := range oneofs.Len() {
+		if f := m.WhichOneof(oneofs.Get(i)); f != nil && fieldHasUnknown(m, f) {
+			return true
 		}
-		return !found
-	})
-	return found
+	}
+	for i := range fields.Len() {
+		if f := fields.Get(i); f.ContainingOneof() == nil && fieldHasUnknown(m, f) {
+			return true
+		}
+	}
+	return false
+}
+
+func fieldHasUnknown(m protoreflect.Message, f protoreflect.FieldDescriptor) bool {
+	if f.Message() == nil || f.IsMap() || !m.Has(f) {
+		return false
+	}
+	if !f.IsList() {
+		return hasUnknown(m.Get(f).Message())
+	}
+	list := m.Get(f).List()
+	for i := range list.Len() {
+		if hasUnknown(list.Get(i).Message()) {
+			return true
+		}
+	}
+	return false
 }

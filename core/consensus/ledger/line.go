@@ -25,6 +25,12 @@ func (l *line) each() iter.Seq[*entry] { return slices.Values(l.entries()) }
 
 // find gives the position of a key in the row, or where it would go.
 func (l *line) find(key place) (int, bool) {
+	switch all := l.entries(); {
+	case len(all) == 0 || l.key(all[len(all)-1]).compare(key) < 0:
+		return len(all), false
+	case l.key(all[0]) == key:
+		return 0, true
+	}
 	return slices.BinarySearchFunc(l.entries(), key, func(e *entry, k place) int { return l.key(e).compare(k) })
 }
 

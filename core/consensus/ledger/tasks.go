@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -153,7 +154,7 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	if Reboots(t) {
 		s.reviseTurn(o, c.Node, func(t *wire.TurnState) { t.Rebooting = true })
 	}
-	o.Events = append(o.Events, Event{"task-assigned", Name(t), fmt.Sprintf("attempt %d on %s", c.Attempt, m.Row.Name)})
+	o.Events = append(o.Events, Event{"task-assigned", Name(t), "attempt " + strconv.Itoa(int(c.Attempt)) + " on " + m.Row.Name})
 }
 
 // shortened bounds the reason for a choice.
@@ -279,7 +280,7 @@ func (s *State) seal(o *Outcome, t *wire.Task, status, reason string, r *wire.Re
 // Name is how a task is called: by its ID, or as an element ID.N.
 func Name(t *wire.Task) string {
 	if t.N > 0 {
-		return fmt.Sprintf("%v.%d", core.TaskID(t.Parent), t.N)
+		return core.TaskID(t.Parent).String() + "." + strconv.Itoa(int(t.N))
 	}
 	return core.TaskID(t.Id).String()
 }
