@@ -93,5 +93,6 @@ const (
 	FeaturesAbsence     Features = 8 // the directory keeps how long each member was down, and ignores short restarts
 	FeaturesMoves       Features = 8 // the log says why votes and addresses have moved
 	FeaturesRejoin      Features = 8 // a member that has lapsed gets its settings back; one that never started lapses, too
+	FeaturesNotices     Features = 8 // a large cluster sends notices of all entries, so members may wait for the next one
 	FeaturesStarts      Features = 8 // a command that cannot start is tried elsewhere; attempts say that they were lost, or killed for memory
 )

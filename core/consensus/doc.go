@@ -1,6 +1,7 @@
 // Package consensus has no code. The packages below it elect a leader, and keep what the members have agreed.
 //
 //	replog     election and log: the Raft engine as one machine; voters; catching up
+//	notice     when members that do not vote pull the log
 //	placement  which members are the safest voters
 //	ledger     what the log means: members, tasks, schedules, locks, values
 //	fsm        the part of the ledger that programs use for their own state machines

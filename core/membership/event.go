@@ -144,6 +144,7 @@ type (
 	Heard struct {
 		Node core.NodeID
 		wire.LogHint
+		Notice bool // the datagram was sent only for this
 	}
 
 	// Loaded is a member's load, from its acks or its reports. Report tells

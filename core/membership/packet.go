@@ -80,7 +80,7 @@ func (m *Machine) packet(now core.Instant, from netip.AddrPort, p *wire.Packet) 
 // whoever has seen the cluster's tag.
 func (m *Machine) carried(p *wire.Packet) {
 	if p.Log != (wire.LogHint{}) {
-		m.out = append(m.out, Heard{Node: p.From, LogHint: p.Log})
+		m.out = append(m.out, Heard{Node: p.From, LogHint: p.Log, Notice: p.Kind == wire.KindBulletin && len(p.News) == 0})
 	}
 	if p.Load != (core.Load{}) || p.Applied != 0 {
 		m.out = append(m.out, Loaded{

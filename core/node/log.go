@@ -122,7 +122,7 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		o := &list[i]
 		for _, ev := range o.Events {
 			n.status.Record(Record{Wall: wall, Index: index, Kind: ev.Kind, Subject: ev.Subject, Detail: ev.Detail, By: o.By})
-			n.notices.wanted = n.notices.wanted || urgent(ev.Kind)
+			n.notices.Event(ev.Kind)
 		}
 		for _, m := range o.Members {
 			n.agreedChanged(m)
@@ -137,6 +137,9 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		n.keys.Applied(o)
 		n.status.Applied(o)
 		n.commit.Applied(o) // last: its callbacks expect the parts to know
+	}
+	if n.leading && sendsRounds(n.ledger) {
+		n.notices.Committed(n.now)
 	}
 	n.work.EntryApplied(list)
 	n.turns.EntryApplied(list)

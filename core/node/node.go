@@ -47,6 +47,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/notice"
 	"hb/core/consensus/placement"
 	"hb/core/consensus/replog"
 	"hb/core/links/clocks"
@@ -110,7 +111,7 @@ type Node struct {
 	snapshots  snapshots
 	voters     voterState
 	clocks     *clocks.Monitor
-	notices    notices
+	notices    notice.Schedule
 	leading    bool           // between Led and Deposed
 	following  bool           // the log was told to follow closely
 	hint       cluster.Leader // according to heartbeats

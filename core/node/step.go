@@ -229,7 +229,7 @@ func (n *Node) Next() core.Instant {
 	for _, t := range [...]core.Instant{
 		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.paths.Next(), n.replog.Next(), n.work.Next(), n.tasks.Next(), n.locks.Next(), n.turns.Next(),
 		n.commit.Next(), n.clients.Next(), n.lifecycle.Next(), n.nextAgree(),
-		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.voters.review, n.status.Next(), n.nextNotice(),
+		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.voters.review, n.status.Next(), n.notices.Next(),
 	} {
 		next = core.Earlier(next, t)
 	}

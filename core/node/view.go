@@ -193,7 +193,11 @@ func (n *Node) heard(f membership.Heard) {
 		n.commit.HeardLeader(f.Leader, f.Term, f.Commit)
 	}
 	if n.mayBelong(f.Node) {
-		n.replogStep(replog.Heard{Node: f.Node, Commit: f.Commit})
+		heard := replog.Heard{Node: f.Node, Commit: f.Commit, Gossip: !f.Notice}
+		if f.Notice && sendsRounds(n.ledger) {
+			heard.NextNotice = n.notices.Received(f.Commit)
+		}
+		n.replogStep(heard)
 	}
 }
 
@@ -258,7 +262,7 @@ func (n *Node) leaderChanged() {
 	leader := n.leader()
 	if leader.ID != 0 && (leader.ID != n.lastLeader.ID || leader.Term != n.lastLeader.Term) {
 		n.status.LeaderChanged(leader)
-		n.notices.wanted = true
+		n.notices.Event("leader")
 		n.fitness.LinksChanged()
 		n.repeatToLeader()
 	}

@@ -112,7 +112,8 @@ func (n *Node) tellVoters() {
 	n.voters.moved = false
 	slices.Sort(names)
 	if text := fmt.Sprint(names); text != n.voters.names {
-		n.voters.names, n.notices.wanted = text, true
+		n.voters.names = text
+		n.notices.Event("voters")
 		n.status.RecordState(Record{Wall: n.view.Wall(), Kind: "voters", Subject: n.self.Name, Detail: text})
 	}
 }

@@ -256,6 +256,9 @@ func (h *host) call(ev node.Event) (effects []node.Effect, ok bool) {
 			h.w.fail("no node panics", "%s on %T: %v\n%s", h.name, ev, r, debug.Stack())
 		}
 	}()
+	if h.w.metered != nil {
+		return h.w.metered(h, ev), true
+	}
 	return h.m.Step(h.clock(), ev), true
 }
 

@@ -38,6 +38,8 @@ type World struct {
 	restore func()
 	// build makes the machine of a host; tests put toys here.
 	build func(*host) (machine, error)
+	// metered, if set, steps a host's machine, so that a test can count what that costs.
+	metered func(*host, node.Event) []node.Effect
 }
 
 // machine is what a host runs: a *node.Node, or a toy.

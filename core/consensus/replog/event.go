@@ -1,6 +1,8 @@
 package replog
 
 import (
+	"time"
+
 	"hb/core"
 	"hb/core/consensus/placement"
 	"hb/core/wire"
@@ -52,6 +54,10 @@ type (
 	Heard struct {
 		Node   core.NodeID
 		Commit uint64
+		// Gossip is set if a heartbeat said so. It then waits for an expected notice.
+		Gossip bool
+		// NextNotice, if not 0, is the time within which Node will announce further entries.
+		NextNotice time.Duration
 	}
 
 	// PullAsked is a peer's request for committed entries; answered by a Page,

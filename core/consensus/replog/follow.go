@@ -40,8 +40,8 @@ type follow struct {
 	most  uint64      // of heard, or more: spares looking through it
 	nudge core.NodeID // a leader has just tried to talk to us
 	shy   map[core.NodeID]shy
-	// usual is who gave entries last and does not vote: among many it is asked again,
-	// since another would cost another connection. Voters would soon have to feed all.
+	// usual is the sender of the last notice, or who gave entries last and does not vote: among
+	// many it is asked again, since another would cost another connection.
 	usual core.NodeID
 	asked asked
 	late  []asked // the latest that were given up: what they bring may still be of use
@@ -66,6 +66,9 @@ type follow struct {
 	// rest is until when an overloaded member pulls nothing that nobody here waits for.
 	rest  core.Instant
 	began core.Instant
+	// Until noticeDue, entries after wanted are not pulled unless somebody here waits for them.
+	noticeDue core.Instant
+	wanted    uint64
 
 	target      uint64          // up to where a voter must pull, according to its leader
 	snapshotMsg *raftpb.Message // the leader's, to be answered then
@@ -122,7 +125,7 @@ func (l *Log) pullMore() {
 		f.asked, f.late, f.piece, f.nudge, f.lender = asked{}, nil, nil, 0, 0
 		return
 	}
-	if f.asked.to != 0 || f.whole != nil || l.disk.installing != 0 || len(l.disk.pending) >= maxUnsynced || l.engine == nil && f.resting(l.now) {
+	if f.asked.to != 0 || f.whole != nil || l.disk.installing != 0 || len(l.disk.pending) >= maxUnsynced || l.engine == nil && l.now < f.nextPull(l.Commit()) {
 		return
 	}
 	wait := time.Duration(0)
@@ -152,10 +155,29 @@ func (l *Log) pullMore() {
 	l.emit(Pull{To: to, Pull: p})
 }
 
-// resting reports whether the next pull is put off. One large page costs both sides much less
-// than many small ones, and leaves the processors to the leader.
-func (f *follow) resting(now core.Instant) bool {
-	return now < f.rest && !f.live && f.nudge == 0
+// schedule decides whether the entries that ev announces are pulled now or with the next notice.
+func (f *follow) schedule(now core.Instant, ev Heard) {
+	if ev.NextNotice > 0 {
+		f.noticeDue = now.Add(ev.NextNotice)
+		if ev.Commit > f.wanted && f.shy[ev.Node].failures == 0 {
+			f.usual = ev.Node
+		}
+	}
+	if !ev.Gossip {
+		f.wanted = f.most // not ev.Commit: the sender may lag
+	}
+}
+
+// nextPull returns the earliest time for a pull of the entries after commit. One large page costs
+// both sides much less than many small ones, and leaves the processors to the leader.
+func (f *follow) nextPull(commit uint64) core.Instant {
+	switch {
+	case f.live || f.nudge != 0:
+		return 0
+	case commit < f.wanted:
+		return f.rest
+	}
+	return max(f.rest, f.noticeDue)
 }
 
 // source picks the usual one, or else one of those who have more, at random, so that

@@ -126,8 +126,8 @@ func (l *Log) nextTick() core.Instant {
 		return core.Never
 	case l.next != 0 && l.idle() && l.follow.asked.to != 0:
 		return max(l.next, l.follow.asked.deadline)
-	case l.next != 0 && l.idle() && l.follow.resting(l.now):
-		return max(l.next, l.follow.rest)
+	case l.next != 0 && l.idle() && l.now < l.follow.nextPull(l.Commit()):
+		return max(l.next, l.follow.nextPull(l.Commit()))
 	case l.patient():
 		return l.next.Add(l.opt.Tick)
 	}
@@ -167,6 +167,7 @@ func (l *Log) take(ev Event) {
 		l.setPeers(ev)
 	case Heard:
 		l.heard(ev.Node, ev.Commit)
+		l.follow.schedule(l.now, ev)
 	case PullAsked:
 		l.pullAsked(ev)
 	case PageCame:
