@@ -24,7 +24,7 @@ const (
 
 	// While others are ready to start, ends are gathered for endsFor, but no more
 	// than endsMost: less than what the leader gives ahead of time.
-	endsFor  = 20 * time.Millisecond
+	endsFor  = 40 * time.Millisecond
 	endsMost = 32
 	// stuckAfter is how long a write may take on a disk that is only busy.
 	stuckAfter = 2 * time.Second
