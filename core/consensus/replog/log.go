@@ -293,9 +293,20 @@ func (l *Log) Doubts() bool { return l.doubt.held != (position{}) }
 // Unsynced says that an append of ours is on its way to the disk.
 func (l *Log) Unsynced() bool { return len(l.disk.pending) > 0 }
 
-// Committing reports whether the last entry is neither on this disk nor committed. Proposals
-// are better batched until it is one or the other.
-func (l *Log) Committing() bool { return l.Unsynced() && l.Commit() < l.tail.last() }
+// batchWait is how long after its own sync a leader waits for a commit before it appends again. On a
+// local network that keeps one append in flight; on long links appends still overlap.
+const batchWait = 3 * time.Millisecond
+
+// BatchUntil returns the time before which proposals are better batched than appended.
+func (l *Log) BatchUntil() core.Instant {
+	switch {
+	case l.Commit() == l.tail.last():
+		return 0
+	case l.Unsynced():
+		return core.Never
+	}
+	return l.disk.since.Add(batchWait)
+}
 
 // HandsOver says that this leader waits for another voter to take over, and
 // would refuse every proposal until that is decided.

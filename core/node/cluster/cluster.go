@@ -65,7 +65,7 @@ type Log interface {
 	HandsOver() bool
 	Unsynced() bool
 	Stored(index uint64) bool
-	Committing() bool
+	BatchUntil() core.Instant
 	Term() uint64
 	TermAt(index uint64) (uint64, bool)
 	Commit() uint64

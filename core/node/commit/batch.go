@@ -22,6 +22,7 @@ const (
 type batch struct {
 	commands []*wire.Command
 	bytes    int
+	due      core.Instant // when Flush stops waiting for the last entry, or 0
 	// offered holds the commands of a replog.Propose while the log decides on it.
 	offered []*wire.Command
 }
@@ -102,16 +103,19 @@ func (p *Pipeline) expiresTooEarly(x *wire.Expire) bool {
 		x.DoubtNanos > 0 && state.Features() < core.FeaturesClockDoubt
 }
 
-// Flush passes the batch to the log. It waits while the last entry is on its way to the
-// disks, so that more commands share the next one, and while leadership is transferred.
+// Flush passes the batch to the log. It waits while the last entry is being committed, so that
+// more commands share the next one, and while leadership is transferred.
 func (p *Pipeline) Flush() {
-	if len(p.batch.commands) == 0 {
+	b := &p.batch
+	if b.due = 0; len(b.commands) == 0 {
 		return
 	}
 	switch log := p.view.Log(); {
 	case !log.Leading():
 		p.returnBatch()
-	case log.Committing() && p.batch.bytes < batchBytes, log.HandsOver(), p.view.ClockPending():
+	case b.bytes < batchBytes && p.view.Now() < log.BatchUntil():
+		b.due = log.BatchUntil()
+	case log.HandsOver(), p.view.ClockPending():
 	default:
 		p.offer(p.batch.take())
 	}

@@ -18,6 +18,8 @@
 package commit
 
 import (
+	"cmp"
+
 	"hb/core"
 	"hb/core/consensus/events"
 	"hb/core/consensus/replog"
@@ -78,8 +80,10 @@ func (p *Pipeline) Advance() {
 	p.advanceProposals()
 }
 
-// Next returns when Advance must be called.
-func (p *Pipeline) Next() core.Instant { return core.Earlier(p.nextRead(), p.proposals.due) }
+// Next returns when Advance and Flush must be called.
+func (p *Pipeline) Next() core.Instant {
+	return min(p.nextRead(), p.proposals.due, cmp.Or(p.batch.due, core.Never))
+}
 
 // Resend repeats what a new leader lacks, or what was lost on the way to the leader.
 func (p *Pipeline) Resend() {

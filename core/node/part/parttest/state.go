@@ -53,7 +53,6 @@ type log struct{ c *Cluster }
 
 func (l log) Leading() bool         { return l.c.Leader == l.c.Self.ID }
 func (l log) HandsOver() bool       { return false }
-func (l log) Committing() bool      { return l.c.DiskBusy }
 func (l log) Stored(i uint64) bool  { return i <= l.Commit() }
 func (l log) Unsynced() bool        { return l.c.DiskBusy }
 func (l log) Term() uint64          { return l.c.Term }
@@ -110,4 +109,11 @@ func (h host) Screen(c *wire.Command) {
 		return
 	}
 	h.c.Commit.Enqueue(c)
+}
+
+func (l log) BatchUntil() core.Instant {
+	if l.c.DiskBusy {
+		return core.Never
+	}
+	return 0
 }
