@@ -138,7 +138,7 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		n.status.Applied(o)
 		n.commit.Applied(o) // last: its callbacks expect the parts to know
 	}
-	if n.leading && sendsRounds(n.ledger) {
+	if n.leading && n.sendsRounds() {
 		n.notices.Committed(n.now)
 	}
 	n.work.EntryApplied(list)

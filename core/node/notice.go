@@ -2,14 +2,13 @@ package node
 
 import (
 	"hb/core"
-	"hb/core/consensus/ledger"
 	"hb/core/consensus/notice"
 	"hb/core/membership"
 )
 
 // sendsRounds reports whether the cluster announces all entries in rounds of notices.
-func sendsRounds(state *ledger.State) bool {
-	return state.Features() >= core.FeaturesNotices && state.NumUp() >= notice.MinMembers
+func (n *Node) sendsRounds() bool {
+	return n.ledger.Features() >= core.FeaturesNotices && n.membership.Table().Living() >= notice.MinMembers
 }
 
 // giveNotice sends the commit index to this node's children, if a notice is due.

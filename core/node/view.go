@@ -194,7 +194,7 @@ func (n *Node) heard(f membership.Heard) {
 	}
 	if n.mayBelong(f.Node) {
 		heard := replog.Heard{Node: f.Node, Commit: f.Commit, Gossip: !f.Notice}
-		if f.Notice && sendsRounds(n.ledger) {
+		if f.Notice && n.sendsRounds() {
 			heard.NextNotice = n.notices.Received(f.Commit)
 		}
 		n.replogStep(heard)

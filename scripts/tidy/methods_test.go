@@ -17,7 +17,7 @@ const (
 // largeTypes lists the types that have more than maxMethods. Add none; a count may only fall.
 func largeTypes() map[string]int {
 	return map[string]int{
-		"core/node.Node":              194,
+		"core/node.Node":              193,
 		"core/consensus/ledger.State": 310,
 		"core/consensus/replog.Log":   140,
 	}

@@ -229,6 +229,3 @@ func (s *State) nameOf(id core.NodeID) string {
 	}
 	return id.String()
 }
-
-// NumUp returns the number of members that are up.
-func (s *State) NumUp() int { return len(s.names) }

@@ -10,6 +10,10 @@ var logRules = []bug{
 		"core/node/hosts.go",
 		"h.n.stopDiverged(leader, index)", "",
 	}}}, "TestDrills"},
+	{mutant{"without rounds of notices", []change{{
+		"core/node/notice.go",
+		"return n.ledger.Features()", "return false && n.ledger.Features()",
+	}}}, "TestLargeClusterPullsInRounds"},
 	{mutant{"without early campaigns", []change{{
 		"core/consensus/replog/election.go",
 		"if loss := e.lost[leader]; loss == nil || leader", "if loss := e.lost[leader]; true || loss == nil || leader",
