@@ -188,14 +188,14 @@ func apiPage() string {
 	for _, path := range slices.Sorted(maps.Keys(doc.Paths)) {
 		for _, method := range slices.Sorted(maps.Keys(doc.Paths[path])) {
 			r := doc.Paths[path][method]
-			fmt.Fprintf(&b, "## %s %s\n%s. Takes the right to %s.\n\n", strings.ToUpper(method), marked(path), marked(strings.ToUpper(r.Summary[:1])+r.Summary[1:]), map[string]string{"read": "read", "submit": "submit", "admin": "administer"}[r.Right])
+			fmt.Fprintf(&b, "## %s %s\n%s. Right: %s.\n\n", strings.ToUpper(method), marked(path), marked(strings.ToUpper(r.Summary[:1])+r.Summary[1:]), map[string]string{"read": "read", "submit": "submit", "admin": "administer"}[r.Right])
 			for _, p := range r.Parameters {
 				if p.In == "query" {
 					fmt.Fprintf(&b, "**?%s=**\n:   %s: %s\n\n", marked(p.Name), p.Schema, marked(p.Description))
 				}
 			}
 			if r.RequestBody != nil {
-				fmt.Fprintf(&b, "Asked with: %s\n\n", marked(fields(r.RequestBody.Content)))
+				fmt.Fprintf(&b, "Body: %s\n\n", marked(fields(r.RequestBody.Content)))
 			}
 			stream := ""
 			if _, is := r.Responses["200"].Content["application/jsonl"]; is {
