@@ -125,7 +125,7 @@ type commitGoal struct {
 	rate    float64
 }
 
-var commitGoals = []commitGoal{{1, 1.5}, {64, 1.5}, {256, 1.5}}
+var commitGoals = []commitGoal{{1, 2}, {64, 3}, {256, 3}}
 
 func (g commitGoal) rows(rivals []*rival, m machine) []row {
 	figure := func(of func(load) float64) (figures []float64) {

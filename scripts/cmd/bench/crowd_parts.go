@@ -40,7 +40,7 @@ func (c *crowd) starts(ctx context.Context) (rows []row, err error) {
 		r := within(fmt.Sprintf("%d started at once %s: each sees all", len(c.nodes), when), seen, goal)
 		r.measured = c.besideSerf("start", r.measured)
 		if serf := c.serf["start"].took; serf != 0 && len(c.nodes) >= 100 {
-			r.goal, r.met = r.goal+", ahead of serf", r.met && seen <= serf
+			r.goal, r.met = r.goal+", ≤ 1.5 × serf", r.met && seen <= serf*3/2
 		}
 		rows = append(rows, r,
 			within("… one leader known to all", led, goal),

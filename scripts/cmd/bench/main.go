@@ -86,6 +86,7 @@ func figures() []figure {
 		{name: "replicas", measure: (*bench).replicas},
 		{name: "wal", measure: (*bench).wal},
 		{name: "tasks", measure: (*bench).tasks},
+		{name: "growth", measure: (*bench).growth, long: true},
 		{name: "command", measure: (*bench).commands},
 		{name: "values", measure: (*bench).values},
 		{name: "locks", measure: (*bench).locks, long: true},
@@ -169,7 +170,7 @@ func main() {
 }
 
 func tellUsage() {
-	fmt.Fprintln(flag.CommandLine.Output(), "Usage: bench [FLAGS] [N], where N, from 5 to 500, is how many members the figures crowd (default 20) and prediction (5, then 20) have")
+	fmt.Fprintln(flag.CommandLine.Output(), "Usage: bench [FLAGS] [N], where N, from 5 to 500, is how many members the figures crowd (default 20), growth (3, 30, then 100) and prediction (5, then 20) have")
 	flag.PrintDefaults()
 }
 
