@@ -345,3 +345,28 @@ func TestATaskIsReadByWhomItRunsAs(t *testing.T) {
 		t.Errorf("others than those named read what tasks print: %+v", g.output)
 	}
 }
+
+func TestAReloadWithdrawsRights(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("SKIPPED: only root can become other users, so withdrawing their rights is NOT tested in this run")
+	}
+	o := options(t, "one")
+	lettingIn(t, &o)
+	dir := filepath.Dir(o.Config.Node.Socket)
+	if err := os.Chmod(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	copyProgram(t, dir+"/program")
+	o.Config.Socket = config.Socket{Group: fmt.Sprint(socketGroup), Read: []string{"*"}}
+	next, hangups := o.Config, make(chan os.Signal)
+	o.Config.Socket.Submit = []string{fmt.Sprint(submitter)}
+	o.Reload = &Reload{Wishes: hangups, Read: func() (*config.Config, []string, error) { return &next, nil, nil }}
+	launch(t, o).wait("leader")
+	for _, want := range []string{"0 0 77", "0 77 77"} {
+		if got := askAs(t, dir+"/program", o.Config.Node.Socket, &syscall.Credential{Uid: submitter, Gid: socketGroup}); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want the codes %s", got, want)
+		}
+		hangups <- syscall.SIGHUP
+		hangups <- syscall.SIGHUP // received only after the first reload has ended
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -267,4 +268,20 @@ func TestAFullDiskIsWaitedFor(t *testing.T) {
 	if want := []string{"write 1", "write 1", "sync 0"}; !reflect.DeepEqual(f.did, want) {
 		t.Fatalf("the disk was asked for %q, want %q", f.did, want)
 	}
+}
+
+func TestNothingIsConfirmedDuringARepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, told, end := startWriter(t, &fakeDisk{fail: map[string]error{"sync": store.Altered("the log was deleted")}})
+		defer end()
+		w.fetch, w.record = func() {}, func(string) {}
+		w.box.put(node.Append{Seq: 1, Records: entries(1)})
+		w.box.put(node.SaveIdentity{Identity: &wire.Identity{}})
+		if synctest.Wait(); len(told) > 0 {
+			t.Fatalf("confirmed %+v before the repair", <-told)
+		}
+		w.box.put(rewrite{SnapshotView: node.SnapshotView{Ledger: ledger.New(core.ClusterID{1}, "test").Version()}})
+		awaitEvent[node.Synced](t, told)
+		awaitEvent[node.IdentitySaved](t, told)
+	})
 }

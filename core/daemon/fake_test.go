@@ -86,3 +86,15 @@ func startLoopWith(t *testing.T, m *fake, change func(*loop)) *looping {
 	t.Cleanup(func() { r.stop(); d.group.Wait() })
 	return r
 }
+
+// answering returns a daemon whose node answers each request with the result of answer.
+func answering(t *testing.T, answer func(node.Request) any) *daemon {
+	d := startLoop(t, newFake(func(ev node.Event) []node.Effect {
+		if q, is := ev.(node.Asked); is {
+			return []node.Effect{node.Reply{ID: q.ID, Body: answer(q.Body), Last: true}}
+		}
+		return nil
+	})).daemon
+	d.ctx, d.logger, d.options.Config.Node.Data = t.Context(), newLogger(), t.TempDir()
+	return d
+}
