@@ -26,7 +26,7 @@ import (
 	"hb/core/text/textfile"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil"
+	netstream "hb/netutil/stream"
 )
 
 func joinCommand() *cli.Command {
@@ -408,7 +408,7 @@ func listening(ctx context.Context, addrs []string) ([]string, bool) {
 	first := make(chan string, len(addrs))
 	for _, addr := range addrs {
 		go func() {
-			conn, err := netutil.DialTCP(ctx, addr)
+			conn, err := netstream.Dial(ctx, addr)
 			if err != nil {
 				first <- ""
 				return

@@ -10,8 +10,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/items"
+	"hb/core/linux"
 	"hb/core/text/textfile"
-	"hb/netutil"
 )
 
 // readLines gives what --each names: the lines of a file, or of the standard input for "-",
@@ -22,7 +22,7 @@ func readLines(stdin io.Reader, file string, null bool) ([][]byte, error) {
 		shown = file
 		f, err := os.Open(file)
 		if err != nil {
-			return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", file, netutil.Reason(err))
+			return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", file, linux.Errno(err))
 		}
 		defer f.Close()
 		from = f
@@ -38,7 +38,7 @@ func readLines(stdin io.Reader, file string, null bool) ([][]byte, error) {
 	case errors.As(err, new(*textfile.TooBig)):
 		return nil, core.Faultf(core.CodeBadInput, "%s has more than %d MiB of lines", shown, items.MaxBytes>>20)
 	case err != nil:
-		return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", shown, netutil.Reason(err))
+		return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", shown, linux.Errno(err))
 	}
 	if !null {
 		if text, err = textfile.Unmark(text); err != nil {

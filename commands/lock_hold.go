@@ -20,7 +20,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/locks/hold"
-	"hb/netutil"
+	"hb/netutil/address"
 )
 
 // holdConfig returns what hb lock and hb leader run have in common.
@@ -96,7 +96,7 @@ func (c *call) addAddresses(cfg *holdd.Config) error {
 		if slices.Contains(names, addr.String()) {
 			return usage("--address %s is given twice", addr)
 		}
-		shared, err := netutil.OpenShared(prefix, device)
+		shared, err := address.OpenShared(prefix, device)
 		if err != nil {
 			return usage("--address %s: %v", word, err).WithHint("ip addr shows the interfaces and their networks; a routed address ends in /32 or /128")
 		}

@@ -20,7 +20,7 @@ import (
 	"hb/core/config"
 	"hb/core/daemon"
 	"hb/core/enroll"
-	"hb/netutil"
+	"hb/core/linux"
 )
 
 func nodeCommand() *cli.Command {
@@ -100,7 +100,7 @@ func runNode(c *call) error {
 		return underInit("/proc/self/exe", os.Args)
 	}
 	render.NoTables()
-	netutil.KeepDescriptors()
+	linux.CloseOnExec()
 	// Whoever reads the log may go away (journald that is started again, a pipe): the
 	// write fails then, and the node goes on. Ignoring SIGPIPE would do so, too, but
 	// tasks would inherit that.
@@ -123,7 +123,7 @@ func runNode(c *call) error {
 		return err
 	}
 	defer clean()
-	if o.Notify, err = netutil.TakeNotifier(); err != nil {
+	if o.Notify, err = linux.TakeNotifier(); err != nil {
 		return core.Faultf(core.CodeConfig, "%v", err)
 	}
 	ends := []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGUSR1}
@@ -136,7 +136,7 @@ func runNode(c *call) error {
 	defer stop()
 	if err = c.runMember(ctx, o); err != nil {
 		doctor.KeepEnd(o.Config.Node.Data, err)
-		_ = o.Notify.Tell("STATUS=" + lastWord(err)) // for systemctl status and hb doctor
+		_ = o.Notify.Send("STATUS=" + lastWord(err)) // for systemctl status and hb doctor
 	}
 	return explainSystemNode(err, o.Config.Node.Data, dev)
 }

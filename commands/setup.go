@@ -20,7 +20,8 @@ import (
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/files/replace"
-	"hb/netutil"
+	"hb/core/linux"
+	"hb/netutil/address"
 )
 
 // setup is what hb init and hb join have in common: they make this machine ready
@@ -163,10 +164,10 @@ func (s *setup) hearIPv6() error {
 		return nil
 	}
 	only := s.conf.Node.Interface
-	if _, err := netutil.Advertise(netutil.Wanted{Only: only, IPv4: true}); err == nil {
+	if _, err := address.Advertise(address.Wanted{Only: only, IPv4: true}); err == nil {
 		return nil
 	}
-	if a, err := netutil.Advertise(netutil.Wanted{Only: only}); err != nil || !a.Is6() {
+	if a, err := address.Advertise(address.Wanted{Only: only}); err != nil || !a.Is6() {
 		return nil // it has none at all yet
 	}
 	s.tell("this machine has IPv6 addresses only, so its node listens on [::]")
@@ -237,7 +238,7 @@ func (s *setup) tellUser() {
 	if os.Geteuid() != 0 {
 		return
 	}
-	if _, err := netutil.FindUser(config.TaskUser); err != nil {
+	if _, err := linux.FindUser(config.TaskUser); err != nil {
 		s.tell("tasks run as the user %s, which does not exist yet: useradd --system %s", config.TaskUser, config.TaskUser)
 	}
 }

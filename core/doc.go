@@ -29,6 +29,7 @@
 //	wire, config, enroll, proc            messages, hb.toml, joining, processes
 //	agenda, overload                      virtual time; slowing down when short of CPU
 //	mark                                  rare branches that the simulator must reach
+//	linux                                 clocks, users, control groups and systemd
 //	platform                              what the Go library needs of Linux
 //	retention                             deleting the results of tasks
 //

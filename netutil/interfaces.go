@@ -102,7 +102,8 @@ func attr(name string, of any) (string, error) {
 // by itself: DHCP is slow, a cable is not plugged in.
 type Absent struct{ why string }
 
-func absent(format string, args ...any) *Absent { return &Absent{fmt.Sprintf(format, args...)} }
+// Absentf returns an Absent with a formatted reason.
+func Absentf(format string, args ...any) *Absent { return &Absent{fmt.Sprintf(format, args...)} }
 
 // Error says what is not there.
 func (a *Absent) Error() string { return a.why }
@@ -111,7 +112,7 @@ func (a *Absent) Error() string { return a.why }
 // interface's name, one of its addresses, or a template that prints such words;
 // one that is not there is an *Absent. With none, all are chosen but loopback.
 func Interfaces(only []string) ([]Interface, error) {
-	all, err := systemInterfaces()
+	all, err := UpInterfaces()
 	if err != nil {
 		return nil, err
 	}
@@ -125,9 +126,9 @@ func Interfaces(only []string) ([]Interface, error) {
 			return nil, err
 		}
 		for _, word := range strings.Fields(words) {
-			at := slices.IndexFunc(all, func(i Interface) bool { return i.answersTo(word) })
+			at := slices.IndexFunc(all, func(i Interface) bool { return i.Matches(word) })
 			if at < 0 {
-				return nil, absent("this machine has no interface %q that is up; it has %s", word, names(all))
+				return nil, Absentf("this machine has no interface %q that is up; it has %s", word, Names(all))
 			}
 			if !slices.ContainsFunc(chosen, func(i Interface) bool { return i.Index == all[at].Index }) {
 				chosen = append(chosen, all[at])
@@ -137,7 +138,8 @@ func Interfaces(only []string) ([]Interface, error) {
 	return chosen, nil
 }
 
-func systemInterfaces() ([]Interface, error) {
+// UpInterfaces returns all interfaces that are up, including loopback.
+func UpInterfaces() ([]Interface, error) {
 	links, err := net.Interfaces()
 	if err != nil {
 		return nil, fmt.Errorf("listing the interfaces: %w", err)
@@ -167,11 +169,13 @@ func systemInterfaces() ([]Interface, error) {
 	return all, nil
 }
 
-func (i Interface) answersTo(word string) bool {
+// Matches reports whether word is the interface's name or one of its addresses.
+func (i Interface) Matches(word string) bool {
 	return word == i.Name || slices.ContainsFunc(i.Addrs, func(p netip.Prefix) bool { return p.Addr().String() == word })
 }
 
-func names(all []Interface) string {
+// Names returns the names of interfaces, separated by commas.
+func Names(all []Interface) string {
 	var out []string
 	for _, i := range all {
 		out = append(out, i.Name)
@@ -179,15 +183,15 @@ func names(all []Interface) string {
 	return strings.Join(out, ", ")
 }
 
-// broadcast is the last address of an IPv4 network; networks of one or two
-// addresses have none (RFC 3021).
-func broadcast(p netip.Prefix) (netip.Addr, bool) {
-	if !p.Addr().Is4() || p.Bits() > 30 {
-		return netip.Addr{}, false
-	}
-	b := p.Masked().Addr().As4()
-	for bit := p.Bits(); bit < 32; bit++ {
-		b[bit/8] |= 1 << (7 - bit%8)
-	}
-	return netip.AddrFrom4(b), true
+// IsLocal reports whether an address belongs to an interface that is up.
+func IsLocal(a netip.Addr) bool {
+	all, err := UpInterfaces()
+	return err != nil || a.IsLoopback() || HasAddr(all, a)
+}
+
+// HasAddr reports whether one of the interfaces has an address.
+func HasAddr(all []Interface, a netip.Addr) bool {
+	return slices.ContainsFunc(all, func(i Interface) bool {
+		return slices.ContainsFunc(i.Addrs, func(p netip.Prefix) bool { return p.Addr() == a })
+	})
 }

@@ -1,7 +1,6 @@
 package netutil
 
 import (
-	"net/netip"
 	"strings"
 	"testing"
 )
@@ -57,41 +56,5 @@ func TestInterfacesAreChosenByNameAddressOrTemplate(t *testing.T) {
 		if i.Loopback {
 			t.Errorf("%s was chosen by nobody", i.Name)
 		}
-	}
-}
-
-func TestTheBroadcastAddressIsTheLastOfItsNetwork(t *testing.T) {
-	for network, want := range map[string]string{
-		"10.1.2.3/24": "10.1.2.255", "10.1.2.3/8": "10.255.255.255", "192.168.1.5/30": "192.168.1.7",
-		"10.0.0.0/31": "", "10.0.0.1/32": "", "2001:db8::1/64": "", "100.64.9.9/13": "100.71.255.255",
-	} {
-		got, ok := broadcast(netip.MustParsePrefix(network))
-		if ok != (want != "") || ok && got.String() != want {
-			t.Errorf("%s: %v, %v; want %q", network, got, ok, want)
-		}
-	}
-}
-
-func TestThePreferredAddressWinsOnlyWhereItWasChosen(t *testing.T) {
-	eth := Interface{Name: "eth", Addrs: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24"), netip.MustParsePrefix("10.0.1.1/24")}}
-	words := []string{"10.0.9.9", "10.0.0.1", "10.0.1.1"}
-	for preferred, want := range map[string]string{"10.0.1.1": "10.0.1.1", "10.0.9.9": "10.0.0.1", "1.2.3.4": "10.0.0.1"} {
-		got, ok := pick(words, []Interface{eth}, netip.MustParseAddr(preferred))
-		if !ok || got.String() != want {
-			t.Errorf("preferring %s: %v, %v; want %s", preferred, got, ok, want)
-		}
-	}
-	if got, ok := pick(words, nil, netip.Addr{}); ok {
-		t.Errorf("of no interface: %v", got)
-	}
-}
-
-func TestTheBootClockOnlyGrowsAndTheBootHasAName(t *testing.T) {
-	a := BootClock()
-	if b := BootClock(); a <= 0 || b < a {
-		t.Fatalf("%v, then %v", a, b)
-	}
-	if id, err := BootID(); err != nil || len(id) != 36 {
-		t.Fatalf("%q, %v", id, err)
 	}
 }

@@ -145,7 +145,7 @@ func PeerOf(c *net.UnixConn) (Peer, error) {
 		return Peer{}, err
 	}
 	var p Peer
-	err = control(raw, func(fd int) error {
+	err = Control(raw, func(fd int) error {
 		cred, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
 		if err != nil {
 			return fmt.Errorf("SO_PEERCRED: %w", err)
@@ -178,13 +178,4 @@ func peerGroups(fd int) ([]int, error) {
 			return groups, nil
 		}
 	}
-}
-
-// Reason strips the words that Go puts before the kernel's.
-func Reason(err error) error {
-	var errno unix.Errno
-	if errors.As(err, &errno) {
-		return errno
-	}
-	return err
 }

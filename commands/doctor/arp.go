@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"hb/netutil"
+	"hb/netutil/address"
 )
 
 // askARP finds out which machines on the local networks answer for the addresses of this
@@ -30,7 +30,7 @@ func (g *gathering) askARP() {
 		if link.Loopback || !link.Up || len(near) == 0 {
 			continue
 		}
-		if owners, err := netutil.ARPOwners(link.Name, near); err == nil {
+		if owners, err := address.ARPOwners(link.Name, near); err == nil {
 			maps.Copy(g.facts.ARP, owners)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"hb/commands/doctor/judge"
 	"hb/core"
 	"hb/core/config"
+	"hb/core/linux"
 	"hb/core/trust/pki"
-	"hb/netutil"
 )
 
 // Plan says what to look at.
@@ -118,7 +118,7 @@ func (g *gathering) lookAtToken() {
 
 // UserName is a user's name, or number.
 func UserName(uid int) string {
-	if u, err := netutil.FindUser(strconv.Itoa(uid)); err == nil {
+	if u, err := linux.FindUser(strconv.Itoa(uid)); err == nil {
 		return u.Username
 	}
 	return "user " + strconv.Itoa(uid)

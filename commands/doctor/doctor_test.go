@@ -17,7 +17,8 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/datagram"
+	"hb/netutil/stream"
 )
 
 func TestOnlyChainsThatCanDropWhatComesInAreNamed(t *testing.T) {
@@ -64,12 +65,12 @@ func TestWhoHasAPortIsNamed(t *testing.T) {
 	}
 	defer l.Close()
 	at := l.Addr().(*net.TCPAddr).AddrPort()
-	_, err = netutil.ListenTCP(at)
+	_, err = stream.Listen(at)
 	got := portFact("TCP", at, err)
 	if got.State != "taken" || !strings.HasPrefix(got.Holder, "process ") || !strings.Contains(got.Holder, "doctor") {
 		t.Errorf("got %+v", got)
 	}
-	_, err = netutil.ListenUDP(netip.MustParseAddrPort("203.0.113.9:7117"))
+	_, err = datagram.ListenUDP(netip.MustParseAddrPort("203.0.113.9:7117"))
 	if got := portFact("UDP", at, err); got.State != "absent" {
 		t.Errorf("got %+v", got)
 	}

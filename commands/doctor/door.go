@@ -10,9 +10,12 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/core/enroll"
+	"hb/core/linux"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil"
+	"hb/netutil/datagram"
+	"hb/netutil/stream"
 )
 
 const (
@@ -96,7 +99,7 @@ func (g *gathering) tryConnection(ctx context.Context, d *judge.Door) {
 func reach(ctx context.Context, addr string) (conn net.Conn, how string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialLimit)
 	defer cancel()
-	if conn, err = netutil.DialTCP(ctx, addr); err == nil {
+	if conn, err = stream.Dial(ctx, addr); err == nil {
 		return conn, "open", nil
 	}
 	var dns *net.DNSError
@@ -111,7 +114,7 @@ func reach(ctx context.Context, addr string) (conn net.Conn, how string, err err
 	default:
 		how = "unreachable"
 	}
-	return nil, how, netutil.Reason(err)
+	return nil, how, linux.Errno(err)
 }
 
 // callAt calls a node at its port for beacons: whether it answers by UDP. Strangers
@@ -131,7 +134,7 @@ func (g *gathering) callAt(ctx context.Context, addr string) string {
 	if to.Addr().Is4() {
 		from = netip.IPv4Unspecified()
 	}
-	socket, err := netutil.ListenUDP(netip.AddrPortFrom(from, 0))
+	socket, err := datagram.ListenUDP(netip.AddrPortFrom(from, 0))
 	if err != nil {
 		return ""
 	}
@@ -152,7 +155,7 @@ func (g *gathering) callAt(ctx context.Context, addr string) string {
 }
 
 // hear waits for an answer to a call, until the socket is closed.
-func hear(socket *netutil.UDP) string {
+func hear(socket *datagram.UDP) string {
 	for {
 		got, err := socket.Read()
 		var p wire.Packet

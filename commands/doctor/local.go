@@ -24,10 +24,10 @@ import (
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/files/space"
+	"hb/core/linux"
 	"hb/core/proc"
 	"hb/core/tasks/runnerd"
 	"hb/core/trust/pki"
-	"hb/netutil"
 )
 
 // syncTries is how many small writes are synced.
@@ -75,7 +75,7 @@ func (g *gathering) lookAtData() {
 	}
 	d.Sync, d.Worst, err = timeSync(at, syncTries)
 	if err != nil {
-		d.SyncFault = netutil.Reason(err).Error()
+		d.SyncFault = linux.Errno(err).Error()
 	}
 }
 
@@ -217,7 +217,7 @@ func (g *gathering) lookAtTasks() {
 
 // isUser says whether a user is there, by name or number.
 func isUser(name string) bool {
-	_, err := netutil.FindUser(name)
+	_, err := linux.FindUser(name)
 	return err == nil
 }
 

@@ -15,8 +15,12 @@ import (
 	"hb/commands/doctor/judge"
 	"hb/core"
 	"hb/core/config"
+	"hb/core/linux"
 	"hb/core/wire"
 	"hb/netutil"
+	"hb/netutil/address"
+	"hb/netutil/datagram"
+	"hb/netutil/stream"
 )
 
 // inboundLimit is how long a datagram to oneself is waited for.
@@ -57,7 +61,7 @@ func (g *gathering) lookAtPorts() {
 		if err != nil || at.Port() == 0 {
 			continue
 		}
-		tcp, err := netutil.ListenTCP(at)
+		tcp, err := stream.Listen(at)
 		if err == nil {
 			tcp.Close()
 		}
@@ -66,7 +70,7 @@ func (g *gathering) lookAtPorts() {
 		if fact.State == "absent" { // the address is, for UDP as well
 			continue
 		}
-		udp, err := netutil.ListenUDP(at)
+		udp, err := datagram.ListenUDP(at)
 		if err == nil {
 			udp.Close()
 		}
@@ -95,7 +99,7 @@ func portFact(protocol string, at netip.AddrPort, err error) judge.Port {
 	default:
 		p.State = "other"
 	}
-	p.Detail = netutil.Reason(err).Error()
+	p.Detail = linux.Errno(err).Error()
 	return p
 }
 
@@ -131,7 +135,7 @@ func (g *gathering) lookAtAddress() {
 	if err != nil {
 		var dns *net.DNSError
 		if !errors.As(err, &dns) { // that is told of the name
-			a.RouteFault = netutil.Reason(err).Error()
+			a.RouteFault = linux.Errno(err).Error()
 		}
 		return
 	}
@@ -146,13 +150,13 @@ func (g *gathering) chosenAddress() (netip.AddrPort, string) {
 			return at, ""
 		}
 	}
-	wanted := netutil.Wanted{Only: g.Config.Node.Interface, IPv4: g.hearsIPv4Only()}
+	wanted := address.Wanted{Only: g.Config.Node.Interface, IPv4: g.hearsIPv4Only()}
 	for _, seed := range g.Config.Cluster.Seeds {
 		if at, err := netip.ParseAddrPort(seed); err == nil {
 			wanted.Toward = append(wanted.Toward, at.Addr())
 		}
 	}
-	best, err := netutil.Advertise(wanted)
+	best, err := address.Advertise(wanted)
 	if err != nil {
 		return netip.AddrPort{}, err.Error()
 	}
@@ -204,7 +208,7 @@ func (g *gathering) tryInbound() {
 				continue
 			}
 			all = append(all, func() {
-				heard, err := netutil.HearsItself(port, group, link, censusCall(), inboundLimit)
+				heard, err := datagram.PassesFirewall(port, group, link, censusCall(), inboundLimit)
 				if err == nil { // else somebody has the port, which is told elsewhere
 					results[i*len(ports)+j] = &judge.Inbound{Interface: link.Name, Port: port, Heard: heard}
 				}

@@ -15,6 +15,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/linux"
 	"hb/netutil"
 )
 
@@ -98,7 +99,7 @@ func tryPath(path string) (s judge.Socket, pid, uid int) {
 	case errors.Is(err, syscall.EAGAIN):
 		s.State = "hangs"
 	}
-	s.Detail = netutil.Reason(err).Error()
+	s.Detail = linux.Errno(err).Error()
 	return s, 0, uid
 }
 

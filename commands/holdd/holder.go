@@ -15,7 +15,7 @@ import (
 	"hb/core/locks/hold"
 	"hb/core/locks/lease"
 	"hb/core/proc"
-	"hb/netutil"
+	"hb/netutil/address"
 )
 
 // A Program is what runs in one role.
@@ -32,7 +32,7 @@ type Config struct {
 
 	Programs  [hold.Roles]Program
 	Env       []string // added to the environment of the programs
-	Addresses []*netutil.Shared
+	Addresses []*address.Shared
 
 	// Notify is signal.Notify for the signals that the user has not ignored.
 	Notify func(chan<- os.Signal, ...syscall.Signal)
@@ -163,13 +163,13 @@ func (h *holder) carry(f hold.Effect) {
 func (h *holder) carryAddress(f hold.Effect) {
 	switch f := f.(type) {
 	case hold.CheckLink:
-		h.answer(hold.Link{Problem: text(h.eachAddress((*netutil.Shared).Check))})
+		h.answer(hold.Link{Problem: text(h.eachAddress((*address.Shared).Check))})
 	case hold.Probe:
 		h.probe()
 	case hold.SetAddress:
 		h.setAddresses(f.Until)
 	case hold.Announce:
-		h.warn(h.eachAddress((*netutil.Shared).Announce))
+		h.warn(h.eachAddress((*address.Shared).Announce))
 	case hold.RemoveAddress:
 		for _, a := range h.Addresses {
 			h.warn(a.Remove())
@@ -180,7 +180,7 @@ func (h *holder) carryAddress(f hold.Effect) {
 }
 
 // eachAddress calls f for the addresses until it fails.
-func (h *holder) eachAddress(f func(*netutil.Shared) error) error {
+func (h *holder) eachAddress(f func(*address.Shared) error) error {
 	for _, a := range h.Addresses {
 		if err := f(a); err != nil {
 			return err
@@ -207,12 +207,12 @@ func (h *holder) probe() {
 
 func (h *holder) setAddresses(until core.Instant) {
 	all := true
-	err := h.eachAddress(func(a *netutil.Shared) error {
+	err := h.eachAddress(func(a *address.Shared) error {
 		usable, err := a.Set(until.Sub(lease.Now()))
 		all = all && usable
 		return err
 	})
-	if errors.As(err, new(netutil.LinkError)) {
+	if errors.As(err, new(address.LinkError)) {
 		h.answer(hold.Link{Problem: err.Error()})
 	} else {
 		h.answer(hold.AddressSet{Usable: all, Problem: text(err)})

@@ -17,6 +17,7 @@ import (
 	"hb/core/config"
 	"hb/core/wire"
 	"hb/netutil"
+	"hb/netutil/datagram"
 )
 
 const (
@@ -65,7 +66,7 @@ func PrintLAN(c *console.Console, nodes []LANNode) error {
 }
 
 // openCensus opens a socket as the configuration says.
-func openCensus(conf *config.Config) (*netutil.Beacon, error) {
+func openCensus(conf *config.Config) (*datagram.Beacon, error) {
 	on, err := netutil.Interfaces(conf.Node.Interface)
 	if err != nil {
 		return nil, core.Faultf(core.CodeUsage, "%v", err)
@@ -76,7 +77,7 @@ func openCensus(conf *config.Config) (*netutil.Beacon, error) {
 			return nil, core.Faultf(core.CodeUsage, "discover.multicast = %q: %v", conf.Discover.Multicast, err)
 		}
 	}
-	beacon, err := netutil.CallBeacon(conf.Discover.Port, group, on)
+	beacon, err := datagram.DialBeacon(conf.Discover.Port, group, on)
 	if err != nil {
 		return nil, core.Faultf(core.CodeIO, "cannot send to the local network: %v", err)
 	}

@@ -19,8 +19,8 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/items"
+	"hb/core/linux"
 	"hb/core/text/textfile"
-	"hb/netutil"
 )
 
 // maxScheduleFile is more than as many schedules take as a cluster may have, with room for
@@ -52,7 +52,7 @@ func (c *Command) ReadFile(name string) (*File, error) {
 		data, err = textfile.Read(name, maxScheduleFile)
 	}
 	if err != nil {
-		return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", f.name, netutil.Reason(err))
+		return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", f.name, linux.Errno(err))
 	}
 	return f, f.parse(data)
 }

@@ -14,9 +14,9 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/text/cron"
 	"hb/core/text/textfile"
-	"hb/netutil"
 )
 
 // maxCrontab is the size of the largest crontab that is read.
@@ -87,7 +87,7 @@ func readCrontab(c *console.Console, path string) (string, error) {
 		data, err = textfile.Read(path, maxCrontab)
 	}
 	if err != nil {
-		return "", core.Faultf(core.CodeIO, "cannot read %s: %v", path, netutil.Reason(err))
+		return "", core.Faultf(core.CodeIO, "cannot read %s: %v", path, linux.Errno(err))
 	}
 	return strings.TrimPrefix(string(textfile.UnixLines(data)), "\ufeff"), nil
 }
@@ -163,7 +163,7 @@ func namesUsers(text string) bool {
 	entries, _ := cron.ParseTable(text, true)
 	lead := 0
 	for _, e := range entries {
-		_, unknown := netutil.FindUser(e.User)
+		_, unknown := linux.FindUser(e.User)
 		_, missing := exec.LookPath(e.User)
 		program := missing == nil || strings.Contains(e.User, "/") || slices.Contains(shellWords, e.User)
 		switch {
@@ -198,7 +198,7 @@ func (conv *conversion) placeTasks(file string) error {
 	case text == "":
 	case file != "":
 		if err := writeTasks(file, text, conv.private); err != nil {
-			return core.Faultf(core.CodeIO, "cannot write %s: %v", file, netutil.Reason(err))
+			return core.Faultf(core.CodeIO, "cannot write %s: %v", file, linux.Errno(err))
 		}
 		conv.note("put %s into /etc/hb/hb.d on the members that shall run these jobs, and reload hb there", file)
 		if conv.private {

@@ -12,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
+	"hb/core/linux"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -150,7 +151,7 @@ func userID(name string) (int, error) {
 	if id, err := strconv.Atoi(name); err == nil {
 		return id, nil
 	}
-	u, err := netutil.FindUser(name)
+	u, err := linux.FindUser(name)
 	if err != nil {
 		return 0, fmt.Errorf("there is no user %s", name)
 	}
@@ -161,7 +162,7 @@ func groupID(name string) (int, error) {
 	if id, err := strconv.Atoi(name); err == nil {
 		return id, nil
 	}
-	g, err := netutil.FindGroup(name)
+	g, err := linux.FindGroup(name)
 	if err != nil {
 		return 0, fmt.Errorf("there is no group %s", name)
 	}
@@ -224,5 +225,5 @@ func (g *gate) runsAs(uid int, spec *wire.Spec) bool {
 	case len(spec.GetArgv()) > 0 || user == "":
 		return uid == g.tasks()
 	}
-	return user == strconv.Itoa(uid) || user == netutil.UserName(uid)
+	return user == strconv.Itoa(uid) || user == linux.UserName(uid)
 }

@@ -18,6 +18,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
+	"hb/core/linux"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -169,7 +170,7 @@ func TestUsersGetWhatTheyAreAllowed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := askAs(t, program, o.Config.Node.Socket, &syscall.Credential{Uid: outsider, Gid: outsider}); !strings.HasPrefix(got, nothing+"\nuser "+netutil.UserName(outsider)+" has no rights on this node\n") {
+	if got := askAs(t, program, o.Config.Node.Socket, &syscall.Credential{Uid: outsider, Gid: outsider}); !strings.HasPrefix(got, nothing+"\nuser "+linux.UserName(outsider)+" has no rights on this node\n") {
 		t.Errorf("an outsider at an open socket: %q", got)
 	}
 	if got := askAs(t, program, o.Config.Node.Socket, &syscall.Credential{Uid: admin, Gid: 100}); !strings.HasPrefix(got, all) {

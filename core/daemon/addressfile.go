@@ -11,7 +11,7 @@ import (
 
 	"hb/core/config"
 	"hb/core/files/replace"
-	"hb/netutil"
+	"hb/netutil/address"
 )
 
 // An addressFile keeps an addressRecord for the node's next start. The record holds only for
@@ -22,7 +22,7 @@ type addressFile struct{ path, seeds string }
 // An addressRecord is what a node remembers of its addresses.
 type addressRecord struct {
 	Proven netip.Addr    `json:"-"` // where members have last reached it
-	Homes  netutil.Homes `json:"homes"`
+	Homes  address.Homes `json:"homes"`
 	Move   addressMove   `json:"move"` // the last one
 }
 

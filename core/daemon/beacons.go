@@ -6,15 +6,16 @@ import (
 	"sync/atomic"
 
 	"hb/netutil"
+	"hb/netutil/datagram"
 )
 
 // beacons are the socket for beacons. It is for the interfaces and addresses that the
 // machine has, and opened anew when those are others.
 type beacons struct {
-	listen func([]netutil.Interface) (*netutil.Beacon, error)
+	listen func([]netutil.Interface) (*datagram.Beacon, error)
 	only   []string // interfaces; empty: all
 	// socket is nil while no interface can broadcast, on those that it was opened for.
-	socket atomic.Pointer[netutil.Beacon]
+	socket atomic.Pointer[datagram.Beacon]
 	on     string
 	opened chan struct{} // by whom the reader is told of another
 }
@@ -23,7 +24,7 @@ type beacons struct {
 func newBeacons(o *Options) *beacons {
 	group, _ := netip.ParseAddr(o.Config.Discover.Multicast) // invalid: none
 	port := o.Config.Discover.Port
-	listen := func(on []netutil.Interface) (*netutil.Beacon, error) { return netutil.ListenBeacon(port, group, on) }
+	listen := func(on []netutil.Interface) (*datagram.Beacon, error) { return datagram.ListenBeacon(port, group, on) }
 	return &beacons{listen: listen, only: o.Config.Node.Interface, opened: make(chan struct{}, 1)}
 }
 
@@ -31,7 +32,7 @@ func newBeacons(o *Options) *beacons {
 // their prefix has changed.
 func newBeacons6(o *Options) *beacons {
 	b, port := newBeacons(o), o.Config.Discover.Port
-	b.listen = func(on []netutil.Interface) (*netutil.Beacon, error) { return netutil.ListenBeacon6(port, on) }
+	b.listen = func(on []netutil.Interface) (*datagram.Beacon, error) { return datagram.ListenBeacon6(port, on) }
 	return b
 }
 
@@ -69,7 +70,7 @@ func (b *beacons) send(data []byte) {
 }
 
 // read has each socket read until it is closed, and goes on with the next.
-func (b *beacons) read(done <-chan struct{}, from func(next func() (netutil.Received, error))) {
+func (b *beacons) read(done <-chan struct{}, from func(next func() (datagram.Received, error))) {
 	for {
 		select {
 		case <-b.opened:

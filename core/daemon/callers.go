@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/control"
+	"hb/core/linux"
 	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
@@ -38,7 +39,7 @@ func (d *daemon) judgeCaller(conn net.Conn) control.Caller {
 	})
 	return control.Caller{
 		Right: g.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: g.ownersOnly,
-		Name:   sync.OnceValue(func() string { return netutil.UserName(peer.UID) }),
+		Name:   sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
 		Output: g.open || slices.ContainsFunc(g.output, func(has grant) bool { return has.means(peer) }),
 		TaskOf: submitter,
 		RunsAs: func(spec *wire.Spec) bool {
@@ -133,6 +134,6 @@ func (l *refusalLog) endPeriod(uid int, log func(string)) {
 	delete(l.counts, uid)
 	l.mu.Unlock()
 	if more > 0 {
-		log(fmt.Sprintf("user %s was refused %d more times in the last minute", netutil.UserName(uid), more))
+		log(fmt.Sprintf("user %s was refused %d more times in the last minute", linux.UserName(uid), more))
 	}
 }

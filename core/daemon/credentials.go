@@ -10,7 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/trust/pki"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // credentials are the node's, as they stand: they are renewed while it runs.
@@ -54,13 +54,13 @@ func (c *credentials) set(to *pki.Credentials) {
 }
 
 // guard keeps everybody else off the streams; nil without credentials.
-func (c *credentials) guard() *netutil.Guard {
+func (c *credentials) guard() *stream.Guard {
 	if c == nil {
 		return nil
 	}
-	return netutil.NewGuard(pki.ProtoStream, pki.ProtoJoin, func() (netutil.Credentials, error) {
+	return stream.NewGuard(pki.ProtoStream, pki.ProtoJoin, func() (stream.Credentials, error) {
 		s := c.now.Load()
-		return netutil.Credentials{
+		return stream.Credentials{
 			Certificate: s.certificate, Authority: s.authority,
 			ServerName: pki.ServerName(s.Identity.Cluster, 0), Recognise: s.recognise,
 		}, nil
@@ -68,7 +68,7 @@ func (c *credentials) guard() *netutil.Guard {
 }
 
 // recognise says which member of the cluster a certificate of its authority is of.
-func (s *shown) recognise(leaf *x509.Certificate) (netutil.PeerID, error) {
+func (s *shown) recognise(leaf *x509.Certificate) (stream.PeerID, error) {
 	id, err := pki.IdentityOf(leaf)
 	switch {
 	case err != nil:
@@ -76,7 +76,7 @@ func (s *shown) recognise(leaf *x509.Certificate) (netutil.PeerID, error) {
 	case id.Cluster != s.Identity.Cluster:
 		return 0, errOtherCluster
 	}
-	return netutil.PeerID(id.Node), nil
+	return stream.PeerID(id.Node), nil
 }
 
 var errOtherCluster = errors.New("its certificate is for another cluster")

@@ -12,7 +12,7 @@ import (
 	"hb/core/node"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // ca is a cluster's authority, for tests.
@@ -50,7 +50,7 @@ func (a *ca) member(id core.NodeID, cluster core.ClusterID, made time.Time) *pki
 	return own
 }
 
-func guardOf(own *pki.Credentials) *netutil.Guard {
+func guardOf(own *pki.Credentials) *stream.Guard {
 	c := &credentials{}
 	c.set(own)
 	return c.guard()
@@ -67,7 +67,7 @@ func TestFramesOfMembersAloneReachTheLoop(t *testing.T) {
 	to := here.tcp[0].Addr().(*net.TCPAddr).AddrPort()
 	for _, c := range []struct {
 		name  string
-		guard *netutil.Guard
+		guard *stream.Guard
 	}{
 		{"no certificate, and no TLS", nil},
 		{"a foreign authority's", guardOf(foreign.member(member, ours, time.Now()))},
@@ -77,7 +77,7 @@ func TestFramesOfMembersAloneReachTheLoop(t *testing.T) {
 		{"one that was revoked", guardOf(a.member(revoked, ours, time.Now()))},
 	} {
 		lost := make(chan bool, 10_000)
-		p := netutil.NewPool(c.guard, func(_ netip.AddrPort, refused bool) { lost <- refused })
+		p := stream.NewPool(c.guard, func(_ netip.AddrPort, refused bool) { lost <- refused })
 		for _, frame := range oneOfEach() {
 			p.Send(to, frame)
 		}

@@ -16,11 +16,11 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/store"
 	"hb/core/control"
+	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/retention"
 	"hb/core/taskfiles"
-	"hb/netutil"
 )
 
 const (
@@ -88,7 +88,7 @@ func Run(ctx context.Context, o Options) error {
 // nothing that was promised is lost.
 func (d *daemon) run(ctx context.Context) *core.Fault {
 	if tuned() {
-		netutil.RelaxWatcher()
+		linux.RelaxSysmon()
 	}
 	var logging, writing sync.WaitGroup
 	logging.Go(func() { d.logger.run(d.options.Log) })
@@ -311,8 +311,8 @@ func (d *daemon) serveClients() *http.Server {
 		IdleTimeout:       30 * time.Second,
 		ErrorLog:          log.New(&complaints{log: d.logger.line, told: strangers{}}, "", 0),
 	}
-	limited := control.Limit(server, d.socket, min(max(netutil.OpenFiles()/4, fewestClients), mostClients), d.judgeCaller)
-	limited.Sessions = min(max(netutil.OpenFiles()/4-mostClients, 0), mostClients)
+	limited := control.Limit(server, d.socket, min(max(linux.MaxOpenFiles()/4, fewestClients), mostClients), d.judgeCaller)
+	limited.Sessions = min(max(linux.MaxOpenFiles()/4-mostClients, 0), mostClients)
 	d.callers.listener.Store(limited)
 	var socket net.Listener = limited
 	if tuned() {
@@ -337,7 +337,7 @@ func closeServer(server *http.Server) {
 }
 
 // now reads the machine's clock, the only one the node goes by.
-func now() core.Instant { return core.Instant(netutil.BootClock()) }
+func now() core.Instant { return core.Instant(linux.BootClock()) }
 
 // wallOffset is the wall clock minus the machine's.
-func wallOffset() time.Duration { return time.Duration(time.Now().UnixNano()) - netutil.BootClock() }
+func wallOffset() time.Duration { return time.Duration(time.Now().UnixNano()) - linux.BootClock() }

@@ -17,11 +17,11 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
+	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // definitions are what may be run here. Whatever other members or the log say,
@@ -67,7 +67,7 @@ func openDefinitions(o *Options, log func(bool, string)) definitions {
 	d := definitions{
 		free: o.Config.Node.AllowExec || o.Dev, into: o.Config.Copy.Into, byName: map[string]*definition{}, has: hasOf(&o.Config),
 		once: o.Config.Node.RunOnce, reboot: o.Config.Node.Reboot, setuid: o.Config.Node.AllowSetuid,
-		owner: netutil.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly,
+		owner: linux.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly,
 	}
 	if o.Config.Output.Keep != ledger.DefaultKeep {
 		d.keep = o.Config.Output.Keep
@@ -115,7 +115,7 @@ func ownAccount() account { return account{env: userVariables()} }
 
 // accountOf finds a user by name or number.
 func accountOf(name string) account {
-	u, err := netutil.FindUser(name)
+	u, err := linux.FindUser(name)
 	if err != nil {
 		return account{bad: fmt.Errorf("has no user %s: useradd --system %s", name, name)}
 	}
@@ -125,7 +125,7 @@ func accountOf(name string) account {
 	if os.Geteuid() != 0 {
 		return account{bad: fmt.Errorf("cannot run tasks as %s: root does not run its node", name)}
 	}
-	groups, err := netutil.GroupsOf(u)
+	groups, err := linux.GroupsOf(u)
 	if err != nil {
 		return account{bad: fmt.Errorf("cannot find the groups of the user %s: %w", name, err)}
 	}

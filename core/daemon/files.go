@@ -18,7 +18,7 @@ import (
 	"hb/core/taskfiles"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // giveBackAfter is how long an attempt whose files did not arrive stays here. If it were given back
@@ -57,7 +57,7 @@ func newFiles(dataDir string, d *daemon) *files {
 	})
 	return &files{
 		Manager: d.Manager, dataDir: dataDir, fetcher: d.Fetcher, tell: d.queue.tell, log: d.logger.line, ctx: d.ctx, spawn: d.group.Go,
-		relay: &netutil.Relay{Guard: d.network.guard, Member: d.memberAt, Ends: d.network.tunnels, Context: d.ctx},
+		relay: &stream.Relay{Guard: d.network.guard, Member: d.memberAt, Ends: d.network.tunnels, Context: d.ctx},
 		sweep: func(bytes, inodes int64) error { return d.sweeper.MakeRoom(bytes, inodes) },
 	}
 }

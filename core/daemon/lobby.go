@@ -110,7 +110,7 @@ func (d *daemon) openLobby() (*lobby, *core.Fault) {
 // tell says what the node waits for, once.
 func (l *lobby) tell(prefix string, fault *core.Fault) {
 	if l.herald.every > 0 {
-		_ = l.herald.to.Offer("WATCHDOG=1")
+		_ = l.herald.to.TrySend("WATCHDOG=1")
 	}
 	text := prefix + fault.Message
 	if l.why.Load().Message == text {

@@ -13,9 +13,12 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/trust/pki"
 	"hb/netutil"
+	"hb/netutil/datagram"
+	"hb/netutil/stream"
 )
 
 // freePortTries is how often another free port is looked for when one that TCP
@@ -24,18 +27,18 @@ const freePortTries = 32
 
 // network is every socket but the local one.
 type network struct {
-	udp     []*netutil.UDP
+	udp     []*datagram.UDP
 	tcp     []net.Listener
 	beacons []*beacons // one for each address family; none: neither sends nor hears beacons
-	pool    *netutil.Pool
-	answer  *netutil.Pool                    // to strangers
-	relayed map[netip.AddrPort]*netutil.Pool // by relay
+	pool    *stream.Pool
+	answer  *stream.Pool                    // to strangers
+	relayed map[netip.AddrPort]*stream.Pool // by relay
 	routes  *routes
-	tunnels *netutil.Calls // those that end here
+	tunnels *stream.Calls // those that end here
 	queue   *queue
 	figures *figures
-	guard   *netutil.Guard // of all streams; nil: they are in the clear
-	calls   *netutil.Calls // for the server that other members call
+	guard   *stream.Guard // of all streams; nil: they are in the clear
+	calls   *stream.Calls // for the server that other members call
 	// stranger answers whoever has no certificate.
 	stranger func(context.Context, netip.AddrPort, *tls.Conn) error
 	log      func(warn bool, text string)
@@ -60,12 +63,12 @@ func (n *network) listen(bind []netip.AddrPort) *core.Fault {
 
 func (n *network) listenOne(at netip.AddrPort) (port uint16, fault *core.Fault) {
 	for try := 1; ; try++ {
-		tcp, err := netutil.ListenTCP(at)
+		tcp, err := stream.Listen(at)
 		if err != nil {
 			return 0, bindFault("TCP", at, err)
 		}
 		real := netip.AddrPortFrom(at.Addr(), tcp.Addr().(*net.TCPAddr).AddrPort().Port())
-		udp, err := netutil.ListenUDP(real)
+		udp, err := datagram.ListenUDP(real)
 		if err == nil {
 			n.tcp, n.udp = append(n.tcp, tcp), append(n.udp, udp)
 			return real.Port(), nil
@@ -87,10 +90,10 @@ func bindFault(protocol string, at netip.AddrPort, err error) *core.Fault {
 		return core.Faultf(core.CodeBusy, "cannot listen on %v: this machine has no such address", at).
 			WithHint("ip addr lists its addresses")
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		return core.Faultf(core.CodeDenied, "cannot listen on %s port %v: %v", protocol, at, netutil.Reason(err)).
+		return core.Faultf(core.CodeDenied, "cannot listen on %s port %v: %v", protocol, at, linux.Errno(err)).
 			WithHint("ports below 1024 need root; choose a higher one with --bind")
 	}
-	return core.Faultf(core.CodeIO, "cannot listen on %s port %v: %v", protocol, at, netutil.Reason(err))
+	return core.Faultf(core.CodeIO, "cannot listen on %s port %v: %v", protocol, at, linux.Errno(err))
 }
 
 // serve brings everything that arrives to the queue until the sockets close.
@@ -99,7 +102,7 @@ func (n *network) serve(ctx context.Context, spawn func(func())) {
 		spawn(func() { n.read(udp.Read, false) })
 	}
 	for _, b := range n.beacons {
-		spawn(func() { b.read(ctx.Done(), func(next func() (netutil.Received, error)) { n.read(next, true) }) })
+		spawn(func() { b.read(ctx.Done(), func(next func() (datagram.Received, error)) { n.read(next, true) }) })
 	}
 	for _, tcp := range append(slices.Clone(n.tcp), n.tunnels) {
 		told := strangers{}
@@ -116,7 +119,7 @@ func (n *network) serve(ctx context.Context, spawn func(func())) {
 			}
 		})
 		reject := func(from netip.AddrPort, why error) {
-			if barred := (*netutil.Barred)(nil); errors.As(why, &barred) {
+			if barred := (*stream.Barred)(nil); errors.As(why, &barred) {
 				n.queue.offer(node.Knocked{Peer: core.NodeID(barred.Peer)})
 			}
 			select {
@@ -126,9 +129,9 @@ func (n *network) serve(ctx context.Context, spawn func(func())) {
 		}
 		spawn(func() {
 			defer close(rejected)
-			err := netutil.Serve(ctx, tcp, netutil.Incoming{
+			err := stream.Serve(ctx, tcp, stream.Incoming{
 				Guard: n.guard, Calls: n.calls,
-				Stranger: func(ctx context.Context, from netip.AddrPort, conn *tls.Conn) {
+				Anonymous: func(ctx context.Context, from netip.AddrPort, conn *tls.Conn) {
 					if err := n.stranger(ctx, from, conn); err != nil && ctx.Err() == nil {
 						reject(from, err)
 					}
@@ -143,7 +146,7 @@ func (n *network) serve(ctx context.Context, spawn func(func())) {
 }
 
 // deliver brings a frame to the queue, and waits until there is room.
-func (n *network) deliver(a netutil.Arrival) bool {
+func (n *network) deliver(a stream.Arrival) bool {
 	n.figures.framesIn.add(len(a.Frame))
 	return n.queue.put(input{ev: node.Frame{From: a.From, Peer: core.NodeID(a.Peer), Key: a.Key, Data: a.Frame}, done: a.Done})
 }
@@ -156,7 +159,7 @@ type refusedStream struct {
 
 // read moves datagrams to the queue; with no room there they are lost, as they
 // would be in the kernel.
-func (n *network) read(next func() (netutil.Received, error), beacon bool) {
+func (n *network) read(next func() (datagram.Received, error), beacon bool) {
 	for {
 		got, err := next()
 		switch {
@@ -186,20 +189,20 @@ func (n *network) openPools() {
 		n.guard.Answers = pki.ProtoAnswers
 	}
 	lost := func(to netip.AddrPort, refused bool) { n.queue.tell(node.StreamLost{To: to, Refused: refused}) }
-	n.pool, n.answer = netutil.NewPool(n.guard, lost), netutil.NewAnswers(n.guard, mostStrangers, lost)
-	n.pool.Call(func(at netip.AddrPort) { n.queue.tell(node.Undialled{To: at}) })
+	n.pool, n.answer = stream.NewPool(n.guard, lost), stream.NewAnswers(n.guard, mostStrangers, lost)
+	n.pool.OnUnreachable(func(at netip.AddrPort) { n.queue.tell(node.Undialled{To: at}) })
 	n.pool.OnDial(func(to netip.AddrPort) { n.queue.offer(node.Dialled{To: to}) })
 	n.pool.OnStall(func(to netip.AddrPort) { n.queue.offer(node.Stalled{To: to}) })
-	n.relayed, n.routes = map[netip.AddrPort]*netutil.Pool{}, &routes{guard: n.guard, tell: n.queue.tell}
-	n.tunnels = netutil.NewCalls(&net.TCPAddr{})
-	n.pool.Hear(netutil.Incoming{Guard: n.guard, Deliver: n.deliver})
+	n.relayed, n.routes = map[netip.AddrPort]*stream.Pool{}, &routes{guard: n.guard, tell: n.queue.tell}
+	n.tunnels = stream.NewCalls(&net.TCPAddr{})
+	n.pool.ReadAnswers(stream.Incoming{Guard: n.guard, Deliver: n.deliver})
 }
 
 // through returns the pool for streams through a relay.
-func (n *network) through(via netip.AddrPort) *netutil.Pool {
+func (n *network) through(via netip.AddrPort) *stream.Pool {
 	pool := n.relayed[via]
 	if pool == nil {
-		pool = netutil.NewRelayed(n.guard, via, func(to netip.AddrPort, _ bool) { n.queue.tell(node.StreamLost{To: to, Via: via}) })
+		pool = stream.NewRelayed(n.guard, via, func(to netip.AddrPort, _ bool) { n.queue.tell(node.StreamLost{To: to, Via: via}) })
 		pool.OnStall(func(to netip.AddrPort) { n.queue.offer(node.Stalled{To: to, Via: via}) })
 		n.relayed[via] = pool
 	}
@@ -209,7 +212,7 @@ func (n *network) through(via netip.AddrPort) *netutil.Pool {
 // bar ends the streams of a node that was forgotten, and lets none begin.
 func (n *network) bar(id core.NodeID) {
 	if n.guard != nil {
-		n.guard.Bar(netutil.PeerID(id))
+		n.guard.Bar(stream.PeerID(id))
 	}
 }
 
@@ -258,8 +261,8 @@ func (n *network) send(to netip.AddrPort, data []byte) {
 
 // source chooses the socket to send from: one that can reach the address's
 // kind, if there is a choice.
-func (n *network) source(to netip.Addr) *netutil.UDP {
-	var best *netutil.UDP
+func (n *network) source(to netip.Addr) *datagram.UDP {
+	var best *datagram.UDP
 	for _, udp := range n.udp {
 		at := udp.Addr().Addr()
 		switch {

@@ -13,12 +13,13 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/datagram"
+	"hb/netutil/stream"
 )
 
 func TestWhatAFrameMayWeighIsFourTimesTheLongest(t *testing.T) {
-	if wire.MaxWeight != 4*netutil.MaxFrame {
-		t.Errorf("a message may take %d bytes, and the longest frame is of %d", wire.MaxWeight, netutil.MaxFrame)
+	if wire.MaxWeight != 4*stream.MaxFrame {
+		t.Errorf("a message may take %d bytes, and the longest frame is of %d", wire.MaxWeight, stream.MaxFrame)
 	}
 }
 
@@ -29,7 +30,7 @@ func wired(t *testing.T, bind ...string) (*network, <-chan input) {
 }
 
 // wiredBehind is wired, behind a guard.
-func wiredBehind(t *testing.T, g *netutil.Guard, bind ...string) (*network, <-chan input) {
+func wiredBehind(t *testing.T, g *stream.Guard, bind ...string) (*network, <-chan input) {
 	t.Helper()
 	q := newQueue()
 	q.datagrams = q.in // one channel to read
@@ -74,7 +75,7 @@ func TestDatagramsAndFramesCrossAndKnowTheirSender(t *testing.T) {
 
 func TestWhoeverIsNotThereIsReported(t *testing.T) {
 	a, heard := wired(t, "127.0.0.1:0")
-	gone, err := netutil.ListenUDP(netip.MustParseAddrPort("127.0.0.1:0"))
+	gone, err := datagram.ListenUDP(netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		t.Fatal(err)
 	}

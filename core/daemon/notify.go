@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/node/status"
-	"hb/netutil"
 )
 
 // longestSleep is how long the loop may sleep. Go's timers stand still during a
@@ -38,7 +38,7 @@ const readyPatience = time.Second
 // sooner, and whoever has started it again then sees the cluster as it is, instead of a
 // node that knows no leader yet. What needs the cluster waits for hb-online.target.
 type herald struct {
-	to *netutil.Notifier // nil: nobody asked
+	to *linux.Notifier // nil: nobody asked
 
 	// The loop's own.
 	every  time.Duration // between two signs of life; 0: none is wanted
@@ -50,7 +50,7 @@ type herald struct {
 	run  context.Context // of Run
 }
 
-func newHerald(to *netutil.Notifier) herald {
+func newHerald(to *linux.Notifier) herald {
 	h := herald{to: to, due: make(chan struct{}, 1), last: &sync.Once{}, run: context.Background()}
 	if to != nil {
 		h.every = to.Watchdog / 4
@@ -71,7 +71,7 @@ func (h *herald) turn(at core.Instant) {
 	if h.to == nil {
 		return
 	}
-	if h.every > 0 && (h.beaten == 0 || at.Sub(h.beaten) >= h.every) && h.to.Offer("WATCHDOG=1") == nil {
+	if h.every > 0 && (h.beaten == 0 || at.Sub(h.beaten) >= h.every) && h.to.TrySend("WATCHDOG=1") == nil {
 		h.beaten = at
 	}
 	if at.Sub(h.looked) >= statusPause {
@@ -89,7 +89,7 @@ func (h *herald) ready(status string) { h.tell("READY=1\nSTATUS=" + status) }
 // reloading says that the configuration is read again, and reloaded that it was.
 // The manager goes by the time whether that was after it asked.
 func (h *herald) reloading() {
-	h.tell(fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d", netutil.MonotonicMicros()))
+	h.tell(fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d", linux.MonotonicMicros()))
 }
 
 func (h *herald) reloaded() { h.tell("READY=1") }
@@ -111,7 +111,7 @@ func (h *herald) stopping() {
 
 // tell waits for a manager that does not read, within reason; the loop must not
 // call it while it runs.
-func (h *herald) tell(message string) { _ = h.to.Tell(message) } // whom to tell that it fails?
+func (h *herald) tell(message string) { _ = h.to.Send(message) } // whom to tell that it fails?
 
 // keepStatus keeps the status line true, as long as the loop has something to do:
 // without a step nothing changes.

@@ -15,15 +15,15 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
+	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/status"
-	"hb/netutil"
 )
 
 // manager is a service manager's end of the notify socket; what it was told
 // comes out of the channel.
-func manager(t *testing.T, watchdog string) (*netutil.Notifier, <-chan string) {
+func manager(t *testing.T, watchdog string) (*linux.Notifier, <-chan string) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "hb")
 	if err != nil {
@@ -37,7 +37,7 @@ func manager(t *testing.T, watchdog string) (*netutil.Notifier, <-chan string) {
 	t.Cleanup(func() { c.Close(); os.RemoveAll(dir) })
 	t.Setenv("NOTIFY_SOCKET", path)
 	t.Setenv("WATCHDOG_USEC", watchdog)
-	n, err := netutil.TakeNotifier()
+	n, err := linux.TakeNotifier()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/netutil"
+	"hb/core/linux"
 )
 
 // Options says where and as what a node runs.
@@ -36,7 +36,7 @@ type Options struct {
 	Ready func(Info)
 	// Notify is the service manager, who is told how the node fares; nil: there
 	// is none.
-	Notify *netutil.Notifier
+	Notify *linux.Notifier
 	// Reload is how the configuration is read again; nil: it never is.
 	Reload *Reload
 }

@@ -9,12 +9,12 @@ import (
 
 	"hb/core/node"
 	"hb/core/node/status"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // routes opens the calls of this node on the paths that core/links/route has chosen.
 type routes struct {
-	guard *netutil.Guard
+	guard *stream.Guard
 	tell  func(node.Event) bool
 
 	mu    sync.Mutex

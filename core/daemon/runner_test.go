@@ -8,7 +8,7 @@ import (
 
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // earlier is a runner process of another program, which says so and notes what it is
@@ -22,8 +22,8 @@ func earlier(t *testing.T, dir string, hello *wire.RunnerHello) (told chan *wire
 	told = make(chan *wire.ToRunner, 10)
 	serve := func(conn net.Conn) {
 		defer conn.Close()
-		conn.Write(netutil.AppendFrame(nil, wire.Marshal(&wire.FromRunner{Body: &wire.FromRunner_Hello{Hello: hello}})))
-		frames := netutil.NewFrameReader(conn)
+		conn.Write(stream.AppendFrame(nil, wire.Marshal(&wire.FromRunner{Body: &wire.FromRunner_Hello{Hello: hello}})))
+		frames := stream.NewFrameReader(conn)
 		for {
 			frame, err := frames.Next()
 			m := &wire.ToRunner{}

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // secrets gives attempts the secrets that their tasks ask for, as systemd gives credentials to
@@ -60,7 +60,7 @@ func (s *secrets) give(f core.Fence, keys []string, to *wire.RunnerUser) (dir st
 	}
 	if err != nil {
 		s.take(f)
-		return "", core.Faultf(core.CodeIO, "this member cannot write the task's secrets: %v", netutil.Reason(err))
+		return "", core.Faultf(core.CodeIO, "this member cannot write the task's secrets: %v", linux.Errno(err))
 	}
 	return dir, nil
 }

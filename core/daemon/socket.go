@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/netutil"
 )
 
@@ -48,10 +49,10 @@ func (d *daemon) openSocket() *core.Fault {
 		return core.Faultf(core.CodeBusy, "cannot create the socket %v", err).
 			WithHint("hb status --socket %s shows which node uses it; choose another socket with --socket", o.Config.Node.Socket)
 	case errors.Is(err, fs.ErrPermission) && strings.HasPrefix(o.Config.Node.Socket, "/run/user/"):
-		return core.Faultf(core.CodeDenied, "cannot create the socket %s: %v", o.Config.Node.Socket, netutil.Reason(err)).
+		return core.Faultf(core.CodeDenied, "cannot create the socket %s: %v", o.Config.Node.Socket, linux.Errno(err)).
 			WithHint("without a login session a user has no directory there: run loginctl enable-linger, or export HB_SOCKET=~/hb.sock for the node and all commands")
 	case errors.Is(err, fs.ErrPermission):
-		return core.Faultf(core.CodeDenied, "cannot create the socket %s: %v", o.Config.Node.Socket, netutil.Reason(err)).
+		return core.Faultf(core.CodeDenied, "cannot create the socket %s: %v", o.Config.Node.Socket, linux.Errno(err)).
 			WithHint("choose another with --socket")
 	}
 	return core.Faultf(core.CodeIO, "cannot create the socket: %v", err).WithHint("choose another with --socket")

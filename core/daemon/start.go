@@ -20,11 +20,13 @@ import (
 	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/store"
+	"hb/core/linux"
 	"hb/core/locks/lease"
 	"hb/core/node"
 	"hb/core/tasks/runnerd"
 	"hb/core/trust/pki"
 	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // open takes everything a node needs of its machine, or says in one line what
@@ -92,7 +94,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 		d.logger.line(false, "this node cannot put tasks into control groups: "+unconfined+"; "+runnerd.Unconfined)
 	}
 	conf := &o.Config
-	boot, err := netutil.BootID()
+	boot, err := linux.BootID()
 	if err != nil {
 		return d, core.Faultf(core.CodeIO, "%v", err)
 	}
@@ -287,7 +289,7 @@ func (d *daemon) openNetwork() (fault *core.Fault) {
 	if fault := d.network.listen(addresses(conf.Node.Bind...)); fault != nil {
 		return fault
 	}
-	d.network.calls = netutil.NewCalls(d.network.tcp[0].Addr())
+	d.network.calls = stream.NewCalls(d.network.tcp[0].Addr())
 	bound := d.network.udp[0].Addr()
 	d.place = whereabouts{wish: conf.Node.Advertise, bound: bound, only: conf.Node.Interface}
 	if fault = d.place.first(conf); fault != nil {

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 const (
@@ -64,7 +64,7 @@ func newSubmitters(log func(bool, string)) *submitters {
 // lookUpSubmitter finds the user with exactly this name. A submitter whose own machine has no
 // name for it has a number instead, which may be somebody else's here.
 func lookUpSubmitter(name string) (as account, system bool) {
-	u, err := netutil.FindUser(name)
+	u, err := linux.FindUser(name)
 	if err != nil || u.Username != name {
 		return account{bad: fmt.Errorf("%w, and has no user %s", errNoSubmitter, name)}, false
 	}

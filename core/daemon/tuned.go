@@ -12,7 +12,7 @@ import (
 //     of the processor time that a note costs three members whom 64 clients ask
 //   - a busy node has its garbage collected less often (collector): 3 to 10 percent
 //   - the watcher of the Go runtime sleeps longer, here and in the runner process
-//     (netutil.RelaxWatcher): 15 percent with one client
+//     (linux.RelaxSysmon): 15 percent with one client
 //
 // HB_TUNED=off in the environment switches all of it off. That is how to measure it, with a
 // script that sets it and executes hb: scripts/bench --only commits --beside SCRIPT

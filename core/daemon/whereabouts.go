@@ -13,10 +13,13 @@ import (
 
 	"hb/core"
 	"hb/core/config"
+	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/wire"
 	"hb/netutil"
+	"hb/netutil/address"
+	"hb/netutil/stream"
 )
 
 const (
@@ -45,7 +48,7 @@ type whereabouts struct {
 	deaf  bool           // the machine has not got bound's address any more
 
 	automatic bool // the configuration names no address, so that choice decides
-	choice    netutil.Advertiser
+	choice    address.Advertiser
 	memory    addressFile
 	last      addressMove
 	reported  bool // the log has last
@@ -76,7 +79,7 @@ func (p *whereabouts) first(conf *config.Config) *core.Fault {
 func (p *whereabouts) varies() bool { return len(p.wish) > 0 && strings.Contains(p.wish[0], "{{") }
 
 func (p *whereabouts) hasIPv6() bool {
-	a, err := netutil.Advertise(netutil.Wanted{Only: p.only})
+	a, err := address.Advertise(address.Wanted{Only: p.only})
 	return err == nil && a.Is6()
 }
 
@@ -93,7 +96,7 @@ func (p *whereabouts) look(toward []netip.Addr) (netip.AddrPort, error) {
 		a = p.bound.Addr()
 	default:
 		p.automatic = !p.varies()
-		if a, err = netutil.Advertise(p.wanted(toward)); err != nil {
+		if a, err = address.Advertise(p.wanted(toward)); err != nil {
 			return wish, err
 		}
 	}
@@ -103,8 +106,8 @@ func (p *whereabouts) look(toward []netip.Addr) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(a, port), nil
 }
 
-func (p *whereabouts) wanted(toward []netip.Addr) netutil.Wanted {
-	return netutil.Wanted{Only: p.only, IPv4: p.bound.Addr().Is4(), Toward: toward, Proven: p.choice.Proven}
+func (p *whereabouts) wanted(toward []netip.Addr) address.Wanted {
+	return address.Wanted{Only: p.only, IPv4: p.bound.Addr().Is4(), Toward: toward, Proven: p.choice.Proven}
 }
 
 // followMachine follows the machine's interfaces and addresses while the node runs, and
@@ -149,7 +152,7 @@ func (d *daemon) followMachine() {
 // watchAddresses returns a channel that signals each change of the machine's interfaces
 // or addresses, calmAfter later.
 func (d *daemon) watchAddresses() <-chan struct{} {
-	watch, err := netutil.WatchAddresses()
+	watch, err := address.Watch()
 	if err != nil {
 		d.logger.line(true, fmt.Sprintf("this node will not notice when its machine's addresses change: %v", err))
 		return nil
@@ -177,12 +180,12 @@ func (d *daemon) watchAddresses() <-chan struct{} {
 
 // lookAround takes over what has changed of the machine's addresses.
 func (d *daemon) lookAround() {
-	d.network.guard.DropHomeless()
+	d.network.guard.CloseUnroutable()
 	for _, b := range d.network.beacons {
 		_ = b.look() // while no interface can broadcast, there are none
 	}
 	p := &d.place
-	if a := p.bound.Addr(); !a.IsUnspecified() && netutil.IsHere(a) == p.deaf {
+	if a := p.bound.Addr(); !a.IsUnspecified() && netutil.IsLocal(a) == p.deaf {
 		p.deaf = !p.deaf
 		if p.deaf {
 			d.logger.line(true, fmt.Sprintf("this machine has lost the address %v, the only one on which the node listens; bind in hb.toml chooses the addresses", a))
@@ -204,9 +207,9 @@ func (d *daemon) lookAround() {
 func (d *daemon) checkAddress() {
 	p := &d.place
 	window := evidencePeriods * max(d.options.Config.Detector.Period, time.Second)
-	now, members, proven := netutil.BootClock(), d.otherMembers(), p.choice.Proven
-	evidence := netutil.Evidence{Window: window, Heard: heardWithin(members, window)}
-	if netutil.IsHere(p.choice.Current) && !p.choice.Doubts() { // a move that is needed must not wait for this
+	now, members, proven := linux.BootClock(), d.otherMembers(), p.choice.Proven
+	evidence := address.Evidence{Window: window, Heard: heardWithin(members, window)}
+	if netutil.IsLocal(p.choice.Current) && !p.choice.Doubts() { // a move that is needed must not wait for this
 		evidence.Home = d.reachedHome(p.choice.Homes.Due(now), members)
 	}
 	if call := d.callUnheard(members, evidence.Heard); call != nil {
@@ -262,10 +265,10 @@ func (d *daemon) moveTo(at netip.AddrPort) {
 // callUnheard opens a call to a member that has not been heard, if the route to it begins at
 // an address to which this node might move. Idle streams would not show that it answers
 // there. The result is nil if there is no such member, or it does not answer.
-func (d *daemon) callUnheard(members []status.MemberView, heard map[netutil.PeerID]bool) net.Conn {
+func (d *daemon) callUnheard(members []status.MemberView, heard map[stream.PeerID]bool) net.Conn {
 	for _, i := range rand.Perm(len(members))[:min(len(members), maxRouteLookups)] {
 		m := &members[i]
-		if heard[netutil.PeerID(m.ID)] || !d.place.choice.Weighs(netutil.SourceTo(m.Addr.Addr()), len(heard) > 0) || netutil.IsHere(m.Addr.Addr()) {
+		if heard[stream.PeerID(m.ID)] || !d.place.choice.Weighs(address.SourceTo(m.Addr.Addr()), len(heard) > 0) || netutil.IsLocal(m.Addr.Addr()) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(d.ctx, checkEvery)
@@ -297,11 +300,11 @@ func (d *daemon) toward(members []status.MemberView) (addrs []netip.Addr) {
 
 // heardWithin returns the members from which a datagram has come lately. Members send those
 // to the advertised address, whatever address this node sends from.
-func heardWithin(members []status.MemberView, window time.Duration) map[netutil.PeerID]bool {
-	heard, since := map[netutil.PeerID]bool{}, time.Now().Add(-window).UnixNano()
+func heardWithin(members []status.MemberView, window time.Duration) map[stream.PeerID]bool {
+	heard, since := map[stream.PeerID]bool{}, time.Now().Add(-window).UnixNano()
 	for i := range members {
 		if members[i].LastContact > since {
-			heard[netutil.PeerID(members[i].ID)] = true
+			heard[stream.PeerID(members[i].ID)] = true
 		}
 	}
 	return heard

@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 const (
@@ -82,7 +83,7 @@ func Ask(ctx context.Context, addr string, a Application) (got *Admitted, final 
 	var ca []byte
 	var server pki.Identity
 	var mistrust error
-	raw, err := netutil.DialTCP(ctx, addr)
+	raw, err := stream.Dial(ctx, addr)
 	if err != nil {
 		return nil, false, noAnswer(err)
 	}
@@ -134,10 +135,10 @@ func exchange(conn *tls.Conn, a Application) (*wire.Enrolled, error) {
 		Node: uint64(a.Node), Previous: uint64(a.Previous), Name: a.Name, SignKey: public.Sign, WrapKey: public.Wrap,
 		Proof: a.Keys.Prove(proving, bound), Replace: a.Replace, WallNanos: a.Now().UnixNano(), Features: uint32(core.FeaturesNow),
 	})
-	if _, err := conn.Write(netutil.AppendFrame(nil, said)); err != nil {
+	if _, err := conn.Write(stream.AppendFrame(nil, said)); err != nil {
 		return nil, err
 	}
-	frame, err := netutil.NewFrameReader(io.LimitReader(conn, mostSaid)).Next()
+	frame, err := stream.NewFrameReader(io.LimitReader(conn, mostSaid)).Next()
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +186,7 @@ func noAnswer(err error) *core.Fault {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed):
 		return core.Faultf(core.CodeNoNode, "the connection ended without an answer")
 	}
-	return core.Faultf(core.CodeNoNode, "%v", netutil.Reason(err))
+	return core.Faultf(core.CodeNoNode, "%v", linux.Errno(err))
 }
 
 func isTimeout(err error) bool {

@@ -8,7 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/trust/pki"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 const (
@@ -181,7 +181,7 @@ func (j Joining) log(ctx context.Context, running bool) *LogSummary {
 
 // memberAt returns the member of the token's cluster that answers at addr, or 0.
 func (j Joining) memberAt(ctx context.Context, addr string) core.NodeID {
-	conn, err := netutil.DialTCP(ctx, addr)
+	conn, err := stream.Dial(ctx, addr)
 	if err != nil {
 		return 0
 	}

@@ -17,7 +17,7 @@ import (
 	"hb/core/consensus/store"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // door is a founded cluster whose one member lets machines in.
@@ -306,7 +306,7 @@ func TestNoOneSaysMoreThanOneSmallFrame(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.Write(netutil.AppendFrame(nil, make([]byte, mostSaid)))
+	conn.Write(stream.AppendFrame(nil, make([]byte, mostSaid)))
 	if n, err := conn.Read(make([]byte, 1)); err == nil {
 		t.Errorf("%d bytes were answered", n)
 	}

@@ -11,7 +11,7 @@ import (
 	"hb/core"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // This file is a joiner's look before it leaps: who answers, how its clock goes,
@@ -108,10 +108,10 @@ func (t Trial) ask(conn *tls.Conn) (*wire.Enrolled, error) {
 		public := t.Keys.Public()
 		said.Node, said.SignKey, said.WrapKey = uint64(public.NodeID()), public.Sign, public.Wrap
 	}
-	if _, err := conn.Write(netutil.AppendFrame(nil, wire.Marshal(said))); err != nil {
+	if _, err := conn.Write(stream.AppendFrame(nil, wire.Marshal(said))); err != nil {
 		return nil, err
 	}
-	frame, err := netutil.NewFrameReader(io.LimitReader(conn, mostSaid)).Next()
+	frame, err := stream.NewFrameReader(io.LimitReader(conn, mostSaid)).Next()
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"hb/core"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // trial is of a machine that holds the cluster's token.
@@ -132,7 +132,7 @@ func TestWhoIsNoMemberIsNotAsked(t *testing.T) {
 		}
 		defer conn.Close()
 		_ = conn.(*tls.Conn).HandshakeContext(context.Background())
-		_, err = netutil.NewFrameReader(conn).Next()
+		_, err = stream.NewFrameReader(conn).Next()
 		said <- err
 	}()
 	q := d.trial()

@@ -11,7 +11,7 @@ import (
 	"hb/core/config"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // mostSaid is the most that either side may say, in bytes: a frame of the other
@@ -33,7 +33,7 @@ type Desk struct {
 // Serve answers the one question that a machine without certificate may ask. The
 // error says what was wrong with what it said, if it was answered nothing.
 func (d Desk) Serve(ctx context.Context, conn *tls.Conn, now time.Time) error {
-	frame, err := netutil.NewFrameReader(io.LimitReader(conn, mostSaid)).Next()
+	frame, err := stream.NewFrameReader(io.LimitReader(conn, mostSaid)).Next()
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (d Desk) Serve(ctx context.Context, conn *tls.Conn, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	_, err = conn.Write(netutil.AppendFrame(nil, wire.Marshal(d.answer(ctx, said, bound, now))))
+	_, err = conn.Write(stream.AppendFrame(nil, wire.Marshal(d.answer(ctx, said, bound, now))))
 	return err
 }
 

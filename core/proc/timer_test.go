@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/netutil"
+	"hb/core/linux"
 )
 
 // The structures of the timer's system calls differ between 32-bit and 64-bit machines.
@@ -18,7 +18,7 @@ func TestATimerSendsItsSignalAtItsInstant(t *testing.T) {
 	signal.Notify(got, syscall.SIGWINCH)
 	defer signal.Stop(got)
 	timer := Timer{Signal: syscall.SIGWINCH}
-	due := netutil.BootClock() + 200*time.Millisecond
+	due := linux.BootClock() + 200*time.Millisecond
 	if err := timer.Set(core.Instant(due)); err != nil {
 		if errors.Is(err, syscall.ENOSYS) || errors.Is(err, syscall.EPERM) {
 			t.Skipf("SKIPPED: %v, so the kernel's timer is NOT tested in this run", err)
@@ -31,7 +31,7 @@ func TestATimerSendsItsSignalAtItsInstant(t *testing.T) {
 		case <-time.After(time.Minute):
 			t.Fatal("no signal came")
 		}
-		if early := due - netutil.BootClock(); early > 0 {
+		if early := due - linux.BootClock(); early > 0 {
 			t.Errorf("the signal came %v early", early)
 		}
 	}

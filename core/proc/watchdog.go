@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/netutil"
+	"hb/core/linux"
 )
 
 // Word is the first argument that makes a program a watchdog. The program must
@@ -385,4 +385,4 @@ func (w *watchdog) freeze() {
 	}
 }
 
-func now() core.Instant { return core.Instant(netutil.BootClock()) }
+func now() core.Instant { return core.Instant(linux.BootClock()) }

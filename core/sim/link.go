@@ -50,7 +50,7 @@ func (n *network) calls(from, to *host) bool {
 	return n.connects(from, to) || to.powered && !there.NoUDP && n.connects(to, from)
 }
 
-// tunnel is a stream through a relay, as netutil.Relay makes it. It goes one way.
+// tunnel is a stream through a relay, as stream.Relay makes it. It goes one way.
 type tunnel struct {
 	hosts   [3]*host // sender, relay, receiver
 	lives   [3]int

@@ -57,7 +57,7 @@ type parcel struct {
 	due  moment // when it can arrive at the earliest, on a long link
 }
 
-// frame sends one frame, as netutil.Pool does: an answer on the stream of its question, if there is
+// frame sends one frame, as stream.Pool does: an answer on the stream of its question, if there is
 // none to its address, and everything else on one to its address, or on the member's own if that
 // cannot be made. A connection is made at the first, and lasts until it breaks, or until nobody has
 // used it for long.

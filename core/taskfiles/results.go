@@ -16,10 +16,10 @@ import (
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/control"
+	"hb/core/linux"
 	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // Left implements control.Files.
@@ -74,7 +74,7 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	switch {
 	case err != nil:
 		cancel()
-		return nil, core.Faultf(core.CodeBusy, "the member that ran the task does not answer: %v", netutil.Reason(err))
+		return nil, core.Faultf(core.CodeBusy, "the member that ran the task does not answer: %v", linux.Errno(err))
 	case answer.StatusCode == http.StatusOK:
 		return &cancelingBody{answer.Body, cancel}, nil
 	}

@@ -22,7 +22,7 @@ import (
 // lists were half as long before. So four times each message's own length is not to
 // be had. What holds is:
 //
-//   - four times the longest frame (netutil.MaxFrame) for every message: MaxWeight;
+//   - four times the longest frame (stream.MaxFrame) for every message: MaxWeight;
 //   - beneath, 32 times its own length, but 4 MiB always: that is four times the
 //     longest entry or page.
 //

@@ -12,7 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/control"
-	"hb/netutil"
+	"hb/core/linux"
 	"hb/scripts/linear"
 )
 
@@ -88,7 +88,7 @@ func (l *load) lock(ctx context.Context, way *control.Client) {
 		if !v.Held {
 			return nil
 		}
-		if until = l.since() + v.Instant().Sub(core.Instant(netutil.BootClock())); told == 0 && until > l.since() {
+		if until = l.since() + v.Instant().Sub(core.Instant(linux.BootClock())); told == 0 && until > l.since() {
 			told = l.since()
 			o.Number, _ = strconv.ParseUint(*v.Fence, 10, 64)
 			time.AfterFunc(think, func() { leave() })

@@ -19,6 +19,12 @@ const above = 9
 // imports nothing of hb, and no protocol may touch it.
 const netutil = "netutil"
 
+// isSystem reports whether a package wraps the network or the operating system.
+func isSystem(name string) bool {
+	top, _, _ := strings.Cut(name, "/")
+	return top == netutil || top == "linux"
+}
+
 // floorOf returns the name of a directory in the layout, and its floor.
 func floorOf(dir string) (name string, floor int, ok bool) {
 	if dir != "core" && !strings.HasPrefix(dir, "core/") {
@@ -91,12 +97,14 @@ func checkImport(from string, floor int, dir string, test bool) string {
 	switch {
 	case !ok:
 		return dir + " has no floor in " + layoutFile
-	case from == netutil:
-		return "netutil knows nothing of the rest, but imports " + to
-	case to == netutil && floor >= 3:
+	case isSystem(from) && isSystem(to):
 		return ""
-	case to == netutil:
-		return from + " is a protocol and imports sockets (netutil)"
+	case isSystem(from):
+		return from + " knows nothing of the rest, but imports " + to
+	case isSystem(to) && floor >= 3:
+		return ""
+	case isSystem(to):
+		return from + " is a protocol and imports " + to
 	case floor == above && (strings.HasPrefix(to, from+"/") || from == "." || strings.HasPrefix(from, "scripts/")):
 		return ""
 	case toFloor > floor:
@@ -210,7 +218,7 @@ var mapRule = rule{
 	why:  "a map that lacks a package, or shows one that is not there, sends newcomers nowhere",
 	check: func(t *tree) (found []finding) {
 		for _, dir := range []string{
-			"core", "core/membership", "core/links", "core/consensus", "core/tasks", "core/locks", "core/files", "core/trust", "core/text", "core/node",
+			"core", "core/membership", "core/links", "core/consensus", "core/tasks", "core/locks", "core/files", "core/trust", "core/text", "core/node", "core/daemon", netutil,
 		} {
 			listed, doc := t.listedIn(dir)
 			if doc == nil {

@@ -10,7 +10,7 @@ func floors() [][]string {
 		2: {"node"},
 		3: {
 			"api", "client", "control", "config", "enroll", "proc", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
-			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "retention",
+			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "retention", "linux",
 		},
 		4: {"daemon", "sim", "taskfiles"},
 	}

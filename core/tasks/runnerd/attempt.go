@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/proc"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // attempt is one Exec on its way from command to result.
@@ -97,7 +97,7 @@ func (a *attempt) run() {
 		a.disk.release(a, result)
 	}
 	if err := a.sealWorkDir(); err != nil {
-		a.spool.write(2, []byte("hb: this task's directory stays open to its user: "+netutil.Reason(err).Error()+"\n"))
+		a.spool.write(2, []byte("hb: this task's directory stays open to its user: "+linux.Errno(err).Error()+"\n"))
 	} else if hasDir && !a.exec.KeepChildren {
 		a.inputs.share(a.dataDir, a.fence)
 	}
@@ -111,7 +111,7 @@ func (a *attempt) run() {
 	truncated, why := a.spool.end()
 	result.Truncated = truncated
 	if why != nil {
-		result.OutputLost = netutil.Reason(why).Error()
+		result.OutputLost = linux.Errno(why).Error()
 	}
 	a.ended(a.fence, result)
 }

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/proc"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // hidden are ways for a child to get away from its parent.
@@ -153,7 +153,7 @@ func TestTerminatingReachesEverythingOfATask(t *testing.T) {
 }
 
 func TestReapEndsTheOldProcessAndNoOther(t *testing.T) {
-	boot, err := netutil.BootID()
+	boot, err := linux.BootID()
 	if err != nil {
 		t.Fatal(err)
 	}

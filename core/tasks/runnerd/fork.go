@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hb/netutil"
+	"hb/core/linux"
 )
 
 // process is a child that runs. It is made and waited for with the kernel's own
@@ -56,7 +56,7 @@ func (a *attempt) fork(path string, argv []string, attr *syscall.ProcAttr) (p *p
 
 // forkHere forks on the calling thread, to which the goroutine must be locked.
 func forkHere(path string, argv []string, attr *syscall.ProcAttr, slack time.Duration) (p *process, err error) {
-	netutil.SetSlack(slack)
+	linux.SetTimerSlack(slack)
 	pidfd := -1
 	attr.Sys.Pdeathsig, attr.Sys.PidFD = syscall.SIGKILL, &pidfd
 	pid, err := syscall.ForkExec(path, argv, attr)

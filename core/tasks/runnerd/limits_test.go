@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // as is an attempt with a user and limits; it gives the result.
@@ -211,8 +211,8 @@ func TestARunnerProcessIsAsPunctualAsTheFirstThread(t *testing.T) {
 
 func TestTasksAreAsPunctualAsTheyAreToldWhateverThreadMakesThem(t *testing.T) {
 	offFirst(func() {
-		defer netutil.SetSlack(netutil.UsualSlack())
-		netutil.SetSlack(time.Millisecond)
+		defer linux.SetTimerSlack(linux.TimerSlack())
+		linux.SetTimerSlack(time.Millisecond)
 		r, w, err := os.Pipe()
 		if err != nil {
 			t.Error(err)

@@ -12,6 +12,7 @@ import (
 
 	"hb/core/wire"
 	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // Version is that of the messages between a daemon and its runner process
@@ -34,7 +35,7 @@ const (
 // of netutil, each a message of wire.
 type Link struct {
 	conn   *net.UnixConn
-	frames *netutil.FrameReader
+	frames *stream.FrameReader
 
 	mu      sync.Mutex
 	out     []byte // frames that wait to be written
@@ -44,7 +45,7 @@ type Link struct {
 }
 
 func newLink(conn *net.UnixConn) *Link {
-	l := &Link{conn: conn, frames: netutil.NewFrameReader(conn), wake: make(chan struct{}, 1), written: make(chan struct{})}
+	l := &Link{conn: conn, frames: stream.NewFrameReader(conn), wake: make(chan struct{}, 1), written: make(chan struct{})}
 	go l.write()
 	return l
 }
@@ -53,7 +54,7 @@ func newLink(conn *net.UnixConn) *Link {
 func (l *Link) Send(m proto.Message) {
 	l.mu.Lock()
 	if !l.closed {
-		l.out = netutil.AppendFrame(l.out, wire.Marshal(m))
+		l.out = stream.AppendFrame(l.out, wire.Marshal(m))
 	}
 	l.mu.Unlock()
 	l.nudge()

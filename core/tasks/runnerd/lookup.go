@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 const (
@@ -129,7 +129,7 @@ func interpreterOf(argv []string) string {
 // file systems answer it from a cache.
 func locate(program, cwd string, env []string) (string, *refusal) {
 	if err := enterable(cwd); err != nil {
-		return "", &refusal{core.CodeTaskLost, fmt.Sprintf("cannot change to %s: %v", cwd, netutil.Reason(err))}
+		return "", &refusal{core.CodeTaskLost, fmt.Sprintf("cannot change to %s: %v", cwd, linux.Errno(err))}
 	}
 	if fd, err := unix.Open(cwd, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0); err == nil {
 		_ = unix.Close(fd)

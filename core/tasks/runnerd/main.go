@@ -21,8 +21,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/tasks/supervise"
-	"hb/netutil"
 )
 
 // Word is the first argument by which a program becomes a runner process: then
@@ -67,7 +67,7 @@ func Main(args []string) int {
 	o.Stop = terminated()
 	debug.SetGCPercent(400) // there is hardly anything to keep
 	if !o.Untuned {
-		netutil.RelaxWatcher()
+		linux.RelaxSysmon()
 	}
 	if err := Serve(o); err != nil {
 		fmt.Fprintln(say, err)
@@ -143,7 +143,7 @@ func start(path string, argv []string) error {
 func punctual(start func() error) error {
 	runtime.LockOSThread() // the slack is the thread's
 	defer runtime.UnlockOSThread()
-	netutil.SetSlack(netutil.UsualSlack())
+	linux.SetTimerSlack(linux.TimerSlack())
 	return start()
 }
 

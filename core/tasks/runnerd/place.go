@@ -14,8 +14,8 @@ import (
 
 	"hb/core"
 	"hb/core/files/replace"
+	"hb/core/linux"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // placeWord is the first argument, behind Word, by which the program puts the files of its
@@ -121,7 +121,7 @@ func (p *placing) shown(at string) string { return filepath.Join(p.dir, at) }
 func (p *placing) findOwner(word string) error {
 	user, group, grouped := strings.Cut(word, ":")
 	if user != "" {
-		u, err := netutil.FindUser(user)
+		u, err := linux.FindUser(user)
 		if err != nil {
 			return core.Faultf(core.CodeIO, "there is no user %s", user)
 		}
@@ -129,7 +129,7 @@ func (p *placing) findOwner(word string) error {
 		p.gid, _ = strconv.Atoi(u.Gid)
 	}
 	if grouped {
-		g, err := netutil.FindGroup(group)
+		g, err := linux.FindGroup(group)
 		if err != nil {
 			return core.Faultf(core.CodeIO, "there is no group %s", group)
 		}
@@ -182,7 +182,7 @@ func (p *placing) write(in io.Reader, to string, mode fs.FileMode) (lost []strin
 	}
 	defer next.Discard()
 	if _, err := io.Copy(next.File, in); err != nil {
-		return nil, core.Faultf(core.CodeIO, "cannot write %s: %v", p.shown(to), netutil.Reason(err))
+		return nil, core.Faultf(core.CodeIO, "cannot write %s: %v", p.shown(to), linux.Errno(err))
 	}
 	options := replace.Options{Mode: &mode, Owner: &replace.Owner{UID: p.uid, GID: p.gid}}
 	if p.backup {

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/tasks/supervise"
 	"hb/core/wire"
-	"hb/netutil"
 )
 
 // Options says for whom a runner process works.
@@ -123,7 +123,7 @@ func open(o Options) (*runner, *core.Fault) {
 	if fault != nil {
 		return nil, fault
 	}
-	boot, err := netutil.BootID()
+	boot, err := linux.BootID()
 	if err != nil {
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
@@ -149,7 +149,7 @@ func open(o Options) (*runner, *core.Fault) {
 	}
 	r.around = surroundings{
 		dataDir: r.options.DataDir,
-		slack:   netutil.UsualSlack(),
+		slack:   linux.TimerSlack(),
 		boot:    boot, family: newFamily(), cgroups: places, nothing: nothing, clean: startCleanThread(),
 		started: func(s *wire.Started) { r.tell(supervise.Forked{Started: s}) },
 		ended:   func(f core.Fence, res *wire.Result) { r.tell(supervise.Ended{Fence: f, Result: res}) },
@@ -169,7 +169,7 @@ func open(o Options) (*runner, *core.Fault) {
 
 func (r *runner) socket() string { return filepath.Join(r.options.DataDir, r.options.socketName()) }
 
-func now() core.Instant { return core.Instant(netutil.BootClock()) }
+func now() core.Instant { return core.Instant(linux.BootClock()) }
 
 func (r *runner) tell(ev supervise.Event) { r.put(input{ev: ev}) }
 

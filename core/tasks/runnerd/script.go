@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/netutil"
+	"hb/core/linux"
 )
 
 // beginningOf is the first piece of a file, as long as the kernel looks at for what
@@ -36,7 +36,7 @@ func byShell(path string, argv []string) (string, []string) {
 // execRefusal sorts the errors of fork and exec by whose fault they are; at is where
 // the command was found.
 func execRefusal(command, at string, err error) *refusal {
-	why := fmt.Sprintf("%s: %v", command, netutil.Reason(err))
+	why := fmt.Sprintf("%s: %v", command, linux.Errno(err))
 	switch {
 	case errors.Is(err, syscall.ENOENT):
 		return &refusal{core.CodeNotFound, command + ": " + lacking(at)}

@@ -14,7 +14,7 @@ import (
 	"hb/core"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil"
+	"hb/netutil/stream"
 )
 
 // patience is how long one attempt waits for an answer, pause how long it rests
@@ -54,7 +54,7 @@ func say(conn net.Conn, b []byte, c *counts, counted bool) {
 func frames(from core.NodeID, cluster core.ClusterID) (out []byte) {
 	add := func(e *wire.Envelope) {
 		e.From, e.Instance, e.Cluster, e.ReplyTo = uint64(from), 1, cluster[:], "127.0.0.1:1"
-		out = netutil.AppendFrame(out, wire.EncodeEnvelope(e))
+		out = stream.AppendFrame(out, wire.EncodeEnvelope(e))
 	}
 	fields := (&wire.Envelope{}).ProtoReflect().Descriptor().Oneofs().ByName("body").Fields()
 	for i := range fields.Len() {
@@ -166,7 +166,7 @@ func strangle(ctx context.Context, to string, c *counts) {
 	for i := range rubbish {
 		rubbish[i] = byte(mrand.Uint32())
 	}
-	say(t, netutil.AppendFrame(nil, rubbish), c, false)
+	say(t, stream.AppendFrame(nil, rubbish), c, false)
 }
 
 // cut is a connection that ends after so many bytes were written.

@@ -1,0 +1,2 @@
+// Package nettest provides network namespaces to tests.
+package nettest

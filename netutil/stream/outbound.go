@@ -1,0 +1,195 @@
+package stream
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// writeStep is how much is put together for one write.
+const writeStep = 64 << 10
+
+// outbound is a dialled connection, or the lack of one.
+type outbound struct {
+	tcp      net.Conn // a TCP connection, or a tunnel
+	watch    *stallWatch
+	conn     net.Conn      // the same, or the TLS on it
+	peer     PeerKey       // who answered
+	renewAt  time.Time     // from when on a fresh stream takes its place; zero: never
+	sent     int64         // bytes
+	received *countingConn // answers
+	ended    chan error    // closed connections are seen by reading them
+	dialState
+}
+
+// open connects with d, and shakes hands.
+func (p *Pool) open(ctx context.Context, s *outbound, to netip.AddrPort, d *dialer) error {
+	tcp, err := p.connect(ctx, to, d)
+	if err != nil {
+		return err
+	}
+	if p.dialled != nil {
+		p.dialled(to)
+	}
+	if p.stalled != nil {
+		s.watch = &stallWatch{tcp: socketOf(tcp), stalled: func() { p.stalled(to) }}
+		s.watch.arm() // for the handshake
+	}
+	conn := tcp
+	answered, who := false, peer{}
+	if p.guard != nil {
+		sealed, is, err := p.handshake(ctx, tcp)
+		if err != nil {
+			_ = tcp.Close()
+			return err
+		}
+		conn, who, answered = sealed, is, p.guard.isAnswered(sealed)
+		s.peer, s.renewAt = who.key, p.guard.renewalTime(who)
+	}
+	ended, heard := make(chan error, 1), &countingConn{Conn: conn}
+	s.tcp, s.conn, s.sent, s.received, s.ended = tcp, conn, 0, heard, ended
+	go func() {
+		var err error
+		if answered {
+			err = p.readAnswers(tcp, heard, who)
+		} else { // the other side never sends: whatever ends this read ends the stream
+			_, err = io.ReadFull(conn, make([]byte, 1))
+		}
+		if p.guard != nil && heard.bytes.Load() == 0 && !errors.Is(err, net.ErrClosed) {
+			p.guard.rejections.Add(1)
+		}
+		ended <- err
+	}()
+	return nil
+}
+
+// connect opens a connection to an address, through the pool's relay if it has one.
+func (p *Pool) connect(ctx context.Context, to netip.AddrPort, d *dialer) (net.Conn, error) {
+	if p.via.IsValid() {
+		return p.guard.tunnel(ctx, p.via, to)
+	}
+	tcp, err := d.dial(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return tcp, nil
+}
+
+// countingConn counts the bytes that are read of a connection.
+type countingConn struct {
+	net.Conn
+	bytes atomic.Int64
+}
+
+// Read reads from the connection.
+func (t *countingConn) Read(into []byte) (int, error) {
+	n, err := t.Conn.Read(into)
+	t.bytes.Add(int64(n))
+	return n, err
+}
+
+// handshake puts TLS on a connection, and lets Guard.Bar find it.
+func (p *Pool) handshake(ctx context.Context, tcp net.Conn) (*tls.Conn, peer, error) {
+	protocols := []string{p.guard.protocol}
+	if p.readAnswers != nil && p.guard.Answers != "" {
+		protocols = []string{p.guard.Answers, p.guard.protocol}
+	}
+	s, who, err := p.guard.dial(ctx, tcp, protocols...)
+	if err == nil && p.maxAddrs == 0 {
+		err = p.guard.addDialled(who.id, tcp)
+	}
+	if err != nil {
+		// It is not a refusal that says that nobody is there.
+		return nil, peer{}, &handshakeError{err}
+	}
+	return s, who, nil
+}
+
+// handshakeError does not unwrap, so that a failed handshake is not mistaken for a dead process.
+type handshakeError struct{ why error }
+
+func (h *handshakeError) Error() string { return "no handshake: " + h.why.Error() }
+
+// pollEnded says whether and how the stream has ended.
+func (s *outbound) pollEnded() (broke bool, how error) {
+	select {
+	case how = <-s.ended:
+		return true, how
+	default:
+		return false, nil
+	}
+}
+
+// framesForPeer returns the frames that may go to the peer that has answered.
+func (s *outbound) framesForPeer(batch []queuedFrame) (frames [][]byte) {
+	for _, b := range batch {
+		if b.key == (PeerKey{}) || b.key == s.peer {
+			frames = append(frames, b.frame)
+		}
+	}
+	return frames
+}
+
+// framesOf are the frames of a batch.
+func framesOf(batch []queuedFrame) (frames [][]byte) {
+	for _, b := range batch {
+		frames = append(frames, b.frame)
+	}
+	return frames
+}
+
+// write writes a batch of frames.
+func (s *outbound) write(batch [][]byte) error {
+	if err := s.tcp.SetWriteDeadline(time.Now().Add(stallLimit)); err != nil {
+		return err
+	}
+	s.sent += sizeOf(batch)
+	s.watch.arm()
+	return writeFrames(s.conn, batch)
+}
+
+// sizeOf is how many bytes frames take on a stream.
+func sizeOf(frames [][]byte) (size int64) {
+	for _, frame := range frames {
+		size += int64(frameHeader + len(frame))
+	}
+	return size
+}
+
+// writeFrames puts frames together to as few writes as can be.
+func writeFrames(conn io.Writer, batch [][]byte) error {
+	w := bufio.NewWriterSize(conn, int(min(sizeOf(batch), writeStep)))
+	for _, frame := range batch {
+		var head [frameHeader]byte
+		binary.BigEndian.PutUint32(head[:], uint32(len(frame)))
+		_, _ = w.Write(head[:])
+		_, _ = w.Write(frame)
+	}
+	return w.Flush() // an error stays with it
+}
+
+// close ends the stream without TLS's farewell, which might have to wait: a frame says
+// itself where it ends, so that nobody is deceived by a stream that ends early.
+func (s *outbound) close(g *Guard) {
+	if s.tcp != nil {
+		g.removeDialled(s.tcp)
+		_ = s.tcp.Close()
+	}
+	*s = outbound{dialState: s.dialState}
+}
+
+// isRefusal reports whether the other side has refused or ended a stream, or its host has done so
+// for a process that died, perhaps while it wrote a frame.
+func isRefusal(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, unix.ECONNREFUSED) ||
+		errors.Is(err, unix.ECONNRESET) || errors.Is(err, unix.EPIPE)
+}

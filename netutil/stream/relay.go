@@ -1,0 +1,179 @@
+package stream
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"time"
+)
+
+const (
+	// tunnelLimit bounds the setup of a tunnel, on both of its legs.
+	tunnelLimit = 10 * time.Second
+	// lastLeg is the header by which a relay tells the target that the tunnel ends there.
+	lastLeg = "Hb-Last-Leg"
+)
+
+// tunnel opens a connection to the member at to through the member at via. The
+// relay copies bytes; the caller's own handshake with the target follows.
+func (g *Guard) tunnel(ctx context.Context, via, to netip.AddrPort) (net.Conn, error) {
+	conn, err := g.connect(ctx, via, to, false)
+	if err != nil {
+		return nil, &handshakeError{err} // a relay that refuses says nothing of the target's process
+	}
+	return conn, nil
+}
+
+// connect calls the member at next and asks it for a tunnel to target.
+func (g *Guard) connect(ctx context.Context, next, target netip.AddrPort, last bool) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, tunnelLimit)
+	defer cancel()
+	call, err := g.Call(ctx, next)
+	if err != nil {
+		return nil, err
+	}
+	conn := &tunnelConn{call}
+	stop := context.AfterFunc(ctx, func() { abort(conn) })
+	err = requestTunnel(conn, target, last)
+	if !stop() {
+		err = ctx.Err()
+	}
+	if err != nil {
+		abort(conn)
+		return nil, fmt.Errorf("tunnel to %v through %v: %w", target, next, err)
+	}
+	return conn, nil
+}
+
+func requestTunnel(conn net.Conn, target netip.AddrPort, last bool) error {
+	host := netip.AddrPortFrom(target.Addr().WithZone(""), target.Port())
+	if _, err := fmt.Fprintf(conn, "CONNECT %v HTTP/1.1\r\nHost: %v\r\n%s: %t\r\n\r\n", host, host, lastLeg, last); err != nil {
+		return err
+	}
+	// The other side is silent after its response until this side speaks, so the
+	// buffer holds nothing of the tunnel.
+	resp, err := http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: http.MethodConnect})
+	if err != nil {
+		return err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("the answer is %s", resp.Status)
+	}
+	return nil
+}
+
+// CallVia is Call through the relay at via, with TLS from end to end.
+func (g *Guard) CallVia(ctx context.Context, via, to netip.AddrPort) (net.Conn, error) {
+	conn, err := g.tunnel(ctx, via, to)
+	if err != nil || g == nil {
+		return conn, err
+	}
+	call, err := g.secureCall(ctx, conn, g.Calls)
+	if err != nil {
+		return nil, err
+	}
+	return call, nil
+}
+
+// Relay serves the CONNECT requests that arrive on calls: it passes a tunnel on
+// to another member, or ends one in this process.
+type Relay struct {
+	Guard *Guard
+	// Member returns the address of the member that hears at an address without
+	// a zone, and false if there is none. Tunnels lead nowhere else.
+	Member func(context.Context, netip.AddrPort) (netip.AddrPort, bool)
+	// Ends gets the tunnels that end here. The caller serves them with Serve, like
+	// the connections of any listener.
+	Ends *Calls
+	// Context ends all tunnels when it is done.
+	Context context.Context
+}
+
+// ServeHTTP serves one tunnel until it ends.
+func (r *Relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	var onward net.Conn
+	if req.Header.Get(lastLeg) != "true" {
+		named, err := netip.ParseAddrPort(req.Host)
+		target, ok := r.Member(req.Context(), named)
+		if err != nil || !ok {
+			http.Error(w, "no member has this address", http.StatusForbidden)
+			return
+		}
+		if onward, err = r.Guard.connect(req.Context(), target, target, true); err != nil {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+			return
+		}
+		defer abort(onward)
+	}
+	call, _, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	conn := &tunnelConn{call}
+	defer abort(conn)
+	defer context.AfterFunc(r.Context, func() { abort(conn) })()
+	if _, err := io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n"); err != nil {
+		return // the caller has gone
+	}
+	if onward == nil {
+		_ = r.Ends.serve(r.Context, conn, conn) // it returns no error
+		return
+	}
+	splice(conn, onward)
+}
+
+// splice copies in both directions until one side ends, and closes both.
+func splice(a, b net.Conn) {
+	done := make(chan struct{})
+	pass := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from) // the ends of the tunnel see what broke
+		_ = to.Close()
+	}
+	go func() {
+		defer close(done)
+		pass(a, b)
+	}()
+	pass(b, a)
+	<-done
+}
+
+// tunnelConn is a call that carries a tunnel.
+type tunnelConn struct{ net.Conn }
+
+// Close closes the socket first, so that TLS does not wait to say goodbye.
+func (t *tunnelConn) Close() error {
+	if tcp := socketOf(t.Conn); tcp != nil {
+		_ = tcp.Close() // Close below reports it
+	}
+	return t.Conn.Close()
+}
+
+// socketOf returns the TCP connection under a connection of this package, or nil.
+func socketOf(conn net.Conn) *net.TCPConn {
+	for {
+		switch c := conn.(type) {
+		case *net.TCPConn:
+			return c
+		case *tls.Conn:
+			conn = c.NetConn()
+		case *tunnelConn:
+			conn = c.Conn
+		case *dialledCall:
+			conn = c.Conn
+		case *acceptedCall:
+			conn = c.Conn
+		case *limitedConn:
+			conn = c.Conn
+		case *peekedConn:
+			conn = c.Conn
+		default:
+			return nil
+		}
+	}
+}
