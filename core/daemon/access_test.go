@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,73 +17,16 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
+	"hb/core/daemon/service"
 	"hb/core/linux"
-	"hb/core/wire"
-	"hb/netutil"
 )
 
 // Made-up accounts, which no machine has.
 const (
 	socketGroup, opsGroup    = 54321, 54322
 	reader, submitter, admin = 54331, 54332, 54333
-	outsider                 = nobody
+	outsider                 = service.Nobody
 )
-
-func TestRightsFollowTheUserAndHisGroups(t *testing.T) {
-	var log strings.Builder
-	o := Options{Config: config.Config{Socket: config.Socket{
-		Group: fmt.Sprint(os.Getegid()), Read: []string{"*", "54340"}, Submit: []string{"@54322", "nobody-of-that-name"},
-		Admin: []string{"54333", "65534", "@65534", "@no-such-group"},
-	}}}
-	g, fault := openGate(&o, func(_ bool, text string) { fmt.Fprintln(&log, text) })
-	if fault != nil {
-		t.Fatal(fault)
-	}
-	g.tasks = func() int { return 54350 }
-	g.owner, g.grants = 54999, slices.DeleteFunc(g.grants, func(has grant) bool { return has.group && has.id == os.Getegid() })
-	g.grants = append(g.grants, grant{control.Read, socketGroup, true}, grant{control.Submit, socketGroup, true})
-	for _, c := range []struct {
-		peer netutil.Peer
-		want control.Right
-	}{
-		{netutil.Peer{UID: 0, GID: 0}, control.Admin},
-		{netutil.Peer{UID: 54999, GID: 1}, control.Admin},
-		{netutil.Peer{UID: outsider, GID: outsider}, control.Nothing},
-		{netutil.Peer{UID: outsider, GID: outsider, Groups: []int{outsider}}, control.Nothing},
-		{netutil.Peer{UID: 54340, GID: 1}, control.Read},
-		{netutil.Peer{UID: reader, GID: socketGroup}, control.Submit},
-		{netutil.Peer{UID: reader, GID: 1, Groups: []int{2, socketGroup}}, control.Submit},
-		{netutil.Peer{UID: 54350, GID: socketGroup, Groups: []int{socketGroup, opsGroup}}, control.Read}, // a task
-		{netutil.Peer{UID: submitter, GID: socketGroup, Groups: []int{opsGroup}}, control.Submit},
-		{netutil.Peer{UID: submitter, GID: opsGroup}, control.Submit},
-		{netutil.Peer{UID: admin, GID: 1}, control.Admin},
-		{netutil.Peer{UID: opsGroup, GID: admin}, control.Nothing}, // a user's number is no group's
-	} {
-		if got := g.of(c.peer); got != c.want {
-			t.Errorf("%+v: %v, want %v", c.peer, got, c.want)
-		}
-	}
-	for _, unknown := range []string{"nobody-of-that-name", "65534", "@65534", "@no-such-group"} {
-		if !strings.Contains(log.String(), fmt.Sprintf("%q gets no right", unknown)) {
-			t.Errorf("nothing was said of %s:\n%s", unknown, &log)
-		}
-	}
-}
-
-func TestOnlyTheOwnerUsesTheSocketUnderDev(t *testing.T) {
-	o := Options{Dev: true, Config: config.Config{Socket: config.Socket{Group: fmt.Sprint(os.Getegid()), Read: []string{"*"}, Admin: []string{"54333"}}}}
-	g, fault := openGate(&o, nil)
-	if fault != nil || g.group >= 0 || len(g.grants) > 0 {
-		t.Errorf("%+v, %v", g, fault)
-	}
-}
-
-func TestAGroupThatMustBeThereIsMissed(t *testing.T) {
-	_, fault := openGate(&Options{Config: config.Config{Socket: config.Socket{Group: "no-such-group"}}}, nil)
-	if fault == nil || fault.Code != core.CodeConfig || !strings.Contains(fault.Message, "no-such-group") {
-		t.Errorf("%v", fault)
-	}
-}
 
 func TestADeadNodesSocketIsReplacedAndALivingOnesIsNot(t *testing.T) {
 	o := devOptions(t)
@@ -229,122 +171,6 @@ func ask(socket string) {
 		}
 	}
 	fmt.Println(strings.Join(codes, " ") + "\n" + strings.Join(words, "\n"))
-}
-
-// withSocket is as much of a daemon as its socket needs, and where that is.
-func withSocket(t *testing.T, dir string) (d *daemon, path string, said *strings.Builder) {
-	t.Helper()
-	path, said = filepath.Join(dir, "s"), &strings.Builder{}
-	l, err := netutil.ListenUnix(path, netutil.Unix{Socket: 0o600, Dir: 0o700, Group: -1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	d = &daemon{logger: newLogger(), options: Options{Config: config.Config{Node: config.Node{Socket: path}, Socket: config.Socket{Group: "late"}}}}
-	d.gate.Store(&gate{owner: os.Geteuid(), group: -1, awaits: "late"})
-	return d, path, said
-}
-
-// standing is the mode and the group of a file.
-func standing(t *testing.T, path string) string {
-	t.Helper()
-	info, err := os.Stat(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprintf("%v %d", info.Mode().Perm(), info.Sys().(*syscall.Stat_t).Gid)
-}
-
-func TestAGroupThatComesLaterGetsTheSocketAndADirectoryThatIsForItAlone(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("SKIPPED: only root can give files to any group, so what becomes of the socket is NOT tested in this run")
-	}
-	const given, left = "-rw-rw---- 54321", "-rw------- 54321"
-	for _, c := range []struct {
-		what  string
-		ready func(dir string) error // before the socket is there
-		want  string                 // of the directory
-		told  bool                   // what is to be done by hand
-	}{
-		{"made for it", os.RemoveAll, "-rwxr-x--- 54321", false},
-		{"made by systemd", func(dir string) error { return os.Chmod(dir, 0o750) }, "-rwxr-x--- 54321", false},
-		{"with something else in it", func(dir string) error { return os.WriteFile(filepath.Join(dir, "other"), nil, 0o600) }, "-rwx------ 0", true},
-		{"of another group's, which may use it", func(dir string) error {
-			return errors.Join(os.Chown(dir, 0, opsGroup), os.Chmod(dir, 0o750))
-		}, fmt.Sprintf("-rwxr-x--- %d", opsGroup), true},
-		{"of another user's", func(dir string) error { return os.Chown(dir, reader, 0) }, "-rwx------ 0", true},
-		{"open to all", func(dir string) error { return os.Chmod(dir, 0o755) }, "-rwxr-xr-x 0", false},
-	} {
-		dir := filepath.Join(t.TempDir(), "run")
-		if err := errors.Join(os.Mkdir(dir, 0o700), c.ready(dir)); err != nil {
-			t.Fatal(err)
-		}
-		d, path, said := withSocket(t, dir)
-		log := func(_ bool, text string) { fmt.Fprintln(said, text) }
-		d.judgeBy(&gate{owner: 0, group: socketGroup, log: log})
-		if got := standing(t, path); got != given {
-			t.Errorf("%s: the socket is %s, want %s", c.what, got, given)
-		}
-		if got := standing(t, dir); got != c.want {
-			t.Errorf("%s: the directory is %s, want %s", c.what, got, c.want)
-		}
-		if told := strings.Contains(said.String(), "chgrp 54321"); told != c.told {
-			t.Errorf("%s: it said %q", c.what, said)
-		}
-		if c.told { // until somebody does it, and the configuration is read again
-			said.Reset()
-			d.judgeBy(&gate{owner: 0, group: socketGroup, log: log})
-			if !strings.Contains(said.String(), "chgrp 54321") {
-				t.Errorf("%s: at a reload it said %q", c.what, said)
-			}
-		}
-		d.judgeBy(&gate{owner: 0, group: -1, log: log})
-		if got := standing(t, path); got != left {
-			t.Errorf("%s: without the group the socket is %s, want %s", c.what, got, left)
-		}
-	}
-}
-
-func TestAGroupIsAwaitedUntilItComes(t *testing.T) {
-	for name, want := range map[string]bool{"": false, "no-such-group": false, "54321": true} {
-		if g := (gate{awaits: name}); g.come() != want {
-			t.Errorf("%q: %v", name, !want)
-		}
-	}
-}
-
-func TestATaskIsReadByWhomItRunsAs(t *testing.T) {
-	o := Options{Config: config.Config{
-		Socket: config.Socket{Group: fmt.Sprint(os.Getegid()), Output: []string{"@54322"}},
-		Tasks:  map[string]*config.Task{"backup": {User: "54340"}, "clean": {}},
-	}}
-	g, fault := openGate(&o, func(bool, string) {})
-	if fault != nil {
-		t.Fatal(fault)
-	}
-	g.tasks = func() int { return 54350 }
-	place := &wire.Spec{Name: "copy", Argv: []string{"hb"}, Place: &wire.Place{To: "/x"}}
-	for _, c := range []struct {
-		user int
-		spec *wire.Spec
-		want bool
-	}{
-		{54340, &wire.Spec{Name: "backup"}, true},
-		{54350, &wire.Spec{Name: "backup"}, false},
-		{54350, &wire.Spec{Name: "clean"}, true},
-		{54340, &wire.Spec{Name: "clean"}, false},
-		{54350, &wire.Spec{Name: "backup", Argv: []string{"backup"}}, true}, // a command of that name
-		{54340, &wire.Spec{Name: "backup", Argv: []string{"backup"}}, false},
-		{54350, &wire.Spec{Name: "elsewhere"}, false},
-		{54350, place, false},
-	} {
-		if got := g.runsAs(c.user, c.spec); got != c.want {
-			t.Errorf("%v as user %d: %v", c.spec, c.user, got)
-		}
-	}
-	if g.open || !g.output[0].means(netutil.Peer{UID: reader, Groups: []int{opsGroup}}) || g.output[0].means(netutil.Peer{UID: reader}) {
-		t.Errorf("others than those named read what tasks print: %+v", g.output)
-	}
 }
 
 func TestAReloadWithdrawsRights(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core/control"
+	"hb/core/daemon/service"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -43,10 +44,10 @@ const (
 // goroutine, which moves them at the asker's pace.
 type client struct {
 	out     chan node.Reply
-	box     *mailbox[node.Reply] // nil before the first of several answers
-	serve   func(*client)        // begins the goroutine
-	unwatch func() bool          // ends the watch over the asker's context
-	cut     chan struct{}        // closed when the client is dropped for being slow
+	box     *service.Mailbox[node.Reply] // nil before the first of several answers
+	serve   func(*client)                // begins the goroutine
+	unwatch func() bool                  // ends the watch over the asker's context
+	cut     chan struct{}                // closed when the client is dropped for being slow
 	// What waits for it, in the box or already taken out of it.
 	replies, bytes atomic.Int64
 	held           *atomic.Int64 // the bytes of all clients
@@ -73,14 +74,14 @@ func ahead(ctx context.Context, r node.Request) int {
 // begin makes ready for several answers.
 func (c *client) begin() {
 	c.unwatch()
-	c.box, c.cut = newMailbox[node.Reply](), make(chan struct{})
+	c.box, c.cut = service.NewMailbox[node.Reply](), make(chan struct{})
 	c.serve(c)
 }
 
 // end says that no more answers come.
 func (c *client) end() {
 	if c.box != nil {
-		c.box.close()
+		c.box.Close()
 		return
 	}
 	c.unwatch()
@@ -148,7 +149,7 @@ func (d *daemon) answer(ctx context.Context, id uint64, c *client) {
 		due = 1
 	}
 	for {
-		replies, ok := c.box.take(ctx.Done())
+		replies, ok := c.box.Take(ctx.Done())
 		if !ok {
 			break
 		}
@@ -228,7 +229,7 @@ func (cs clients) reply(r node.Reply) bool {
 	if slow {
 		close(c.cut)
 	} else {
-		c.box.put(r)
+		c.box.Put(r)
 	}
 	if r.Last || slow {
 		cs.drop(r.ID)

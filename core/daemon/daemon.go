@@ -12,14 +12,19 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/history"
-	"hb/core/consensus/ledger"
 	"hb/core/consensus/store"
 	"hb/core/control"
+	"hb/core/daemon/access"
+	"hb/core/daemon/disk"
+	"hb/core/daemon/executor"
+	"hb/core/daemon/identity"
+	"hb/core/daemon/policy"
+	"hb/core/daemon/results"
+	"hb/core/daemon/service"
+	"hb/core/daemon/transport"
 	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/status"
-	"hb/core/retention"
 	"hb/core/taskfiles"
 )
 
@@ -35,40 +40,34 @@ const (
 
 // daemon is a node with the world around it.
 type daemon struct {
-	*taskfiles.Manager // implements control.Files
+	options Options
+	machine *node.Node
+	queue   *queue
+	store   disk.Store
+	files   store.FS      // of store
+	policy  policy.Policy // at the start
 
-	slack       sharedSlack
-	options     Options
-	machine     machine
-	disk        disk
-	files       store.FS
-	queue       *queue
-	network     *network
-	tasks       *executor
-	luggage     *files   // what tasks bring along
-	nothing     *nothing // in the place of tasks; nil: tasks run
-	socket      net.Listener
-	scraped     net.Listener // of metrics; nil: they are on the socket only
-	figures     *figures
-	gate        atomic.Pointer[gate]
-	callers     callers
-	seeds       atomic.Pointer[[]string]
-	unresolved  atomic.Pointer[string] // what was said last of seeds without an address
-	place       whereabouts
-	herald      herald
-	logger      *logger
-	knocks      knocks       // of machines that were not let in
-	credentials *credentials // nil: none
-	writer      *diskWriter
-	damage      damage
-	history     *history.DB
-	records     *history.Tasks // in history
-	sweeper     *retention.Sweeper
-	requests    atomic.Uint64
-	held        atomic.Int64 // bytes of replies that wait for clients
-	group       sync.WaitGroup
-	ctx         context.Context // ends when the loop has
-	quit        context.CancelFunc
+	// The services.
+	*taskfiles.Manager                       // implements control.Files
+	credentials        *identity.Credentials // nil under Dev
+	socket             *access.Socket
+	network            *transport.Network
+	seeds              *transport.Seeds
+	writer             *disk.Writer
+	damage             *disk.Monitor
+	results            *results.Keeper
+	tasks              *executor.Executor
+
+	slack    sharedSlack
+	scraped  net.Listener // of metrics; nil: they are on the socket only
+	figures  figures
+	herald   herald
+	logger   *logger
+	requests atomic.Uint64
+	held     atomic.Int64 // bytes of replies that wait for clients
+	group    sync.WaitGroup
+	ctx      context.Context // ends when the loop has
+	quit     context.CancelFunc
 }
 
 // Run runs one node until ctx ends (then it shuts down in order), until it has
@@ -92,32 +91,25 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	}
 	var logging, writing sync.WaitGroup
 	logging.Go(func() { d.logger.run(d.options.Log) })
-	writing.Go(d.writer.run)
-	d.group.Go(d.keepHistory)
-	go d.sweeper.Run(d.ctx, d.tasks.printed) // a disk that hangs may keep it
-	d.network.serve(d.ctx, d.group.Go)
+	writing.Go(d.writer.Run)
 	calls := http.NewServeMux()
-	calls.HandleFunc("GET /history/{after}/{upTo}", d.giveHistory)
-	calls.HandleFunc("POST "+dialBackPath, d.serveDialBack)
-	d.luggage.serve(d.network.calls, calls)
+	d.Routes(calls)
+	d.results.Start(d.Manager, calls, d.tasks.Printed())
+	d.network.Start(calls)
+	d.group.Go(d.Manager.Run)
 	server, scraped := d.serveClients(), d.serveMetrics()
 	p := newPace()
 	d.group.Go(func() { d.measure(p) })
-	if d.nothing != nil {
-		d.group.Go(func() { d.nothing.run(d.queue.tell) })
-	} else {
-		go d.tasks.keep()
-	}
+	d.tasks.Start()
 	d.group.Go(func() { d.announce(ctx) })
-	d.group.Go(func() { d.keepSocket(d.socket.(*lasting)) })
-	d.group.Go(d.followMachine)
-	d.group.Go(d.keepAdmitted)
+	d.group.Go(d.socket.Run)
+	d.group.Go(d.newRenewer().Run)
 	d.herald.follow(ctx)
 
 	l := &loop{
-		machine: d.machine, now: now, at: now(), queue: d.queue, clients: clients{}, longest: d.herald.longest(),
-		carry: d.carry, flush: d.network.pool.Flush, seen: d.tasks.seen, late: d.figures.woke, turned: d.herald.turn,
-		explain: d.tasks.fit.explain,
+		machine: d.machine, now: service.Now, at: service.Now(), queue: d.queue, clients: clients{}, longest: d.herald.longest(),
+		carry: d.carry, flush: d.network.Flush, seen: d.tasks.Observe, late: d.figures.woke, turned: d.herald.turn,
+		explain: d.tasks.Explain,
 		stepped: func(now core.Instant) { p.step(now); d.slack.publish() },
 	}
 	l.step(node.Clock{Offset: wallOffset()}) // before anything has a time
@@ -131,22 +123,17 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	over := make(chan struct{})
 	late.Go(func() { d.queue.turnAway(over) })
 	d.quit()
-	d.writer.box.close()
+	d.writer.Close()
 	writing.Wait()
 	closeServer(server)
 	closeServer(scraped)
-	if d.nothing != nil {
-		d.nothing.box.close()
-	} else {
-		d.tasks.end(fault == nil && !restarting(ctx))
-	}
-	d.network.closePools(farewell)
-	d.network.close()
+	d.tasks.Stop(fault == nil && !restarting(ctx))
+	d.network.Close(farewell)
 	d.group.Wait()
 	close(over)
 	late.Wait()
-	d.closeHistory()
-	d.logger.box.close()
+	d.results.Close()
+	d.logger.box.Close()
 	logging.Wait()
 	return fault
 }
@@ -159,106 +146,55 @@ func restarting(ctx context.Context) bool { return errors.Is(context.Cause(ctx),
 
 // carry carries out one effect, without waiting for it.
 func (d *daemon) carry(f node.Effect) {
-	if d.nothing != nil && d.nothing.carry(f) {
-		return
-	}
 	switch f := f.(type) {
 	case node.SendDatagram:
-		d.network.send(f.To, f.Data)
+		d.network.SendDatagram(f.To, f.Data)
 	case node.SendBeacon:
-		d.network.sendBeacon(f.Data)
+		d.network.SendBeacon(f.Data)
 	case node.SendFrame:
-		d.network.sendFrame(f)
+		d.network.SendFrame(f)
 	case node.ReturnCall:
-		d.group.Go(func() { _ = d.network.guard.Return(d.ctx, f.To, f.Call, d.network.calls) }) // the caller sees that it fails
+		d.network.ReturnCall(f)
 	case node.SetRoute:
-		d.network.routes.set(f)
+		d.network.SetRoute(f)
 	case node.Bar:
-		d.network.bar(f.Node)
+		d.network.Bar(f.Node)
 	case node.SaveCertificate:
 		d.group.Go(func() {
-			if err := d.credentials.renew(d.options.Config.Node.Data, f.Certificate); err != nil {
+			if err := d.credentials.SaveCertificate(d.options.Config.Node.Data, f.Certificate); err != nil {
 				d.logger.line(true, fmt.Sprintf("this node cannot store its new certificate: %v", err))
 			}
 		})
 	case node.SaveIdentity:
-		d.tasks.id = core.NodeID(f.Identity.GetNode())
-		d.records.SetSelf(d.tasks.id)
+		id := core.NodeID(f.Identity.GetNode())
+		d.tasks.SetID(id)
+		d.results.Records().SetSelf(id)
 		d.group.Go(func() { d.claimHistory(f.Identity) })
-		d.writer.box.put(f)
+		d.writer.Put(f)
 	case node.SaveSnapshot:
-		d.saveSnapshot(f)
+		d.writer.SaveSnapshot(f)
 	case node.Archive:
-		if d.records.Add(ledger.Moved(f)); len(f.Deleted) > 0 {
-			d.sweeper.Soon()
-		}
+		d.results.Archive(f)
 	case node.Recall:
-		d.group.Go(func() { d.queue.tell(f.Read(d.records)) })
+		d.results.Recall(f)
 	case node.DecodeSnapshot:
 		d.group.Go(func() { d.queue.tell(f.Decode()) })
 	case node.SetAside:
-		d.credentials.drop(d.options.Config.Node.Data, d.logger.line)
-		d.writer.box.put(f)
+		d.credentials.Remove(d.options.Config.Node.Data, d.logger.line)
+		d.writer.Put(f)
 	case node.Append, node.Journal:
-		d.writer.box.put(f)
+		d.writer.Put(f)
 	case node.RunnerOrder:
-		d.tasks.order(f)
+		d.tasks.Order(f)
 	case node.FetchFiles:
-		d.tasks.bring(f.Grant)
+		d.tasks.FetchFiles(f.Grant)
 	case node.ResolveSeeds:
-		d.group.Go(d.resolve)
+		d.group.Go(d.seeds.Resolve)
 	case node.LogLine:
 		d.logger.line(f.Warn, f.Text)
 	default:
 		panic(fmt.Sprintf("an effect that nobody carries out: %T %+v", f, f))
 	}
-}
-
-// saveSnapshot hands a snapshot to the writer. This node's own is encoded and
-// written first, which may take as long as thousands of steps, beside the loop and
-// the writer: entries go on being committed meanwhile.
-func (d *daemon) saveSnapshot(f node.SaveSnapshot) {
-	if f.Ledger == nil {
-		d.writer.box.put(f)
-		return
-	}
-	d.group.Go(func() {
-		if !d.syncHistory() {
-			return
-		}
-		draft, err := store.NewDraft(d.files, snapshotOf(f).Metadata, f.Ledger)
-		switch {
-		case err == nil:
-			d.writer.box.put(drafted{f, draft})
-		case errors.Is(err, store.ErrFull):
-			d.writer.box.put(f) // the writer has the patience
-		default:
-			d.queue.tell(node.DiskFailed{Err: err})
-		}
-	})
-}
-
-// resolve answers ResolveSeeds.
-func (d *daemon) resolve() {
-	addrs, failed := resolve(d.ctx, d.allSeeds())
-	if d.ctx.Err() == nil {
-		d.tellUnresolved(failed)
-	}
-	d.queue.tell(node.Seeds{Addrs: addrs})
-}
-
-// measure brings the machine's load and clock.
-func (d *daemon) measure(p *pace) {
-	s, err := newSampler(&d.tasks.live)
-	if err != nil {
-		d.logger.line(true, fmt.Sprintf("this node cannot measure the load of its machine: %v", err))
-		return
-	}
-	defer s.close()
-	if s.dev = d.options.Dev; !s.dev {
-		s.strength = knownStrength(d.options.Config.Node.Data)
-	}
-	s.run(d.ctx.Done(), p, d.queue.tell, wallOffset)
 }
 
 // announce calls Ready once the node answers. From then on the service manager is
@@ -270,7 +206,7 @@ func (d *daemon) announce(ctx context.Context) {
 	}
 	if d.options.Ready != nil {
 		d.options.Ready(Info{
-			Socket: d.options.Config.Node.Socket, Addr: d.place.now, DataDir: d.options.Config.Node.Data,
+			Socket: d.options.Config.Node.Socket, Addr: d.network.Addr(), DataDir: d.options.Config.Node.Data,
 			Node: status.ID, Name: status.Name, Cluster: status.Cluster.ID,
 		})
 	}
@@ -282,7 +218,7 @@ func (d *daemon) announce(ctx context.Context) {
 		d.herald.ready(line)
 		d.group.Go(func() { d.keepStatus(ctx, line) })
 	}
-	d.keepReloading(d.tasks.may)
+	d.keepReloading(d.policy)
 }
 
 // settled is the status once the node is in its cluster, or has tried for a moment.
@@ -309,12 +245,10 @@ func (d *daemon) serveClients() *http.Server {
 		Handler:           control.NewServer(d),
 		ReadHeaderTimeout: headerTime,
 		IdleTimeout:       30 * time.Second,
-		ErrorLog:          log.New(&complaints{log: d.logger.line, told: strangers{}}, "", 0),
+		ErrorLog:          log.New(&complaints{log: d.logger.line, told: service.LogOnce{}}, "", 0),
 	}
-	limited := control.Limit(server, d.socket, min(max(linux.MaxOpenFiles()/4, fewestClients), mostClients), d.judgeCaller)
-	limited.Sessions = min(max(linux.MaxOpenFiles()/4-mostClients, 0), mostClients)
-	d.callers.listener.Store(limited)
-	var socket net.Listener = limited
+	quarter := linux.MaxOpenFiles() / 4
+	socket := d.socket.Limit(server, min(max(quarter, fewestClients), mostClients), min(max(quarter-mostClients, 0), mostClients))
 	if tuned() {
 		socket = control.Quicken(server, d, socket, d.group.Go)
 	}
@@ -335,9 +269,6 @@ func closeServer(server *http.Server) {
 		server.Close()
 	}
 }
-
-// now reads the machine's clock, the only one the node goes by.
-func now() core.Instant { return core.Instant(linux.BootClock()) }
 
 // wallOffset is the wall clock minus the machine's.
 func wallOffset() time.Duration { return time.Duration(time.Now().UnixNano()) - linux.BootClock() }

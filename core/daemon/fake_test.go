@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/daemon/service"
 	"hb/core/node"
 )
 
@@ -77,7 +78,7 @@ func startLoopWith(t *testing.T, m *fake, change func(*loop)) *looping {
 	t.Helper()
 	d := &daemon{queue: newQueue()}
 	r := &looping{daemon: d, carried: make(chan node.Effect, 10_000), ended: make(chan *core.Fault, 1)}
-	r.loop = &loop{machine: m, now: now, queue: d.queue, clients: clients{},
+	r.loop = &loop{machine: m, now: service.Now, queue: d.queue, clients: clients{},
 		carry: func(f node.Effect) { r.carried <- f }, flush: func() {}, seen: func(node.Event) {}, stepped: func(core.Instant) {}, late: func(time.Duration) {}, turned: func(core.Instant) {}, longest: longestSleep}
 	change(r.loop)
 	var ctx context.Context
@@ -85,16 +86,4 @@ func startLoopWith(t *testing.T, m *fake, change func(*loop)) *looping {
 	go func() { r.ended <- r.loop.run(ctx) }()
 	t.Cleanup(func() { r.stop(); d.group.Wait() })
 	return r
-}
-
-// answering returns a daemon whose node answers each request with the result of answer.
-func answering(t *testing.T, answer func(node.Request) any) *daemon {
-	d := startLoop(t, newFake(func(ev node.Event) []node.Effect {
-		if q, is := ev.(node.Asked); is {
-			return []node.Effect{node.Reply{ID: q.ID, Body: answer(q.Body), Last: true}}
-		}
-		return nil
-	})).daemon
-	d.ctx, d.logger, d.options.Config.Node.Data = t.Context(), newLogger(), t.TempDir()
-	return d
 }

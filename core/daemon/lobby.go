@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -103,7 +102,7 @@ func (d *daemon) openLobby() (*lobby, *core.Fault) {
 	l.server = &http.Server{Handler: control.Refusing(l.why.Load), ReadHeaderTimeout: headerTime}
 	l.why.Store(core.Faultf(core.CodeNoNode, "the node is starting"))
 	l.group.Go(func() { l.log.run(d.options.Log) })
-	l.group.Go(func() { _ = l.server.Serve(lent{d.socket}) })
+	l.group.Go(func() { d.socket.Lend(l.server) })
 	return l, nil
 }
 
@@ -128,13 +127,6 @@ func (l *lobby) tell(prefix string, fault *core.Fault) {
 // close leaves the socket to the node.
 func (l *lobby) close() {
 	l.server.Close()
-	l.log.box.close()
+	l.log.box.Close()
 	l.group.Wait()
-	l.socket.(*lasting).wake(time.Time{})
 }
-
-// lent is the local socket for a server that must leave it open.
-type lent struct{ net.Listener }
-
-// Close ends an Accept that waits.
-func (l lent) Close() error { return l.Listener.(*lasting).wake(time.Unix(1, 0)) }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unicode"
+
+	"hb/core/daemon/service"
 )
 
 // maxLines bounds the lines that wait for a log nobody reads: it must not hold
@@ -15,11 +17,11 @@ const maxLines = 1000
 
 // logger writes the operator's lines from a goroutine of its own.
 type logger struct {
-	box     *mailbox[string]
+	box     *service.Mailbox[string]
 	dropped atomic.Int64
 }
 
-func newLogger() *logger { return &logger{box: newMailbox[string]()} }
+func newLogger() *logger { return &logger{box: service.NewMailbox[string]()} }
 
 // line queues one line.
 func (l *logger) line(warn bool, text string) {
@@ -30,7 +32,7 @@ func (l *logger) line(warn bool, text string) {
 		l.dropped.Add(1)
 		return
 	}
-	if l.box.put(strings.Map(visible, strings.ToValidUTF8(text, "\uFFFD"))+"\n") >= maxLines {
+	if l.box.Put(strings.Map(visible, strings.ToValidUTF8(text, "\uFFFD"))+"\n") >= maxLines {
 		l.dropped.Add(1)
 	}
 }
@@ -47,7 +49,7 @@ func visible(r rune) rune {
 // run writes until the box is closed and empty.
 func (l *logger) run(w io.Writer) {
 	for {
-		lines, ok := l.box.take(nil)
+		lines, ok := l.box.Take(nil)
 		if !ok {
 			return
 		}
@@ -60,26 +62,12 @@ func (l *logger) run(w io.Writer) {
 	}
 }
 
-// strangers remembers whose bad input was told already. One goroutine each.
-type strangers map[string]bool
-
-// first says whether nobody of that name was told of yet; beyond a thousand
-// names nobody is told of any more, so that a flood cannot fill the log.
-func (s strangers) first(name string) bool {
-	const most = 1000
-	if s[name] || len(s) >= most {
-		return false
-	}
-	s[name] = true
-	return true
-}
-
 // complaints brings what the HTTP server has to say to the log, each kind once.
 type complaints struct {
 	log func(warn bool, text string)
 
 	mu   sync.Mutex
-	told strangers
+	told service.LogOnce
 }
 
 // Write takes one line.
@@ -88,7 +76,7 @@ func (c *complaints) Write(line []byte) (int, error) {
 	kind, _, _ := strings.Cut(text, "; retrying")
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.told.first(kind) {
+	if c.told.First(kind) {
 		c.log(true, "the local socket: "+kind)
 	}
 	return len(line), nil

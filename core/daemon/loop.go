@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/daemon/service"
 	"hb/core/node"
 	"hb/core/tasks/runner"
 )
@@ -202,7 +203,7 @@ func (l *loop) step(ev node.Event) {
 		}
 	}
 	if failed, is := ev.(node.DiskFailed); is && !l.stopped {
-		l.stopped, l.fault = true, diskFault(failed.Err)
+		l.stopped, l.fault = true, service.DiskFault(failed.Err)
 	}
 	for len(l.later) > 0 && !l.stopped {
 		next := l.later[0]

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/daemon/service"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -44,12 +45,12 @@ func TestEffectsAreCarriedOutInTheirOrder(t *testing.T) {
 
 func TestATickComesAtNextAndNotBefore(t *testing.T) {
 	m := newFake(nil)
-	due := now().Add(30 * time.Millisecond)
+	due := service.Now().Add(30 * time.Millisecond)
 	m.next = due
 	var at core.Instant
 	m.step = func(ev node.Event) []node.Effect {
 		if _, is := ev.(node.Tick); is {
-			at, m.next = now(), core.Never
+			at, m.next = service.Now(), core.Never
 			return []node.Effect{node.Stop{}}
 		}
 		return nil
@@ -94,7 +95,7 @@ func TestAMachineThatWantsToBeWokenAtOnceDidNotPause(t *testing.T) {
 func TestMailThatCameBeforeATickIsReadBeforeIt(t *testing.T) {
 	m := newFake(nil)
 	m.next = 0 // long overdue
-	l := &loop{machine: m, now: now, queue: newQueue(), clients: clients{}, carry: func(node.Effect) {}, flush: func() {}, seen: func(node.Event) {}, stepped: func(core.Instant) {}, turned: func(core.Instant) {}, late: func(time.Duration) {}, longest: longestSleep}
+	l := &loop{machine: m, now: service.Now, queue: newQueue(), clients: clients{}, carry: func(node.Effect) {}, flush: func() {}, seen: func(node.Event) {}, stepped: func(core.Instant) {}, turned: func(core.Instant) {}, late: func(time.Duration) {}, longest: longestSleep}
 	l.queue.tell(frame("one"))
 	l.queue.tell(frame("two"))
 	l.tick()
@@ -111,7 +112,7 @@ func TestMailThatCameBeforeATickIsReadBeforeIt(t *testing.T) {
 func TestWhatTheDiskHasDoneWaitsBehindNobody(t *testing.T) {
 	m := newFake(nil)
 	m.next = core.Never
-	l := &loop{machine: m, now: now, queue: newQueue(), clients: clients{}, carry: func(node.Effect) {}, flush: func() {}, seen: func(node.Event) {}, stepped: func(core.Instant) {}, turned: func(core.Instant) {}, late: func(time.Duration) {}, longest: longestSleep}
+	l := &loop{machine: m, now: service.Now, queue: newQueue(), clients: clients{}, carry: func(node.Effect) {}, flush: func() {}, seen: func(node.Event) {}, stepped: func(core.Instant) {}, turned: func(core.Instant) {}, late: func(time.Duration) {}, longest: longestSleep}
 	for range 3 {
 		l.queue.tell(frame("a"))
 	}
@@ -321,7 +322,7 @@ func (cs clients) has(c *client) bool {
 
 func TestTheServersComplaintsAreToldOnce(t *testing.T) {
 	var lines []string
-	c := &complaints{told: strangers{}, log: func(_ bool, text string) { lines = append(lines, text) }}
+	c := &complaints{told: service.LogOnce{}, log: func(_ bool, text string) { lines = append(lines, text) }}
 	for _, wait := range []string{"5ms", "10ms"} {
 		fmt.Fprintf(c, "http: Accept error: too many open files; retrying in %s\n", wait)
 	}

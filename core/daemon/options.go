@@ -9,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/linux"
+	"hb/core/tasks/supervise"
 )
 
 // Options says where and as what a node runs.
@@ -62,3 +63,20 @@ type Info struct {
 	Cluster core.ClusterID
 	DataDir string
 }
+
+// lingering is how long tasks go on without this daemon, unless the options say.
+func lingering(o *Options) time.Duration {
+	switch {
+	case o.Linger < 0:
+		return 0
+	case o.Linger > 0:
+		return o.Linger
+	case o.Dev:
+		return devLinger
+	}
+	return supervise.Forever
+}
+
+// devLinger is enough to start a node again by hand, and does not leave a test's
+// tasks behind for long.
+const devLinger = time.Minute

@@ -1,10 +1,6 @@
 package daemon
 
-import (
-	"sync"
-
-	"hb/core/node"
-)
+import "hb/core/node"
 
 // queueLength bounds what waits for the loop. A step takes microseconds, so a
 // full queue means that the machine is overloaded: streams and clients then
@@ -74,7 +70,7 @@ func (q *queue) offer(ev node.Event) bool {
 	}
 }
 
-// turnAway takes what still comes once the loop has ended, until over is closed:
+// refuse takes what still comes once the loop has ended, until over is closed:
 // a client among it must not wait for an answer for ever.
 func (q *queue) turnAway(over <-chan struct{}) {
 	for {
@@ -88,70 +84,4 @@ func (q *queue) turnAway(over <-chan struct{}) {
 			return
 		}
 	}
-}
-
-// mailbox carries things from the loop, which must never wait, to one
-// goroutine. Whoever puts decides by the answer when it holds too much.
-type mailbox[T any] struct {
-	mu     sync.Mutex
-	items  []T
-	closed bool
-	wake   chan struct{}
-}
-
-func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{wake: make(chan struct{}, 1)} }
-
-// put adds one and says how many wait now.
-func (m *mailbox[T]) put(item T) int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !m.closed {
-		m.items = append(m.items, item)
-		m.nudge()
-	}
-	return len(m.items)
-}
-
-// len is how many wait.
-func (m *mailbox[T]) len() int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return len(m.items)
-}
-
-// close says that no more will come; what is there can still be taken.
-func (m *mailbox[T]) close() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.closed = true
-	m.nudge()
-}
-
-func (m *mailbox[T]) nudge() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
-
-// take waits for something and gives all there is; false when it was closed and
-// is empty, or when stop was closed.
-func (m *mailbox[T]) take(stop <-chan struct{}) ([]T, bool) {
-	for {
-		if items, closed := m.all(); len(items) > 0 || closed {
-			return items, len(items) > 0
-		}
-		select {
-		case <-m.wake:
-		case <-stop:
-			return nil, false
-		}
-	}
-}
-
-func (m *mailbox[T]) all() (items []T, closed bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	items, m.items = m.items, nil
-	return items, m.closed
 }

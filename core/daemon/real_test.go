@@ -15,6 +15,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
+	"hb/core/daemon/service"
 	"hb/core/proc"
 	"hb/core/tasks/runnerd"
 )
@@ -242,7 +243,7 @@ func TestAnOrderlyEndLeavesNoProcessBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	var pid int
-	for deadline := now().Add(patience); pid == 0 && now() < deadline; {
+	for deadline := service.Now().Add(patience); pid == 0 && service.Now() < deadline; {
 		n.wait("leader") // a question to the node takes its time
 		if b, err := os.ReadFile(pidfile); err == nil {
 			fmt.Sscan(string(b), &pid)

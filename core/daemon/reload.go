@@ -10,6 +10,8 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
+	"hb/core/daemon/access"
+	"hb/core/daemon/policy"
 	"hb/core/node"
 	"hb/core/node/status"
 )
@@ -30,7 +32,7 @@ const offerTime = 5 * time.Second
 
 // keepReloading reads the configuration again whenever that is wished, and looks
 // for users and a group that were missing, until the node ends.
-func (d *daemon) keepReloading(may definitions) {
+func (d *daemon) keepReloading(may policy.Policy) {
 	o := d.options
 	var wishes <-chan os.Signal
 	if o.Reload != nil {
@@ -39,17 +41,13 @@ func (d *daemon) keepReloading(may definitions) {
 	for {
 		var again <-chan time.Time
 		switch {
-		case len(may.offer().Unable) > 0:
+		case len(may.Offer().Unable) > 0:
 			again = time.After(usersEvery)
-		case d.gate.Load().awaits != "", len(may.unknown) > 0:
+		case d.socket.GroupMissing(), len(may.Offer().UnknownUsers) > 0:
 			again = time.After(groupEvery)
 		}
-		var missed <-chan struct{}
-		if may.submitters != nil {
-			missed = may.submitters.missed
-		}
 		select {
-		case <-missed:
+		case <-may.UserMissed():
 			d.lookAgain(&o, &may)
 		case <-wishes:
 			d.herald.reloading()
@@ -65,7 +63,7 @@ func (d *daemon) keepReloading(may definitions) {
 
 // reload takes over what a running node can. A configuration with a fault changes
 // nothing.
-func (d *daemon) reload(o *Options, may *definitions) {
+func (d *daemon) reload(o *Options, may *policy.Policy) {
 	next, remarks, err := o.Reload.Read()
 	if err == nil {
 		err = d.takeOver(next, o, may)
@@ -80,23 +78,23 @@ func (d *daemon) reload(o *Options, may *definitions) {
 }
 
 // takeOver gives the node its new settings, and returns when they hold.
-func (d *daemon) takeOver(conf *config.Config, holds *Options, may *definitions) error {
+func (d *daemon) takeOver(conf *config.Config, holds *Options, may *policy.Policy) error {
 	o := d.options
 	o.Config = o.Config.TakeOver(conf)
 	if fault := o.complete(); fault != nil {
 		return fault
 	}
-	gate, fault := openGate(&o, d.logger.line)
+	rights, fault := access.NewRights(d.accessOptions(&o), d.logger.line)
 	if fault != nil {
 		return fault
 	}
 	if fault := d.reloadTags(holds.Config.Node.Tags, o.Config.Node.Tags); fault != nil {
 		return fault
 	}
-	next := openDefinitions(&o, d.logger.line)
-	d.judgeBy(&gate)
-	d.seeds.Store(&o.Config.Cluster.Seeds)
-	known := ledger.SameOffer(next.offer(), may.offer())
+	next := d.newPolicy(&o)
+	d.socket.SetRights(&rights)
+	d.seeds.Set(o.Config.Cluster.Seeds)
+	known := ledger.SameOffer(next.Offer(), may.Offer())
 	*holds, *may = o, next
 	if fault := d.reconfigure(o.Config.Node.Slots, next); fault != nil || known {
 		return fault
@@ -126,26 +124,26 @@ func (d *daemon) awaitOffer() {
 }
 
 // lookAgain looks for users, and for the group of the socket, that were missing.
-func (d *daemon) lookAgain(o *Options, may *definitions) {
-	if d.gate.Load().come() {
-		if gate, fault := openGate(o, d.logger.line); fault == nil {
-			d.judgeBy(&gate)
+func (d *daemon) lookAgain(o *Options, may *policy.Policy) {
+	if d.socket.GroupCreated() {
+		if rights, fault := access.NewRights(d.accessOptions(o), d.logger.line); fault == nil {
+			d.socket.SetRights(&rights)
 		}
 	}
-	next := may.lookedUp()
-	if ledger.SameOffer(next.offer(), may.offer()) {
+	next := may.Refreshed()
+	if ledger.SameOffer(next.Offer(), may.Offer()) {
 		return
 	}
 	*may = next
-	d.logger.line(false, "the users that tasks run as have changed; this node now runs "+status.OfferText(next.offer()))
+	d.logger.line(false, "the users that tasks run as have changed; this node now runs "+status.OfferText(next.Offer()))
 	_ = d.reconfigure(o.Config.Node.Slots, next) // it fails only when the node stops
 }
 
 // reconfigure gives the node what it may run, and returns when that holds.
-func (d *daemon) reconfigure(slots int, may definitions) error {
+func (d *daemon) reconfigure(slots int, may policy.Policy) error {
 	taken := make(chan struct{})
-	d.queue.put(input{ev: node.Reconfigured{Slots: slots, Offer: may.offer()}, done: func() {
-		d.tasks.may = may
+	d.queue.put(input{ev: node.Reconfigured{Slots: slots, Offer: may.Offer()}, done: func() {
+		d.tasks.SetPolicy(may)
 		close(taken)
 	}})
 	select {

@@ -123,7 +123,7 @@ func (f *finder) judge(b []byte, path string) {
 	}
 }
 
-// secretsOf are what a node that does not run any more knew.
+// Secrets are what a node that does not run any more knew.
 func secretsOf(t *testing.T, d *daemon) map[string][]byte {
 	t.Helper()
 	all := map[string][]byte{}
@@ -150,7 +150,7 @@ func secretsOf(t *testing.T, d *daemon) map[string][]byte {
 	if err := wire.Unmarshal(found.Snapshot.Data, body); err != nil {
 		t.Fatal(err)
 	}
-	own := d.credentials.vault()
+	own := d.credentials.Vault()
 	for _, c := range body.Credentials {
 		shared, err := own.Shared(c.WrapKey)
 		if err != nil {
@@ -188,7 +188,7 @@ func TestNoFieldOfANodeHoldsASecret(t *testing.T) {
 	go func() { ended <- d.run(ctx) }()
 	one := &running{t: t, o: list[0], client: control.NewClient(list[0].Config.Node.Socket)}
 	for _, o := range list[1:] {
-		o.Config.Cluster.Seeds = []string{d.place.now.String()}
+		o.Config.Cluster.Seeds = []string{d.network.Addr().String()}
 		n := launch(t, o)
 		defer n.end()
 	}
@@ -199,7 +199,7 @@ func TestNoFieldOfANodeHoldsASecret(t *testing.T) {
 	if _, err := one.client.SetValue(t.Context(), control.NewValue{Key: "db-password", Value: shared, Secret: true}, false); err != nil {
 		t.Fatal(err)
 	}
-	if got, fault := d.tasks.secrets.open("db-password"); fault != nil || string(got) != shared {
+	if got, fault := d.machine.Secret("db-password"); fault != nil || string(got) != shared {
 		t.Fatalf("the secret is %q, %v", got, fault)
 	}
 	stop()
@@ -211,7 +211,7 @@ func TestNoFieldOfANodeHoldsASecret(t *testing.T) {
 	if len(f.secrets) < 2+3+2 { // two of its own, with each member, two generations
 		t.Fatalf("there are only %d secrets", len(f.secrets))
 	}
-	for name, part := range map[string]any{"machine": d.machine, "credentials": d.credentials.now.Load(), "vault": d.credentials.vault(), "notary": d.credentials.notary(), "options": &d.options, "network": d.network} {
+	for name, part := range map[string]any{"machine": d.machine, "credentials": d.credentials.Current(), "vault": d.credentials.Vault(), "notary": d.credentials.Notary(), "options": &d.options, "network": d.network} {
 		f.from(name, part)
 	}
 	for _, where := range f.found {

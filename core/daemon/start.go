@@ -10,23 +10,20 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/netip"
-	"path/filepath"
-	"runtime"
-	"syscall"
-	"time"
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/consensus/history"
-	"hb/core/consensus/ledger"
 	"hb/core/consensus/store"
+	"hb/core/daemon/disk"
+	"hb/core/daemon/identity"
+	"hb/core/daemon/resources"
+	"hb/core/daemon/service"
+	"hb/core/daemon/transport"
 	"hb/core/linux"
 	"hb/core/locks/lease"
 	"hb/core/node"
 	"hb/core/tasks/runnerd"
 	"hb/core/trust/pki"
-	"hb/netutil"
-	"hb/netutil/stream"
 )
 
 // open takes everything a node needs of its machine, or says in one line what
@@ -34,9 +31,9 @@ import (
 //
 // Neither comes back when ctx has ended before everything was there.
 func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
-	credentials, fault := loadCredentials(o.Config.Node.Data)
+	credentials, fault := identity.Load(o.Config.Node.Data)
 	if credentials != nil && o.Config.Node.Name == "" {
-		o.Config.Node.Name = credentials.now.Load().Identity.Name // whatever the host is called by now
+		o.Config.Node.Name = credentials.Current().Identity.Name // whatever the host is called by now
 	}
 	if fault == nil {
 		fault = o.complete()
@@ -47,9 +44,10 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	if fault != nil {
 		return nil, fault
 	}
-	d = &daemon{options: o, queue: newQueue(), logger: newLogger(), credentials: credentials, herald: newHerald(o.Notify), figures: newFigures()}
-	d.seeds.Store(&o.Config.Cluster.Seeds)
+	d = &daemon{options: o, queue: newQueue(), logger: newLogger(), credentials: credentials, herald: newHerald(o.Notify)}
 	d.ctx, d.quit = context.WithCancel(context.Background())
+	d.seeds = transport.NewSeeds(d.env(), o.Config.Node.Data, o.Config.Cluster.Seeds)
+	d.damage = disk.NewMonitor(d.env(), o.Config.Node.Data)
 	defer func() {
 		if fault != nil {
 			d.abandon()
@@ -59,20 +57,19 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	// configuration away from everything else.
 	files, err := store.OS(o.Config.Node.Data)
 	if err != nil {
-		return d, faultOf(err)
+		return d, service.FaultOf(err)
 	}
 	st, restored, fault := d.openStore(files)
 	if fault != nil {
 		return d, fault
 	}
-	d.disk, d.files = st, files
+	d.store, d.files = st, files
 	if fault := d.agreeWith(&restored); fault != nil {
 		return d, fault
 	}
-	d.openHistory(restored.Identity)
-	d.writer = &diskWriter{disk: st, box: newMailbox[node.Effect](), tell: d.queue.written, log: d.logger.line, quit: d.ctx.Done(), figures: d.figures}
-	d.writer.repair = repair{fetch: d.fetchSnapshot, record: d.recordDamage}
-	if fault, ok := d.untilPossible(ctx, d.openWorld); fault != nil || !ok {
+	d.openResults(restored.Identity)
+	d.writer = d.newWriter(st)
+	if fault, ok := d.untilPossible(ctx, d.openNetwork); fault != nil || !ok {
 		if !ok {
 			d.abandon()
 			return nil, nil
@@ -98,16 +95,15 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	if err != nil {
 		return d, core.Faultf(core.CodeIO, "%v", err)
 	}
-	machine := node.New(node.Options{
-		Name: conf.Node.Name, Version: o.Version, Addr: d.place.now, Tags: conf.Node.Tags, Offer: d.tasks.may.offer(),
+	d.machine = node.New(node.Options{
+		Name: conf.Node.Name, Version: o.Version, Addr: d.network.Addr(), Tags: conf.Node.Tags, Offer: d.policy.Offer(),
 		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: runnerd.Unlimited(),
-		Overload: &d.slack.gauge, Boot: boot, Clock: lease.Clock(), Plain: d.credentials == nil, Vault: d.credentials.vault(),
-		Notary: d.credentials.notary(), CertifiedUntil: d.credentials.until(), RenewBefore: pki.RenewBefore,
-		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.beacons != nil, Rand: newRand(), History: d.records, Events: history.Events{DB: d.history},
+		Overload: &d.slack.gauge, Boot: boot, Clock: lease.Clock(), Plain: d.credentials == nil, Vault: d.credentials.Vault(),
+		Notary: d.credentials.Notary(), CertifiedUntil: d.credentials.Expiry(), RenewBefore: pki.RenewBefore,
+		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.HasBeacons(), Rand: newRand(), History: d.results.Records(), Events: d.results.Events(),
 	}, restored)
 	_ = st.Audit() // the writer's first one reports the same
 	d.group.Go(d.watchFiles)
-	d.machine, d.tasks.secrets = machine, secrets{open: machine.Secret, data: conf.Node.Data, given: map[core.Fence]string{}}
 	return d, nil
 }
 
@@ -121,14 +117,13 @@ func (d *daemon) abandon() {
 		d.scraped.Close()
 	}
 	if d.network != nil {
-		d.network.closePools(0)
-		d.network.close()
+		d.network.Close(0)
 	}
-	if d.history != nil {
-		d.closeHistory()
+	if d.results != nil {
+		d.results.Close()
 	}
-	if d.disk != nil {
-		d.disk.Close()
+	if d.store != nil {
+		d.store.Close()
 	}
 }
 
@@ -139,7 +134,7 @@ func (o *Options) complete() *core.Fault {
 	}
 	own := &o.Config.Node
 	if own.Slots <= 0 {
-		own.Slots = slotsFor(runtime.NumCPU(), ownCgroup().processors())
+		own.Slots = resources.DefaultSlots()
 	}
 	if own.Name == "" {
 		var fault *core.Fault
@@ -177,7 +172,7 @@ func (o *Options) guarded(credentials bool) *core.Fault {
 			WithHint("hb join TOKEN makes it a member again; systemctl disable hb.service keeps the next boot from starting it")
 	case !o.Dev && store.HasIdentity(o.Config.Node.Data) && pki.Present(o.Config.Node.Data):
 		_, err := pki.Load(o.Config.Node.Data)
-		return credentialsFault(cmp.Or(err, errors.New("the credentials have just changed")))
+		return identity.LoadFault(cmp.Or(err, errors.New("the credentials have just changed")))
 	case !o.Dev:
 		return core.Faultf(core.CodeConfig, "this machine is not a member of a cluster yet: %s contains no credentials", o.Config.Node.Data).
 			WithHint("hb init creates a cluster, hb join TOKEN joins one; hb node --dev needs no credentials, but works on loopback only")
@@ -198,9 +193,9 @@ func (d *daemon) agreeWith(r *node.Restored) *core.Fault {
 		return nil
 	}
 	if id := r.Identity; id != nil && len(id.Cluster) == len(core.ClusterID{}) {
-		return d.credentials.fits(d.options.Config.Node.Data, core.NodeID(id.Node), core.ClusterID(id.Cluster))
+		return d.credentials.CheckOwner(d.options.Config.Node.Data, core.NodeID(id.Node), core.ClusterID(id.Cluster))
 	}
-	r.Node = d.credentials.now.Load().Identity.Node
+	r.Node = d.credentials.Current().Identity.Node
 	return nil
 }
 
@@ -210,7 +205,7 @@ func (d *daemon) openStore(files store.FS) (*store.Store, node.Restored, *core.F
 	none, o, log := node.Restored{}, &d.options, d.logger.line
 	st, found, err := store.Open(files)
 	if err != nil {
-		return nil, none, faultOf(err)
+		return nil, none, service.FaultOf(err)
 	}
 	for _, remark := range found.Remarks {
 		log(false, remark)
@@ -219,9 +214,9 @@ func (d *daemon) openStore(files store.FS) (*store.Store, node.Restored, *core.F
 		log(true, fmt.Sprintf("this node's journal of tasks was damaged, so it may have forgotten attempts: %v", found.JournalDamaged))
 	}
 	if damage := cmp.Or(found.Damaged, found.Lost); damage != nil {
-		d.recordDamage(fmt.Sprintf("%v. Other voters, if any, have what it lost; an only voter has lost changes, and repeats fencing tokens unless you stop it and run hb recover --force, or hb snapshot restore if that finds no log", damage))
+		d.damage.Record(fmt.Sprintf("%v. Other voters, if any, have what it lost; an only voter has lost changes, and repeats fencing tokens unless you stop it and run hb recover --force, or hb snapshot restore if that finds no log", damage))
 	} else if found.JournalDamaged != nil {
-		d.recordDamage(fmt.Sprintf("%v. It may have forgotten attempts", found.JournalDamaged))
+		d.damage.Record(fmt.Sprintf("%v. It may have forgotten attempts", found.JournalDamaged))
 	}
 	restored := node.Restored{
 		Identity: found.Identity, Instance: found.Instance, Hard: found.Hard, Snapshot: found.Snapshot,
@@ -252,89 +247,10 @@ func foundCluster(st *store.Store, r *node.Restored, o *Options) *core.Fault {
 	r.Identity, r.Snapshot = node.Found(o.Config.Cluster.Name, o.Config.Log.Voters, newRand())
 	// The identity is last: it makes the directory a member's.
 	if err := st.SaveSnapshot(r.Snapshot, r.Snapshot.GetMetadata().GetIndex(), true); err != nil {
-		return diskFault(err)
+		return service.DiskFault(err)
 	}
 	if err := st.SaveIdentity(r.Identity); err != nil {
-		return diskFault(err)
-	}
-	return nil
-}
-
-// openWorld opens the network, if the machine's clock is one to begin with.
-func (d *daemon) openWorld() *core.Fault {
-	if fault := d.credentials.early(time.Now()); fault != nil {
-		return fault
-	}
-	return d.openNetwork()
-}
-
-// openNetwork opens every socket but the local one, and settles the address that others
-// shall use. After a fault nothing is open.
-func (d *daemon) openNetwork() (fault *core.Fault) {
-	conf := &d.options.Config
-	d.network = &network{queue: d.queue, guard: d.credentials.guard(), stranger: d.stranger, log: d.logger.line, figures: d.figures}
-	if d.network.guard != nil {
-		d.network.guard.Slack = d.slack.get
-		d.network.guard.Calls, d.network.guard.Returns = pki.ProtoCall, pki.ProtoReturn
-		d.network.guard.Recall = func(at netip.AddrPort, call uint64) { d.queue.tell(node.Undialled{To: at, Call: call}) }
-	}
-	d.network.openPools()
-	defer func() {
-		if fault != nil {
-			d.network.closePools(0)
-			d.network.close()
-			d.network = nil
-		}
-	}()
-	if fault := d.network.listen(addresses(conf.Node.Bind...)); fault != nil {
-		return fault
-	}
-	d.network.calls = stream.NewCalls(d.network.tcp[0].Addr())
-	bound := d.network.udp[0].Addr()
-	d.place = whereabouts{wish: conf.Node.Advertise, bound: bound, only: conf.Node.Interface}
-	if fault = d.place.first(conf); fault != nil {
-		return fault
-	}
-	if !conf.Discover.Beacons || d.credentials == nil || bound.Addr().IsLoopback() {
-		return nil
-	}
-	return d.openBeacons()
-}
-
-// openBeacons opens the socket for beacons, or says why there are none for now.
-func (d *daemon) openBeacons() *core.Fault {
-	err := d.network.openBeacons(&d.options, d.place.now.Addr().Is6())
-	var later *netutil.Absent
-	var errno syscall.Errno
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &later):
-		d.logger.line(false, fmt.Sprintf("this node sends no beacons yet, so it finds other members by seeds only: %v", err))
-		return nil
-	case errors.As(err, &errno):
-		at := netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(d.options.Config.Discover.Port))
-		return bindFault("UDP", at, err).WithHint("to do without beacons, set beacons = false under [discover] in hb.toml, and name another member with --seed")
-	}
-	return core.Faultf(core.CodeConfig, "this node cannot send beacons: %v", err).WithHint("to do without beacons, set beacons = false under [discover] in hb.toml, and name another member with --seed")
-}
-
-func (d *daemon) openTasks(id core.NodeID, doubtful bool) *core.Fault {
-	dir, err := filepath.Abs(d.options.Config.Node.Data)
-	if err != nil {
-		return diskFault(err)
-	}
-	d.tasks = &executor{
-		runner: runnerd.Options{DataDir: dir, Linger: lingering(&d.options), Build: d.options.Version, Untuned: !tuned()},
-		may:    openDefinitions(&d.options, d.logger.line), name: d.options.Config.Node.Name, id: id, doubtful: doubtful, live: attempts{pids: map[core.Fence]int{}},
-		spawn: d.group.Go, tell: d.queue.tell, log: d.logger.line, quit: d.ctx.Done(),
-		sessions: newMailbox[*session](), goodbye: make(chan bool, 1), over: make(chan struct{}), printed: make(chan struct{}, 1),
-	}
-	d.luggage = newFiles(dir, d)
-	d.tasks.files = d.luggage
-	d.sweeper = d.newSweeper(dir, cmp.Or(d.options.Config.Output.Keep, ledger.DefaultKeep))
-	if d.options.Nothing {
-		d.nothing = &nothing{newMailbox[node.Event]()}
+		return service.DiskFault(err)
 	}
 	return nil
 }
@@ -344,19 +260,4 @@ func newRand() *rand.Rand {
 	var seed [16]byte
 	crand.Read(seed[:])
 	return rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:8]), binary.LittleEndian.Uint64(seed[8:])))
-}
-
-// faultOf finds the fault in an error; any other is the disk's.
-func faultOf(err error) *core.Fault {
-	var f *core.Fault
-	if errors.As(err, &f) {
-		return f
-	}
-	return diskFault(err)
-}
-
-// diskFault is the one line with which a node ends whose disk fails.
-func diskFault(err error) *core.Fault {
-	return core.Faultf(core.CodeIO, "the node cannot use the disk of its data directory: %v", err).
-		WithHint("the node has stopped, because it must store what it confirms; dmesg may say more")
 }

@@ -4,6 +4,8 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"hb/core/daemon/resources"
 )
 
 // tuned says whether a node does for speed what none of its promises needs:
@@ -56,7 +58,7 @@ func newCollector() *collector {
 		c.set, c.free = func(int) {}, func() {}
 	}
 	// Garbage alone must not take a node beyond what its machine or control group has.
-	if memory := memoryHere(ownCgroup()); memory > 0 && os.Getenv("GOMEMLIMIT") == "" {
+	if memory := resources.Memory(); memory > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(memory / 4 * 3))
 	}
 	c.pace(startPercent)

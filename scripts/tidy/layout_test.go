@@ -31,6 +31,7 @@ func allowedSideways() []sideways {
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/turns node/paths node/fitness node/lifecycle node/status"
+		services  = "daemon/access daemon/disk daemon/executor daemon/identity daemon/policy daemon/results daemon/transport"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
@@ -66,7 +67,9 @@ func allowedSideways() []sideways {
 		{"client", "api locks/lease config/paths", "it uses those types, holds locks and finds the socket"},
 		{"client/clienttest", "client", "it returns one for each node"},
 		{"control", "api client", "it serves those types, and keeps aliases for older importers"},
-		{"daemon", "taskfiles", "it runs that beside the node"},
+		{"daemon daemon/executor daemon/results", "taskfiles", "it has the files of tasks, and calls other members"},
+		{services + " daemon/service/servicetest", "daemon/service", "a service sees the base package, and no other service"},
+		{"daemon/executor", "daemon/policy", "it runs only what that allows"},
 
 		{"commands/console commands/cmdline commands/sshrelay", "commands/render", "they print tables or quote command lines"},
 		{"commands/live", output, "it prints"},

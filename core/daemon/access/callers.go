@@ -1,0 +1,131 @@
+package access
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/control"
+	"hb/core/daemon/service"
+	"hb/core/linux"
+	"hb/core/node/tasks"
+	"hb/core/tasks/runnerd"
+	"hb/core/wire"
+	"hb/netutil"
+)
+
+// identify returns who is at the other end of a connection, and that user's rights.
+func (s *Socket) identify(conn net.Conn) control.Caller {
+	peer, err := netutil.PeerOf(conn.(*net.UnixConn))
+	if err != nil {
+		return control.Caller{Who: "whoever the kernel does not name"} // the peer is gone
+	}
+	g := s.rights.Load()
+	submitter := sync.OnceValue(func() string {
+		if peer.UID != g.taskUID() {
+			return ""
+		}
+		return s.submitterOfProcess(peer.PID)
+	})
+	return control.Caller{
+		Right: g.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: g.ownersOnly,
+		Name:   sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
+		Output: g.outputForAll || slices.ContainsFunc(g.output, func(has grant) bool { return has.matches(peer) }),
+		TaskOf: submitter,
+		RunsAs: func(spec *wire.Spec) bool {
+			if peer.UID == g.taskUID() { // all submitters share this user
+				return spec.GetBy() != "" && spec.By == submitter()
+			}
+			return g.runsAs(peer.UID, spec)
+		},
+		InGroup: func(name string) bool {
+			id, err := groupID(name)
+			return err == nil && id != service.Nobody && grant{id: id, group: true}.matches(peer)
+		},
+		Audit: func(refusal bool, text string) {
+			if refusal {
+				s.refusals.write(peer.UID, text, s.audit)
+			} else {
+				s.audit(text)
+			}
+		},
+	}
+}
+
+func (s *Socket) audit(text string) { s.env.Log(false, "audit: "+text) }
+
+// submitterOfProcess returns who submitted the task that a process belongs to, or "" if it
+// belongs to none. The process's environment only says where to look: the task counts if the
+// process is in the session of its attempt, or descends from a process that is.
+func (s *Socket) submitterOfProcess(pid int) string {
+	id, err := core.ParseTaskID(runnerd.Getenv(pid, "HB_TASK_ID"))
+	if err != nil {
+		if id, err = core.ParseTaskID(runnerd.Getenv(runnerd.Session(pid), "HB_TASK_ID")); err != nil {
+			return ""
+		}
+	}
+	t, _ := (<-s.env.Ask(s.env.Context, tasks.Get{Task: id})).Body.(*wire.Task)
+	if t == nil || ledger.OpenAttempt(t) == nil {
+		return ""
+	}
+	if leader := s.awaitPID(core.Fence(ledger.OpenAttempt(t).Fence)); leader == 0 || !runnerd.InSession(pid, leader) {
+		return ""
+	}
+	return t.Spec.GetBy()
+}
+
+// awaitPID returns the process ID of an attempt on this machine, or 0. The runner process
+// reports it only some milliseconds after the start, and a task may ask sooner.
+func (s *Socket) awaitPID(f core.Fence) int {
+	const pause, tries = 10 * time.Millisecond, 300
+	for range tries {
+		if pid, here := s.options.AttemptPID(f); pid != 0 || !here {
+			return pid
+		}
+		if !s.env.Sleep(pause) {
+			return 0
+		}
+	}
+	return 0
+}
+
+// Of one user's refusals, refusalsPerPeriod reach the journal in each refusalPeriod.
+const (
+	refusalsPerPeriod = 20
+	refusalPeriod     = time.Minute
+)
+
+// refusalLog keeps one user from flooding the journal with refusals.
+type refusalLog struct {
+	mu     sync.Mutex
+	counts map[int]int // in the current period, by user ID
+}
+
+// write passes a refusal to log, or counts it and reports the count when the period ends.
+func (l *refusalLog) write(uid int, text string, log func(string)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.counts == nil {
+		l.counts = map[int]int{}
+	}
+	if l.counts[uid]++; l.counts[uid] == 1 {
+		time.AfterFunc(refusalPeriod, func() { l.endPeriod(uid, log) })
+	}
+	if l.counts[uid] <= refusalsPerPeriod {
+		log(text)
+	}
+}
+
+func (l *refusalLog) endPeriod(uid int, log func(string)) {
+	l.mu.Lock()
+	more := l.counts[uid] - refusalsPerPeriod
+	delete(l.counts, uid)
+	l.mu.Unlock()
+	if more > 0 {
+		log(fmt.Sprintf("user %s was refused %d more times in the last minute", linux.UserName(uid), more))
+	}
+}

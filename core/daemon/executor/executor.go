@@ -1,0 +1,192 @@
+package executor
+
+import (
+	"time"
+
+	"hb/core"
+	"hb/core/daemon/policy"
+	"hb/core/daemon/service"
+	"hb/core/node"
+	"hb/core/taskfiles"
+	"hb/core/tasks/runnerd"
+	"hb/core/wire"
+)
+
+// Options configures an Executor.
+type Options struct {
+	Runner         runnerd.Options
+	Policy         policy.Policy
+	Name           string // of the node
+	ID             core.NodeID
+	JournalDamaged bool // the journal may have forgotten attempts
+	Noop           bool // attempts succeed without running, for benchmarks
+	Files          *taskfiles.Manager
+	MakeRoom       func(bytes, inodes int64) error        // evicts old results
+	OpenSecret     func(key string) ([]byte, *core.Fault) // called on the loop's goroutine
+}
+
+// Executor passes the node's orders to the runner process, and its answers back.
+type Executor struct {
+	env     service.Env
+	noop    *noopRunner // nil unless Options.Noop
+	runner  runnerd.Options
+	policy  policy.Policy
+	name    string
+	id      core.NodeID
+	files   *attemptFiles
+	secrets secrets
+	fitness fitness
+	live    attempts
+	printed chan struct{} // signaled when an attempt with output has ended
+
+	// journalDamaged says that the journal may have forgotten attempts.
+	journalDamaged bool
+
+	session  *session // the current one
+	sessions *service.Mailbox[*session]
+	stop     chan bool     // receives the argument of Stop
+	done     chan struct{} // closed when supervise has returned
+}
+
+// New returns an Executor. The caller must call Start before the loop, and Stop after it.
+func New(env service.Env, o Options) *Executor {
+	dir := o.Runner.DataDir
+	e := &Executor{
+		env: env, runner: o.Runner, policy: o.Policy, name: o.Name, id: o.ID, journalDamaged: o.JournalDamaged,
+		files:   &attemptFiles{Manager: o.Files, env: env, dataDir: dir, makeRoom: o.MakeRoom},
+		secrets: secrets{open: o.OpenSecret, data: dir, dirs: map[core.Fence]string{}},
+		fitness: fitness{dir: dir, log: env.Log}, live: attempts{pids: map[core.Fence]int{}},
+		sessions: service.NewMailbox[*session](), stop: make(chan bool, 1), done: make(chan struct{}), printed: make(chan struct{}, 1),
+	}
+	if o.Noop {
+		e.noop = &noopRunner{service.NewMailbox[node.Event]()}
+	}
+	return e
+}
+
+// Start starts the Executor's goroutines.
+func (e *Executor) Start() {
+	if e.noop != nil {
+		e.env.Go(func() { e.noop.run(e.env.Tell) })
+	} else {
+		go e.supervise()
+	}
+}
+
+// SetPolicy replaces the policy for later attempts.
+func (e *Executor) SetPolicy(p policy.Policy) { e.policy = p }
+
+// SetID sets the node ID that later attempts see.
+func (e *Executor) SetID(id core.NodeID) { e.id = id }
+
+// Printed returns a channel that signals when an attempt with output has ended.
+func (e *Executor) Printed() <-chan struct{} { return e.printed }
+
+// Order carries out an order for the runner process.
+func (e *Executor) Order(order node.RunnerOrder) {
+	if e.noop != nil {
+		e.noop.order(order)
+		return
+	}
+	switch o := order.Body.(type) {
+	case *wire.ToRunner_Adopt:
+		e.adopt(o)
+	case *wire.ToRunner_Exec:
+		e.exec(o, order.Grant)
+	case *wire.ToRunner_Read:
+		if !e.session.read(o) {
+			e.env.Go(func() { e.env.Tell(noOutput(o.Read.Ticket)) })
+		}
+	case *wire.ToRunner_Recall:
+		if !e.session.recall(o.Recall) {
+			e.session.send(o)
+			return
+		}
+		e.env.Go(func() { e.env.Tell(node.RunnerAnswer{Body: &wire.FromRunner_Unbegun{Unbegun: o.Recall}}) })
+	case *wire.ToRunner_Drop:
+		fence := core.Fence(o.Drop)
+		e.drop(fence, 0)
+		e.files.cancel(fence)
+		e.session.send(o)
+	case *wire.ToRunner_Release:
+		e.drop(core.Fence(o.Release), 0) // its files were lost, and it never began
+		e.session.send(o)
+	default:
+		e.session.send(o)
+	}
+}
+
+// FetchFiles begins to fetch and unpack an attempt's files.
+func (e *Executor) FetchFiles(g *wire.Grant) {
+	if e.files.PrepareCached(core.Fence(g.Fence), g.Spec) {
+		e.env.Go(func() { e.env.Tell(node.FilesFetched{Fence: core.Fence(g.Fence)}) })
+		return
+	}
+	e.live.set(core.Fence(g.Fence), 0)
+	as, _ := e.policy.Apply(&wire.RunnerExec{}, wire.PlainSpec(g.Spec)) // if it may not run here, exec says so
+	e.files.fetch(g, as)
+}
+
+// adopt begins a new session, which discards all earlier orders.
+func (e *Executor) adopt(o *wire.ToRunner_Adopt) {
+	o.Adopt.Node = uint64(e.id)
+	e.session = &session{
+		reads: map[uint64]bool{}, waiting: []*wire.ToRunner{{Body: o}}, adopted: len(o.Adopt.Attempts), needed: make(chan struct{}),
+	}
+	e.sessions.Put(e.session)
+	e.secrets.adopt(o.Adopt.Attempts)
+	left := make([]core.Fence, len(o.Adopt.Attempts))
+	for i, s := range o.Adopt.Attempts {
+		left[i] = core.Fence(s.GetFence())
+	}
+	e.live.reset(left)
+}
+
+// noOutput answers a Read that the runner process does not.
+func noOutput(ticket uint64) node.Event {
+	return node.RunnerAnswer{Body: &wire.FromRunner_Output{Output: &wire.RunnerOutput{Ticket: ticket}}}
+}
+
+// Observe tracks attempts. The loop calls it with each event, before the node sees it.
+func (e *Executor) Observe(ev node.Event) {
+	a, is := ev.(node.RunnerAnswer)
+	if !is {
+		return
+	}
+	switch a := a.Body.(type) {
+	case *wire.FromRunner_Started:
+		e.live.set(core.Fence(a.Started.Fence), int(a.Started.Pid))
+	case *wire.FromRunner_Unbegun:
+		e.drop(core.Fence(a.Unbegun), 0)
+	case *wire.FromRunner_Gone:
+		e.drop(core.Fence(a.Gone), 0)
+	case *wire.FromRunner_Ended:
+		e.drop(core.Fence(a.Ended.Fence), time.Duration(a.Ended.Result.GetCpuNanos()))
+		if r := a.Ended.Result; len(r.GetStdoutTail())+len(r.GetStderrTail()) > 0 {
+			select {
+			case e.printed <- struct{}{}:
+			default:
+			}
+		}
+	}
+}
+
+// drop forgets an attempt that has ended, and deletes its secrets.
+func (e *Executor) drop(f core.Fence, spent time.Duration) {
+	e.live.drop(f, spent)
+	e.secrets.remove(f)
+}
+
+// Stop disconnects from the runner after the loop has ended. If final is set, the runner and its
+// tasks end too, because no node would report their results.
+func (e *Executor) Stop(final bool) {
+	if e.noop != nil {
+		e.noop.answers.Close()
+		return
+	}
+	e.stop <- final
+	<-e.done
+	if final {
+		e.secrets.removeAll()
+	}
+}

@@ -1,0 +1,95 @@
+package policy
+
+import (
+	"os"
+	"os/user"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hb/core"
+	"hb/core/tasks/runnerd"
+	"hb/core/wire"
+)
+
+// cleanPath is where a task's command is looked for unless its spec says
+// otherwise: a task must not depend on how the daemon was started.
+const cleanPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+// userVariables returns the variables of this process's user.
+func userVariables() []string {
+	u, err := user.Current()
+	if err != nil {
+		u = &user.User{HomeDir: "/", Username: strconv.Itoa(os.Getuid())}
+	}
+	return variablesOf(u)
+}
+
+// variablesOf returns HOME, USER and LOGNAME.
+func variablesOf(u *user.User) []string {
+	return []string{"HOME=" + u.HomeDir, "USER=" + u.Username, "LOGNAME=" + u.Username}
+}
+
+// Environment returns an attempt's variables. In rising precedence, these are the defaults, those
+// of its user, its own, and hb's.
+func Environment(g *wire.Grant, own, user []string, name string, id core.NodeID) []string {
+	env := []string{"PATH=" + cleanPath, "LANG=C.UTF-8", "SHELL=/bin/sh"}
+	for _, kv := range slices.Concat(user, own) {
+		key, _, _ := strings.Cut(kv, "=")
+		env = SetVariable(env, key, kv)
+	}
+	for _, kv := range slices.Concat(shareVariables(g.Has), []string{
+		"HB_TASK_ID=" + core.TaskID(g.Task).String(),
+		"HB_ATTEMPT=" + strconv.FormatUint(uint64(g.Attempt), 10),
+		runnerd.FenceVariable(core.Fence(g.Fence)),
+		"HB_NODE=" + name,
+		runnerd.NodeVariable(id),
+	}) {
+		key, _, _ := strings.Cut(kv, "=")
+		env = SetVariable(env, key, kv)
+	}
+	return env
+}
+
+// shareVariables returns an attempt's shares as variables, such as HB_GPU=0,2, HB_MEM in bytes and
+// HB_CPUS. CUDA_VISIBLE_DEVICES hides other GPUs from CUDA programs.
+func shareVariables(shares []*wire.Share) (env []string) {
+	for _, has := range shares {
+		value := (&wire.Amount{Name: has.Name, Amount: has.Amount}).Quantity()
+		switch {
+		case has.Name == wire.Memory:
+			value = strconv.FormatUint(has.Amount, 10)
+		case has.Name != wire.Processors:
+			var pieces []string
+			for _, n := range has.Pieces {
+				pieces = append(pieces, strconv.FormatUint(uint64(n), 10))
+			}
+			value = strings.Join(pieces, ",")
+		}
+		env = append(env, "HB_"+strings.ToUpper(has.Name)+"="+value)
+		if has.Name == "gpu" {
+			env = append(env, "CUDA_VISIBLE_DEVICES="+value)
+		}
+	}
+	return env
+}
+
+// SetVariable replaces the entry for key in env by kv, or appends kv.
+func SetVariable(env []string, key, kv string) []string {
+	for i, old := range env {
+		if strings.HasPrefix(old, key+"=") {
+			env[i] = kv
+			return env
+		}
+	}
+	return append(env, kv)
+}
+
+// ByteSlices converts arguments or variables for the runner protocol.
+func ByteSlices(words []string) [][]byte {
+	out := make([][]byte, len(words))
+	for i, w := range words {
+		out[i] = []byte(w)
+	}
+	return out
+}

@@ -1,0 +1,67 @@
+package resources
+
+import (
+	"math"
+	"runtime"
+	"strings"
+
+	"hb/core/config"
+	"hb/core/linux/cgroup"
+	"hb/core/tasks/runnerd"
+	"hb/core/wire"
+)
+
+// Amounts returns what tasks can reserve here: the configured amounts, and the usable memory and
+// processors unless those are configured.
+func Amounts(c *config.Config) []*wire.Amount {
+	words := c.Node.Has
+	for _, own := range []*wire.Amount{
+		{Name: wire.Memory, Amount: Memory() >> 20 << 20},
+		{Name: wire.Processors, Amount: milliCPUs(taskLimits())},
+	} {
+		if own.Amount > 0 && !hasAmount(words, own.Name) {
+			words = append(words[:len(words):len(words)], own.Word())
+		}
+	}
+	return words.List()
+}
+
+func hasAmount(words config.Amounts, name string) bool {
+	for _, w := range words {
+		if strings.HasPrefix(w, name+"=") {
+			return true
+		}
+	}
+	return false
+}
+
+// Memory returns how many bytes of memory tasks can use, or 0 if that is unknown.
+func Memory() uint64 {
+	meminfo, err := openProc("/proc/meminfo")
+	if err != nil {
+		return 0
+	}
+	defer meminfo.close()
+	text, err := meminfo.head()
+	if err != nil {
+		return 0
+	}
+	return min(memoryOf(text, "MemTotal:"), taskLimits().Memory())
+}
+
+// milliCPUs returns the usable processors in thousandths, rounded down to the hundredths that the
+// kernel enforces.
+func milliCPUs(g cgroup.Limits) uint64 {
+	return uint64(math.Floor(100*min(float64(runtime.NumCPU()), g.Processors()))) * 10
+}
+
+// slotsFor returns one slot for each core that the control groups allow, rounded up.
+func slotsFor(cores int, granted float64) int {
+	return max(1, int(math.Ceil(min(float64(cores), granted))))
+}
+
+// DefaultSlots returns how many tasks run at once unless that is configured.
+func DefaultSlots() int { return slotsFor(runtime.NumCPU(), taskLimits().Processors()) }
+
+// taskLimits returns the limits that this process shares with its tasks.
+func taskLimits() cgroup.Limits { return cgroup.OwnLimits(runnerd.Apart()) }

@@ -1,0 +1,55 @@
+package results
+
+import (
+	"context"
+	"slices"
+
+	"hb/core"
+	"hb/core/consensus/history"
+	"hb/core/files/space"
+	"hb/core/node/tasks"
+	"hb/core/retention"
+	"hb/core/tasks/runnerd"
+)
+
+// outputDisk implements retention.Disk on a data directory.
+type outputDisk struct {
+	*runnerd.Output
+	dir  string
+	live func() ([]core.Fence, bool)
+}
+
+func (o outputDisk) Usage() (space.Usage, error) { return space.Of(o.dir) }
+
+func (o outputDisk) Outputs() ([]history.Output, bool, error) {
+	fences, known := o.live()
+	if !known {
+		return nil, false, nil // what an earlier run of this node has left may still run
+	}
+	left, err := o.List(func(f core.Fence) bool { return slices.Contains(fences, f) })
+	outputs := make([]history.Output, len(left))
+	for i, l := range left {
+		outputs[i] = history.Output{Fence: l.Fence, Bytes: l.Bytes, Inodes: l.Inodes, Written: l.Written, Failed: l.Failed}
+	}
+	return outputs, true, err
+}
+
+func (k *Keeper) view(ctx context.Context) (tasks.RetentionView, error) {
+	reply := <-k.env.Ask(ctx, tasks.GetRetention{})
+	if view, ok := reply.Body.(tasks.RetentionView); ok {
+		return view, nil
+	}
+	return tasks.RetentionView{}, retention.ErrStopping
+}
+
+// Blobs returns the blobs of the tasks that have ended and not expired.
+func (k *Keeper) Blobs() (map[string]bool, error) {
+	view, err := k.view(k.env.Context)
+	if err != nil {
+		return nil, err
+	}
+	kept := map[string]bool{}
+	note := func(id []byte) { kept[string(id)] = true }
+	view.Records.EndedBlobs(note)
+	return kept, k.records.Blobs(note)
+}

@@ -1,0 +1,145 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/recovery"
+	"hb/core/control"
+	"hb/core/daemon/access"
+	"hb/core/daemon/disk"
+	"hb/core/daemon/executor"
+	"hb/core/daemon/identity"
+	"hb/core/daemon/policy"
+	"hb/core/daemon/resources"
+	"hb/core/daemon/results"
+	"hb/core/daemon/service"
+	"hb/core/daemon/transport"
+	"hb/core/files/blobs"
+	"hb/core/node"
+	"hb/core/taskfiles"
+	"hb/core/tasks/runnerd"
+	"hb/core/wire"
+)
+
+// This file creates the services and connects them to each other. A closure stands where the
+// service that it calls is created later.
+
+// core/control finds these by type assertion.
+var _ interface {
+	control.Files
+	control.Reserves
+	control.Deltas
+	control.Replicas
+	control.Meter
+	control.Keeper
+} = (*daemon)(nil)
+
+// Kept implements control.Keeper.
+func (d *daemon) Kept(ctx context.Context) *api.Kept { return d.results.Status(ctx) }
+
+// Damage implements control.Keeper.
+func (d *daemon) Damage(hasLeader bool) string { return d.damage.Status(hasLeader) }
+
+func (d *daemon) env() service.Env {
+	return service.Env{Context: d.ctx, Ask: d.Ask, Tell: d.queue.tell, Log: d.logger.line, Go: d.group.Go}
+}
+
+func (d *daemon) openResults(id *wire.Identity) {
+	d.results = results.Open(d.env(), results.Options{
+		DataDir: d.options.Config.Node.Data, Keep: cmp.Or(d.options.Config.Output.Keep, ledger.DefaultKeep), Damaged: d.damage.RecordHistory,
+		Replay:     func(upTo uint64) (ledger.Moved, error) { return recovery.Moved(d.files, upTo) },
+		LiveFences: func() ([]core.Fence, bool) { return d.tasks.LiveFences() },
+	})
+	d.claimHistory(id)
+}
+
+// claimHistory sets the owner of the history, if that is known.
+func (d *daemon) claimHistory(id *wire.Identity) {
+	self, cluster := core.NodeID(id.GetNode()), id.GetCluster()
+	if len(cluster) == 0 && d.credentials != nil { // it is about to join
+		certified := d.credentials.Current().Identity
+		self, cluster = certified.Node, certified.Cluster[:]
+	}
+	d.results.Claim(self, cluster)
+}
+
+func (d *daemon) newWriter(st disk.Store) *disk.Writer {
+	return disk.NewWriter(d.env(), disk.Options{Store: st, Files: d.files, Written: d.queue.written, SyncHistory: d.results.Sync, Repaired: d.damage.Record})
+}
+
+func (d *daemon) watchFiles() {
+	d.damage.Watch(d.writer, func() *core.Fault { return d.credentials.CheckFiles(d.options.Config.Node.Data) })
+}
+
+// openNetwork opens the network, unless the certificate is not valid yet.
+func (d *daemon) openNetwork() (fault *core.Fault) {
+	if fault := d.credentials.CheckClock(time.Now()); fault != nil {
+		return fault
+	}
+	d.network, fault = transport.Open(d.env(), transport.Options{
+		Config: d.options.Config, Bind: addresses(d.options.Config.Node.Bind...), Seeds: d.seeds, Guard: d.credentials.Guard(), Slack: d.slack.get,
+		ServeAnonymous: identity.NewJoinServer(d.env(), d.options.Version).Serve,
+		Offer:          d.queue.offer,
+		Deliver:        func(ev node.Event, done func()) bool { return d.queue.put(input{ev: ev, done: done}) },
+	})
+	return fault
+}
+
+func (d *daemon) newRenewer() *identity.Renewer {
+	return identity.NewRenewer(d.env(), d.credentials, identity.RenewerOptions{
+		DataDir: d.options.Config.Node.Data, Version: d.options.Version, Seeds: d.seeds.All, Rejections: d.network.Rejections,
+	})
+}
+
+// openSocket opens the local socket, unless the node has opened it while it waited to start.
+func (d *daemon) openSocket() (fault *core.Fault) {
+	if d.socket == nil {
+		d.socket, fault = access.Listen(d.env(), d.accessOptions(&d.options))
+	}
+	return fault
+}
+
+func (d *daemon) accessOptions(o *Options) *access.Options {
+	return &access.Options{Config: o.Config, Dev: o.Dev, AttemptPID: func(f core.Fence) (int, bool) { return d.tasks.AttemptPID(f) }}
+}
+
+func (d *daemon) newPolicy(o *Options) policy.Policy {
+	return policy.New(&policy.Options{Config: o.Config, Dev: o.Dev, Has: resources.Amounts(&o.Config)}, d.logger.line)
+}
+
+func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
+	o := &d.options
+	dir, err := filepath.Abs(o.Config.Node.Data)
+	if err != nil {
+		return service.DiskFault(err)
+	}
+	d.policy, d.Manager = d.newPolicy(o), d.newFiles(dir)
+	d.tasks = executor.New(d.env(), executor.Options{
+		Runner: runnerd.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
+		Policy: d.policy, Name: o.Config.Node.Name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,
+		OpenSecret: func(key string) ([]byte, *core.Fault) { return d.machine.Secret(key) },
+	})
+	return nil
+}
+
+func (d *daemon) newFiles(dataDir string) *taskfiles.Manager {
+	store := blobs.Open(filepath.Join(dataDir, "blobs"))
+	store.Damaged = func(path string) {
+		d.logger.line(true, path+" is damaged and was deleted; if a task needs it, it is fetched from another member")
+	}
+	return taskfiles.New(taskfiles.Options{
+		DataDir: dataDir, Store: store, Addr: d.network.Addr(), Dial: d.network.Call,
+		Ask: d.Ask, Ended: d.results.Blobs, Warn: func(text string) { d.logger.line(true, text) }, Spawn: d.group.Go, Context: d.ctx,
+		Lost: func(path string) {
+			text := path + " is damaged or missing, and no member has a copy. hb snapshot save names the schedule or task that needs it: add or submit that again"
+			d.logger.line(true, text)
+			d.damage.Record(text)
+		},
+	})
+}

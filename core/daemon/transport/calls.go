@@ -1,0 +1,49 @@
+package transport
+
+import (
+	"context"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"hb/core/node"
+	"hb/netutil/stream"
+)
+
+// Call opens a connection for HTTP to a member, directly or through a relay.
+func (n *Network) Call(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	return n.routes.call(ctx, to)
+}
+
+// SetRoute changes the path of calls to a member.
+func (n *Network) SetRoute(f node.SetRoute) { n.routes.set(f) }
+
+// ReturnCall dials a member that cannot dial this node, and serves its call in the background.
+func (n *Network) ReturnCall(f node.ReturnCall) {
+	n.env.Go(func() { _ = n.guard.Return(n.env.Context, f.To, f.Call, n.calls) }) // the member notices a failure
+}
+
+// serveCalls serves tunnels, dial-back requests and the routes of mux until the node ends.
+func (n *Network) serveCalls(mux *http.ServeMux) {
+	mux.HandleFunc("POST "+dialBackPath, n.serveDialBack)
+	relay := &stream.Relay{Guard: n.guard, Member: n.memberAt, Ends: n.tunnels, Context: n.env.Context}
+	server := &http.Server{
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodConnect {
+				relay.ServeHTTP(w, r)
+				return
+			}
+			mux.ServeHTTP(w, r)
+		}),
+		ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute,
+		ErrorLog: log.New(io.Discard, "", 0), // the caller reports errors
+	}
+	n.env.Go(func() { _ = server.Serve(n.calls) })
+	n.env.Go(func() {
+		<-n.env.Context.Done()
+		_ = server.Close()
+	})
+}
