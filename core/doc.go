@@ -46,5 +46,5 @@
 //
 // Which bytes are a ping: wire/datagram.go. Where a suspicion is refuted:
 // membership/detect/refute.go. What a log command means: consensus/ledger/apply.go.
-// What is on disk: consensus/store/doc.go. Who may import whom: scripts/tidy/layout_test.go.
+// What is in the data directory: daemon/doc.go. Who may import whom: scripts/tidy/layout_test.go.
 package core

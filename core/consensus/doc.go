@@ -1,4 +1,4 @@
-// Package consensus has no code. The packages below it elect a leader, and keep what the members have agreed.
+// Package consensus groups the packages that elect a leader, and keep what the members have agreed.
 //
 //	replog     election and log: the Raft engine as one machine; voters; catching up
 //	notice     when members that do not vote pull the log

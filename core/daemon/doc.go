@@ -42,6 +42,29 @@
 // silence of its own ears. Go's timers stand still during a suspend while the
 // node's clock goes on (CLOCK_BOOTTIME); no sleep is longer than five seconds.
 //
+// # The data directory
+//
+// The package on the right describes the entry.
+//
+//	id, instance, checkpoint, lock   the node's identity and starts      core/consensus/store
+//	wal/, snap/, journal/            log, snapshots, journal of tasks    core/consensus/store
+//	aside-N/, before-N/              from before a leave or a recovery   core/consensus/store
+//	history.db, history.mark         ended tasks, and events             core/consensus/history
+//	history.db.damaged               the history before a repair         core/consensus/history
+//	pki/, aside-pki-N/               keys and certificates; old ones     core/trust/pki
+//	joining/                         a join that is not complete         core/enroll
+//	blobs/                           files sent with tasks               core/files/blobs
+//	spool/, work/                    attempts' output and directories    core/tasks/runnerd
+//	tasks.sock, tasks.lock           of the runner process               core/tasks/runnerd
+//	runner.sock, runner.lock         of an earlier version's runner      core/tasks/runnerd
+//	address                          where members reached the node      core/daemon/transport
+//	damage                           the last damage found               core/daemon/disk
+//	strength                         the speed of a core                 core/daemon/resources
+//	ended                            why the node last failed            commands/doctor
+//	pause.lock                       held by hb join and hb init         commands/join_local.go
+//	hb.sock                          the socket of a --dev node          core/daemon/access
+//	*.part                           a file that is being written
+//
 // # Stopping
 //
 // A node that stops in order ends its tasks, and then the runner process. After ErrRestart or a

@@ -1,4 +1,4 @@
-// Package files has no code. The packages below it keep the files of tasks on the members' disks.
+// Package files groups the packages that keep the files of tasks on the members' disks.
 //
 //	blobs    files by their contents, and their transfer between members
 //	replace  replacing a file: whole, synced, with its ACL and attributes

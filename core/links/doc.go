@@ -1,4 +1,4 @@
-// Package links has no code. The packages below it decide which members reach each other, and which can work.
+// Package links groups the packages that decide which members reach each other, and which can work.
 //
 //	route      the path of a stream: direct, dialled back, or through a relay
 //	linkprobe  round-trip time, loss and packet sizes of a link

@@ -1,4 +1,4 @@
-// Package locks has no code. The packages below it let one holder at a time work.
+// Package locks groups the packages that let one holder at a time work.
 //
 //	lock   the leases of locks, at the client's node and at the leader
 //	hold   when the work under a lock starts and stops; commands/holdd drives it

@@ -1,4 +1,4 @@
-// Package tasks has no code. The packages below it decide what runs where and when, and run it.
+// Package tasks groups the packages that decide what runs where and when, and run it.
 //
 //	dispatch   which member gets which task
 //	estimate   how long a task takes on a member

@@ -1,4 +1,4 @@
-// Package text has no code. The packages below it read and write the formats that people use.
+// Package text groups the packages that read and write the formats that people use.
 //
 //	cron      when a cron line is due
 //	glob      patterns for names, as in the shell

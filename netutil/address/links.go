@@ -9,10 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hostOnlyLinks are the interfaces, by index, that lead to this machine itself only: the
-// bridges of containers and virtual machines (docker0, virbr0, cni0) and dummies.
-// Machines have them with the same addresses each, so that others who are told one
-// find themselves there. A bridge with a port of any other kind leads out by that.
+// hostOnlyLinks returns the indexes of interfaces that lead nowhere else: dummies, and bridges of
+// containers and virtual machines (docker0, virbr0, cni0). Their addresses repeat on other
+// machines. A bridge with any other kind of port does not count.
 func hostOnlyLinks() (map[int]bool, error) {
 	all, err := links()
 	if err != nil {

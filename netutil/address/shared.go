@@ -19,7 +19,7 @@ const sharedLifetime = 10
 
 // Shared is an address that several machines can have, one at a time. The kernel is
 // given it for a few seconds, again and again, so it expires where nobody renews it.
-// The interface is looked up by name each time, since it may be created anew.
+// The interface is looked up by name each time, since it may be created again.
 type Shared struct {
 	prefix netip.Prefix
 	name   string // of the interface
@@ -158,7 +158,7 @@ func (s *Shared) check() (view, error) {
 
 // Set gives the address to the kernel for at most a time, and reports whether programs can
 // use it. An IPv6 address is usable only after duplicate address detection (RFC 4862),
-// which Set begins anew if it has failed.
+// which Set begins again if it has failed.
 func (s *Shared) Set(valid time.Duration) (usable bool, err error) {
 	v, err := s.check()
 	if err != nil {

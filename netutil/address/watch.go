@@ -8,8 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Watcher tells when interfaces or their addresses have changed: DHCP gives a new
-// one, a cable is pulled, a VPN begins.
+// Watcher reports changes of interfaces and their addresses.
 type Watcher struct {
 	file *os.File
 	raw  syscall.RawConn

@@ -33,7 +33,7 @@ type destination struct {
 	to      netip.AddrPort
 }
 
-// ListenBeacon hears and sends on a port of the given interfaces, by broadcast
+// ListenBeacon listens and sends on a port of the given interfaces, by broadcast
 // and, if group is valid, by multicast. An interface without an IPv4 address is
 // passed over; having none left is an *Absent, and an IPv6 group another error.
 func ListenBeacon(port int, group netip.Addr, on []netutil.Interface) (*Beacon, error) {

@@ -18,7 +18,7 @@ import (
 // selfTries is how often PassesFirewall sends before it gives up.
 const selfTries = 4
 
-// PassesFirewall says whether a datagram for a UDP port that comes in by an interface
+// PassesFirewall reports whether a datagram for a UDP port that comes in by an interface
 // gets to a socket of this machine, or is dropped by its firewall. It sends data by
 // multicast to itself, which the kernel turns around at the interface, behind all
 // that filters, and with a life of 0, with which it does not leave the machine

@@ -37,7 +37,7 @@ type Received struct {
 	Data []byte
 }
 
-// ListenUDP hears at an address and port (0: any free one).
+// ListenUDP listens at an address and port (0: any free one).
 func ListenUDP(at netip.AddrPort) (*UDP, error) {
 	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return netutil.Control(c, func(fd int) error {

@@ -17,8 +17,7 @@ import (
 )
 
 const (
-	// firstFrameLimit and frameLimit keep a stream that says nothing, or stops
-	// inside a frame, from holding its place for ever.
+	// firstFrameLimit and frameLimit end a stream that sends nothing, or stops inside a frame.
 	firstFrameLimit = 10 * time.Second
 	frameLimit      = time.Minute
 	// anonymousLimit is how long a connection without a certificate may last.
@@ -51,13 +50,12 @@ type Incoming struct {
 	// Anonymous serves a connection without a client certificate, for at most anonymousLimit. If it is
 	// nil, those are rejected.
 	Anonymous func(ctx context.Context, from netip.AddrPort, conn *tls.Conn)
-	// Calls gets the streams on which both sides speak; nil: such are not let in.
+	// Calls receives two-way connections. If it is nil, they are rejected.
 	Calls *Calls
-	// Reject hears why a stream was ended by this side, or, with no address,
-	// why none could be accepted. May be nil.
+	// Reject is called, if not nil, when this side ends a stream. The address is invalid if accepting
+	// has failed.
 	Reject func(from netip.AddrPort, why error)
-	// MaxStreams bounds the streams; zero is half of what files the process may open.
-	// When it is reached, streams that have not yet said anything give way.
+	// MaxStreams defaults to half the limit on open files. At the limit, silent streams are evicted.
 	MaxStreams int
 
 	budget *budget
@@ -169,9 +167,8 @@ func (in Incoming) serve(ctx context.Context, conn net.Conn, place *slot) error 
 // errEnded means that this process has closed the stream.
 var errEnded = errors.New("this node has ended it: the other side took no answers, has opened others since, or is barred")
 
-// readFrames hands over the frames of one peer's stream: reads them from r, which is
-// the connection or the TLS on it. One that this process has dialled has no place, and may
-// say nothing for as long as it likes.
+// readFrames delivers the frames of r, which is conn or the TLS on it. A dialled stream has no
+// slot, and no deadline for its first frame.
 func (in Incoming) readFrames(ctx context.Context, conn net.Conn, r io.Reader, who peer, place *slot) error {
 	a := Arrival{From: remote(conn), Peer: who.id, Key: who.key, quota: in.quotas.join(who.id)}
 	defer in.quotas.leave(who.id)

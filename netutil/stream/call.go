@@ -17,9 +17,9 @@ import (
 // one, and a leader may need one relay for a whole rack.
 const maxCalls = 256
 
-// Call opens a stream to a member on which both sides speak, as HTTP does; one that cannot be
-// dialled may open it itself (Guard.Recall). With a nil Guard it has no TLS. Whoever waits for an
-// answer on it gets an error soon after the other machine is gone, even if that could not say so.
+// Call opens a two-way connection to a member. One that cannot be dialled may dial back
+// (Guard.Recall). A nil Guard uses no TLS. Keep-alives make a read fail soon after the other
+// machine is gone.
 func (g *Guard) Call(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	if g == nil {
 		tcp, err := dialCall(ctx, to, new(dialer))
@@ -131,8 +131,7 @@ func (c *Calls) Close() error {
 // Addr is the address that it was made with.
 func (c *Calls) Addr() net.Addr { return c.addr }
 
-// serve hands a call, which goes over a stream, to whoever accepts, and returns when it is
-// closed.
+// serve passes conn, which runs on over, to Accept, and returns when it is closed.
 func (c *Calls) serve(ctx context.Context, over, conn net.Conn) error {
 	limitUnsent(over)
 	a := &acceptedCall{Conn: conn, closed: make(chan struct{})}
@@ -182,7 +181,7 @@ type peekedConn struct {
 	first []byte
 }
 
-// Read gives that byte first.
+// Read returns that byte first.
 func (b *peekedConn) Read(into []byte) (int, error) {
 	if len(b.first) > 0 && len(into) > 0 {
 		n := copy(into, b.first)
@@ -192,8 +191,8 @@ func (b *peekedConn) Read(into []byte) (int, error) {
 	return b.Conn.Read(into)
 }
 
-// plainCall tells a call from frames where there is no TLS to say it: no frame is so long
-// that its length begins with a letter.
+// plainCall reports whether a connection without TLS is a call. HTTP begins with a letter, which
+// no frame length does.
 func plainCall(conn net.Conn) (*peekedConn, bool, error) {
 	b := &peekedConn{Conn: conn, first: make([]byte, 1)}
 	if _, err := io.ReadFull(conn, b.first); err != nil {

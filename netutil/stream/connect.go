@@ -40,7 +40,7 @@ type dialResult struct {
 // the first Send.
 func (p *Pool) OnUnreachable(peer func(at netip.AddrPort)) { p.call = peer }
 
-// dial opens a stream, beside what else is done. Whoever takes the result has to close the stream.
+// dial opens a stream in the background. The receiver of the result must close it.
 func (p *Pool) dial(ctx context.Context, to netip.AddrPort) *pendingDial {
 	u := &pendingDial{ended: make(chan dialResult, 1)}
 	p.wg.Go(func() {
@@ -108,8 +108,8 @@ func (p *Pool) awaitStream(o *outgoing, s *outbound, key PeerKey) (own *reverse,
 	return nil, nil
 }
 
-// callPeer calls whoever has a key. Nobody is called who may only be slow, or have just started:
-// else members that start together open a second stream to each other, and soon do nothing else.
+// callPeer asks the peer with a key to dial this process. It must not be used for peers that are
+// only slow: members that start together would flood each other with second streams.
 func (p *Pool) callPeer(s *outbound, at netip.AddrPort, key PeerKey) {
 	if key == (PeerKey{}) || p.call == nil {
 		return

@@ -43,7 +43,7 @@ func NewFrameReader(r io.Reader) *FrameReader {
 	return &FrameReader{r: bufio.NewReaderSize(r, frameBuffer)}
 }
 
-// Next gives the next frame, in memory of its own; io.EOF at a clean end,
+// Next returns the next frame, in memory of its own; io.EOF at a clean end,
 // io.ErrUnexpectedEOF inside a frame.
 func (f *FrameReader) Next() ([]byte, error) {
 	n, err := f.length()
@@ -59,7 +59,7 @@ func (f *FrameReader) wait() error {
 	return err
 }
 
-// whole says whether the next frame has arrived to its end.
+// whole reports whether the next frame has arrived to its end.
 func (f *FrameReader) whole() bool {
 	if f.r.Buffered() < frameHeader {
 		return false

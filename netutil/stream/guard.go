@@ -13,13 +13,11 @@ import (
 	"time"
 )
 
-// PeerID names who is at the other end of a stream, as its certificate says.
-// Zero is nobody in particular: a stream without TLS.
+// PeerID identifies a peer by its certificate. It is zero without TLS.
 type PeerID uint64
 
-// PeerKey is the public key that a peer has shown to have the private one of; zero
-// without TLS, or of another algorithm than Ed25519. Whoever has the authority's own
-// key can make a certificate for any PeerID, but not for the key of another.
+// PeerKey is a peer's authenticated Ed25519 key, or zero. The authority can certify any PeerID,
+// but cannot impersonate a key.
 type PeerKey [ed25519.PublicKeySize]byte
 
 func keyOf(leaf *x509.Certificate) (k PeerKey) {
@@ -29,9 +27,8 @@ func keyOf(leaf *x509.Certificate) (k PeerKey) {
 	return k
 }
 
-// maxPeerStreams is how many streams one peer may have open to this process: one
-// for its frames, one for its answers, and those that a broken way has left
-// behind. The oldest gives way.
+// maxPeerStreams limits the streams from one peer: one for frames, one for answers, and those
+// left by broken paths. The oldest is closed first.
 const maxPeerStreams = 8
 
 // Credentials are what a handshake needs.
@@ -42,8 +39,7 @@ type Credentials struct {
 	Authority *x509.CertPool
 	// ServerName is in the certificates of all members.
 	ServerName string
-	// Recognise says whose a certificate is that the authority has signed and
-	// that holds today. An error keeps whoever it is out.
+	// Recognise returns the owner of a verified certificate. An error rejects the peer.
 	Recognise func(*x509.Certificate) (PeerID, error)
 }
 
@@ -80,13 +76,11 @@ type Guard struct {
 	pending  map[uint64]pendingCall      // calls that may be returned
 }
 
-// NewGuard makes a guard. Protocol is what streams of members are called (ALPN),
-// strangers what is asked for by those without a certificate. Credentials are
-// asked for at each handshake, since certificates are renewed, by several
-// goroutines at once.
-func NewGuard(protocol, strangers string, credentials func() (Credentials, error)) *Guard {
+// NewGuard returns a Guard. Protocol is the ALPN name for members, and anonymous that for peers
+// without a certificate. Each handshake calls credentials, possibly concurrently.
+func NewGuard(protocol, anonymous string, credentials func() (Credentials, error)) *Guard {
 	return &Guard{
-		protocol: protocol, anonymous: strangers, credentials: credentials, now: time.Now,
+		protocol: protocol, anonymous: anonymous, credentials: credentials, now: time.Now,
 		barred: map[PeerID]bool{}, in: map[PeerID][]net.Conn{}, calls: map[PeerID][]net.Conn{}, out: map[net.Conn]PeerID{},
 		reverses: map[netip.AddrPort]*reverse{}, pending: map[uint64]pendingCall{},
 	}
@@ -96,7 +90,7 @@ func NewGuard(protocol, strangers string, credentials func() (Credentials, error
 // the handshake. In TLS 1.3 that is how a client learns that its certificate was refused.
 func (g *Guard) Rejections() uint64 { return g.rejections.Load() }
 
-// Barred is why a stream was not opened: its peer is known, and kept out.
+// Barred is the error for a peer that Bar has excluded.
 type Barred struct{ Peer PeerID }
 
 // Error says whose certificate it is.
@@ -104,8 +98,7 @@ func (b *Barred) Error() string {
 	return fmt.Sprintf("the certificate of %016x was revoked", uint64(b.Peer))
 }
 
-// Bar keeps a peer out from now on: what streams it has end at once, and none
-// begins any more.
+// Bar closes a peer's streams, and rejects new ones.
 func (g *Guard) Bar(id PeerID) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -154,8 +147,7 @@ func (g *Guard) checkLocked(id PeerID) error {
 	return nil
 }
 
-// addAccepted takes note of a stream that was accepted, so that Bar finds it. It looks
-// once more whether the peer is barred: that may have happened since the handshake.
+// addAccepted registers a stream for Bar. It fails if the peer was barred since the handshake.
 func (g *Guard) addAccepted(id PeerID, conn net.Conn, call bool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -185,7 +177,7 @@ func (g *Guard) removeAccepted(id PeerID, conn net.Conn) {
 	}
 }
 
-// addDialled takes note of a stream that was dialled, unless its peer is barred.
+// addDialled registers a stream for Bar, unless its peer is barred.
 func (g *Guard) addDialled(id PeerID, conn net.Conn) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -108,7 +108,7 @@ func (p *Pool) handshake(ctx context.Context, tcp net.Conn) (*tls.Conn, peer, er
 		err = p.guard.addDialled(who.id, tcp)
 	}
 	if err != nil {
-		// It is not a refusal that says that nobody is there.
+		// The peer's process exists, so this must not count as a refusal.
 		return nil, peer{}, &handshakeError{err}
 	}
 	return s, who, nil
@@ -119,7 +119,7 @@ type handshakeError struct{ why error }
 
 func (h *handshakeError) Error() string { return "no handshake: " + h.why.Error() }
 
-// pollEnded says whether and how the stream has ended.
+// pollEnded reports whether and how the stream has ended.
 func (s *outbound) pollEnded() (broke bool, how error) {
 	select {
 	case how = <-s.ended:
@@ -177,8 +177,8 @@ func writeFrames(conn io.Writer, batch [][]byte) error {
 	return w.Flush() // an error stays with it
 }
 
-// close ends the stream without TLS's farewell, which might have to wait: a frame says
-// itself where it ends, so that nobody is deceived by a stream that ends early.
+// close ends the stream without TLS's close_notify, which could block. Frames have lengths, so
+// truncation is detected anyway.
 func (s *outbound) close(g *Guard) {
 	if s.tcp != nil {
 		g.removeDialled(s.tcp)

@@ -23,8 +23,8 @@ const (
 	idleLimit = 2 * time.Minute
 	// relayedIdle is the same through a relay. One in use carries probes; most were only tried.
 	relayedIdle = 15 * time.Second
-	// answerIdle is the same for answers to strangers, who ask once. It is short: as long
-	// as one has its place, another goes without an answer.
+	// answerIdle is the same for answers to non-members. It is short, because others wait for the
+	// slot.
 	answerIdle = 250 * time.Millisecond
 	// queueLimit bounds what waits for one address: what the consensus engine
 	// may have in flight to one peer, so that only a stuck peer reaches it.
@@ -42,9 +42,9 @@ type Pool struct {
 	idle     time.Duration // after which one is forgotten
 	// readAnswers reads what others answer on a stream of this pool until it ends; nil: they must not.
 	readAnswers func(tcp, conn net.Conn, who peer) (ended error)
-	call        func(at netip.AddrPort) // nil: nobody is called
+	call        func(at netip.AddrPort) // may be nil
 	stalled     func(to netip.AddrPort) // nil: streams are not watched
-	dialled     func(to netip.AddrPort) // nil: nobody is told
+	dialled     func(to netip.AddrPort) // may be nil
 	via         netip.AddrPort          // the relay of all its streams; invalid: none
 	ctx         context.Context
 	stop        context.CancelFunc
@@ -76,10 +76,9 @@ type outgoing struct {
 	listed   bool // in Pool.queued
 }
 
-// NewPool makes a pool whose streams a guard seals. It calls lost, from
-// goroutines of its own, whenever frames sent to an address may not arrive;
-// refused says that the address's host answered that nobody is there, or that
-// its side ended the stream, as a host does for a process that died.
+// NewPool returns a pool. Its goroutines call lost whenever frames to an address may have been
+// lost. Refused means that the host has refused or closed the connection, as it does for a dead
+// process.
 func NewPool(guard *Guard, lost func(to netip.AddrPort, refused bool)) *Pool {
 	ctx, stop := context.WithCancel(context.Background())
 	return &Pool{lost: lost, guard: guard, idle: idleLimit, ctx: ctx, stop: stop, peers: map[netip.AddrPort]*outgoing{}}
@@ -248,7 +247,7 @@ func (p *Pool) run(o *outgoing) {
 
 // deliver writes a batch, dialling first when there is no stream. What cannot
 // be written is dropped, together with what queued up meanwhile: it would be
-// stale, and the protocols above send anew.
+// stale, and the protocols above send again.
 func (p *Pool) deliver(o *outgoing, s *outbound, batch []queuedFrame) (written bool) {
 	if broke, err := s.pollEnded(); broke {
 		s.close(p.guard)
@@ -287,7 +286,7 @@ func (p *Pool) deliver(o *outgoing, s *outbound, batch []queuedFrame) (written b
 	return false
 }
 
-// take gives the next frames to write, which are all for one peer; more is false when the pool is closing and
+// take returns the next frames to write, which are all for one peer; more is false when the pool is closing and
 // nothing is left.
 func (p *Pool) take(o *outgoing) (batch []queuedFrame, more bool) {
 	p.mu.Lock()

@@ -84,7 +84,7 @@ func (g *Guard) CallVia(ctx context.Context, via, to netip.AddrPort) (net.Conn, 
 // to another member, or ends one in this process.
 type Relay struct {
 	Guard *Guard
-	// Member returns the address of the member that hears at an address without
+	// Member returns the address of the member that listens at an address without
 	// a zone, and false if there is none. Tunnels lead nowhere else.
 	Member func(context.Context, netip.AddrPort) (netip.AddrPort, bool)
 	// Ends gets the tunnels that end here. The caller serves them with Serve, like

@@ -18,7 +18,7 @@ import (
 type reverse struct {
 	tcp, conn net.Conn     // the connection, and the TLS on it
 	key       PeerKey      // of who has dialled it
-	slot      *slot        // knows when it has spoken
+	slot      *slot        // has the time of its last frame
 	waiting   atomic.Int64 // bytes of answers that are to be written
 	unusable  atomic.Bool  // nothing can be written any more
 	watch     atomic.Pointer[stallWatch]
@@ -77,9 +77,8 @@ func (g *Guard) latestReverse(key PeerKey, since time.Time) (own *reverse) {
 	return own
 }
 
-// Answer is Queue for an answer. Unless there is a stream to the address already, it goes on
-// the one on which the question has come, by its Arrival.From, and keeps no order. If nobody
-// hears answers there, or not in time, the address is dialled.
+// Answer is like Queue. Unless a stream to the address is open, it first tries the stream of the
+// question, whose Arrival.From is on. Such answers are not ordered.
 func (p *Pool) Answer(on, to netip.AddrPort, key PeerKey, frame []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,7 +88,7 @@ func (p *Pool) Answer(on, to netip.AddrPort, key PeerKey, frame []byte) {
 		return
 	}
 	if p.closing || b.waiting.Load() > queueLimit {
-		return // whoever takes nothing gets no more
+		return // the peer is not reading
 	}
 	size := int64(len(frame))
 	b.waiting.Add(size)
@@ -126,7 +125,7 @@ func (b *reverse) write(ctx context.Context, frames [][]byte) bool {
 	disableWrites(b.tcp)
 	if b.broken {
 		b.unusable.Store(true)
-		abort(b.tcp) // whoever reads there must not wait for the rest
+		abort(b.tcp) // the peer must not wait for the rest
 	}
 	return !b.broken
 }

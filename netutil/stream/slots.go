@@ -15,16 +15,15 @@ const (
 	maxStreams = 4096
 	// minStreams is the bound of a process that may open next to nothing.
 	minStreams = 16
-	// quietLimit is how long a stream must have said nothing before it gives
-	// way to a newcomer. Streams that matter to somebody speak every few
-	// seconds.
+	// quietLimit is how long a stream must be idle before it may be evicted. Streams in use send
+	// every few seconds.
 	quietLimit = 30 * time.Second
 )
 
 // anonymousDivisor limits unauthenticated streams to a fraction of the slots.
 const anonymousDivisor = 4
 
-// errEvicted is why a stream that had nothing to say was ended.
+// errEvicted ends an idle stream whose slot is needed.
 var errEvicted = errors.New("it was idle, and another connection needed its place")
 
 // slots bounds the accepted streams. When it is full, or has too many unauthenticated ones, it
@@ -34,9 +33,9 @@ type slots struct {
 	mu        sync.Mutex
 	free      int
 	maxSilent int                // of which so many may be silent
-	silent    list.List          // of *seat: nobody knows whose, the oldest first
+	silent    list.List          // of *slot: unauthenticated, the oldest first
 	from      map[netip.Addr]int // how many silent ones each network address has
-	active    list.List          // of *seat: known or heard, the longest quiet first
+	active    list.List          // of *slot: the longest idle first
 }
 
 // slot is one stream's place.
@@ -44,7 +43,7 @@ type slot struct {
 	all  *slots
 	conn net.Conn
 	addr netip.Addr // for fairness: an IPv6 network counts as one
-	in   *list.List // silent or spoken; nil when it gave way
+	in   *list.List // silent or active; nil once evicted
 	at   *list.Element
 	last time.Time // when it spoke
 }
@@ -53,7 +52,7 @@ func newSlots(most int) *slots {
 	return &slots{free: most, maxSilent: max(most/anonymousDivisor, 1), from: map[netip.Addr]int{}}
 }
 
-// take gives a stream a place; nil when all belong to streams that are used.
+// take returns a slot for a stream, or nil if all are in active use.
 func (s *slots) take(conn net.Conn) *slot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,7 +105,7 @@ func (s *slots) evict(t *slot) {
 	abort(t.conn)
 }
 
-// move puts the seat at the end of a list.
+// move puts the slot at the end of a list.
 func (t *slot) move(to *list.List) {
 	if t.in != nil {
 		t.in.Remove(t.at)
@@ -144,7 +143,7 @@ func (t *slot) lastActive() time.Time {
 	return t.last
 }
 
-// leave gives the place back, and says whether it was taken away before.
+// leave frees the slot, and reports whether it had been evicted.
 func (t *slot) leave() (evicted bool) {
 	t.all.mu.Lock()
 	defer t.all.mu.Unlock()

@@ -18,9 +18,8 @@ import (
 // would else let a connection begin and swallow the first certificate.
 const maxSegment = 1280 - 60
 
-// limitSegments bounds the packets of a TCP socket that is not connected yet, in both
-// directions: each side tells the other the most that it takes. Loopback has no such
-// ways, and is faster with long ones.
+// limitSegments limits the segment size of an unconnected socket, in both directions. Loopback
+// needs no limit, and is faster without.
 func limitSegments(fd int, at netip.Addr) error {
 	if at.IsLoopback() {
 		return nil

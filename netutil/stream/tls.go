@@ -54,9 +54,9 @@ func (g *Guard) baseConfig(c Credentials) *tls.Config {
 	}
 }
 
-// serverConfig decides by the protocol that a caller asks for (ALPN). Strangers
-// says whether those without a certificate are heard at all.
-func (g *Guard) serverConfig(strangers bool, who *peer) *tls.Config {
+// serverConfig chooses by the client's protocol (ALPN). If anonymous is set, it admits clients
+// without a certificate.
+func (g *Guard) serverConfig(anonymous bool, who *peer) *tls.Config {
 	choose := func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		own, err := g.credentials()
 		if err != nil {
@@ -77,7 +77,7 @@ func (g *Guard) serverConfig(strangers bool, who *peer) *tls.Config {
 				}
 				return err
 			}
-		case strangers && slices.Contains(hello.SupportedProtos, g.anonymous):
+		case anonymous && slices.Contains(hello.SupportedProtos, g.anonymous):
 			c.NextProtos = []string{g.anonymous}
 		default:
 			return nil, errProtocol
@@ -119,12 +119,12 @@ func (g *Guard) identify(own Credentials, s tls.ConnectionState, protocols []str
 	return peer{id, keyOf(leaf), earlier(leaf.NotAfter, own.Certificate.Leaf)}, err
 }
 
-// accept is the handshake of a stream that was accepted. Without an error the
-// zero peer is a stranger, and comes only where strangers are heard.
-func (g *Guard) accept(ctx context.Context, conn net.Conn, strangers bool) (*tls.Conn, peer, error) {
+// accept runs the server's handshake. It returns the zero peer for an anonymous client, if those
+// are allowed.
+func (g *Guard) accept(ctx context.Context, conn net.Conn, anonymous bool) (*tls.Conn, peer, error) {
 	var who peer
 	leash := &limitedConn{Conn: conn, left: handshakeBytes}
-	t := tls.Server(leash, g.serverConfig(strangers, &who))
+	t := tls.Server(leash, g.serverConfig(anonymous, &who))
 	if err := runHandshake(ctx, conn, t, g.stretch(handshakeLimit)); err != nil {
 		return nil, peer{}, err
 	}
@@ -135,8 +135,7 @@ func (g *Guard) accept(ctx context.Context, conn net.Conn, strangers bool) (*tls
 	if g.isCall(t) {
 		return t, who, nil
 	}
-	// From here on this side says nothing but answers, and is not made to: whoever asks
-	// for new keys without end would keep it writing.
+	// Only answers may write from here on, or endless key updates could keep this side busy.
 	disableWrites(conn)
 	return t, who, nil
 }
@@ -146,8 +145,7 @@ func (g *Guard) isAnswered(conn *tls.Conn) bool {
 	return g.Answers != "" && conn.ConnectionState().NegotiatedProtocol == g.Answers
 }
 
-// dial is the handshake of a stream that was dialled, for the first of some protocols that
-// the other side speaks.
+// dial runs the client's handshake, and offers protocols in order of preference.
 func (g *Guard) dial(ctx context.Context, conn net.Conn, protocols ...string) (*tls.Conn, peer, error) {
 	var who peer
 	c, err := g.clientConfig(&who, protocols)

@@ -200,6 +200,9 @@ func (t *tree) listedIn(dir string) (names []string, doc *file) {
 	for _, f := range t.pick(func(f *file) bool { return f.dir == dir && !f.test && f.ast.Doc != nil }) {
 		doc = f
 		for _, c := range f.ast.Doc.List {
+			if c.Text == "// # The data directory" {
+				break
+			} // its table lists files
 			if m := tableRow.FindStringSubmatch(c.Text); m != nil {
 				names = append(names, strings.Split(m[1], ", ")...)
 			}

@@ -27,7 +27,7 @@ type (
 )
 
 // repair is the writer's state for files that another program has deleted or changed. The writer
-// then confirms nothing until it has written all files anew from memory.
+// then confirms nothing until it has written all files again from memory.
 type repair struct {
 	fetch  func()            // queues a rewrite in the background
 	record func(text string) // reports a repair
@@ -98,8 +98,8 @@ func (w *Writer) rewrite(v node.SnapshotView) error {
 	return w.checkAltered(w.store.Audit())
 }
 
-// fetchSnapshot gives the writer what the node has applied. It first lets a program that deletes
-// many files come to its end.
+// fetchSnapshot queues a rewrite from the node's applied state. It first pauses, so that a
+// program which is deleting many files can finish.
 func (w *Writer) fetchSnapshot() {
 	w.env.Go(func() {
 		if !w.env.Sleep(auditAfter) {

@@ -112,7 +112,7 @@ func processState(pid int) string {
 	return stat.State
 }
 
-// outOfDescriptors says why a process cannot open the files that a task needs, or
+// outOfDescriptors explains why a process cannot open the files that a task needs, or
 // returns "".
 func outOfDescriptors(proc procfs.Proc) string {
 	limits, err := proc.Limits()
@@ -148,7 +148,7 @@ func (f *fitness) check() string {
 	return ""
 }
 
-// noRoom says why nothing can be written in a directory.
+// noRoom explains why nothing can be written in a directory.
 func noRoom(dir string, u space.Usage) string {
 	switch {
 	case u.ReadOnly:

@@ -115,8 +115,8 @@ func memoryStress(available, total uint64) uint16 {
 	return uint16(1000 - available*1000/quarter)
 }
 
-// permilleOf gives part/whole in permille, within bounds: the kernel's figures of
-// different files are not of the same moment.
+// permilleOf returns part/whole in permille. It clamps the result, because the figures come from
+// different moments.
 func permilleOf(part, whole float64) uint16 {
 	if whole <= 0 || part <= 0 {
 		return 0
@@ -124,10 +124,8 @@ func permilleOf(part, whole float64) uint16 {
 	return uint16(min(1000, part/whole*1000))
 }
 
-// procFile is a file of /proc that is read again and again. It stays open, and
-// is not shown to Go's poller: opening it anew costs six times as much. procfs
-// would parse all of it, the interrupts of every processor among the rest, which
-// takes most of an idle node's time.
+// procFile is a file of /proc that stays open, outside Go's poller: reopening costs six times as
+// much as reading. Parsing all of it with procfs would dominate an idle node's time.
 type procFile struct{ fd int }
 
 func openProc(path string) (procFile, error) {

@@ -18,8 +18,8 @@ const (
 	// referenceRound is what a round takes on a core of strength 1000: a server's of
 	// the early 2020s.
 	referenceRound = 400 * time.Microsecond
-	// slowFrom is how many times longer than its best a round must take to say that
-	// the machine is slow at the moment: caches and neighbours make some difference.
+	// slowFrom is the factor above the best round at which the machine counts as slow. Caches and
+	// neighbours explain less.
 	slowFrom = 1.5
 )
 

@@ -110,7 +110,7 @@ func (n *Network) listenBeacons(o *Options, ipv6 bool) error {
 	return err
 }
 
-// listenBeacons opens the socket for beacons, or says why there are none for now.
+// openBeacons opens the sockets for beacons, or logs why there are none yet.
 func (n *Network) openBeacons() *core.Fault {
 	err := n.listenBeacons(&n.options, n.addr.initial.Addr().Is6())
 	var later *netutil.Absent

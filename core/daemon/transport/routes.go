@@ -101,7 +101,7 @@ func (c *routedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// memberAt returns the address of the member that hears at an address, which has no zone.
+// memberAt returns the address of the member that listens at an address, which has no zone.
 func (n *Network) memberAt(ctx context.Context, addr netip.AddrPort) (netip.AddrPort, bool) {
 	reply := <-n.env.Ask(ctx, status.GetMembers{})
 	view, _ := reply.Body.(status.MembersView)
