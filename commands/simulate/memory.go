@@ -7,6 +7,7 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/linux/cgroupfs"
 )
 
 // smallHeap is the heap size up to which garbage is collected less often, to save time.
@@ -41,8 +42,7 @@ func availableMemory() int64 {
 			tighten(kib << 10)
 		}
 	}
-	own, _ := os.ReadFile("/proc/self/cgroup")
-	_, path, _ := strings.Cut(strings.TrimSpace(string(own)), "0::")
+	path, _ := cgroupfs.OwnPath() // or else the root
 	limit, used := groupBytes(path, "memory.max"), groupBytes(path, "memory.current")
 	if limit > 0 {
 		tighten(max(1, limit-used))
@@ -52,7 +52,6 @@ func availableMemory() int64 {
 
 // groupBytes reads a number from a file of a control group (version 2), or returns 0.
 func groupBytes(path, name string) int64 {
-	text, _ := os.ReadFile("/sys/fs/cgroup" + path + "/" + name)
-	n, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+	n, _ := strconv.ParseInt(cgroupfs.Read(cgroupfs.Root+path, name), 10, 64)
 	return n
 }

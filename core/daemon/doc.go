@@ -3,7 +3,7 @@
 // simulator does not run them, so they have tests and planted bugs of their own.
 //
 //	             +-----------+ <-> transport <-> other members
-//	clients      |   loop    | <-> disk, results <-> data directory
+//	(clients)    |   loop    | <-> disk, results <-> data directory
 //	   |         |           | <-> executor, policy <-> runner process
 //	access <---> | core/node | <-> identity
 //	             +-----------+ <-- resources

@@ -1,58 +1,23 @@
 package proc
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"hb/core/linux/cgroupfs"
 )
 
 // A Cgroup is the directory of a cgroup in the unified hierarchy. Its methods cover
 // the cgroups nested in it. The empty Cgroup contains nothing.
 type Cgroup string
 
-var errUnseen = errors.New("cgroup v2 is not completely visible here")
-
-// CgroupPath returns the place of this process in the unified hierarchy.
-func CgroupPath() (string, error) {
-	mine, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return "", err
-	}
-	for line := range strings.Lines(string(mine)) {
-		if path, is := strings.CutPrefix(strings.TrimSpace(line), "0::"); is {
-			return path, nil
-		}
-	}
-	return "", errUnseen
-}
-
-// OwnCgroup returns the directory of the cgroup of this process.
-func OwnCgroup() (string, error) {
-	path, err := CgroupPath()
-	if err != nil {
-		return "", err
-	}
-	mounts, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
-		return "", err
-	}
-	for mount := range strings.Lines(string(mounts)) {
-		before, after, _ := strings.Cut(mount, " - ")
-		fields := strings.Fields(before)
-		if len(fields) > 4 && strings.HasPrefix(after, "cgroup2 ") && fields[3] == "/" {
-			return filepath.Join(fields[4], path), nil
-		}
-	}
-	return "", errUnseen
-}
-
 // newCgroup creates a cgroup below that of this process, or returns the empty one.
 func newCgroup(name string) Cgroup {
-	own, err := OwnCgroup()
+	own, err := cgroupfs.OwnDir()
 	if err != nil {
 		return ""
 	}

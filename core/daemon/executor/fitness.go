@@ -15,7 +15,7 @@ import (
 
 	"hb/core/consensus/store"
 	"hb/core/files/space"
-	"hb/core/linux/cgroup"
+	"hb/core/linux/cgroupfs"
 	"hb/core/node"
 )
 
@@ -173,7 +173,7 @@ func processProblem(pid int) string {
 	if why := outOfDescriptors(proc); why != "" {
 		return why
 	}
-	for _, dir := range cgroup.Dirs(pid) {
+	for _, dir := range cgroupfs.Dirs(pid) {
 		if why := cgroupProblem(dir); why != "" {
 			return why
 		}
@@ -183,14 +183,14 @@ func processProblem(pid int) string {
 
 // cgroupProblem returns why the processes of a control group cannot run or fork, or "".
 func cgroupProblem(dir string) string {
-	if strings.Contains(cgroup.Read(dir, "cgroup.events"), "frozen 1") || strings.TrimSpace(cgroup.Read(dir, "freezer.state")) == "FROZEN" {
+	if strings.Contains(cgroupfs.Read(dir, "cgroup.events"), "frozen 1") || strings.TrimSpace(cgroupfs.Read(dir, "freezer.state")) == "FROZEN" {
 		return fmt.Sprintf("the runner process is frozen by its control group %s", dir)
 	}
-	most, err := strconv.Atoi(strings.TrimSpace(cgroup.Read(dir, "pids.max")))
+	most, err := strconv.Atoi(strings.TrimSpace(cgroupfs.Read(dir, "pids.max")))
 	if err != nil {
 		return "" // without a limit it says max
 	}
-	if now, err := strconv.Atoi(strings.TrimSpace(cgroup.Read(dir, "pids.current"))); err == nil && now >= most {
+	if now, err := strconv.Atoi(strings.TrimSpace(cgroupfs.Read(dir, "pids.current"))); err == nil && now >= most {
 		return fmt.Sprintf("the control group %s has reached its limit of %d processes", dir, most)
 	}
 	return ""

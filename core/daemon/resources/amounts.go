@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hb/core/config"
-	"hb/core/linux/cgroup"
+	"hb/core/linux/cgroupfs"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
@@ -51,7 +51,7 @@ func Memory() uint64 {
 
 // milliCPUs returns the usable processors in thousandths, rounded down to the hundredths that the
 // kernel enforces.
-func milliCPUs(g cgroup.Limits) uint64 {
+func milliCPUs(g cgroupfs.Limits) uint64 {
 	return uint64(math.Floor(100*min(float64(runtime.NumCPU()), g.Processors()))) * 10
 }
 
@@ -64,4 +64,4 @@ func slotsFor(cores int, granted float64) int {
 func DefaultSlots() int { return slotsFor(runtime.NumCPU(), taskLimits().Processors()) }
 
 // taskLimits returns the limits that this process shares with its tasks.
-func taskLimits() cgroup.Limits { return cgroup.OwnLimits(runnerd.Apart()) }
+func taskLimits() cgroupfs.Limits { return cgroupfs.OwnLimits(runnerd.Apart()) }

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/linux/cgroup"
+	"hb/core/linux/cgroupfs"
 )
 
 // userHz is how many ticks /proc counts in a second, the same on every Linux.
@@ -29,7 +29,7 @@ type Sampler struct {
 	stat, memory procFile
 	pressure     pressure
 	queue        runQueue
-	cgroup       cgroup.Limits
+	cgroup       cgroupfs.Limits
 	strength     strength
 	dev          bool // all machines count alike
 	processes    func() ([]int, time.Duration)

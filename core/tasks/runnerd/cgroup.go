@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/core/linux/cgroupfs"
 	"hb/core/proc"
 )
 
@@ -94,7 +95,7 @@ func openCgroups(dataDir string, shared bool) *cgroups {
 }
 
 func makeCgroups(dataDir, prefix string, shared bool) (*cgroups, error) {
-	own, err := proc.OwnCgroup()
+	own, err := cgroupfs.OwnDir()
 	if err != nil {
 		return &cgroups{}, err
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hb/core/proc"
+	"hb/core/linux/cgroupfs"
 	"hb/core/wire"
 )
 
@@ -59,7 +59,7 @@ func stepAside(dir string) bool {
 // this process has begun, sorted: the kernel does not give their controllers.
 func Unlimited() []string {
 	var able []string
-	if own, err := proc.OwnCgroup(); err == nil {
+	if own, err := cgroupfs.OwnDir(); err == nil {
 		able = words(own, "cgroup.subtree_control")
 		if s := ownScope(nil); s != nil {
 			able = words(s.delegated(own), "cgroup.controllers")
@@ -101,7 +101,7 @@ func unbound(e *wire.RunnerExec, missing []string) (limits []string) {
 // delegated is where the manager of the scope has its controllers: at the top of the
 // hierarchy, or, a user's, in its own service. own is the service's cgroup.
 func (s *scope) delegated(own string) string {
-	path, err := proc.CgroupPath()
+	path, err := cgroupfs.OwnPath()
 	if err != nil {
 		return own
 	}

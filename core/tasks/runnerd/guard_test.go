@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/linux/cgroupfs"
 	"hb/core/proc"
 	"hb/core/tasks/supervise"
 	"hb/core/wire"
@@ -77,14 +78,14 @@ func TestTheNextRunnerReusesNoCgroupName(t *testing.T) {
 }
 
 func TestAProcessInANestedCgroupEndsWithItsAttempt(t *testing.T) {
-	own, err := proc.OwnCgroup()
+	own, err := cgroupfs.OwnDir()
 	if err == nil {
 		err = Confine(t.TempDir())
 	}
 	if err != nil {
 		t.Skipf("SKIPPED: nested cgroups are NOT tested in this run: %v", err)
 	}
-	path, err := proc.CgroupPath()
+	path, err := cgroupfs.OwnPath()
 	if err != nil {
 		t.Fatal(err)
 	}

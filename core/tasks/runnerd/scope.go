@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hb/core/proc"
+	"hb/core/linux/cgroupfs"
 )
 
 // scope is a transient unit for a runner process that a service of systemd starts.
@@ -32,7 +32,7 @@ func ownScope(args []string) *scope {
 	if _, err := exec.LookPath("systemd-run"); err != nil {
 		return nil
 	}
-	path, err := proc.CgroupPath()
+	path, err := cgroupfs.OwnPath()
 	if err != nil {
 		return nil
 	}
