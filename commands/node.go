@@ -19,7 +19,6 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/daemon"
-	"hb/core/enroll"
 	"hb/core/linux"
 )
 
@@ -141,73 +140,17 @@ func runNode(c *call) error {
 	return explainSystemNode(err, o.Config.Node.Data, dev)
 }
 
-// runMember runs a node. If the cluster has forgotten it, because it was down for longer than
-// its token allows (hb token create --forget-after), it joins again by that, as a new member,
-// and goes on.
+// runMember runs a node until it ends for good.
 func (c *call) runMember(ctx context.Context, o *daemon.Options) error {
 	if o.Dev {
 		return daemon.Run(ctx, *o)
 	}
-	for paused := false; ; {
-		held, err := daemon.Hold(ctx, *o, func() *core.Fault { return whyHold(c, o.Config.Node.Data) })
-		if err != nil || ctx.Err() != nil {
-			return err
-		}
-		if held || paused { // hb join may have written hb.toml
-			if err := reconfigure(c, o); err != nil {
-				return err
-			}
-			paused = false
-			continue
-		}
-		if _, err := enroll.Finish(o.Config.Node.Data); err != nil {
-			return err
-		}
-		paused, err = runUntilPaused(ctx, *o)
-		_ = checkMachine(c, o.Config.Node.Data) // a rename while it ran must not add to a later change
-		switch {
-		case ctx.Err() != nil, err == nil && !paused:
-			return err
-		case paused:
-			continue
-		}
-		if again, err := c.joinAgain(ctx, &o.Config, err); err != nil || !again {
-			return err
-		}
-	}
-}
-
-// whyHold returns the reason why the node of a data directory must not act as a member, or nil.
-func whyHold(c *call, data string) *core.Fault {
-	if isPaused(data) {
-		return core.Faultf(core.CodeBusy, "the node waits for hb join or hb init, which is changing %s", data)
-	}
-	return checkMachine(c, data)
-}
-
-// runUntilPaused runs a node, and reports whether it has ended to leave its data directory to
-// hb join or hb init.
-func runUntilPaused(ctx context.Context, o daemon.Options) (paused bool, err error) {
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	hangups, reloads := o.Reload.Wishes, make(chan os.Signal, 1)
-	o.Reload = &daemon.Reload{Wishes: reloads, Read: o.Reload.Read}
-	go func() {
-		for {
-			select {
-			case s := <-hangups:
-				if isPaused(o.Config.Node.Data) {
-					end(daemon.ErrPause)
-				} else if len(reloads) == 0 {
-					reloads <- s
-				}
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
-	err = daemon.Run(ctx, o)
-	return errors.Is(context.Cause(ctx), daemon.ErrPause), err
+	return daemon.Member{
+		Paused:       isPaused,
+		CheckMachine: func(data string) *core.Fault { return checkMachine(c, data) },
+		Reconfigure:  func(o *daemon.Options) error { return reconfigure(c, o) },
+		Rejoin:       c.joinAgain,
+	}.Run(ctx, o)
 }
 
 // reconfigure reads the whole configuration again, for a node that does not run.

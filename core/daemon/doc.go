@@ -21,7 +21,8 @@
 //	service     what they share, and their rules
 //
 // services.go connects them. start.go has the order in which they open; daemon.go has the order
-// in which they run and end, and passes each effect to its service.
+// in which they run and end, and passes each effect to its service. member.go holds, pauses and
+// rejoins a node.
 //
 // # One loop
 //

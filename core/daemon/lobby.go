@@ -33,14 +33,14 @@ func (d *daemon) untilPossible(ctx context.Context, try func() *core.Fault) (fau
 	return d.wait(ctx, "the node cannot start yet, and keeps trying: ", fault, try)
 }
 
-// ErrPause, as the cause of the end of Run's context, says that this process will run the node
+// errPause, as the cause of the end of Run's context, says that this process will run the node
 // again. Its tasks go on, and the service manager is not told that it stops.
-var ErrPause = fmt.Errorf("%w by this process", ErrRestart)
+var errPause = fmt.Errorf("%w by this process", ErrRestart)
 
-// Hold waits until why returns nil or ctx ends, and reports whether it had to wait. Meanwhile it
+// hold waits until why returns nil or ctx ends, and reports whether it had to wait. Meanwhile it
 // gives the reason to the log, the service manager and every client of the local socket. It opens
 // neither the data directory nor the network.
-func Hold(ctx context.Context, o Options, why func() *core.Fault) (waited bool, err error) {
+func hold(ctx context.Context, o Options, why func() *core.Fault) (waited bool, err error) {
 	try := func() *core.Fault {
 		if f := why(); f != nil {
 			return &core.Fault{Code: core.CodeBusy, Message: f.Message, Hint: f.Hint}

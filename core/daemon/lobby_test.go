@@ -118,7 +118,7 @@ func TestAPauseIsNoStopToTheServiceManager(t *testing.T) {
 	h := newHerald(to)
 	ctx, end := context.WithCancelCause(t.Context())
 	h.follow(ctx)
-	end(ErrPause)
+	end(errPause)
 	h.stopping()
 	h.ready("back")
 	if message := await(t, told, "a message"); !strings.Contains(message, "READY=1") {

@@ -104,7 +104,7 @@ func (h *herald) follow(ctx context.Context) {
 
 // stopping says, once, that the node ends.
 func (h *herald) stopping() {
-	if !errors.Is(context.Cause(h.run), ErrPause) {
+	if !errors.Is(context.Cause(h.run), errPause) {
 		h.last.Do(func() { h.tell("STOPPING=1\nSTATUS=stopping") })
 	}
 }
