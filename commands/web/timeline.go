@@ -155,7 +155,8 @@ func timeline(events []api.Event, from time.Time) []Lane {
 	return lanes
 }
 
-// lanesOf returns the lanes of one kind that have spans after from, the most troubled first.
+// lanesOf returns the lanes of one kind that have spans after from, sorted by name. Of too many,
+// the least troubled share the last lane.
 func lanesOf(kind string, byName map[string][]*Span, from time.Time) (lanes []Lane) {
 	trouble := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -171,7 +172,9 @@ func lanesOf(kind string, byName map[string][]*Span, from time.Time) (lanes []La
 		}
 	}
 	slices.SortStableFunc(lanes, func(a, b Lane) int { return cmp.Compare(trouble[b.Name], trouble[a.Name]) })
+	named := len(lanes)
 	if len(lanes) > lanesEach+1 {
+		named = lanesEach
 		rest := Lane{Name: fmt.Sprintf("%d more %ss", len(lanes)-lanesEach, kind)}
 		for _, lane := range lanes[lanesEach:] {
 			rest.Spans = append(rest.Spans, lane.Spans...)
@@ -179,6 +182,7 @@ func lanesOf(kind string, byName map[string][]*Span, from time.Time) (lanes []La
 		slices.SortStableFunc(rest.Spans, func(a, b Span) int { return a.From.Compare(b.From) })
 		lanes = append(lanes[:lanesEach], rest)
 	}
+	slices.SortFunc(lanes[:named], func(a, b Lane) int { return cmp.Compare(a.Name, b.Name) })
 	for i, lane := range lanes {
 		lanes[i].Spans = lane.Spans[max(0, len(lane.Spans)-spansEach):]
 	}

@@ -66,7 +66,7 @@ func TestManyMembersShareALaneAndTheWorstHaveTheirOwn(t *testing.T) {
 		lines = append(lines, fmt.Sprintf("120|agreed-down|m%d|restart", i))
 	}
 	got := strings.Split(drawn(t, lines...), "\n")
-	if len(got) != lanesEach+2 || got[0] != "z: bad 110-" || !strings.HasPrefix(got[lanesEach], "47 more members:") {
+	if len(got) != lanesEach+2 || got[0] != "m0: off 120-" || got[lanesEach-1] != "z: bad 110-" || !strings.HasPrefix(got[lanesEach], "47 more members:") {
 		t.Errorf("got %.40q", got)
 	}
 }
