@@ -14,10 +14,10 @@ func completionCommand() *cli.Command {
 		Usage:     "complete commands, flags and names in bash, zsh or fish",
 		ArgsUsage: "SHELL",
 		Description: `Prints a script that makes bash, zsh or fish complete hb's commands and flags,
-and the members, tasks, schedules and locks of the cluster. For these names the
-shell asks this node each time that you press Tab, for at most a second. The
-packages install the script; otherwise add one line to the configuration of your
-shell. In ~/.bashrc:
+and the members, tags, tasks, schedules, locks and keys of the cluster. For
+these names the shell asks this node each time that you press Tab, for at most a
+second. The packages install the script; otherwise add one line to the
+configuration of your shell. In ~/.bashrc:
 
     source <(hb completion bash)
 

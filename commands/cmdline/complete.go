@@ -35,6 +35,7 @@ type completer struct {
 	pending cli.Flag // the flag whose value comes next
 	behind  bool     // behind "--", where hb's own words end
 	socket  string   // as the line names it
+	tag     string   // the name of a tag whose "=" and value bash passes as words of their own
 }
 
 // Complete returns the candidates for the last of words. A tab separates a candidate from its
@@ -55,6 +56,13 @@ func Complete(app *cli.App, from Sources, words []string) []string {
 func (k *completer) take(w string) {
 	switch name, value, has := strings.Cut(w, "="); {
 	case k.behind:
+	case k.tag != "" && w == "=":
+		k.tag += w
+	case strings.HasSuffix(k.tag, "="):
+		k.tag = ""
+	case k.tag != "":
+		k.tag = ""
+		k.take(w)
 	case k.pending != nil && w == "=":
 	case k.pending != nil:
 		k.valued(k.pending, w)
@@ -80,6 +88,24 @@ func (k *completer) valued(f cli.Flag, value string) {
 	if f.Names()[0] == "socket" {
 		k.socket = value
 	}
+	if k.takesTag(f) && !strings.Contains(value, "=") {
+		k.tag = value
+	}
+}
+
+// takesTag reports whether f selects members by a tag.
+func (k *completer) takesTag(f cli.Flag) bool {
+	return f.Names()[0] == "where" || f.Names()[0] == "tag" && k.name() == "members"
+}
+
+// tagValues returns the values of the tag name that begin with word. name may end in the ! of !=.
+func (k *completer) tagValues(name, word string) (values []string) {
+	for _, tag := range k.of("TAG=VALUE", "") {
+		if value, ok := strings.CutPrefix(tag, strings.TrimSuffix(name, "!")+"="); ok {
+			values = append(values, value)
+		}
+	}
+	return withPrefix(values, "", word)
 }
 
 // command returns the last command that was named, or nil.
@@ -95,6 +121,8 @@ func (k *completer) candidates(word string) []string {
 	switch name, value, has := strings.Cut(word, "="); {
 	case k.behind:
 		return []string{fileNames}
+	case k.tag != "" && word == "=", strings.HasSuffix(k.tag, "="):
+		return k.tagValues(strings.TrimSuffix(k.tag, "="), strings.TrimPrefix(word, "="))
 	case k.pending != nil:
 		return k.values(k.pending, "", strings.TrimPrefix(word, "="))
 	case has && strings.HasPrefix(name, "--"):
@@ -112,8 +140,16 @@ func (k *completer) candidates(word string) []string {
 func (k *completer) values(f cli.Flag, prefix, value string) []string {
 	all := k.ofFlag(f)
 	comma := strings.LastIndexByte(value, ',')
-	if _, many := f.(*cli.StringSliceFlag); many && comma >= 0 && !slices.Contains(all, fileNames) {
+	if _, many := f.(*cli.StringSliceFlag); (many || f.Names()[0] == "on") && comma >= 0 && !slices.Contains(all, fileNames) {
+		listed := strings.Split(value[:comma], ",")
+		all = slices.DeleteFunc(slices.Clone(all), func(line string) bool {
+			word, _, _ := strings.Cut(line, "\t")
+			return slices.Contains(listed, word)
+		})
 		prefix, value = prefix+value[:comma+1], value[comma+1:]
+	}
+	if name, rest, has := strings.Cut(value, "="); has && k.takesTag(f) {
+		return withPrefix(k.tagValues(name, rest), prefix+name+"=", "")
 	}
 	return withPrefix(all, prefix, value)
 }
@@ -188,6 +224,9 @@ func (k *completer) ofFlag(f cli.Flag) []string {
 	if words := k.FlagWords(name, command); words != nil {
 		return words
 	}
+	if k.takesTag(f) {
+		return k.of("TAG=VALUE", command)
+	}
 	switch name {
 	case "on":
 		return append(k.of("NODE", command), "@leader\twhichever member leads")
@@ -247,6 +286,12 @@ func (k *completer) of(what, command string) (lines []string) {
 		lines = k.tasks(ctx, command)
 	case "ID|SCHEDULE":
 		lines = append(k.tasks(ctx, command), k.schedules(ctx)...)
+	case "TAG=VALUE":
+		lines = k.tags(ctx)
+	case "KEY":
+		if command == "get" || command == "set" || command == "unset" {
+			lines = k.keys(ctx)
+		}
 	case "TASK":
 		lines = k.defined(ctx)
 	case "SCHEDULE":
@@ -339,6 +384,27 @@ func (k *completer) locks(ctx context.Context) (lines []string) {
 	if list, err := k.node().Locks(ctx); err == nil {
 		for _, l := range list.Locks {
 			lines = append(lines, l.Name+"\tlock")
+		}
+	}
+	return lines
+}
+
+func (k *completer) tags(ctx context.Context) (lines []string) {
+	if list, err := k.node().Members(ctx); err == nil {
+		for _, m := range list.Members {
+			for name, value := range m.Tags {
+				lines = append(lines, name+"="+value+"\ttag")
+			}
+		}
+	}
+	slices.Sort(lines)
+	return slices.Compact(lines)
+}
+
+func (k *completer) keys(ctx context.Context) (lines []string) {
+	if list, err := k.node().Values(ctx, nil, false); err == nil {
+		for _, v := range list.Values {
+			lines = append(lines, v.Key+"\tvalue")
 		}
 	}
 	return lines
