@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"path"
 	"slices"
 	"strconv"
 	"time"
@@ -203,7 +204,7 @@ func printTasks(c *call, list *api.Tasks, goesOn bool) error {
 	t := &render.Table{
 		Header: []string{"ID", "NAME", "STATUS", "NODE", "TRY", "SUBMITTED", "ENDED", "EXIT", "COMMAND"},
 		Shrink: []int{1, 3, 8},
-		Drop:   []int{6, 4, 5, 1},
+		Drop:   []int{6, 4, 1, 7, 5},
 		Paint:  3,
 		Bare:   goesOn,
 	}
@@ -214,8 +215,13 @@ func printTasks(c *call, list *api.Tasks, goesOn bool) error {
 	// A list of several pages has the column whatever its first page holds.
 	scheduled := c.form == "table" && (goesOn || list.Next != nil || slices.ContainsFunc(list.Tasks, func(t api.TaskRow) bool { return t.Schedule != nil }))
 	if scheduled {
-		t.Header, t.Shrink, t.Drop, t.Paint = slices.Insert(t.Header, 2, "SCHEDULE"), []int{1, 2, 4, 9}, []int{7, 5, 6, 1}, 4
+		t.Header, t.Shrink, t.Drop, t.Paint = slices.Insert(t.Header, 2, "SCHEDULE"), []int{1, 2, 4, 9}, []int{7, 5, 1, 8, 9, 6}, 4
 	}
+	labelled := func(t api.TaskRow) bool { return len(t.Argv) > 0 && t.Name != path.Base(t.Argv[0]) }
+	if slices.ContainsFunc(list.Tasks, labelled) { // the name says more than the start of the command
+		t.Drop[slices.Index(t.Drop, 1)] = slices.Index(t.Header, "COMMAND")
+	}
+	when := c.console().ListTime
 	var records []any
 	for _, task := range list.Tasks {
 		try := ""
@@ -223,7 +229,7 @@ func printTasks(c *call, list *api.Tasks, goesOn bool) error {
 			try = strconv.Itoa(int(*task.Attempt))
 		}
 		t.Rows = append(t.Rows, []string{
-			task.ID, task.Name, task.Status, c.placeOf(&task), try, c.when(task.Submitted), c.when(task.Ended),
+			task.ID, task.Name, task.Status, c.placeOf(&task), try, when(task.Submitted), when(task.Ended),
 			number(task.Exit), render.Command(task.Name, task.Argv, task.Args),
 		})
 		if by {

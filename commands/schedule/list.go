@@ -25,13 +25,13 @@ func (c *Command) List(toml bool) error {
 	const ended = 4 // where people see how the last one ended; scripts know the columns without it
 	people := c.Form == "table"
 	if people {
-		t.Header, t.Shrink, t.Drop = slices.Insert(t.Header, ended, "ENDED"), []int{0, 8}, []int{7, 6, 5}
+		t.Header, t.Shrink, t.Drop = slices.Insert(t.Header, ended, "ENDED"), []int{0, 8}, []int{7, 6, 5, 3, 8}
 	}
 	var records []any
 	for i := range list.Schedules {
 		sc := &list.Schedules[i]
 		row := []string{
-			sc.Name, whenOf(sc), nextOf(c, sc), c.Time(sc.Last), strconv.FormatUint(sc.Fired, 10), strconv.FormatUint(sc.Skipped, 10),
+			sc.Name, whenOf(sc), nextOf(c, sc), c.ListTime(sc.Last), strconv.FormatUint(sc.Fired, 10), strconv.FormatUint(sc.Skipped, 10),
 			render.Text(sc.Task), render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
 		}
 		if people {
@@ -72,5 +72,5 @@ func nextOf(c *Command, sc *api.Schedule) string {
 	case len(sc.Next) == 0:
 		return ""
 	}
-	return c.Time(&sc.Next[0])
+	return c.ListTime(&sc.Next[0])
 }
