@@ -3,7 +3,9 @@ package commands
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -12,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/netutil"
 )
 
 func probeCommand() *cli.Command {
@@ -21,8 +24,9 @@ func probeCommand() *cli.Command {
 		ArgsUsage: "[TARGET...]",
 		Description: `Probes each TARGET, or every other member, over UDP, over TCP and through a few
 other members. A target is the name or ID of a member, a pattern for names like
-'web*', or HOST:PORT of any node. One probe sends 20 UDP packets on the direct
-link, fewer if there are very many targets, and a few large ones.
+'web*', or HOST[:PORT] of any node; the default port is 7117. One probe sends 20
+UDP packets on the direct link, fewer if there are very many targets, and a few
+large ones.
 
     UDP, TCP    the round-trip time; that of TCP may include connecting
     LOSS        how many UDP round trips failed
@@ -142,12 +146,18 @@ func (c *call) checkProbe() error {
 
 // probeTargets are those named, or all other members that have not left, by ID.
 func (c *call) probeTargets(ctx context.Context, cl *client.Client) ([]string, error) {
-	if len(c.words) > 0 {
-		return namesLike(ctx, cl, c.words)
-	}
 	list, err := cl.Members(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if len(c.words) > 0 {
+		words := slices.Clone(c.words)
+		for i, word := range words {
+			if !hasMember(list, word) {
+				words[i] = withDefaultPort(ctx, word)
+			}
+		}
+		return namesLike(ctx, cl, words)
 	}
 	var ids []string
 	for _, m := range list.Members {
@@ -156,6 +166,26 @@ func (c *call) probeTargets(ctx context.Context, cl *client.Client) ([]string, e
 		}
 	}
 	return ids, nil
+}
+
+// lookupTime limits the search for a host, whose name may be only a mistyped member's.
+const lookupTime = 3 * time.Second
+
+// withDefaultPort adds the default port to an IP address or the name of a host. It returns other
+// words unchanged.
+func withDefaultPort(ctx context.Context, word string) string {
+	if addr, err := netip.ParseAddr(strings.Trim(word, "[]")); err == nil {
+		return netip.AddrPortFrom(addr, config.Port).String()
+	}
+	if isPattern(word) || strings.Contains(word, ":") {
+		return word
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	if _, err := netutil.FindHost(ctx, word); err != nil {
+		return word
+	}
+	return fmt.Sprintf("%s:%d", word, config.Port)
 }
 
 // censusConfig is the configuration, if there is one, under the flags.

@@ -23,7 +23,7 @@ func unmeasured(mode linkprobe.Mode) *string {
 	case linkprobe.Pings:
 		return text(tooOld)
 	case linkprobe.Echoes:
-		return text("it is not probed as another member")
+		return text("that needs the name of another member as the target")
 	}
 	return nil
 }

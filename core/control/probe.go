@@ -5,10 +5,12 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"sync"
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/links/linkprobe"
 	"hb/core/node/probe"
 	"hb/core/node/status"
 	"hb/netutil"
@@ -51,7 +53,13 @@ func (s server) probeOne(ctx context.Context, members *status.MembersView, targe
 	}
 	ask.Concurrent = among
 	v, err := one[probe.View](ctx, s, ask)
-	return probeOf(v, target), err
+	out := probeOf(v, target)
+	for i := range members.Members {
+		if m := &members.Members[i]; v.Mode == linkprobe.Echoes && m.Addr == ask.Addr && !m.Self && m.Status != core.Left {
+			out.Unmeasured = text("that needs the member's name, as in hb probe " + m.Name)
+		}
+	}
+	return out, err
 }
 
 // probeTarget tells a member from a bare HOST:PORT.
@@ -59,6 +67,9 @@ func probeTarget(ctx context.Context, members *status.MembersView, target string
 	host, port, err := net.SplitHostPort(target)
 	if err != nil {
 		id, fault := members.Find(target)
+		if fault != nil && fault.Code == core.CodeUnheard && strings.Contains(target, ".") {
+			fault = fault.WithHint("hb members lists them; HOST:PORT probes any node")
+		}
 		return probe.Target{Node: id}, fault
 	}
 	n, err := net.DefaultResolver.LookupPort(ctx, "udp", port)
