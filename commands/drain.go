@@ -2,6 +2,7 @@ package commands
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -18,11 +19,13 @@ func drainCommand() *cli.Command {
 		Description: `Stops giving new tasks to a member (by default this node), makes another member
 leader if it leads, and returns when no task runs there any more. The member
 stays drained, even after a restart, until hb resume. Of the new tasks, only
-those that name it with --on still run there.
+those for this one member (--on NODE) still run there; --all and a list like
+--on web1,web2 leave it out, and say so.
 
 With --kill-after, hb ends the tasks that still run there after DURATION. They
-run again on another member; those with --once end as cancelled. ^C ends the
-waiting, but the member stays drained.
+run again on another member; those with --once end as cancelled. If it comes to
+that, tasks with --on NODE wait until hb resume, too. ^C ends the waiting, but
+the member stays drained.
 
 Examples:
 
@@ -67,7 +70,8 @@ func runDrain(c *call) error {
 	err = cl.Drain(ctx, first(c.words), !c.Bool("no-wait"), kill)
 	if errors.Is(err, client.ErrTimeout) && !c.Bool("no-wait") {
 		return core.Faultf(core.CodeTimeout, "gave up waiting; the tasks there continue, and the member gets no new ones if the order is in the log already").
-			WithHint("hb drain waits again; hb resume gives the member new tasks again")
+			WithHint("%s waits again; %s gives the member new tasks again",
+				strings.TrimSpace("hb drain "+first(c.words)), strings.TrimSpace("hb resume "+first(c.words)))
 	}
 	if err == nil {
 		c.noteLocksOn(cl, first(c.words))
