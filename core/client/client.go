@@ -49,6 +49,9 @@ type Client struct {
 	// NoReconnect makes streams and waits end when the node does; else they go
 	// on when it is back.
 	NoReconnect bool
+	// AwaitLeader repeats a change that fails with ErrNoQuorum, while the context's deadline
+	// leaves time for another attempt. Without a deadline it has no effect.
+	AwaitLeader bool
 	// Gone, if it is set, is called with the reason when a wait goes on although its
 	// node is away: once each time, after some seconds.
 	Gone func(error)
@@ -130,7 +133,12 @@ func said(body reflect.Value) any {
 
 // call makes one request and reads its one answer.
 func call[T any](ctx context.Context, c *Client, method, path string, body []byte) (*T, error) {
+	began := time.Now()
 	b, err := c.read(ctx, method, path, body)
+	for c.AwaitLeader && method == http.MethodPost && isCode(err, core.CodeNoQuorum) && hasTime(ctx, time.Since(began)) && sleep(ctx, retryPause) {
+		began = time.Now()
+		b, err = c.read(ctx, method, path, body)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -139,6 +147,16 @@ func call[T any](ctx context.Context, c *Client, method, path string, body []byt
 		return nil, core.Faultf(core.CodeInternal, "this hb does not understand the node's answer: %v", err)
 	}
 	return out, nil
+}
+
+// leaderWait is how long a node usually waits for a leader before it refuses a change.
+const leaderWait = 5 * time.Second
+
+// hasTime reports whether another attempt like the last would end before the deadline of ctx.
+// One that the deadline cuts off would turn a certain failure into an unknown outcome.
+func hasTime(ctx context.Context, last time.Duration) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && time.Until(deadline) > max(last, leaderWait)+time.Second
 }
 
 // read makes one request and gives its answer as it is.
