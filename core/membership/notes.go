@@ -89,7 +89,7 @@ func (m *Machine) watchIsolation(now core.Instant) {
 	switch {
 	case m.Isolated():
 		if m.notes.isolated == 0 {
-			m.note(true, "no member has been heard for two periods: this node is isolated, and judges nobody until it hears someone")
+			m.note(true, "this node is isolated: it hears no other member, and declares none dead until it does")
 		}
 		m.notes.isolated = now
 	case m.notes.isolated != 0 && now.Sub(m.notes.isolated) >= isolationOver*m.period:

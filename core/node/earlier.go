@@ -30,9 +30,9 @@ func (n *Node) startOver(id core.NodeID, start core.Instance) (why string, over 
 	switch {
 	case !known:
 	case n.outdated(id, start):
-		return fmt.Sprintf("%s runs with an older state of its data directory (start %d) than the cluster has seen (start %d, at %s)", m.Row.Name, start, m.Row.Instance, m.Row.Addr), true
+		return fmt.Sprintf("the data directory of %s is outdated (start %d; the cluster has seen start %d, at %s)", m.Row.Name, start, m.Row.Instance, m.Row.Addr), true
 	case start == core.Instance(m.Row.Instance) && m.State == ledger.Down && cluster.Graceful(m.Reason):
-		return fmt.Sprintf("%s runs with an older state of its data directory: start %d of its node has already ended", m.Row.Name, start), true
+		return fmt.Sprintf("the data directory of %s is outdated", m.Row.Name), true
 	}
 	return "", false
 }
@@ -73,8 +73,8 @@ func (n *Node) whereTold(id core.NodeID, source netip.AddrPort) (list []netip.Ad
 func startRefusal(why string, start core.Instance) *wire.Refusal {
 	return &wire.Refusal{
 		Final: true, Start: uint32(start),
-		Reason: why + ": the directory was restored from a backup, or another process runs with a copy of it",
-		Hint:   "if another process runs, that one is the member; if not, hb recover --rejoin moves the old log aside, without deleting it, and lets the node join again",
+		Reason: why + ": the directory was restored from a backup, or copied",
+		Hint:   "unless a copy runs elsewhere, hb recover --rejoin sets the old log aside",
 	}
 }
 

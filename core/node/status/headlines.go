@@ -75,6 +75,9 @@ func (p *Part) Flush() {
 			detail = sharedDetail(first)
 		}
 		text := first.Kind + " " + hostlist.Some(names)
+		if first.Kind == ledger.LinkDown || first.Kind == ledger.LinkUp {
+			text = first.Kind // the detail names both ends, and either may be at fault
+		}
 		if detail != "" {
 			text += ": " + detail
 		}
