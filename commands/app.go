@@ -117,7 +117,7 @@ func globalFlags() []cli.Flag {
 		&cli.StringFlag{Name: "config", Usage: "read `FILE` instead of the default hb.toml (HB_CONFIG)"},
 		&cli.StringFlag{Name: "socket", Usage: "use the node with the socket at `PATH` (HB_SOCKET)"},
 		&cli.StringFlag{Name: "via", Usage: "use the node of another machine, `[USER@]HOST`, through ssh (HB_VIA)"},
-		&cli.DurationFlag{Name: "timeout", Usage: "wait at most `DURATION` for an answer (default: 10s, or HB_TIMEOUT; no limit for commands that wait for something)"},
+		&cli.DurationFlag{Name: "timeout", Usage: "wait at most `DURATION` for an answer, and with a change for a leader (default: 10s, or HB_TIMEOUT; no limit for commands that wait for something)"},
 		&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "print in this `FORM`: table, plain (tab-separated), json, or jsonl (a record per line)"},
 		&cli.BoolFlag{Name: "json", Usage: "the same as -o json"},
 		&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print nothing: only the exit code answers"},
@@ -162,7 +162,17 @@ func run(app *cli.App, args []string) int {
 	if err != nil {
 		return checkCode(line, app.Writer, err, console.Report(app.ErrWriter, err, false))
 	}
-	quiet := false
+	quiet := isQuiet(line.Args)
+	warn := func() {
+		for _, warning := range line.Warnings {
+			if !quiet {
+				fmt.Fprintln(app.ErrWriter, "hb:", render.Safe(warning))
+			}
+		}
+	}
+	if line.Help || line.Version {
+		defer warn() // below the help, where it is seen
+	}
 	switch {
 	case line.Version:
 		err = printVersion(app.Writer, app.Version)
@@ -174,12 +184,7 @@ func run(app *cli.App, args []string) int {
 		printHelp(app.ErrWriter, app, nil)
 		return int(core.CodeUsage)
 	default:
-		quiet = isQuiet(line.Args)
-		for _, warning := range line.Warnings {
-			if !quiet {
-				fmt.Fprintln(app.ErrWriter, "hb:", render.Safe(warning))
-			}
-		}
+		warn()
 		err = app.RunContext(context.Background(), line.Args)
 	}
 	code := checkCode(line, app.Writer, err, console.Report(app.ErrWriter, err, quiet))

@@ -70,6 +70,13 @@ func TestWhatCannotBeMeantIsAUsageErrorWithAGuess(t *testing.T) {
 		"members --x":                    {"unknown flag --x", "hb help members lists the flags"},
 		"lock x --x true":                {"unknown flag --x", "hb help lock lists the flags"},
 		"events -fx":                     {"unknown flag -x", "hb help events lists the flags"},
+		"info":                           {`unknown command "info"`, "hb status describes this node and its cluster"},
+		"agent -dev --help":              {`unknown command "agent"`, "hb node runs this machine's node; hb node --dev tries hb out"},
+		"node info":                      {`unknown command "node info"`, "hb status describes this node; hb members lists all"},
+		"members --format json":          {"unknown flag --format", "-o json, -o jsonl and -o plain choose the format"},
+		"events -format=json":            {"unknown flag -format", "-o json, -o jsonl and -o plain choose the format"},
+		"members -status=alive":          {"unknown flag -status", "long flags take two dashes: --status=alive"},
+		"run -on a":                      {"unknown flag -on", "long flags take two dashes: --on"},
 		"members -o":                     {"-o needs a value", ""},
 		"set offset -5":                  {"unknown flag -5", "put a value that begins with a dash after --: hb set offset -- VALUE"},
 	} {

@@ -66,6 +66,9 @@ func action(max int, run func(*call) error) cli.ActionFunc {
 		}
 		if max >= 0 && len(k.words) > max {
 			fault := usage("%s takes no further argument: %q", k.name(), k.words[max])
+			if hint := lockVerbs[first(k.words)]; hint != "" && k.name() == "hb lock" {
+				return fault.WithHint("%s", hint)
+			}
 			if cmdline.TakesCommand(c.Command) {
 				own := cmdline.OwnArgs(c.Command, k.name())
 				line := append(strings.Fields(k.name()), k.words[:own]...)
@@ -74,7 +77,7 @@ func action(max int, run func(*call) error) cli.ActionFunc {
 				}
 				return fault.WithHint("put the command after --: %s -- %s", render.CommandLine(line), follow.AsCommand(k.words[own:]))
 			}
-			return fault
+			return fault.WithHint("%s -h shows its usage", k.name())
 		}
 		return run(k)
 	}
@@ -86,7 +89,7 @@ func plainWords(max int, run func(*call) error) cli.ActionFunc {
 	return action(-1, func(c *call) error {
 		c.words, c.behind = append(c.words, c.behind...), nil
 		if max >= 0 && len(c.words) > max {
-			return usage("%s takes no further argument: %q", c.name(), c.words[max])
+			return usage("%s takes no further argument: %q", c.name(), c.words[max]).WithHint("%s -h shows its usage", c.name())
 		}
 		return run(c)
 	})
@@ -189,7 +192,7 @@ func (c *call) client() (*client.Client, error) {
 		}
 		tunnel := sshrelay.Open(host, c.String("socket"), cmp.Or(limit, answerTime))
 		cl := client.New()
-		cl.Dial, cl.Gone = tunnel.Dial, c.sayGone
+		cl.Dial, cl.Gone, cl.AwaitLeader = tunnel.Dial, c.sayGone, c.awaitsLeader()
 		return cl, nil
 	}
 	sockets, err := c.sockets()
@@ -198,8 +201,15 @@ func (c *call) client() (*client.Client, error) {
 	}
 	cl := client.New(sockets...)
 	cl.Starting = c.starting
-	cl.Gone = c.sayGone
+	cl.Gone, cl.AwaitLeader = c.sayGone, c.awaitsLeader()
 	return cl, nil
+}
+
+// awaitsLeader reports whether a change waits for a leader for as long as the user's timeout allows.
+// The holder of a lock has its own timers, and must learn at once that there is no leader.
+func (c *call) awaitsLeader() bool {
+	holds := c.name() == "hb lock" && !c.IsSet("move") || c.name() == "hb leader run"
+	return !holds && (c.IsSet("timeout") || os.Getenv("HB_TIMEOUT") != "")
 }
 
 // sayGone tells who waits that the node is away.

@@ -68,6 +68,7 @@ func runCopy(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.warnOfUnknownTags(cl, job.Spec.Where)
 	if err := c.upload(cl, job, true); err != nil {
 		return err
 	}

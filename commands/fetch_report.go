@@ -68,10 +68,10 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 		summary += fmt.Sprintf("; %d more errors are not shown", len(faults)-maxNamed)
 	}
 	if open > 0 {
-		summary += fmt.Sprintf("; lines that have not ended lack %d", open)
+		summary += fmt.Sprintf("; %d missing from lines that have not ended", open)
 	}
 	if failed > 0 {
-		summary += fmt.Sprintf("; lines that have failed lack %d", failed)
+		summary += fmt.Sprintf("; %d missing from lines that failed", failed)
 	}
 	if elements && len(report.Partial) > 0 {
 		summary += "; those of " + labelsOf(report.Partial) + " may be incomplete: their tasks have not succeeded"

@@ -114,6 +114,33 @@ func (c *call) warnOfUnrunnableHook(cl *client.Client, command string) {
 	}
 }
 
+// warnOfUnknownTags warns of each TAG!=VALUE that excludes nobody because no member has the tag.
+func (c *call) warnOfUnknownTags(cl *client.Client, where []string) {
+	if len(where) == 0 || c.quiet {
+		return
+	}
+	for _, m := range regexp.MustCompile(`([^\s,=!]+)\s*!=\s*([^\s,]+)`).FindAllStringSubmatch(strings.Join(where, ","), -1) {
+		tag, value := m[1], m[2]
+		list, err := asked(c, cl.Members)
+		if err != nil {
+			return // the request that follows reports it
+		}
+		if slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Tags[tag] != "" }) {
+			continue
+		}
+		hint := "hb members shows the tags"
+		if hasMember(list, value) {
+			hint = "--where compares tags, not names; on " + value + ", type " + render.CommandLine([]string{"hb", "tag", tag + "=" + value})
+		}
+		c.warn(fmt.Sprintf("--where %s excludes no member, because none has the tag %s", m[0], tag), hint)
+	}
+}
+
+// hasMember reports whether word is the name or ID of a member.
+func hasMember(list *api.Members, word string) bool {
+	return slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == word || m.ID == word })
+}
+
 // warnOfDroppedOrder warns that a retry will not wait for the dependencies that the original
 // task was waiting for when it was cancelled.
 func (c *call) warnOfDroppedOrder(ctx context.Context, cl *client.Client, id string) {

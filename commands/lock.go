@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -43,6 +44,17 @@ func lockCommand() *cli.Command {
 	}
 }
 
+const (
+	lockListHint    = "hb lock --list lists the locks"
+	lockReleaseHint = "a lock is released when its command ends; hb lock --list shows who holds it"
+)
+
+// lockVerbs has hints for the words that users take for subcommands of hb lock.
+var lockVerbs = map[string]string{
+	"list": lockListHint, "ls": lockListHint, "status": lockListHint, "show": lockListHint,
+	"release": lockReleaseHint, "unlock": lockReleaseHint, "acquire": "hb lock NAME -- CMD... holds a lock while CMD runs",
+}
+
 func runLock(c *call) error {
 	if c.Bool("list") {
 		return listLocks(c)
@@ -53,7 +65,7 @@ func runLock(c *call) error {
 	case c.IsSet("move") || c.IsSet("forget") || c.IsSet("force"):
 		return moveLock(c)
 	case len(c.behind) == 0 && !c.IsSet("address"):
-		return usage("nothing to run under lock %q", c.words[0]).WithHint("hb lock %s -- CMD...", c.words[0])
+		return usage("nothing to run under lock %q", c.words[0]).WithHint("%s", cmp.Or(lockVerbs[c.words[0]], "hb lock "+c.words[0]+" -- CMD..."))
 	case c.IsSet("standby") && len(c.behind) == 0:
 		return usage("--standby COMMAND makes way for a CMD, and there is none").WithHint("hb lock %s --standby COMMAND -- CMD...", c.words[0])
 	case c.Bool("nonblock") && c.IsSet("wait"):

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -239,7 +240,8 @@ func runScheduleAdd(c *call) error {
 	}
 	return withSchedules(func(c *call, s *schedule.Command) error {
 		c.warnOfUnrunnableHook(s.Client, d.Spec.OnFailure)
-		return s.Add(d, "hb tasks defined lists them; "+scheduleHint(d.NewSchedule, c.words))
+		c.warnOfUnknownTags(s.Client, d.Spec.Where)
+		return s.Add(d, cmp.Or(c.reloadHint(first(c.words)), "hb tasks defined lists them; "+scheduleHint(d.NewSchedule, c.words)))
 	})(c)
 }
 

@@ -114,7 +114,9 @@ func runSubmit(c *call, wait bool) (err error) {
 	if err != nil {
 		return err
 	}
+	defer func() { c.hintAtUndefined(cl, o, err) }()
 	c.warnOfUnrunnableHook(cl, o.OnFailure)
+	c.warnOfUnknownTags(cl, o.Where)
 	if o.Wait || o.DryRun {
 		o.tellStart(c.console())
 	}

@@ -279,6 +279,9 @@ func printElements(c *call, t *api.Task) error {
 		table.Rows = append(table.Rows, row)
 	}
 	for _, m := range t.Missing {
+		if c.form == "table" {
+			m.Why = follow.MissingReason(m.Why)
+		}
 		table.Rows = append(table.Rows, []string{"", m.Node, "not reached: " + m.Why, ""})
 	}
 	if crowd {

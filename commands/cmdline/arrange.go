@@ -56,7 +56,7 @@ func Arrange(app *cli.App, args []string) (Line, error) {
 		case len(word) > 1 && word[0] == '-':
 			var err error
 			if rest, err = a.flags(word, rest); err != nil {
-				return a.out, err
+				return a.out, a.singleDash(word, err)
 			}
 		default:
 			if err := a.word(word); err != nil {
@@ -93,7 +93,7 @@ func (a *arranger) word(word string) error {
 			}
 		}
 		a.commandsClosed = true
-		if n := len(a.out.Path); n == 0 || len(known) > 0 && a.out.Path[n-1].ArgsUsage == "" || commandHints[a.name()+" "+word] != "" {
+		if n := len(a.out.Path); n == 0 || len(known) > 0 && a.out.Path[n-1].ArgsUsage == "" || commandHint(a.name()+" "+word) != "" {
 			return a.unknownCommand(word, known)
 		}
 	}
@@ -141,6 +141,11 @@ func (a *arranger) flags(word string, rest []string) ([]string, error) {
 			}
 			continue
 		}
+		if long, _, _ := strings.Cut(word[1:], "="); len(long) > 1 && name == "o" {
+			if meant, _ := a.find(long); meant != nil || long == "format" { // -on is not -o n
+				return nil, a.unknownFlag("-" + long)
+			}
+		}
 		// The rest of the word, if any, is the value.
 		return a.flag("-"+name, name, strings.TrimPrefix(letters, "="), letters != "", rest)
 	}
@@ -149,6 +154,9 @@ func (a *arranger) flags(word string, rest []string) ([]string, error) {
 
 // flag handles one flag. It takes its value from the next word if necessary.
 func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]string, error) {
+	if (name == "h" || name == "help" || name == "version") && a.inCommand() {
+		a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("nothing was run, because %s is a flag of hb; put a command and its own flags after --: %s", shown, a.dashed()))
+	}
 	switch name {
 	case "h", "help":
 		a.out.Help, a.out.ShortHelp = true, name == "h"

@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -39,7 +40,35 @@ var commandHints = map[string]string{
 	"tasks stop": "hb task cancel ID ends a task",
 	"tasks kill": "hb task cancel ID ends a task",
 	"tasks rm":   "hb task cancel ID ends a task; hb task delete ID deletes one that has ended",
+
+	"info":    "hb status describes this node and its cluster",
+	"health":  "hb check says in one line whether the cluster is healthy; hb status and hb doctor say more",
+	"agent":   "hb node runs this machine's node; hb node --dev tries hb out",
+	"locks":   "hb lock --list lists the locks",
+	"unlock":  "a lock is released when its command ends; hb lock --list shows who holds it",
+	"cordon":  "hb drain --no-wait NODE gives a member no new tasks",
+	"monitor": "hb events --follow and hb top show what happens",
+	"backup":  "hb snapshot save writes a backup",
+	"restore": "hb snapshot restore reads a backup",
+
+	"node status": "hb status describes this node; hb members lists all",
+	"node drain":  "hb drain NODE gives a member no new tasks",
+	"node join":   "hb join TOKEN joins a cluster",
+	"node logs":   "journalctl -u hb shows the node's log",
 }
+
+// sameHint maps further commands that users try to keys of commandHints.
+var sameHint = map[string]string{
+	"cluster": "info", "state": "info", "stats": "info", "healthy": "health", "healthcheck": "health", "problems": "health",
+	"daemon": "agent", "server": "agent", "serve": "agent", "list": "ls", "peers": "nodes", "hosts": "nodes",
+	"job": "jobs", "queue": "jobs", "put": "kv", "uncordon": "undrain", "watch": "monitor", "force-leave": "remove",
+	"node info": "node status", "node show": "node status", "node inspect": "node status", "node health": "health",
+	"node start": "start", "node stop": "stop", "node restart": "restart", "node reload": "reload",
+	"node rm": "remove", "node remove": "remove", "node leave": "remove", "node add": "node join",
+}
+
+// commandHint returns the hint for a command that hb does not have, or "".
+func commandHint(command string) string { return commandHints[cmp.Or(sameHint[command], command)] }
 
 // taskCommands maps commands that users try with a task's ID to those that take one.
 var taskCommands = map[string]string{"log": "logs", "wait": "task wait", "status": "task show"}
@@ -60,7 +89,7 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 	}
 	full := strings.TrimSpace(a.name() + " " + word)
 	fault := core.Faultf(core.CodeUsage, "unknown command %q", full)
-	if hint := commandHints[full]; hint != "" {
+	if hint := commandHint(full); hint != "" {
 		return fault.WithHint("%s", hint)
 	}
 	if near := core.Nearest(word, names); near != "" {
@@ -95,10 +124,13 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 	if a.name() == "schedule add" && shown == "--fetch" {
 		return fault.WithHint("nobody waits for its tasks: with --send FILE they run in a directory of their own, and hb fetch SCHEDULE PATH copies from that of the last")
 	}
-	if n := len(a.out.Path); n > 0 && TakesCommand(a.out.Path[n-1]) && len(a.words) > OwnArgs(a.out.Path[n-1], "hb "+a.name()) {
+	if a.inCommand() {
 		return fault.WithHint("put a command and its own flags after --: %s", a.dashed())
 	}
 	name := strings.TrimLeft(shown, "-") // the dashes would make everything look near
+	if slices.Contains([]string{"format", "fmt", "write-out", "yaml", "csv", "tsv", "plain", "jsonl", "no-headers"}, name) {
+		return fault.WithHint("-o json, -o jsonl and -o plain choose the format")
+	}
 	if other := flagSynonyms[name]; slices.Contains(candidates, other) {
 		return fault.WithHint("did you mean --%s?", other)
 	}
@@ -109,4 +141,25 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 		return fault.WithHint("put a value that begins with a dash after --: hb set %s -- VALUE", a.words[0])
 	}
 	return fault.WithHint("%s lists the flags", strings.TrimSpace("hb help "+a.name()))
+}
+
+// singleDash corrects err if word is a long flag with one dash, as Go programs take it.
+func (a *arranger) singleDash(word string, err error) error {
+	name, _, _ := strings.Cut(word[1:], "=")
+	if len(name) < 2 || a.inCommand() {
+		return err
+	}
+	if f, _ := a.find(name); f != nil || name == "help" || name == "version" {
+		return core.Faultf(core.CodeUsage, "unknown flag -%s", name).WithHint("long flags take two dashes: -%s", word)
+	}
+	if name == "format" || flagSynonyms[name] != "" {
+		return a.unknownFlag("-" + name)
+	}
+	return err
+}
+
+// inCommand reports whether the line has reached what looks like a command without its "--".
+func (a *arranger) inCommand() bool {
+	n := len(a.out.Path)
+	return n > 0 && TakesCommand(a.out.Path[n-1]) && len(a.words) > OwnArgs(a.out.Path[n-1], "hb "+a.name())
 }

@@ -91,7 +91,7 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 	if p.rolling {
 		noteDrained(ctx, r.console, r.client, end.Task)
 	}
-	return exitErrorWithOutput(end.Task, !end.Incomplete || r.console.IsJSON())
+	return r.exitErrorWithOutput(end.Task, !end.Incomplete || r.console.IsJSON())
 }
 
 func (p *elementPrinter) label(n uint32) string { return p.all[n].label }

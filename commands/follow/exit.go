@@ -69,8 +69,19 @@ func waitError(ctx context.Context, id string, err error) error {
 	if f.Code == core.CodeTimeout || f.Code == core.CodeInternal {
 		out.Hint = "hb task wait " + id
 	}
+	if f.Code == core.CodeUnheard {
+		return notFound{out}
+	}
 	return out
 }
+
+// ErrNotFound matches an error with exit code 125 whose cause is a name that the cluster lacks.
+var ErrNotFound = errors.New("not found")
+
+type notFound struct{ *core.Fault }
+
+// Unwrap returns the fault and ErrNotFound.
+func (e notFound) Unwrap() []error { return []error{e.Fault, ErrNotFound} }
 
 // exitError returns a task's exit code as an error. It has a message only if the task cannot
 // have printed the reason itself.
@@ -91,7 +102,7 @@ func exitError(t *api.Task) error {
 	case t.Result != nil && t.Result.Error != nil && core.Code(*t.Exit) == core.CodeTaskLost: // not the command's fault
 		return core.Faultf(core.CodeTaskLost, "task %s cannot run: %s", t.ID, *t.Result.Error)
 	case t.Result != nil && t.Result.Error != nil:
-		return core.Faultf(core.Code(*t.Exit), "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", cmp.Or(ShellHint(t.Argv), localFileHint(t.Argv)))
+		return core.Faultf(core.Code(*t.Exit), "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", cmp.Or(ShellHint(t.Argv), LocalFileHint(t.Argv)))
 	case *t.Exit == 0:
 		return nil
 	}
@@ -100,12 +111,20 @@ func exitError(t *api.Task) error {
 
 // exitErrorWithOutput is exitError, except that a task whose output is not whole does not
 // succeed: a pipeline must notice.
-func exitErrorWithOutput(task *api.Task, whole bool) error {
+func (r *run) exitErrorWithOutput(task *api.Task, whole bool) error {
 	if err := exitError(task); err != nil || whole {
 		return err
 	}
 	return core.Faultf(core.CodeTaskLost, "task %s succeeded, but some of its output is missing here", task.ID).
-		WithHint("have the task write long output to a file, or directly to where it belongs")
+		WithHint("%s", lostOutputHint(cmp.Or(r.incomplete, task)))
+}
+
+// lostOutputHint returns the hint for a task or element whose output is incomplete.
+func lostOutputHint(t *api.Task) string {
+	if t.Result != nil && t.Result.OutputLost != nil && len(t.Attempts) > 0 {
+		return t.Attempts[len(t.Attempts)-1].Node + " could not store it (" + *t.Result.OutputLost + "); hb doctor there checks its disk"
+	}
+	return "have the task write long output to a file, or directly to where it belongs"
 }
 
 // idleError returns the error of a wait during which no task ran.

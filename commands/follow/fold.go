@@ -53,17 +53,25 @@ func noteMissing(c *console.Console, task *api.Task, fold bool) {
 	}
 	if !fold && (c.Width() == 0 || len(task.Missing) <= hostlist.MostNames) {
 		for _, m := range task.Missing {
-			fmt.Fprintf(c.Stderr, "not reached: %s (%s)\n", render.Safe(m.Node), m.Why+downFor(task, m.Node))
+			fmt.Fprintf(c.Stderr, "not reached: %s (%s)\n", render.Safe(m.Node), MissingReason(m.Why)+downFor(task, m.Node))
 		}
 		return
 	}
 	reasons := map[string]string{}
 	for _, m := range task.Missing {
-		reasons[m.Node] = m.Why
+		reasons[m.Node] = MissingReason(m.Why)
 	}
 	for _, g := range foldTexts(reasons, c.Width()) {
 		fmt.Fprintf(c.Stderr, "not reached: %s (%s)\n", render.Safe(g.head), g.text+downFor(task, g.labels...))
 	}
+}
+
+// MissingReason explains the reason that a task's record gives for leaving a member out.
+func MissingReason(why string) string {
+	if why == ledger.NoCommands {
+		return "its hb.toml lacks allow_exec = true"
+	}
+	return why
 }
 
 // downFor returns the shortest and longest time for which the given missing members have been

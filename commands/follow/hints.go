@@ -39,9 +39,9 @@ func AsCommand(words []string) string {
 	return render.CommandLine(words)
 }
 
-// localFileHint says how to send a command that is a local file, as users of sbatch and at
+// LocalFileHint says how to send a command that is a local file, as users of sbatch and at
 // expect. Otherwise it returns "".
-func localFileHint(argv []string) string {
+func LocalFileHint(argv []string) string {
 	if len(argv) == 0 || slices.Contains(argv, api.ScriptPath) { // the shell of --script is not the user's
 		return ""
 	}

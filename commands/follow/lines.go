@@ -53,7 +53,7 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 		r.noteProblems(ctx, task.ID)
 	}
 	p.summarize(end.Task)
-	result := exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
+	result := r.exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
 	if result == nil {
 		return OwnFailure(unfetched)
 	}

@@ -52,6 +52,9 @@ func (r *run) runRolling(ctx context.Context) error {
 	}
 	if !r.console.IsJSON() && !task.IsLocal() {
 		r.console.Notef("hb: task %s continues even if this command ends; hb task wait %[1]s follows it again", task.ID)
+		if turns.Reboot {
+			r.console.Notef("hb: if this machine reboots, too, this command ends with exit code 125, which says nothing about the run")
+		}
 	}
 	return r.follow(ctx, task)
 }
@@ -79,7 +82,7 @@ func (r *run) followSteps(ctx context.Context, task *client.TaskHandle) error {
 		c.Notef(stoppedHere, render.Safe(*end.Task.On))
 	}
 	noteMissing(c, end.Task, r.Fold)
-	return exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
+	return r.exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
 }
 
 // rollingError returns an error that says what is left of a rolling run.

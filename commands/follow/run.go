@@ -59,13 +59,14 @@ type printer interface {
 // run is one use of this package.
 type run struct {
 	Options
-	console   *console.Console
-	client    *client.Client
-	job       *client.Job   // nil if the task was submitted earlier
-	interrupt chan struct{} // closed at the first ^C
-	noOutput  bool
-	noWait    bool
-	idle      *idleTimer
+	console    *console.Console
+	client     *client.Client
+	job        *client.Job   // nil if the task was submitted earlier
+	interrupt  chan struct{} // closed at the first ^C
+	noOutput   bool
+	noWait     bool
+	idle       *idleTimer
+	incomplete *api.Task // the first task or element whose output is incomplete
 }
 
 // Run submits an uploaded job whose Spec has an ID, prints its output, and returns its exit
@@ -155,6 +156,9 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 			return last, err
 		}
 		r.idle.stop()
+		if e.Incomplete || e.Kind == client.OutputLost {
+			r.incomplete = cmp.Or(r.incomplete, e.Task)
+		}
 		switch {
 		case e.Kind == client.Waiting:
 			c.Notef("hb: waiting: %s", render.Safe(render.LocalTimes(e.Reason, time.Local)))
@@ -235,7 +239,7 @@ func (r *run) followSingle(ctx context.Context, task *client.TaskHandle) error {
 	if end.Task.Status != api.Succeeded || len(end.Task.Attempts) > 1 {
 		r.noteProblems(ctx, task.ID)
 	}
-	return exitErrorWithOutput(end.Task, !end.Incomplete)
+	return r.exitErrorWithOutput(end.Task, !end.Incomplete)
 }
 
 // Wait waits for the end of a task, and returns its exit code as an error.

@@ -26,14 +26,6 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 		if !errors.As(err, &f) {
 			return got, err
 		}
-		if f.Code == core.CodeUnheard && isUndefined(ctx, cl, spec) {
-			words := append([]string{spec.Name}, spec.Args...)
-			run := "hb run -- "
-			if spec.All {
-				run = "hb run --all -- "
-			}
-			f.Hint = cmp.Or(localFileHint(words), "hb tasks defined lists them; put the command after --: "+run+AsCommand(words))
-		}
 		if !block || f.Code != core.CodeBusy {
 			return got, err
 		}
@@ -45,15 +37,6 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 			return nil, err
 		}
 	}
-}
-
-// isUndefined reports whether spec names a task that no member defines.
-func isUndefined(ctx context.Context, cl *client.Client, spec api.Spec) bool {
-	if len(spec.Argv) > 0 || spec.Place != nil {
-		return false
-	}
-	list, err := cl.Defined(ctx)
-	return err == nil && !list.Has(spec.Name)
 }
 
 // noteNoLeader prints a note if a request takes long because there is no leader, until end is

@@ -87,12 +87,12 @@ func Unfit(spec *wire.Spec, o *wire.Offer) string {
 	return why
 }
 
-// noCommands is Unfit's word for a member without allow_exec.
-const noCommands = "runs no free commands"
+// NoCommands is Unfit's word for a member without allow_exec.
+const NoCommands = "runs no free commands"
 
 // plain says in an answer what Unfit says in records, whose words cannot change any more.
 func plain(why string) string {
-	if why == noCommands {
+	if why == NoCommands {
 		return "runs only the tasks that its hb.toml defines"
 	}
 	return why
@@ -135,7 +135,7 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 	if !named {
 		switch {
 		case !free(o):
-			return noCommands, foreign
+			return NoCommands, foreign
 		case slices.Contains(o.GetUnknownUsers(), spec.GetBy()):
 			return "cannot run commands as the user " + spec.By, userless
 		}

@@ -1,7 +1,10 @@
 package tasks
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -95,7 +98,33 @@ func (p *Part) checkPlacement(spec *wire.Spec) *core.Fault {
 		return nil
 	}
 	return core.Faultf(core.CodeDenied, "no member may run it: no member matches --where %s", strings.Join(spec.Where, " ")).
-		WithHint("to give a member a tag, type hb tag disk=big there, or set tags = {disk = \"big\"} under [node] in its hb.toml")
+		WithHint("%s", p.whereHint(spec))
+}
+
+// whereHint returns the hint for a --where that no member matches. It is about the first tag that
+// no member has, among those that --on allows.
+func (p *Part) whereHint(spec *wire.Spec) string {
+	for _, condition := range spec.Where {
+		tag, value, differs, _ := ledger.ParseWhere(condition)
+		matches := func(id core.NodeID) bool {
+			row := p.host.Labels(id)
+			return row != nil && ledger.MeantFor(&wire.Spec{On: spec.On, Where: []string{condition}}, row)
+		}
+		switch {
+		case differs || value == "" || slices.ContainsFunc(p.view.Lookup(""), matches):
+			continue
+		case slices.Contains([]string{"name", "node", "host", "hostname", "member"}, tag) && len(p.view.Lookup(value)) > 0:
+			return "--where compares tags; to choose a member by name, use --on " + value
+		case strings.ContainsAny(condition, " \t\"'`$&|;<>()*?\\"):
+			condition = "'" + strings.ReplaceAll(condition, "'", `'\''`) + "'"
+		}
+		if strings.ContainsAny(tag, "./:") {
+			tag = strconv.Quote(tag)
+		}
+		return fmt.Sprintf("to give %s a tag, type hb tag %s there, or set tags = {%s = %q} under [node] in its hb.toml and reload it",
+			cmp.Or(spec.On, "a member"), condition, tag, value)
+	}
+	return "one member must meet all conditions; hb members shows the tags"
 }
 
 // checkOffers returns an error if no member's offer allows the task. Otherwise it returns
