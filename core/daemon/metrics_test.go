@@ -25,7 +25,7 @@ func scraped(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	free.Close()
+	_ = free.Close()
 	o := options(t, "metered")
 	lettingIn(t, &o)
 	o.Config.Node.Bind = []string{"127.0.0.1:0"}

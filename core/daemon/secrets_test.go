@@ -211,7 +211,7 @@ func TestNoFieldOfANodeHoldsASecret(t *testing.T) {
 	if len(f.secrets) < 2+3+2 { // two of its own, with each member, two generations
 		t.Fatalf("there are only %d secrets", len(f.secrets))
 	}
-	for name, part := range map[string]any{"machine": d.machine, "credentials": d.credentials.Current(), "vault": d.credentials.Vault(), "notary": d.credentials.Notary(), "options": &d.options, "network": d.network} {
+	for name, part := range map[string]any{"machine": d.machine, "credentials": d.credentials.Current(), "certificate": d.credentials.Current().TLS(), "authority": d.credentials.Current().Pool(), "vault": d.credentials.Vault(), "notary": d.credentials.Notary(), "options": &d.options, "network": d.network} {
 		f.from(name, part)
 	}
 	for _, where := range f.found {

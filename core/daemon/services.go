@@ -73,8 +73,9 @@ func (d *daemon) newWriter(st disk.Store) *disk.Writer {
 	return disk.NewWriter(d.env(), disk.Options{Store: st, Files: d.files, Written: d.queue.written, SyncHistory: d.results.Sync, Repaired: d.damage.Record})
 }
 
-func (d *daemon) watchFiles() {
-	d.damage.Watch(d.writer, func() *core.Fault { return d.credentials.CheckFiles(d.options.Config.Node.Data) })
+func (d *daemon) watchFiles(w *disk.Writer) {
+	checkCredentials := func() *core.Fault { return d.credentials.CheckFiles(d.options.Config.Node.Data) }
+	d.group.Go(func() { d.damage.Watch(w, checkCredentials) })
 }
 
 // openNetwork opens the network, unless the certificate is not valid yet.

@@ -103,7 +103,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.HasBeacons(), Rand: newRand(), History: d.results.Records(), Events: d.results.Events(),
 	}, restored)
 	_ = st.Audit() // the writer's first one reports the same
-	d.group.Go(d.watchFiles)
+	d.watchFiles(d.writer)
 	return d, nil
 }
 

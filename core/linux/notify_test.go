@@ -20,7 +20,7 @@ func manager(t *testing.T, name string) *net.UnixConn {
 	return c
 }
 
-func TestTheManagerIsToldByPathAndByAbstractName(t *testing.T) {
+func TestNotifyByPathAndAbstractName(t *testing.T) {
 	for _, name := range []string{filepath.Join(t.TempDir(), "n"), fmt.Sprintf("@hb-notify-%d", os.Getpid())} {
 		c := manager(t, name)
 		t.Setenv("NOTIFY_SOCKET", name)
@@ -52,7 +52,7 @@ func TestTheManagerIsToldByPathAndByAbstractName(t *testing.T) {
 	}
 }
 
-func TestWithoutAManagerNobodyIsTold(t *testing.T) {
+func TestNoNotifierWithoutAManager(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", "")
 	n, err := TakeNotifier()
 	if n != nil || err != nil {
@@ -80,7 +80,7 @@ func TestAWatchdogForAnotherProcessIsNone(t *testing.T) {
 	}
 }
 
-func TestAManagerThatDoesNotReadHoldsNobodyUp(t *testing.T) {
+func TestTrySendDoesNotBlock(t *testing.T) {
 	c := manager(t, filepath.Join(t.TempDir(), "n"))
 	t.Setenv("NOTIFY_SOCKET", c.LocalAddr().String())
 	n, err := TakeNotifier()

@@ -21,7 +21,7 @@ func advertised(n *nettest.Namespace, w Wanted) string {
 }
 
 // Machines with Docker all have 172.17.0.1.
-func TestTheBridgeOfContainersIsToldToOthersOnlyWhereThereIsNothingElse(t *testing.T) {
+func TestContainerBridgeIsAdvertisedLast(t *testing.T) {
 	me, peer := nettest.NewNamespace(t), nettest.NewNamespace(t)
 	me.IP("link add docker0 type bridge")
 	me.IP("addr add 172.17.0.1/16 dev docker0")
@@ -66,7 +66,7 @@ func TestABridgeWithACardInItLeadsOut(t *testing.T) {
 	}
 }
 
-func TestTheWayToAKnownMemberSaysWhichAddressIsBest(t *testing.T) {
+func TestRouteToAMemberChoosesTheAddress(t *testing.T) {
 	me, home, office := nettest.NewNamespace(t), nettest.NewNamespace(t), nettest.NewNamespace(t)
 	nettest.Cable(me, home, "home", "10.1.0.1/24", "10.1.0.2/24")
 	nettest.Cable(me, office, "office", "198.18.5.1/24", "198.18.5.2/24")

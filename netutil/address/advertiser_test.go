@@ -128,7 +128,7 @@ func TestAMemberThatIsHeardAgainEndsTheDoubt(t *testing.T) {
 	}
 }
 
-func TestAMachineThatNobodyReachesMovesEverMoreSeldom(t *testing.T) {
+func TestUnreachableMachineBacksOff(t *testing.T) {
 	a := Advertiser{Current: ip(atLAN)}
 	if moves := a.run(0, 600, "", 0, dialledFrom(atVPN, 1), dialledFrom(atNAT, 2)); len(moves) < 2 || len(moves) > 8 {
 		t.Errorf("moves at %v", moves)

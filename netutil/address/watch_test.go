@@ -6,7 +6,7 @@ import (
 	"hb/netutil/nettest"
 )
 
-func TestEveryChangeOfAddressesIsTold(t *testing.T) {
+func TestWatcherReportsEveryChange(t *testing.T) {
 	me := nettest.NewNamespace(t)
 	var w *Watcher
 	var err error

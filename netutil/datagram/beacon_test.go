@@ -176,7 +176,7 @@ func TestTwoNodesOfOneMachineBothHearABeacon(t *testing.T) {
 
 // Two callers of one machine must not get one port, where each would hear half of the
 // answers: nobody else can listen at a caller's.
-func TestACallerSharesItsPortWithNobody(t *testing.T) {
+func TestDialBeaconHasAnExclusivePort(t *testing.T) {
 	me, peer := nettest.NewNamespace(t), nettest.NewNamespace(t)
 	nettest.Cable(me, peer, "eth", "10.1.0.1/24", "10.1.0.2/24")
 	on := me.Interfaces()

@@ -213,7 +213,7 @@ func nextWithin(conn net.Conn, r *FrameReader, limit time.Duration) ([]byte, err
 		return r.Next()
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(limit))
-	defer conn.SetReadDeadline(time.Time{})
+	defer func() { _ = conn.SetReadDeadline(time.Time{}) }()
 	return r.Next()
 }
 

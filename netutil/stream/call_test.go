@@ -22,9 +22,9 @@ func answerCalls(t *testing.T, g *Guard) *guarded {
 	calls := NewCalls(&net.TCPAddr{})
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
-		fmt.Fprintf(w, "%s, heard", b)
+		_, _ = fmt.Fprintf(w, "%s, heard", b)
 	})}
-	go server.Serve(calls)
+	go func() { _ = server.Serve(calls) }()
 	t.Cleanup(func() { _ = server.Close() })
 	return serveGuarded(t, Incoming{Guard: g, Calls: calls})
 }

@@ -26,9 +26,9 @@ func between(t *testing.T) (calls *Guard, at netip.AddrPort, called *Guard, answ
 	answers = NewCalls(&net.TCPAddr{})
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
-		fmt.Fprintf(w, "%s, heard", b)
+		_, _ = fmt.Fprintf(w, "%s, heard", b)
 	})}
-	go server.Serve(answers)
+	go func() { _ = server.Serve(answers) }()
 	t.Cleanup(func() { _ = server.Close() })
 	return calls, serveGuarded(t, Incoming{Guard: calls}).at, called, answers
 }
@@ -76,7 +76,7 @@ func TestARefusedCallWaitsForAMemberThatIsSlowToReturnIt(t *testing.T) {
 	_ = conn.Close()
 }
 
-func TestACallThatNobodyReturnsFailsAsItsDialDid(t *testing.T) {
+func TestMissingCallbackReturnsTheDialError(t *testing.T) {
 	calls, at, called, answers := between(t)
 	var number uint64
 	calls.Recall = func(_ netip.AddrPort, call uint64) { number = call }

@@ -3,44 +3,37 @@
 //
 // # Streams
 //
-// A stream goes one way, from the one who dialled to the one who accepted, as
-// frames of four bytes length, big endian, and as many bytes. Back goes only the
-// answer to what came on it (Pool.Answer), and what is for a peer behind a firewall,
-// if both sides know how, which they tell each other by ALPN. A length beyond the cap ends the stream before
-// anything is allocated; below it, memory grows with what really arrives.
-// Incoming streams take at most half of the files that the process may open,
-// and those that say nothing give way to newcomers, so that holding
-// connections open shuts nobody out. The sender never waits: a Pool queues a
-// bounded number of bytes for each address, dials with back-off, and reports
-// when frames may be lost. It does not resend, since the protocols above do,
-// and know better.
+// A frame is a length of four bytes, big endian, followed by that many bytes. Frames go from the
+// side that dials to the side that accepts. If both agree by ALPN, answers (Pool.Answer) and
+// frames for a peer behind a firewall may go the other way. A length above MaxFrame ends the
+// stream; below it, memory grows only as bytes arrive. Accepted streams use at most half of the
+// process's file descriptors, and silent ones are evicted for new ones.
+//
+// A sender never blocks. A Pool queues a bounded number of bytes for each address, dials with
+// backoff, and reports when frames may be lost. Resending is left to the protocols above.
 //
 // # Firewalls
 //
-// A firewall may let a machine connect to others, and nobody to it. What is for a peer that
-// cannot be dialled, or whose host does not answer within 300 ms, goes on the newest stream that the peer has dialled
-// itself, at once from then on; if there is none, the peer is called (Pool.OnUnreachable), so that it
-// dials. The Pool goes on dialling beside, ever more seldom, until that succeeds. What is for
-// whoever is at an address, as a probe, is only dialled for: else nobody would notice firewalls.
-// Calls are dialled by the called side in the same case (Guard.Recall).
+// A firewall may allow only a machine's outgoing connections. If a dial fails or gets no answer
+// within 300 ms, frames go on the newest stream that the peer has dialled. Without one, the peer
+// is asked to dial (Pool.OnUnreachable). The Pool keeps dialling in the background, with backoff.
+// Frames without a key, such as probes, are always dialled for, so that firewalls can be
+// detected. A call is dialled back in the same case (Guard.Recall).
 //
 // # Relays
 //
-// A tunnel joins two members through a third, which calls the target and copies bytes
-// (HTTP CONNECT on a call, on each leg). The two ends shake hands inside it as on any
-// connection, so the relay can read and change nothing. Either leg may be dialled back.
-// The caller decides when to use one; a Pool tells it when a stream stalls (OnStall).
+// A tunnel joins two members through a third, which calls the target and copies bytes (HTTP
+// CONNECT on each leg). The ends run TLS inside it, so the relay can read and change nothing.
+// Either leg may be dialled back. The caller decides when to use a relay; see Pool.OnStall.
 //
 // # TLS
 //
-// With a Guard every stream begins with a TLS 1.3 handshake in which both sides
-// show certificates of one authority; the machine's own store of authorities and
-// host names count for nothing. Until it is done the other side is a stranger:
-// it has five seconds, sixteen kilobytes, and one of few places, of which the
-// network address that holds most gives up its oldest first (GHSA-6vch-6vgr-m6v6,
-// CVE-2020-7219). There are no session tickets: each stream begins with a look at
-// the certificate and at who is barred; what is meant for one peer goes to nobody with
-// another key, whatever certificate it shows. A peer that is barred loses what streams
-// it has at once, and a stream ends with the certificates that it began with: the
-// side that dialled opens another before that, and every hour, for fresh keys.
+// With a Guard, every stream begins with a TLS 1.3 handshake in which both sides present
+// certificates of one authority. The system's roots and host names are not used. Until then a
+// connection gets five seconds, 16 KiB and one of a few slots; the address with the most such
+// connections loses its oldest first (GHSA-6vch-6vgr-m6v6, CVE-2020-7219).
+//
+// There are no session tickets, so each handshake checks the certificate and the barred peers.
+// A frame with a key goes only to the holder of that key. Barring a peer closes its streams at
+// once. A stream also ends with its certificates; the dialler replaces it before that, and hourly.
 package stream

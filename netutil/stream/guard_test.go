@@ -115,7 +115,12 @@ func serveGuarded(t testing.TB, in Incoming) *guarded {
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- Serve(ctx, l, in) }()
-	t.Cleanup(func() { stop(); <-ended })
+	t.Cleanup(func() {
+		stop()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
 	return g
 }
 
@@ -151,7 +156,7 @@ func TestKeyedFrameReachesOnlyItsPeer(t *testing.T) {
 	}
 }
 
-func TestSealedFramesArriveInOrderAndSayWhoseTheyAre(t *testing.T) {
+func TestTLSFramesArriveInOrderWithTheirPeer(t *testing.T) {
 	a := newAuthority(t)
 	s := serveGuarded(t, Incoming{Guard: a.guard(t, 1)})
 	p, _ := guardedPool(t, a.guard(t, 2))
@@ -189,7 +194,7 @@ func TestALargeSealedFrameCrosses(t *testing.T) {
 }
 
 // Everybody whom the authority would not have let in stays out, on either side.
-func TestOnlyThoseWhomTheAuthorityKnowsGetIn(t *testing.T) {
+func TestOnlyCertifiedPeersAreAccepted(t *testing.T) {
 	a, foreign := newAuthority(t), newAuthority(t)
 	for name, c := range map[string]Credentials{
 		"a foreign authority's": foreign.member(t, 3, nil),
@@ -232,7 +237,7 @@ func TestOnlyThoseWhomTheAuthorityKnowsGetIn(t *testing.T) {
 	}
 }
 
-func TestNothingButTheLatestTLSAndTheRightProtocolIsSpoken(t *testing.T) {
+func TestOldTLSAndUnknownProtocolsAreRejected(t *testing.T) {
 	a := newAuthority(t)
 	s := serveGuarded(t, Incoming{Guard: a.guard(t, 1)})
 	member := a.member(t, 2, nil)
@@ -383,7 +388,7 @@ func TestAHandshakeThatNeverEndsIsEnded(t *testing.T) {
 	}
 }
 
-func TestAPeerWhoseFramesAreNotTakenInIsNotReadFurther(t *testing.T) {
+func TestFullQuotaStopsReading(t *testing.T) {
 	a := newAuthority(t)
 	s := serveGuarded(t, Incoming{Guard: a.guard(t, 1)})
 	flood, _ := guardedPool(t, a.guard(t, 2))
@@ -429,7 +434,7 @@ func TestOnePeerHasNotMoreThanItsStreams(t *testing.T) {
 	nettest.Await(t, s.got, "a frame on the newest")
 }
 
-func TestStrangersAreServedApart(t *testing.T) {
+func TestAnonymousClientsAreServedSeparately(t *testing.T) {
 	a := newAuthority(t)
 	s := serveGuarded(t, Incoming{Guard: a.guard(t, 1), Anonymous: func(_ context.Context, _ netip.AddrPort, conn *tls.Conn) {
 		b := make([]byte, 5)

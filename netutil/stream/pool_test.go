@@ -87,7 +87,7 @@ func TestFramesArriveInOrderOverOneStream(t *testing.T) {
 	}
 }
 
-func TestWhatIsQueuedLeavesWithTheNextFlushInItsOrder(t *testing.T) {
+func TestFlushSendsQueuedFramesInOrder(t *testing.T) {
 	to, got, _ := server(t, "127.0.0.1:0")
 	p, _ := pool(t)
 	const frames = 3000
@@ -201,10 +201,12 @@ func TestAnOversizedFrameEndsTheStreamAndIsReported(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	rejected := make(chan error, 1)
-	go Serve(ctx, l, Incoming{
-		Deliver: func(Arrival) bool { return true },
-		Reject:  func(_ netip.AddrPort, why error) { rejected <- why },
-	})
+	go func() {
+		_ = Serve(ctx, l, Incoming{
+			Deliver: func(Arrival) bool { return true },
+			Reject:  func(_ netip.AddrPort, why error) { rejected <- why },
+		})
+	}()
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -117,7 +117,7 @@ func TestARelayLeadsToMembersOnly(t *testing.T) {
 	}
 }
 
-func TestARelayDoesNotLetInWhomTheTargetBars(t *testing.T) {
+func TestBarredPeerIsRejectedThroughARelay(t *testing.T) {
 	a := newAuthority(t)
 	sender, target := newRelaying(t, a.guard(t, 1)), newRelaying(t, a.guard(t, 3))
 	relay := newRelaying(t, a.guard(t, 2), target.at)

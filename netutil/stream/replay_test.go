@@ -30,7 +30,7 @@ func TestReplayedStreamIsRejected(t *testing.T) {
 		if err != nil {
 			return
 		}
-		go io.Copy(from, to)
+		go func() { _, _ = io.Copy(from, to) }()
 		_, _ = io.Copy(to, io.TeeReader(from, &record))
 		_ = to.Close()
 		_ = from.Close()

@@ -119,7 +119,7 @@ func (b breaking) Write(data []byte) (int, error) {
 	return n, unix.ECONNRESET
 }
 
-func TestWhatMayHaveArrivedIsNotSentAgainOnThePeersStream(t *testing.T) {
+func TestFramesAreNotResentOnAReverseStream(t *testing.T) {
 	a := newAuthority(t)
 	asked, asks := a.talker(t, 1, testAnswers), a.talker(t, 2, testAnswers)
 	asks.pool.Send(asked.at, []byte("hello"))

@@ -13,7 +13,7 @@ import (
 	"hb/netutil/nettest"
 )
 
-func TestStreamsThatSayNothingKeepNobodyOut(t *testing.T) {
+func TestSilentStreamsAreEvicted(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -22,11 +22,13 @@ func TestStreamsThatSayNothingKeepNobodyOut(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	got, rejected := make(chan string, 16), make(chan error, 16)
-	go Serve(ctx, l, Incoming{
-		MaxStreams: most,
-		Deliver:    func(a Arrival) bool { got <- string(a.Frame); return true },
-		Reject:     func(_ netip.AddrPort, why error) { rejected <- why },
-	})
+	go func() {
+		_ = Serve(ctx, l, Incoming{
+			MaxStreams: most,
+			Deliver:    func(a Arrival) bool { got <- string(a.Frame); return true },
+			Reject:     func(_ netip.AddrPort, why error) { rejected <- why },
+		})
+	}()
 	dial := func(text string) net.Conn {
 		conn, err := net.Dial("tcp", l.Addr().String())
 		if err != nil {
@@ -66,7 +68,7 @@ func TestStreamsThatSayNothingKeepNobodyOut(t *testing.T) {
 	}
 }
 
-func TestAPlaceIsGivenBackOnce(t *testing.T) {
+func TestSlotIsFreedOnce(t *testing.T) {
 	here, there := net.Pipe()
 	defer there.Close()
 	s := newSlots(1)

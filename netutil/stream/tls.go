@@ -161,7 +161,7 @@ func (g *Guard) dial(ctx context.Context, conn net.Conn, protocols ...string) (*
 
 func runHandshake(ctx context.Context, conn net.Conn, t *tls.Conn, limit time.Duration) error {
 	_ = conn.SetDeadline(time.Now().Add(limit))
-	defer conn.SetDeadline(time.Time{})
+	defer func() { _ = conn.SetDeadline(time.Time{}) }()
 	return t.HandshakeContext(ctx)
 }
 

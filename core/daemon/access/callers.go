@@ -24,23 +24,23 @@ func (s *Socket) identify(conn net.Conn) control.Caller {
 	if err != nil {
 		return control.Caller{Who: "whoever the kernel does not name"} // the peer is gone
 	}
-	g := s.rights.Load()
+	rights := s.rights.Load()
 	submitter := sync.OnceValue(func() string {
-		if peer.UID != g.taskUID() {
+		if peer.UID != rights.taskUID() {
 			return ""
 		}
 		return s.submitterOfProcess(peer.PID)
 	})
 	return control.Caller{
-		Right: g.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: g.ownersOnly,
+		Right: rights.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: rights.ownersOnly,
 		Name:   sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
-		Output: g.outputForAll || slices.ContainsFunc(g.output, func(has grant) bool { return has.matches(peer) }),
+		Output: rights.outputForAll || slices.ContainsFunc(rights.output, func(g grant) bool { return g.matches(peer) }),
 		TaskOf: submitter,
 		RunsAs: func(spec *wire.Spec) bool {
-			if peer.UID == g.taskUID() { // all submitters share this user
+			if peer.UID == rights.taskUID() { // all submitters share this user
 				return spec.GetBy() != "" && spec.By == submitter()
 			}
-			return g.runsAs(peer.UID, spec)
+			return rights.runsAs(peer.UID, spec)
 		},
 		InGroup: func(name string) bool {
 			id, err := groupID(name)

@@ -103,14 +103,14 @@ func (s *recreatingListener) exists() bool {
 func (s *Socket) Run() {
 	again := time.NewTicker(recreateEvery)
 	defer again.Stop()
-	for said := ""; ; {
+	for logged := ""; ; {
 		select {
 		case <-again.C:
 		case <-s.env.Context.Done():
 			return
 		}
 		if s.listener.exists() {
-			said = ""
+			logged = ""
 			continue
 		}
 		text := "somebody removed this node's socket; the node has created it again: " + s.listener.path
@@ -121,8 +121,8 @@ func (s *Socket) Run() {
 				text += "; to keep a user's socket after logout: loginctl enable-linger"
 			}
 		}
-		if text != said {
-			said = text
+		if text != logged {
+			logged = text
 			s.env.Log(err != nil, text)
 		}
 	}

@@ -191,24 +191,24 @@ func (r *Rights) of(p netutil.Peer) control.Right {
 	if p.UID == r.taskUID() {
 		most = control.Read
 	}
-	for _, has := range r.grants {
+	for _, g := range r.grants {
 		switch {
-		case !has.matches(p):
-		case has.group:
-			right = max(right, min(has.right, most))
+		case !g.matches(p):
+		case g.group:
+			right = max(right, min(g.right, most))
 		default:
-			right = max(right, has.right)
+			right = max(right, g.right)
 		}
 	}
 	return right
 }
 
 // matches reports whether a grant is for a peer.
-func (has grant) matches(p netutil.Peer) bool {
-	if has.group {
-		return p.GID == has.id || slices.Contains(p.Groups, has.id)
+func (g grant) matches(p netutil.Peer) bool {
+	if g.group {
+		return p.GID == g.id || slices.Contains(p.Groups, g.id)
 	}
-	return p.UID == has.id
+	return p.UID == g.id
 }
 
 // runsAs reports whether a task runs as a user on this machine.

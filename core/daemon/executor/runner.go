@@ -68,15 +68,15 @@ func (e *Executor) awaitNeed(s *session) bool {
 
 // connect retries tryConnect until it succeeds. It returns nil when the node ends.
 func (e *Executor) connect() *runnerd.Link {
-	said := ""
+	logged := ""
 	for {
 		link, err := e.tryConnect()
 		if err == nil {
 			e.fitness.connectErr.Store(nil)
 			return link
 		}
-		if text := err.Error(); text != said {
-			said = text
+		if text := err.Error(); text != logged {
+			logged = text
 			e.fitness.connectErr.Store(&text)
 			e.env.Log(true, "this node can run no tasks for now: "+text)
 		}

@@ -65,7 +65,7 @@ func TestMissingSecretLeavesNoFiles(t *testing.T) {
 }
 
 // What an earlier run of the node gave stays with the tasks that go on.
-func TestTheNextRunOfANodeKeepsTheSecretsOfWhatRuns(t *testing.T) {
+func TestSecretsOfRunningTasksSurviveARestart(t *testing.T) {
 	data := t.TempDir()
 	before := newSecrets(t, data)
 	for f := core.Fence(1); f <= 3; f++ {

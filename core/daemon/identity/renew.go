@@ -54,12 +54,12 @@ func (r *Renewer) Run() {
 		return
 	}
 	pause, rejections := isolatedRetry, uint64(0)
-	for said := ""; ; {
+	for logged := ""; ; {
 		again := pause
 		if own := r.credentials.current.Load(); own.Valid(time.Now()) != nil && !time.Now().Before(own.Begin()) {
 			again = expiredRetry
-			if why := r.request(own.Credentials); why != nil && why.Error() != said {
-				said = why.Error()
+			if why := r.request(own.Credentials); why != nil && why.Error() != logged {
+				logged = why.Error()
 				r.env.Log(true, fmt.Sprintf("this node's certificate has expired, and no member has renewed it yet: %v", why))
 			}
 		} else if seen := r.options.Rejections(); seen > rejections && r.isolated() || r.mayBeStranded() {

@@ -97,8 +97,8 @@ func TestTheTimeOfAProcessAndItsChildrenIsSeen(t *testing.T) {
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer c.Wait()
-	defer syscall.Kill(-c.Process.Pid, syscall.SIGKILL)
+	defer func() { _ = c.Wait() }()
+	defer func() { _ = syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }()
 	// The kernel counts in hundredths of a second, and not each of them.
 	for end := time.Now().Add(nettest.Timeout); cpuTime([]int{c.Process.Pid}) < 5*time.Second/userHz; {
 		if time.Now().After(end) {

@@ -18,7 +18,7 @@ import (
 
 // fetchLoop calls fetchMissing with backoff whenever records are missing.
 func (k *Keeper) fetchLoop(missing <-chan struct{}) {
-	for said := ""; ; {
+	for logged := ""; ; {
 		select {
 		case <-missing:
 		case <-k.env.Context.Done():
@@ -26,9 +26,9 @@ func (k *Keeper) fetchLoop(missing <-chan struct{}) {
 		}
 		for pause := minFetchPause; k.records.Fetching(); pause = min(2*pause, maxFetchPause) {
 			err := k.fetchMissing()
-			if err != nil && pause == maxFetchPause && err.Error() != said && k.env.Context.Err() == nil {
-				said = err.Error()
-				k.env.Log(true, "this node lacks older records of tasks, and cannot get them yet: "+said)
+			if err != nil && pause == maxFetchPause && err.Error() != logged && k.env.Context.Err() == nil {
+				logged = err.Error()
+				k.env.Log(true, "this node lacks older records of tasks, and cannot get them yet: "+logged)
 			}
 			if !k.env.Sleep(pause) {
 				return

@@ -63,7 +63,7 @@ func (k *Keeper) maintain() {
 	k.env.Go(func() { k.db.Run(k.env.Context.Done()) })
 	compact, verifyAt := time.NewTicker(compactEvery), time.Time{}
 	defer compact.Stop()
-	for said := ""; ; {
+	for logged := ""; ; {
 		var err error
 		select {
 		case <-k.records.Added():
@@ -77,9 +77,9 @@ func (k *Keeper) maintain() {
 		case <-k.env.Context.Done():
 			return
 		}
-		if err != nil && err.Error() != said && k.env.Context.Err() == nil {
-			said = err.Error()
-			k.env.Log(true, "this node cannot maintain its history: "+said)
+		if err != nil && err.Error() != logged && k.env.Context.Err() == nil {
+			logged = err.Error()
+			k.env.Log(true, "this node cannot maintain its history: "+logged)
 		}
 		if k.records.Fetching() && len(missing) == 0 { // a repair may have lost records, too
 			missing <- struct{}{}
