@@ -1,14 +1,17 @@
 package tidy
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
+	"go/types"
 	"slices"
 	"strings"
 )
 
 const (
-	// maxMethods is how many methods a type may have.
+	// maxMethods is how many methods a type may have. A function whose first parameter is the
+	// type counts as one.
 	maxMethods = 120
 	// maxHostMethods is how many methods a part of a node may ask of its host.
 	maxHostMethods = 12
@@ -17,21 +20,25 @@ const (
 // largeTypes lists the types that have more than maxMethods. Add none; a count may only fall.
 func largeTypes() map[string]int {
 	return map[string]int{
+		"core/control.server":         125,
+		"commands.call":               250,
 		"core/node.Node":              193,
-		"core/consensus/ledger.State": 310,
+		"core/consensus/ledger.State": 326,
 		"core/consensus/replog.Log":   140,
 	}
 }
 
-// receiverType returns the name of the type that a method belongs to.
-func receiverType(method *ast.FuncDecl) (name string) {
-	ast.Inspect(method.Recv.List[0].Type, func(n ast.Node) bool {
-		if id, ok := n.(*ast.Ident); ok && name == "" {
-			name = id.Name
-		}
-		return name == ""
-	})
-	return name
+// ownerType returns the name of a method's receiver type, or of the type of a function's first
+// parameter if its own package declares that. Otherwise it returns "".
+func ownerType(fn *ast.FuncDecl) string {
+	first := cmp.Or(fn.Recv, fn.Type.Params)
+	if len(first.List) == 0 {
+		return ""
+	}
+	if name := receiver(&ast.FuncDecl{Recv: first}); types.Universe.Lookup(name) == nil {
+		return name
+	}
+	return ""
 }
 
 // methodsRule: no type grows beyond maxMethods.
@@ -42,8 +49,8 @@ var methodsRule = rule{
 		counts, places := map[string]int{}, map[string]*file{}
 		for _, f := range t.pick(func(f *file) bool { return !f.test && !f.generated }) {
 			for _, d := range f.ast.Decls {
-				if method, ok := d.(*ast.FuncDecl); ok && method.Recv != nil {
-					name := f.dir + "." + receiverType(method)
+				if method, ok := d.(*ast.FuncDecl); ok && ownerType(method) != "" {
+					name := f.dir + "." + ownerType(method)
 					counts[name]++
 					places[name] = f
 				}
@@ -62,11 +69,12 @@ var methodsRule = rule{
 	},
 	bad: []fixture{
 		{"a/a.go": "package a\n\n" + repeated("func (*T[E]) m%d() {}\n", maxMethods), "a/b.go": "package a\n\nfunc (T[E]) last() {}\n"},
+		{"a/a.go": "package a\n\nfunc f(t *T) {}\n" + repeated("func (*T) m%d() {}\n", maxMethods)},
 		{"core/node/a.go": "package node\n\n" + repeated("func (*Node) m%d() {}\n", largeTypes()["core/node.Node"]+1)},
 		{"core/node/a.go": "package node\n\n" + repeated("func (*Node) m%d() {}\n", largeTypes()["core/node.Node"]-1)},
 	},
 	good: fixture{
-		"a/a.go":         "package a\n\n" + repeated("func (*T) m%d() {}\n", maxMethods) + "func (U) m() {}\n",
+		"a/a.go":         "package a\n\n" + repeated("func (*T) m%d() {}\n", maxMethods) + "func (U) m() {}\nfunc f(int, *T) {}\nfunc g(b.T) {}\n",
 		"a/a_test.go":    "package a\n\nfunc (*T) helper() {}\n",
 		"core/node/a.go": "package node\n\n" + repeated("func (*Node) m%d() {}\n", largeTypes()["core/node.Node"]),
 	},
