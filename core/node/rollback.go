@@ -1,6 +1,8 @@
 package node
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"slices"
 
@@ -74,7 +76,8 @@ func (n *Node) journalTrusted(from Restored) core.Instance {
 
 // isGoodbye reports whether an entry has this node's word that one of its starts ends.
 func (n *Node) isGoodbye(raw *raftpb.Entry, start uint32) bool {
-	if raw.GetType() != raftpb.EntryNormal {
+	proposer := binary.LittleEndian.AppendUint64(make([]byte, 0, 8), uint64(n.self.ID)) // as a command encodes it
+	if raw.GetType() != raftpb.EntryNormal || !bytes.Contains(raw.Data, proposer) {
 		return false
 	}
 	e, err := wire.DecodeEntry(raw.Data)
