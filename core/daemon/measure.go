@@ -2,11 +2,13 @@ package daemon
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"hb/core"
 	"hb/core/daemon/resources"
 	"hb/core/node"
+	"hb/core/overload"
 )
 
 // measure reports the machine's load and clock to the node, and paces the garbage collector,
@@ -64,3 +66,15 @@ func (p *pace) step(now core.Instant) {
 	default:
 	}
 }
+
+// A sharedSlack lets other goroutines read the slack of the node's gauge, which belongs to
+// the loop.
+type sharedSlack struct {
+	gauge overload.Gauge
+	nanos atomic.Int64
+}
+
+// publish must be called by the loop.
+func (s *sharedSlack) publish() { s.nanos.Store(int64(s.gauge.Slack())) }
+
+func (s *sharedSlack) get() time.Duration { return time.Duration(s.nanos.Load()) }

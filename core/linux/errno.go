@@ -8,8 +8,7 @@ import (
 
 // Errno returns the system call error that err wraps, or else err.
 func Errno(err error) error {
-	var errno unix.Errno
-	if errors.As(err, &errno) {
+	if errno, is := errors.AsType[unix.Errno](err); is {
 		return errno
 	}
 	return err

@@ -77,10 +77,7 @@ func (e *Executor) giveBack(fence uint64, as policy.Account) {
 			as = as.Pending()
 		}
 		if as.Err != nil {
-			select {
-			case <-time.After(offerWait):
-			case <-e.env.Context.Done():
-			}
+			e.env.Sleep(offerWait)
 		}
 		e.env.Tell(node.RunnerAnswer{Body: &wire.FromRunner_Unbegun{Unbegun: fence}})
 	})

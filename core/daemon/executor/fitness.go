@@ -183,14 +183,14 @@ func processProblem(pid int) string {
 
 // cgroupProblem returns why the processes of a control group cannot run or fork, or "".
 func cgroupProblem(dir string) string {
-	if strings.Contains(cgroupfs.Read(dir, "cgroup.events"), "frozen 1") || strings.TrimSpace(cgroupfs.Read(dir, "freezer.state")) == "FROZEN" {
+	if strings.Contains(cgroupfs.Read(dir, "cgroup.events"), "frozen 1") || cgroupfs.Read(dir, "freezer.state") == "FROZEN" {
 		return fmt.Sprintf("the runner process is frozen by its control group %s", dir)
 	}
-	most, err := strconv.Atoi(strings.TrimSpace(cgroupfs.Read(dir, "pids.max")))
+	most, err := strconv.Atoi(cgroupfs.Read(dir, "pids.max"))
 	if err != nil {
 		return "" // without a limit it says max
 	}
-	if now, err := strconv.Atoi(strings.TrimSpace(cgroupfs.Read(dir, "pids.current"))); err == nil && now >= most {
+	if now, err := strconv.Atoi(cgroupfs.Read(dir, "pids.current")); err == nil && now >= most {
 		return fmt.Sprintf("the control group %s has reached its limit of %d processes", dir, most)
 	}
 	return ""

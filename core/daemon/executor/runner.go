@@ -2,6 +2,9 @@ package executor
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"hb/core/node"
@@ -42,10 +45,8 @@ func (e *Executor) supervise() {
 		for _, ticket := range s.close() {
 			e.env.Tell(noOutput(ticket))
 		}
-		select {
-		case <-e.env.Context.Done():
+		if e.env.Context.Err() != nil {
 			return
-		default:
 		}
 		e.env.Log(true, "the runner process, which runs this node's tasks, has ended; the node starts another")
 		e.env.Tell(node.Orphaned{})
@@ -80,9 +81,7 @@ func (e *Executor) connect() *runnerd.Link {
 			e.fitness.connectErr.Store(&text)
 			e.env.Log(true, "this node can run no tasks for now: "+text)
 		}
-		select {
-		case <-time.After(reconnectPause):
-		case <-e.env.Context.Done():
+		if !e.env.Sleep(reconnectPause) {
 			return nil
 		}
 	}
@@ -161,7 +160,7 @@ func (e *Executor) disconnectOnStop(l *runnerd.Link, disconnected <-chan struct{
 		if final {
 			l.Send(&wire.ToRunner{Body: &wire.ToRunner_Quit{Quit: true}})
 			select {
-			case <-disconnected: // it has ended
+			case <-disconnected: // the runner has exited
 				return
 			case <-time.After(quitTimeout): // stuck in the kernel; the next start will see to it
 			}
@@ -169,4 +168,84 @@ func (e *Executor) disconnectOnStop(l *runnerd.Link, disconnected <-chan struct{
 		l.Close()
 	case <-disconnected:
 	}
+}
+
+// session holds the orders for one runner process. They are queued until it is connected, and
+// dropped once it is gone.
+type session struct {
+	mu      sync.Mutex
+	link    *runnerd.Link
+	waiting []*wire.ToRunner
+	closed  bool
+	reads   map[uint64]bool // tickets without an answer yet
+	adopted int             // attempts that it begins with
+	needed  chan struct{}   // closed at the first order after Adopt
+}
+
+func (s *session) send(o wire.RunnerOrder) {
+	m := &wire.ToRunner{Body: o}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closed:
+	case s.link == nil:
+		if len(s.waiting) == 1 {
+			close(s.needed)
+		}
+		s.waiting = append(s.waiting, m)
+	default:
+		s.link.Send(m)
+	}
+}
+
+// read sends a request for output. It returns false if the session is closed.
+func (s *session) read(o *wire.ToRunner_Read) bool {
+	s.mu.Lock()
+	if s.closed {
+		s.mu.Unlock()
+		return false
+	}
+	s.reads[o.Read.Ticket] = true
+	s.mu.Unlock()
+	s.send(o)
+	return true
+}
+
+// recall takes back the order to start an attempt while there is no runner process
+// to give it to, and reports whether there was one.
+func (s *session) recall(fence uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := slices.IndexFunc(s.waiting, func(m *wire.ToRunner) bool { return m.GetExec().GetFence() == fence })
+	if i >= 0 {
+		s.waiting[i] = &wire.ToRunner{Body: &wire.ToRunner_Recall{Recall: fence}}
+	}
+	return i >= 0
+}
+
+func (s *session) answered(ticket uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.reads, ticket)
+}
+
+// open sends the queued orders to a connected runner.
+func (s *session) open(l *runnerd.Link) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.link = l
+	for _, m := range s.waiting {
+		l.Send(m)
+	}
+	s.waiting = nil
+}
+
+// close ends the session, and returns the tickets of unanswered reads.
+func (s *session) close() (unanswered []uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	unanswered = slices.Collect(maps.Keys(s.reads))
+	s.waiting, s.reads = nil, nil
+	return unanswered
 }

@@ -103,10 +103,9 @@ func (c *Credentials) CheckOwner(data string, node core.NodeID, cluster core.Clu
 
 // LoadFault turns an error of pki.Load into the fault of a member.
 func LoadFault(err error) *core.Fault {
-	var missing *os.PathError
 	if err == nil {
 		return nil
-	} else if errors.As(err, &missing) {
+	} else if missing, is := errors.AsType[*os.PathError](err); is {
 		return core.Faultf(core.CodeConfig, "%s is missing", missing.Path).WithHint(pki.Remedy)
 	}
 	return service.FaultOf(err)

@@ -1,10 +1,17 @@
 package policy
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"os/user"
+	"slices"
 	"strconv"
+	"sync"
+	"time"
 
+	"hb/core/daemon/service"
 	"hb/core/linux"
 	"hb/core/wire"
 )
@@ -57,4 +64,149 @@ func (a Account) memberError() error {
 		return nil
 	}
 	return fmt.Errorf("this member %w", a.Err)
+}
+
+const (
+	// firstUserID is the lowest ID that is not a system account's: UID_MIN of login.defs(5).
+	firstUserID = 1000
+	// accountTTL is how long an account is used before it is looked up again.
+	accountTTL = 10 * time.Second
+	// lookUpWait is how long the loop waits for a lookup; for a user of a directory server, only once.
+	lookUpWait = 100 * time.Millisecond
+	// maxUnknownUsers bounds the list of missing users that the cluster is told.
+	maxUnknownUsers = 256
+)
+
+// ErrNoSubmitter is wrapped by the error of an account that commands cannot run as.
+var ErrNoSubmitter = errors.New(`runs commands as their submitter (run_as = "submitter")`)
+
+// submitters finds the accounts that commands run as under run_as = "submitter". The loop calls
+// it, so it waits only briefly: a directory server, which may also supply the groups of a user of
+// /etc/passwd, may take seconds.
+type submitters struct {
+	isLocal func(name string) bool
+	lookUp  func(name string) (as Account, system bool)
+	log     func(warn bool, text string)
+	missed  chan struct{} // receives when a user turns out to be missing
+
+	mu     sync.Mutex
+	byName map[string]*submitterAccount
+}
+
+// submitterAccount is the last result of looking up a user.
+type submitterAccount struct {
+	as     Account
+	system bool          // its commands run as the shared user
+	at     time.Time     // of the result; zero before the first
+	asked  time.Time     // when the user was first asked for
+	done   chan struct{} // closed when the lookup in progress has ended; nil if there is none
+}
+
+func newSubmitters(log func(bool, string)) *submitters {
+	return &submitters{
+		isLocal: func(name string) bool { _, err := user.Lookup(name); return err == nil },
+		lookUp:  lookUpSubmitter, log: log, missed: make(chan struct{}, 1), byName: map[string]*submitterAccount{},
+	}
+}
+
+// lookUpSubmitter finds the user with exactly this name. A submitter whose own machine has no
+// name for it has a number instead, which may be somebody else's here.
+func lookUpSubmitter(name string) (as Account, system bool) {
+	u, err := linux.FindUser(name)
+	if err != nil || u.Username != name {
+		return Account{Err: fmt.Errorf("%w, and has no user %s", ErrNoSubmitter, name)}, false
+	}
+	if id, err := strconv.Atoi(u.Uid); err != nil || id < firstUserID || id == service.Nobody {
+		return Account{}, true
+	}
+	if as = lookUpAccount(name); as.Err != nil {
+		as.Err = fmt.Errorf("%w, and %w", ErrNoSubmitter, as.Err)
+	}
+	return as, false
+}
+
+// account returns whom the commands of a submitter run as: that user, or else shared.
+func (s *submitters) account(name string, shared Account) Account {
+	if name == "" || name == "root" {
+		return shared
+	}
+	last := s.last(name)
+	if time.Since(last.at) > accountTTL {
+		done := s.refresh(name)
+		if s.isLocal(name) || last.at.IsZero() && time.Since(last.asked) < lookUpWait {
+			select {
+			case <-done:
+			case <-time.After(lookUpWait):
+			}
+		}
+		if last = s.last(name); last.at.IsZero() {
+			return Account{Err: fmt.Errorf("is still looking up the user %s", name), Pending: func() Account {
+				<-done
+				return s.account(name, shared)
+			}}
+		}
+	}
+	if last.system {
+		return shared
+	}
+	return last.as
+}
+
+func (s *submitters) last(name string) submitterAccount {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byName[name] == nil {
+		s.byName[name] = &submitterAccount{asked: time.Now()}
+	}
+	return *s.byName[name]
+}
+
+// refresh looks up a user in the background, unless that is under way. The channel is closed
+// when the result is there.
+func (s *submitters) refresh(name string) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	entry := s.byName[name]
+	if entry.done != nil {
+		return entry.done
+	}
+	done := make(chan struct{})
+	entry.done = done
+	go func() {
+		defer close(done)
+		as, system := s.lookUp(name)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if as.Err != nil && entry.as.Err == nil {
+			s.log(true, "this node "+as.Err.Error())
+			select {
+			case s.missed <- struct{}{}:
+			default:
+			}
+		}
+		*entry = submitterAccount{as: as, system: system, at: time.Now()}
+	}()
+	return done
+}
+
+// unknown looks for the missing users again, and returns the names of those that still are.
+func (s *submitters) unknown() []string {
+	s.mu.Lock()
+	names := slices.Sorted(maps.Keys(s.byName))
+	s.mu.Unlock()
+	names = slices.DeleteFunc(names, func(name string) bool {
+		if s.last(name).as.Err != nil {
+			<-s.refresh(name)
+		}
+		return s.last(name).as.Err == nil
+	})
+	return names[:min(len(names), maxUnknownUsers)]
+}
+
+// UserMissed returns a channel that signals when a submitter turns out to have no account here.
+func (p *Policy) UserMissed() <-chan struct{} {
+	if p.submitters == nil {
+		return nil
+	}
+	return p.submitters.missed
 }

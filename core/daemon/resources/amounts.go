@@ -2,7 +2,9 @@ package resources
 
 import (
 	"math"
+	"os"
 	"runtime"
+	"slices"
 	"strings"
 
 	"hb/core/config"
@@ -27,26 +29,13 @@ func Amounts(c *config.Config) []*wire.Amount {
 }
 
 func hasAmount(words config.Amounts, name string) bool {
-	for _, w := range words {
-		if strings.HasPrefix(w, name+"=") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(w, name+"=") })
 }
 
 // Memory returns how many bytes of memory tasks can use, or 0 if that is unknown.
 func Memory() uint64 {
-	meminfo, err := openProc("/proc/meminfo")
-	if err != nil {
-		return 0
-	}
-	defer meminfo.close()
-	text, err := meminfo.head()
-	if err != nil {
-		return 0
-	}
-	return min(memoryOf(text, "MemTotal:"), taskLimits().Memory())
+	text, _ := os.ReadFile("/proc/meminfo") // memoryOf returns 0 without it
+	return min(memoryOf(string(text), "MemTotal:"), taskLimits().Memory())
 }
 
 // milliCPUs returns the usable processors in thousandths, rounded down to the hundredths that the

@@ -1,14 +1,18 @@
 package results
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
+	"strings"
+	"syscall"
 	"time"
 
 	"hb/core"
 	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
 	"hb/core/daemon/service"
+	"hb/core/files/space"
 	"hb/core/node"
 	"hb/core/node/tasks"
 	"hb/core/retention"
@@ -83,3 +87,112 @@ func (k *Keeper) Recall(f node.Recall) { k.env.Go(func() { k.env.Tell(f.Read(k.r
 
 // MakeRoom evicts old results to free the given space.
 func (k *Keeper) MakeRoom(bytes, inodes int64) error { return k.sweeper.MakeRoom(bytes, inodes) }
+
+const (
+	// minFetchPause and maxFetchPause bound the pause between two attempts to get missing records.
+	minFetchPause = 250 * time.Millisecond
+	maxFetchPause = time.Minute
+	// maxPartialCopies is after how many members that lack some records a node stops asking for them.
+	maxPartialCopies = 5
+	// fitEvery is after how many bytes of a copy the history is held to its share of the disk.
+	fitEvery = 256 << 10
+	// compactEvery is how often the history's file is checked for changes and for unused space.
+	compactEvery = 5 * time.Second
+	// All of it is read again after verifyRest times as long as that took, or maxVerifyPause at the latest.
+	verifyRest     = 10_000
+	maxVerifyPause = 6 * time.Hour
+)
+
+// Close stores the last records and closes the history.
+func (k *Keeper) Close() {
+	if err := cmp.Or(k.records.Settle(), k.db.Close()); err != nil {
+		k.env.Log(true, fmt.Sprintf("this node cannot write the last of its history: %v", err))
+	}
+}
+
+// Sync waits until the records that have left the ledger are on disk: a snapshot lacks them,
+// and takes the place of the log that has them. It reports whether they are.
+func (k *Keeper) Sync() bool {
+	for {
+		err := k.records.Sync()
+		if err == nil {
+			return true
+		}
+		if !isFull(err) {
+			k.env.Tell(node.DiskFailed{Err: err})
+			return false
+		}
+		select {
+		case <-time.After(service.FullRetry):
+		case <-k.env.Context.Done():
+			return false
+		}
+	}
+}
+
+// maintain stores what the ledger hands over, and has what is missing fetched, until the node
+// ends.
+func (k *Keeper) maintain() {
+	missing := make(chan struct{}, 1)
+	k.env.Go(func() { k.fetchLoop(missing) })
+	k.env.Go(func() { k.db.Run(k.env.Context.Done()) })
+	compact, verifyAt := time.NewTicker(compactEvery), time.Time{}
+	defer compact.Stop()
+	for logged := ""; ; {
+		var err error
+		select {
+		case <-k.records.Added():
+			err = k.shrink()
+		case <-compact.C:
+			if began := time.Now(); began.After(verifyAt) {
+				err = k.db.Verify()
+				verifyAt = began.Add(min(verifyRest*time.Since(began), maxVerifyPause))
+			}
+			err = cmp.Or(err, k.compact())
+		case <-k.env.Context.Done():
+			return
+		}
+		if err != nil && err.Error() != logged && k.env.Context.Err() == nil {
+			logged = err.Error()
+			k.env.Log(true, "this node cannot maintain its history: "+logged)
+		}
+		if k.records.Fetching() && len(missing) == 0 { // a repair may have lost records, too
+			missing <- struct{}{}
+		}
+	}
+}
+
+// shrink deletes records if they take more than their share of the disk. It does not wait for
+// the next sweep, before which a small disk may be full.
+func (k *Keeper) shrink() error {
+	s, err := k.records.Summary()
+	if err != nil {
+		return err
+	}
+	u, err := space.Of(k.dir)
+	limit := history.Limit(u.Share().Bytes)
+	if err != nil || s.Bytes <= limit {
+		return err
+	}
+	view, err := k.view(k.env.Context)
+	if err != nil {
+		return err
+	}
+	dropped, err := k.records.Shrink(limit, time.Now().UnixNano(), history.LastRunsOf(view.Schedules))
+	if len(dropped) > 0 && time.Since(time.Unix(0, s.DroppedAt)) > maxFetchPause {
+		k.env.Log(true, fmt.Sprintf("the records of tasks may take %d MiB here: this node is deleting some before their time; hb status counts them", limit>>20))
+	}
+	return err
+}
+
+// compact checks the file, and gives its unused space back.
+func (k *Keeper) compact() error {
+	u, _ := space.Of(k.dir) // the sweeper reports an error
+	return k.db.Compact(u.Free.Bytes - u.Reserve().Bytes)
+}
+
+// isFull reports whether a write has failed for lack of room. bbolt keeps only the text of some
+// errors.
+func isFull(err error) bool {
+	return strings.Contains(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), syscall.EDQUOT.Error())
+}

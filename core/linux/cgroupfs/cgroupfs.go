@@ -3,8 +3,10 @@ package cgroupfs
 
 import (
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/prometheus/procfs"
@@ -63,4 +65,129 @@ func OwnDir() (string, error) {
 		}
 	}
 	return "", errNotVisible
+}
+
+// Limits reads the limits of a process's control groups and their ancestors, in both versions.
+type Limits struct {
+	cpu, memory []string // directories of the groups, by what they limit
+}
+
+// OwnLimits returns the limits of this process. With parentsOnly, its own groups are left out.
+func OwnLimits(parentsOnly bool) Limits {
+	all := groupsOf(procfs.Self())
+	if parentsOnly {
+		for i := range all {
+			all[i].Path = filepath.Dir(all[i].Path)
+		}
+	}
+	return findLimits(Root, all)
+}
+
+func findLimits(root string, all []procfs.Cgroup) (g Limits) {
+	for _, c := range all {
+		if len(c.Controllers) == 0 || len(c.Controllers) == 1 && c.Controllers[0] == "" { // version 2
+			g.cpu = append(g.cpu, ancestors(root, "", c.Path)...)
+			g.memory = append(g.memory, ancestors(root, "", c.Path)...)
+		}
+		for _, controller := range c.Controllers {
+			switch controller {
+			case "cpu":
+				g.cpu = append(g.cpu, ancestors(root, strings.Join(c.Controllers, ","), c.Path)...)
+			case "memory":
+				g.memory = append(g.memory, ancestors(root, "memory", c.Path)...)
+			}
+		}
+	}
+	return g
+}
+
+// ancestors returns the directories of a group and its ancestors. In a container only the root may
+// exist, and is then the container's own group.
+func ancestors(root, controller, path string) (dirs []string) {
+	for path = filepath.Clean("/" + path); ; path = filepath.Dir(path) {
+		dirs = append(dirs, filepath.Join(root, controller, path))
+		if path == "/" {
+			return dirs
+		}
+	}
+}
+
+// Processors returns how many processors the groups allow, or +Inf.
+func (g Limits) Processors() float64 {
+	least := math.Inf(1)
+	for _, dir := range g.cpu {
+		var quota, period float64
+		if words := strings.Fields(Read(dir, "cpu.max")); len(words) == 2 {
+			quota, period = number(words[0]), number(words[1])
+		} else {
+			quota, period = number(Read(dir, "cpu.cfs_quota_us")), number(Read(dir, "cpu.cfs_period_us"))
+		}
+		if quota > 0 && period > 0 {
+			least = min(least, quota/period)
+		}
+	}
+	return least
+}
+
+// Pruned returns g without the groups that have no memory limit now, for frequent reading.
+func (g Limits) Pruned() Limits {
+	var those []string
+	for _, dir := range g.memory {
+		if _, _, limits := (Limits{memory: []string{dir}}).MemoryLeft(); limits {
+			those = append(those, dir)
+		}
+	}
+	return Limits{cpu: g.cpu, memory: those}
+}
+
+// Memory returns the lowest memory limit in bytes, or math.MaxUint64.
+func (g Limits) Memory() uint64 {
+	least := uint64(math.MaxUint64)
+	for _, dir := range g.memory {
+		if _, limit, limited := (Limits{memory: []string{dir}}).MemoryLeft(); limited {
+			least = min(least, limit)
+		}
+	}
+	return least
+}
+
+// MemoryLeft returns the free bytes and the limit of the group with the least free memory, if any
+// has a limit. Inactive file cache counts as free.
+func (g Limits) MemoryLeft() (left, limit uint64, limited bool) {
+	for _, dir := range g.memory {
+		most, used, cached := number(Read(dir, "memory.max")), number(Read(dir, "memory.current")), "inactive_file "
+		if most <= 0 {
+			most, used, cached = number(Read(dir, "memory.limit_in_bytes")), number(Read(dir, "memory.usage_in_bytes")), "total_inactive_file "
+		}
+		if most <= 0 || most > 1<<60 { // version 1 says "none" by a huge number
+			continue
+		}
+		if _, rest, found := strings.Cut("\n"+Read(dir, "memory.stat"), "\n"+cached); found {
+			word, _, _ := strings.Cut(rest, "\n")
+			used -= max(0, number(word))
+		}
+		free := uint64(min(most, max(0, most-max(0, used))))
+		if !limited || free < left {
+			left, limit, limited = free, uint64(most), true
+		}
+	}
+	return left, limit, limited
+}
+
+// Read returns a file of the group at dir without surrounding space, or "" on error.
+func Read(dir, file string) string {
+	text, err := os.ReadFile(filepath.Join(dir, file))
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSpace(string(text))
+}
+
+// number parses a number. It returns -1 for anything else, such as "max".
+func number(word string) float64 {
+	n, err := strconv.ParseFloat(word, 64)
+	if err != nil || math.IsNaN(n) {
+		return -1
+	}
+	return n
 }
