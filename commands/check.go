@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"errors"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -10,6 +12,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/core/problems/gather"
+	"hb/core/client"
+	"hb/core"
 	"hb/commands/check"
 	"hb/commands/cmdline"
 	"hb/commands/render"
@@ -31,16 +36,10 @@ or hears no other member, or no quorum confirms a leader. It is UNKNOWN if hb
 check could not look: a flag is wrong, or this user may not use the socket. Many
 monitoring systems end a plugin after ten seconds; --timeout changes the five.
 
-It is also CRITICAL if a lock with --ready has no holder: see hb help lock. It
-warns of a rolling run that has stopped half-way, until its member is resumed.
-
-It warns if the clock of a voter or of this node is more than 10 s from those of
-most voters, if a schedule waits because its last run lies in the future, and if
-the cluster is paused after a restore.
-
-It names a member that fails a job's tasks in a row while others succeed, until
-the job succeeds there, the member is drained, or 15 minutes pass without such a
-failure. It names an open task that was lost three times in a row.
+The line has the problems that hb status shows, and -v adds their codes, causes
+and remedies. hb-problems(7) lists them with their severities; a note changes no
+exit code. --warning CODE= switches a warning off, and --warning CODE=0 warns of
+a note.
 
 In addition, each of these figures can have a range outside of which hb check
 warns or is critical:
@@ -100,9 +99,6 @@ Examples:
 // after which Nagios and others end a plugin, and do not hear what it found.
 const checkTime = 5 * time.Second
 
-// checkLocksTime is how long hb check then waits for the list of locks.
-const checkLocksTime = 2 * time.Second
-
 func runCheck(c *call) error {
 	limits := check.DefaultLimits()
 	for flag, level := range map[string]check.State{"warning": check.Warning, "critical": check.Critical} {
@@ -117,19 +113,12 @@ func runCheck(c *call) error {
 		return err
 	}
 	defer done()
-	facts, err := check.Gather(ctx, cl, c.diskLeft())
+	s, err := c.check(ctx, cl, limits)
 	if err != nil {
-		return err
-	}
-	facts.AddEnd(whyEnded(c))
-	s := facts.Judge(limits)
-	if facts.HasLeader() {
-		ctx, done, err := c.answerWithin(checkLocksTime)
-		if err != nil {
-			return err
+		if why := whyEnded(c); why != "" && errors.Is(err, core.CodeError(core.CodeNoNode)) {
+			err = fmt.Errorf("%w; %s", err, why)
 		}
-		defer done()
-		s.AddLocks(ctx, cl, c.StringSlice("lock"))
+		s = check.Failed(err)
 	}
 	switch {
 	case c.Bool("prometheus"):
@@ -149,6 +138,27 @@ func runCheck(c *call) error {
 		return err
 	}
 	return exit(s.Code)
+}
+
+// check asks the node, and applies the limits.
+func (c *call) check(ctx context.Context, cl *client.Client, limits check.Limits) (*check.Result, error) {
+	list, err := gather.List(ctx, cl, gather.Confirmed)
+	if err != nil {
+		return nil, err
+	}
+	members, err := cl.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := (&check.Facts{List: list, Members: members.Members, Disk: c.diskLeft(), Now: time.Now()}).Apply(limits)
+	if c.IsSet("lock") && list.Status.Leader.ID != nil {
+		locks, err := cl.Locks(ctx)
+		if err != nil {
+			return nil, err
+		}
+		s.Require(locks, c.StringSlice("lock"))
+	}
+	return s, nil
 }
 
 // diskLeft is what the data directory's file system has left, in MiB; negative: it

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"slices"
 	"errors"
 	"fmt"
 	"io"
@@ -26,8 +27,8 @@ func doctorCommand() *cli.Command {
 		ArgsUsage: "[HOST[:PORT]]",
 		Description: `Checks everything that a node needs: configuration, data directory and disk,
 credentials, socket, interfaces, ports, addresses, this machine's firewall and
-the local network. If a node runs, it also checks the cluster: the leader, the
-members, and whether each answers over UDP and TCP. Of a link that does not work
+the local network. If a node runs, it adds the problems that hb status shows, and
+checks whether each member answers over UDP and TCP. Of a broken link
 it tells packet loss, a small MTU, a cut of one direction, a duplicate address
 and a firewall apart. For each problem it says why it matters and what to do.
 
@@ -40,9 +41,10 @@ Run it as root to see more: firewalls, other machines with a member's IPv4
 address, and files and processes of other users. If another user runs the node,
 hb doctor checks that node, and says what it may not see.
 
-Each finding is ok, warn or bad. The exit code is 0 if all are ok, else 1. With
--o plain each line has an ID, the severity, the problem, why it matters and what
-to do; IDs do not change between versions.
+Each finding is ok, note, warn or bad. The exit code is 1 if any is warn or bad.
+Problems of jobs are notes here. With -o plain each line has an ID, the severity,
+the problem, why it matters and what to do. IDs do not change between versions;
+those of the node's problems are their codes in hb-problems(7).
 
 Examples:
 
@@ -230,13 +232,13 @@ func (c *call) printFindings(findings []judge.Finding) error {
 		table.Rows = append(table.Rows, []string{f.ID, string(f.Severity), f.What, f.Why, strings.Join(f.Remedy, "; ")})
 	}
 	if c.form == "table" {
-		return c.writeFindings(c.stdout, doc)
+		return c.writeFindings(c.stdout, doc, slices.ContainsFunc(findings, func(f judge.Finding) bool { return f.ID == "node" }))
 	}
 	return c.print(doc, records, table)
 }
 
 // writeFindings prints them for people: what is wrong, why, and what to do.
-func (c *call) writeFindings(w io.Writer, doc examined) error {
+func (c *call) writeFindings(w io.Writer, doc examined, nodeAnswers bool) error {
 	page := render.Entries{Width: c.width(), Color: c.color()}
 	for _, f := range doc.Findings {
 		page.Entry(string(f.Severity), f.What)
@@ -248,6 +250,10 @@ func (c *call) writeFindings(w io.Writer, doc examined) error {
 	switch {
 	case doc.Warn+doc.Bad > 0:
 		page.Close(fmt.Sprintf("%d bad, %d to look at", doc.Bad, doc.Warn))
+	case !nodeAnswers:
+		page.Close("no fault was found on this machine, but no node could be asked about the cluster")
+	case slices.ContainsFunc(doc.Findings, func(f judge.Finding) bool { return f.Severity == judge.Note }):
+		page.Close("the cluster works, but see the notes above")
 	default:
 		page.Close("all is well, as far as can be seen from here")
 	}

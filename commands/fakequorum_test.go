@@ -8,6 +8,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
+	"hb/core/node/locks"
 	"hb/core/node/status"
 	"hb/core/wire"
 )
@@ -40,6 +41,8 @@ func (f *fake) quorum(r node.Request) any {
 		return f.tokens(nil)
 	case admission.ChangeToken:
 		return f.tokens(q.Command)
+	case locks.List:
+		return locks.ListView{}
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hb/core/problems"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -47,7 +48,7 @@ func listLocks(c *call) error {
 		records = append(records, &list.Locks[i])
 		t.Rows = append(t.Rows, lockRows(c, &list.Locks[i])...)
 		if l := &list.Locks[i]; l.Holder() == nil {
-			c.holdNote(hold.Note{Warn: true, Text: render.ReservedLock(l)})
+			c.holdNote(hold.Note{Warn: true, Text: problems.VacantLock(l)})
 		}
 	}
 	if c.form == "plain" { // scripts count its columns, which end with WAITING

@@ -79,7 +79,7 @@ var guides = []string{"hb-benchmarks.7", "hb-design.7", "hb-guarantees.7", "hb-j
 // manFiles returns the files of the manual by name: each page as roff and as Markdown, and the index.
 var manFiles = sync.OnceValue(func() map[string][]byte {
 	app := App("")
-	sources := map[string]string{"hb.1": hbPage(app), "hb.toml.5": config.Manual(), "hb-api.7": apiPage(), "hb-limits.7": limitsPage()}
+	sources := map[string]string{"hb.1": hbPage(app), "hb.toml.5": config.Manual(), "hb-api.7": apiPage(), "hb-limits.7": limitsPage(), "hb-problems.7": problemsPage()}
 	for _, c := range app.Commands {
 		sources["hb-"+c.Name+".1"] = commandPage(c)
 	}
@@ -120,7 +120,7 @@ func hbPage(app *cli.App) string {
 		}
 	})
 	b.WriteString("# FLAGS\n" + flagList(app.Flags) + durationWords + exitStatus() + "\n" + environmentWords + "\n" + fileWords + "\n" + viaWords + "\n" + apiWords)
-	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-jobs**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-library**(7), **hb-api**(7), **hb.toml**(5)\n")
+	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-problems**(7), **hb-jobs**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-library**(7), **hb-api**(7), **hb.toml**(5)\n")
 	return b.String()
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/core/problems/gather"
+	"hb/core/problems"
 	"hb/commands/live"
 	"hb/commands/render"
 	"hb/core"
@@ -44,9 +46,9 @@ NAME, or read the list through a pipe (hb members | less).
               with the size of the cluster. It is not in -o plain
 
 Members that left more than an hour ago appear only with --status left or by
-name. Below the table, on stderr, hb explains why a member is suspect or dead:
-which member noticed it, when and how. It also says if this node hears no other
-member. In JSON this is "blame" and "isolated".
+name. Below the table, on stderr, stand the problems that hb status shows, or
+those of the members that you select. JSON has "blame", which says who suspects
+a member and why, and "isolated".
 
 A machine that hb join has let in, but whose node has never reached the cluster,
 is pending. It is no member yet, but holds its name and can become one at any
@@ -109,7 +111,8 @@ func runMembers(c *call) error {
 				return "", nil, err
 			}
 			pickMembers(c, list)
-			return membersState(list), func() error { return printMembers(c, list) }, nil
+			notes := memberNotes(ctx, c, cl, list)
+			return membersState(list), func() error { return printMembers(c, list, notes) }, nil
 		})
 	}
 	ctx, cl, done, err := c.asking()
@@ -131,13 +134,9 @@ func runMembers(c *call) error {
 			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("hb members lists them")
 		}
 	}
-	led := slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Role == "leader" })
-	if !led && !list.Isolated && !c.Bool("stale") && c.form == "table" {
-		c.console().Notef("hb: there is no leader, so roles and tasks may be stale; hb status says why")
-	}
 	pickMembers(c, list)
 	dropLeft(c, list, time.Now())
-	if err := printMembers(c, list); err != nil {
+	if err := printMembers(c, list, memberNotes(ctx, c, cl, list)); err != nil {
 		return err
 	}
 	if len(list.Members) == 0 {
@@ -305,7 +304,7 @@ func contactAge(at *time.Time, now time.Time) string {
 	return core.FormatDuration(age.Round(time.Second))
 }
 
-func printMembers(c *call, list *api.Members) error {
+func printMembers(c *call, list *api.Members, notes []string) error {
 	shown, rest := c.thin(list)
 	t := membersTable(c, shown)
 	var records []any
@@ -318,7 +317,7 @@ func printMembers(c *call, list *api.Members) error {
 	if rest != "" {
 		fmt.Fprintln(c.stderr, rest)
 	}
-	for _, line := range c.doubts(list) {
+	for _, line := range notes {
 		fmt.Fprintln(c.stderr, "hb: "+line)
 	}
 	if len(list.Pending) > 0 {
@@ -328,53 +327,29 @@ func printMembers(c *call, list *api.Members) error {
 		}
 		fmt.Fprintf(c.stderr, "hb: let in, but not started: %s (hb members --status pending)\n", render.Safe(hostlist.Some(names)))
 	}
-	if unclear(list) {
-		c.console().Tipf("hint: hb probe --mesh shows which members reach each other")
+	if len(notes) > 0 {
+		c.console().Tipf("hint: hb status says what to do")
 	}
 	return nil
 }
 
-// doubts says in words what is to be said of the members; on a terminal, of many in one
-// line for each status.
-func (c *call) doubts(list *api.Members) []string {
-	lines := doubts(list)
-	if c.width() > 0 && len(lines) > hostlist.MostNames {
-		lines = foldDoubts(list)
+// memberNotes returns the problems to print below a table of members.
+func memberNotes(ctx context.Context, c *call, cl *client.Client, list *api.Members) (lines []string) {
+	if c.form != "table" || c.quiet {
+		return nil
+	}
+	found, err := gather.List(ctx, cl, gather.Quick)
+	if err != nil {
+		return []string{"the node did not list its problems: " + err.Error()}
+	}
+	selected := c.IsSet("status") || c.IsSet("tag") || len(c.words) > 0
+	for _, p := range problems.Fold(slices.DeleteFunc(found.Problems, func(p api.Problem) bool {
+		listed := slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == p.Subject })
+		return selected && !listed && p.Severity != api.Critical || problems.KindOf(p.Code).Scope == problems.Advice && p.Code != "member-suspect"
+	})) {
+		lines = append(lines, render.Safe(p.Text()+problemLabel(p)))
 	}
 	return lines
-}
-
-// doubts says in words who is suspected or called dead by whom, since when and
-// why, and whether this node hears nobody at all.
-func doubts(list *api.Members) []string {
-	var lines []string
-	if list.Isolated {
-		lines = append(lines, "this node hears no other member, so what it shows of them is out of date")
-	}
-	for _, m := range list.Members {
-		status := m.Status
-		switch {
-		case m.Blame == nil:
-			continue
-		case status == "alive" && m.Agreed != nil && *m.Agreed == "down":
-			status += ", agreed down"
-		case status != "suspect" && status != "unreachable" && status != "dead":
-			continue
-		}
-		state := " is " + status
-		if m.Since != nil {
-			state = " has been " + status + " since " + m.Since.Local().Format(time.DateTime)
-		}
-		lines = append(lines, render.Safe(m.Name+state+": "+*m.Blame))
-	}
-	return lines
-}
-
-// unclear says that it may be the network that is broken, and not a member.
-func unclear(list *api.Members) bool {
-	return list.Isolated || slices.ContainsFunc(list.Members, func(m api.Member) bool {
-		return m.Status == "suspect" || m.Status == "unreachable"
-	})
 }
 
 func number(n *int) string {

@@ -8,12 +8,11 @@ import (
 	"strings"
 
 	"hb/commands/console"
-	"hb/commands/doctor/judge"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/problems"
 	"hb/core/text/glob"
-	"hb/core/text/hostlist"
 )
 
 // thin is what a list has lines for on a terminal: of a crowd those who vote or are not well.
@@ -36,33 +35,17 @@ func (c *call) thin(list *api.Members) (shown *api.Members, rest string) {
 // Unwell counts all that are not.
 func worst(list *api.Members) (few []api.Member, unwell int) {
 	for _, m := range list.Members {
-		ill := judge.Unwell(&m)
+		ill := problems.Rank(m) > 0
 		unwell += count(ill)
 		if ill || m.Self || m.Role != "member" || m.Status == "left" {
 			few = append(few, m)
 		}
 	}
 	if len(few) > console.ManyRows {
-		slices.SortStableFunc(few, func(a, b api.Member) int { return judge.Trouble(b) - judge.Trouble(a) })
+		slices.SortStableFunc(few, func(a, b api.Member) int { return problems.Rank(b) - problems.Rank(a) })
 		few = few[:console.ManyRows]
 	}
 	return few, unwell
-}
-
-// foldDoubts says of more members than a few together what they are.
-func foldDoubts(list *api.Members) (lines []string) {
-	by := map[string][]string{}
-	for _, m := range list.Members {
-		if m.Status != "alive" && m.Status != "left" {
-			by[m.Status] = append(by[m.Status], m.Name)
-		}
-	}
-	for _, status := range memberStatuses() {
-		if names := by[status]; len(names) > 0 {
-			lines = append(lines, fmt.Sprintf("%d %s: %s", len(names), status, hostlist.Few(names)))
-		}
-	}
-	return lines
 }
 
 // matches reports whether a word names a member: by name, by ID, or by a pattern for names.

@@ -15,6 +15,7 @@ type membersView struct {
 	c        *call
 	at       time.Time
 	list     *api.Members
+	notes []string
 	selected int
 	gone     error
 }
@@ -25,7 +26,8 @@ func (v *membersView) Fetch(ctx context.Context, cl *client.Client) (func(), err
 		return nil, err
 	}
 	pickMembers(v.c, list)
-	return func() { v.list, v.at = list, time.Now() }, nil
+	notes := memberNotes(ctx, v.c, cl, list)
+	return func() { v.list, v.notes, v.at = list, notes, time.Now() }, nil
 }
 
 func (v *membersView) SetError(err error) { v.gone = err }
@@ -47,8 +49,8 @@ func (v *membersView) Page() *render.Page {
 		Head: [][]render.Item{head}, Table: membersTable(v.c, shown), Selected: v.selected - 1,
 		Foot: "q leave  j k move",
 	}
-	if lines := v.c.doubts(v.list); len(lines) > 0 {
-		p.Tail = append([]string{"WHY"}, lines...)
+	if len(v.notes) > 0 {
+		p.Tail = append([]string{"WHY"}, v.notes...)
 	}
 	return p
 }

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -274,11 +275,15 @@ func (c *call) reloading(started *config.Config) *daemon.Reload {
 	wishes := make(chan os.Signal, 1)
 	signal.Notify(wishes, syscall.SIGHUP)
 	now := started
-	path, _ := c.configPath()
+	path, explicit := c.configPath()
+	var watch *config.Watch
+	if explicit || !c.Bool("dev") {
+		watch = config.NewWatch(cmp.Or(path, config.DefaultPath(os.Getuid(), os.Getenv)))
+	}
 	if stillThere(path) != nil { // it has started with hb.d alone
 		path = ""
 	}
-	return &daemon.Reload{Wishes: wishes, Read: func() (*config.Config, []string, error) {
+	return &daemon.Reload{Wishes: wishes, Watch: watch, Read: func() (*config.Config, []string, error) {
 		if err := stillThere(path); err != nil {
 			return nil, nil, err
 		}
@@ -288,6 +293,7 @@ func (c *call) reloading(started *config.Config) *daemon.Reload {
 		}
 		remarks := reloadRemarks(started, now, conf)
 		now = conf
+		watch.Reloaded()
 		return conf, remarks, nil
 	}}
 }

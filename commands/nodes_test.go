@@ -288,7 +288,7 @@ func nothingLeft(t *testing.T, dir string) {
 // demoLine matches the lines that belong to the demo.
 const demoLine = `^(|(\d\. )?[A-Z\d].*\.|All have ended.*|\$ .*` + // its own sentences, and the commands
 	`|(NAME|ID|[a-c]|[\da-v]{26})(  .*)?|\.\.\. and \d+ more|hello from [a-c]` + // their results
-	`|hb: [a-c] (is|has been) (dead|suspect|unreachable|alive, agreed down).*|hb: waiting.*)$` // the kill, and a slow machine
+	`|hb: .* \[[a-z-]+\]|hint: hb status says what to do|hb: waiting.*)$` // the kill, and a slow machine
 
 func TestTheDemoIsTrueAndLeavesNothing(t *testing.T) {
 	t.Parallel()

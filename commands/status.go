@@ -8,11 +8,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hb/commands/check"
-	"hb/commands/doctor/judge"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/problems"
+	"hb/core/problems/gather"
 	"hb/core/tasks/runnerd"
 	"hb/core/text/hostlist"
 )
@@ -25,9 +25,11 @@ func statusCommand() *cli.Command {
 the replicated log it has applied, and how many voters the cluster can still
 lose. HEALTH is healthy, degraded (a member is missing, suspect, unfit or impaired, a
 link is broken, or the queue is full), isolated (this node hears no other
-member) or no-quorum. Broken links and impaired members are named;
-hb-guarantees(7) says what still works with them. If one zone holds a majority
-of the votes although members in other zones could vote, hb status says so.
+member) or no-quorum.
+
+Below it stand the problems that this node knows, each with its code, its cause
+and what to do; hb-problems(7) lists them. Those of jobs do not change HEALTH.
+The exit code is 0 whenever the node answers.
 
 Examples:
 
@@ -42,18 +44,13 @@ func runStatus(c *call) error {
 		return err
 	}
 	defer done()
-	s, err := cl.Status(ctx)
+	list, err := gather.List(ctx, cl, gather.Quick)
 	if err != nil {
 		return err
 	}
-	if c.form == "table" {
-		var members []api.Member
-		if s.Health == "degraded" || s.Survives < (len(s.Voters)-1)/2 { // the reason is somewhere among them
-			if all, err := cl.Members(ctx); err == nil {
-				members = all.Members
-			}
-		}
-		return render.Pairs(c.stdout, statusPage(s, members), c.width(), c.color())
+	s := list.Status
+	if s.Problems = list.Problems; c.form == "table" {
+		return render.Pairs(c.stdout, statusPage(s), c.width(), c.color())
 	}
 	return c.print(s, []any{s}, &render.Table{Rows: [][]string{{
 		s.Name, s.ID, s.Health, s.Role, orEmpty(s.Leader.Name), orEmpty(s.Term), orEmpty(s.Commit),
@@ -64,8 +61,8 @@ func runStatus(c *call) error {
 // lossShown is how long hb status names results that were deleted early or lost.
 const lossShown = 14 * 24 * time.Hour
 
-// statusPage is what is told of a node, and of the members where they are known.
-func statusPage(s *api.Status, members []api.Member) [][2]string {
+// statusPage returns the rows of hb status.
+func statusPage(s *api.Status) [][2]string {
 	leader := "none known"
 	if s.Leader.ID != nil {
 		leader = fmt.Sprintf("%s (%s), term %s", orEmpty(s.Leader.Name), *s.Leader.ID, orEmpty(s.Term))
@@ -82,53 +79,13 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 		{"cluster", cluster},
 		{"health", s.Health},
 	}
-	if why := judge.Troubles(members); why != "" {
-		label := "why"
-		if s.Health == "healthy" { // for tasks it matters all the same
-			label = "but"
+	for _, p := range problems.Fold(s.Problems) {
+		if page = append(page, [2]string{string(p.Severity), p.What + problemLabel(p)}); p.Cause != "" {
+			page = append(page, [2]string{"  why", p.Cause})
 		}
-		page = append(page, [2]string{label, why})
-	}
-	if s.Damage != "" {
-		page = append(page, [2]string{"damage", s.Damage})
-	}
-	if s.Unfit != "" {
-		page = append(page, [2]string{"unfit", s.Unfit})
-	}
-	for _, l := range s.Links {
-		page = append(page, [2]string{"link", l.Text})
-	}
-	if s.QueueFull != "" {
-		page = append(page, [2]string{"queue", s.QueueFull})
-	}
-	for _, m := range s.Impaired {
-		page = append(page, [2]string{"impaired", m.Name + " " + m.Reason})
-	}
-	if s.EphemeralMajority != "" {
-		page = append(page, [2]string{"majority", s.EphemeralMajority})
-	}
-	if s.Fallbacks != "" {
-		page = append(page, [2]string{"fallback", s.Fallbacks})
-	}
-	if z := s.ZoneMajority; z != nil {
-		page = append(page, [2]string{"zone", fmt.Sprintf("%d of %d voters are in zone %s, so the cluster stops if that zone fails; members in other zones could vote (hb help voters)", z.Votes, len(s.Voters), z.Zone)})
-	}
-	if s.RoundTrip*1000 > check.RoundTripWarn {
-		page = append(page, [2]string{"round trip", check.RoundTripText(s)})
-	}
-	switch {
-	case s.Cluster.ID == nil:
-		page = append(page, [2]string{"to do", "if it stays so: name a member that answers, under cluster.seeds in hb.toml; hb doctor says more"})
-	case s.Health == "isolated":
-		page = append(page, [2]string{"to do", "the other members may be fine, so run hb status on one of them before you recover anything; hb doctor says why this node hears nobody"})
-	case s.Health == "no-quorum" && s.Plight == nil: // it has just started, or nobody answers as it should
-		page = append(page, [2]string{"to do", "wait for an election; if it stays so: hb doctor says more"})
-	}
-	if s.Paused {
-		page = append(page, [2]string{"paused", render.Paused(s)})
-	}
-	if s.Plight != nil {
-		page = append(page, [2]string{"no leader", *s.Plight}, [2]string{"to do", orEmpty(s.ToDo)})
+		for _, remedy := range p.Remedy {
+			page = append(page, [2]string{"  to do", remedy})
+		}
 	}
 	page = append(page, [][2]string{
 		{"members", fmt.Sprintf("%d alive of %d", s.MembersAlive, s.Members)},
@@ -143,7 +100,7 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 	if f := s.Files; f != nil && (f.Bytes > 0 || f.Arriving > 0) {
 		page = append(page, [2]string{"files", fmt.Sprintf("%s stored for tasks, %s in progress", render.Size(f.Bytes), render.Plural(int(f.Arriving), "transfer"))})
 	}
-	for _, line := range [][2]string{{"kept", render.Kept(s.Kept)}, {"not kept", render.Missing(s.Kept, time.Now().Add(-lossShown))}} {
+	for _, line := range [][2]string{{"kept", render.Kept(s.Kept)}, {"not kept", problems.Missing(s.Kept, time.Now().Add(-lossShown))}} {
 		if line[1] != "" {
 			page = append(page, line)
 		}
@@ -158,13 +115,18 @@ func statusPage(s *api.Status, members []api.Member) [][2]string {
 	if s.RunOnce != nil {
 		page = append(page, [2]string{"run once", "no task is run again by itself, by run_once in the hb.toml of " + *s.RunOnce})
 	}
-	for _, u := range s.Unable {
-		page = append(page, [2]string{"not run", u.Text()})
-	}
 	if f := s.Features; f.Here > f.Cluster && len(f.HeldBackBy) > 0 {
 		page = append(page, [2]string{"features", fmt.Sprintf("level %d of %d, held back by %s", f.Cluster, f.Here, hostlist.Some(f.HeldBackBy))})
 	}
 	return page
+}
+
+// problemLabel returns a problem's start and code, to be printed after its text.
+func problemLabel(p api.Problem) string {
+	if p.Since == nil {
+		return " [" + p.Code + "]"
+	}
+	return " (since " + p.Since.Local().Format(time.DateTime) + ") [" + p.Code + "]"
 }
 
 func votersLine(s *api.Status) string {

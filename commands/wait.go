@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"slices"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ func waitCommand() *cli.Command {
                     replicated log that were committed when you asked
     leader          there is a leader, confirmed by a quorum
     quorum          a majority of the voters answers
+    healthy         a quorum answers, and hb status says healthy
     members=N       at least N members are alive
     voters=N        the cluster has at least N voters
     applied=INDEX   this node has applied the log up to INDEX
@@ -65,7 +67,17 @@ func (c *call) waitFor(ctx context.Context, cl *client.Client, conditions []stri
 		late := time.AfterFunc(waitsLong, func() { c.sayWaiting(ctx, cl, conditions) })
 		defer late.Stop()
 	}
-	return cl.Wait(ctx, conditions)
+	err := cl.Wait(ctx, conditions)
+	if i := slices.Index(conditions, "healthy"); i >= 0 && errors.Is(err, core.CodeError(core.CodeUsage)) { // a node before hb 0.5
+		others := slices.Replace(slices.Clone(conditions), i, i+1, "quorum")
+		for err = cl.Wait(ctx, others); err == nil; err = cl.Wait(ctx, others) {
+			if s, err := cl.Status(ctx); err == nil && s.Health == "healthy" {
+				break
+			}
+			time.Sleep(200 * time.Millisecond)
+		}
+	}
+	return err
 }
 
 func runWait(c *call) error {

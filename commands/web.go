@@ -81,7 +81,7 @@ func runWeb(c *call) error {
 	}
 	ctx, cancel := c.waitContext()
 	defer cancel()
-	site := web.New(cl, c.App.Version, cmp.Or(limit, time.Hour))
+	site := web.New(cl, cmp.Or(limit, time.Hour))
 	site.Patience, site.Closed = webPatience, cancel
 	site.Again = func(link string) {
 		fmt.Fprintf(c.stderr, "hb: the link was used twice, so it no longer works; use this new one:\n%s\n", link)

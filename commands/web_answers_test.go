@@ -66,14 +66,14 @@ func found(list []judge.Finding) (ids []string) {
 
 func TestThePageNamesWhatIsWrongTheWorstFirst(t *testing.T) {
 	for _, c := range []struct {
-		scene      scene
-		look, work []string
+		scene scene
+		look  []string
 	}{
-		{scene{members: 1}, nil, nil},
-		{scene{members: 12, tasks: 40}, nil, nil},
+		{scene{members: 1}, nil},
+		{scene{members: 12, tasks: 40}, nil},
 		{
 			scene{members: 12, tasks: 40, trouble: true},
-			[]string{"no-quorum", "member-dead", "member-suspect", "member-unfit", "member-stress"}, []string{"failed", "queued", "task-failed"},
+			[]string{"no-quorum", "member-unfit", "member-suspect"},
 		},
 	} {
 		r := read(t, &c.scene)
@@ -84,10 +84,7 @@ func TestThePageNamesWhatIsWrongTheWorstFirst(t *testing.T) {
 		if got := found(look.Wrong); !slices.Equal(got, c.look) {
 			t.Errorf("%d members, trouble %v: %v", c.scene.members, c.scene.trouble, got)
 		}
-		if got := found(work.Wrong); !slices.Equal(got, c.work) {
-			t.Errorf("%d tasks, trouble %v: %v", c.scene.tasks, c.scene.trouble, got)
-		}
-		for _, f := range append(look.Wrong, work.Wrong...) {
+		for _, f := range look.Wrong {
 			if f.What == "" || len(f.Remedy) == 0 {
 				t.Errorf("%+v says not what to do", f)
 			}

@@ -77,7 +77,7 @@ func TestThePageFitsEveryScreenWhateverThereIs(t *testing.T) {
 			b.keep(c.name, width)
 		}
 	}
-	if worst := b.eval(`document.querySelector("#wrong .what").textContent`); worst != "there is no leader: 3 of 5 voters are dead: web2, web3, web4" {
+	if worst := b.eval(`document.querySelector("#wrong .what").textContent`); worst != "no leader: 3 of 5 voters are dead: web2, web3, web4" {
 		t.Errorf("first it says %q", worst)
 	}
 	b.complaints()

@@ -23,6 +23,7 @@
 //
 //	node                  all protocols as one machine, made of parts
 //	daemon, sim           its two drivers
+//	problems              what is wrong with the cluster, for all commands that show it
 //	taskfiles             the files of tasks on a real member
 //	api, client, control  the local HTTP API: its types, its Go library, its server
 //	fetch, items, bundle, delta, metric   formats that the API's users share

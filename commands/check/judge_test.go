@@ -7,23 +7,58 @@ import (
 	"testing"
 	"time"
 
-	"hb/commands/doctor/judge"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/problems"
 )
 
+// node is what hb check looks at.
+type node struct {
+	problems.Facts
+	disk  float64
+	fault error
+}
+
+func (v *node) check(limits Limits) *Result {
+	if v.fault != nil {
+		return Failed(v.fault)
+	}
+	return (&Facts{List: problems.Judge(&v.Facts), Members: v.Members, Disk: v.disk, Now: v.Now}).Apply(limits)
+}
+
+func TestEachWarningCanBeSwitchedOff(t *testing.T) {
+	for _, k := range problems.Kinds {
+		v, limits := vital(), DefaultLimits()
+		facts := Facts{List: &api.Problems{Status: v.Status, Problems: []api.Problem{{Code: k.Code, Severity: k.Severity}}}, Disk: -1}
+		if got := facts.Apply(limits); k.Figure == "" && (got.Code == 0) != (k.Severity == api.Note) {
+			t.Errorf("the %s %s is %s", k.Severity, k.Code, got.Status)
+		}
+		if err := limits.Set(Warning, k.Code+"="); k.Severity != api.Critical && (err != nil || facts.Apply(limits).Code != 0) {
+			t.Errorf("%s stays on: %v", k.Code, err)
+		}
+	}
+}
+
+func TestAConsequenceWarnsIfItsCauseIsSwitchedOff(t *testing.T) {
+	v, limits := vital(), DefaultLimits()
+	v.Schedules, limits["failed"] = []api.Schedule{{Name: "s", Failing: true, Overdue: true}}, limit{}
+	if got := v.check(limits).Line(); !strings.HasPrefix(got, "HB WARNING - schedule s is overdue; lab") {
+		t.Error(got)
+	}
+}
+
 // vital is a node of three, all of which live.
-func vital() *Facts {
+func vital() *node {
 	id, name, leader, commit := "ab", "lab", "b", "7"
-	v := &Facts{led: true, disk: 5000, now: time.Unix(0, 0), members: &api.Members{}, status: &api.Status{
+	v := &node{disk: 5000, Facts: problems.Facts{Now: time.Unix(0, 0), Status: &api.Status{
 		Cluster: api.Cluster{ID: &id, Name: &name}, Leader: api.Named{Name: &leader}, Commit: &commit, Applied: &commit,
 		Health: "healthy", MembersAlive: 3, Members: 3,
-	}}
-	ends := v.now.AddDate(0, 0, 60)
-	v.status.Certified = &ends
+	}}}
+	ends := v.Now.AddDate(0, 0, 60)
+	v.Status.Certified = &ends
 	for _, who := range []string{"a", "b", "c"} {
-		v.members.Members = append(v.members.Members, api.Member{ID: who, Name: who, Status: "alive"})
-		v.status.Voters = append(v.status.Voters, api.Named{ID: &who})
+		v.Members = append(v.Members, api.Member{ID: who, Name: who, Status: "alive"})
+		v.Status.Voters = append(v.Status.Voters, api.Named{ID: &who})
 	}
 	return v
 }
@@ -31,50 +66,52 @@ func vital() *Facts {
 func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
 	for _, x := range []struct {
 		line   string
-		change func(*Facts)
+		change func(*node)
 	}{
-		{"HB OK - lab: 3 of 3 members alive, leader b | alive=3;;;0;3 dead=0;0;;0 suspect=0;;;0 unreachable=0;0;;0 spare=1 stress=0;;;0;1000 lag=0;;;0 queued=0;;;0 unable=0;0;;0 certificate=60;15:;3: disk=5000MB;1024:;64:;0 drained=0;;;0 unplaced=0;0;;0 failed=0;0;;0 overdue=0;0;;0 overlapping=0;0;;0 unfit=0;0;;0", func(*Facts) {}},
-		{"HB CRITICAL - no node answers", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeNoNode, "no node answers")} }},
-		{"HB CRITICAL - no answer in time", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeTimeout, "no answer in time")} }},
-		{"HB UNKNOWN - closed to you", func(v *Facts) { *v = Facts{fault: core.Faultf(core.CodeDenied, "closed to you")} }},
-		{"HB CRITICAL - the node is in no cluster yet; ", func(v *Facts) { v.status.Cluster.ID = nil }},
-		{"HB CRITICAL - the node hears none of the others; lab: the state of the other members is unknown", func(v *Facts) { v.status.Health = "isolated" }},
-		{"HB CRITICAL - no leader: 2 are needed; ", func(v *Facts) { v.led, v.status.Plight = false, new("2 are needed") }},
-		{"HB CRITICAL - no leader that a quorum confirms; lab: 3 of 3 members alive |", func(v *Facts) { v.led = false }},
-		{"HB WARNING - dead: b/c; ", func(v *Facts) { v.members.Members[1].Status, v.members.Members[1].Name = "dead", "b|c" }},
-		{"HB WARNING - c lives, but is agreed down and gets no tasks; ", func(v *Facts) { v.members.Members[2].Agreed = new("down") }},
-		{"HB WARNING - unreachable: c; ", func(v *Facts) { v.members.Members[2].Status = "unreachable" }},
-		{"HB OK - ", func(v *Facts) { v.members.Members[2].Status = "suspect" }},
-		{"HB WARNING - this node's certificate expires in 10.0 days; ", func(v *Facts) { v.now = v.now.AddDate(0, 0, 50) }},
-		{"HB CRITICAL - this node's certificate expires in 1.0 days; ", func(v *Facts) { v.now = v.now.AddDate(0, 0, 59) }},
-		{"HB WARNING - 500 MiB left for the data directory; ", func(v *Facts) { v.disk = 500 }},
-		{"HB CRITICAL - 12 MiB left for the data directory; ", func(v *Facts) { v.disk = 12 }},
-		{"HB WARNING - a has no user hb: useradd --system hb, and so cannot run any command, backup; lab: 3 of 3 members alive, leader b | ", func(v *Facts) {
-			v.status.Unable = []api.Unable{{Member: "a", Free: true, Tasks: []string{"backup"}, Why: "has no user hb: useradd --system hb"}}
+		{"HB OK - lab: 3 of 3 members alive, leader b | alive=3;;;0;3 dead=0;0;;0 suspect=0;;;0 unreachable=0;0;;0 spare=1 stress=0;;;0;1000 lag=0;;;0 queued=0;;;0 unable=0;0;;0 certificate=60;15:;3: disk=5000MB;1024:;64:;0 drained=0;;;0 unplaced=0;0;;0 failed=0;0;;0 overdue=0;0;;0 overlapping=0;0;;0 unfit=0;0;;0", func(*node) {}},
+		{"HB CRITICAL - no node answers", func(v *node) { *v = node{fault: core.Faultf(core.CodeNoNode, "no node answers")} }},
+		{"HB CRITICAL - no answer in time", func(v *node) { *v = node{fault: core.Faultf(core.CodeTimeout, "no answer in time")} }},
+		{"HB UNKNOWN - closed to you", func(v *node) { *v = node{fault: core.Faultf(core.CodeDenied, "closed to you")} }},
+		{"HB CRITICAL - the node is in no cluster yet; ", func(v *node) { v.Status.Cluster.ID = nil }},
+		{"HB CRITICAL - the node hears none of the other 2 members; lab: the state of the other members is unknown", func(v *node) { v.Status.Health = "isolated" }},
+		{"HB CRITICAL - no leader: 2 are needed; ", func(v *node) { v.Status.Health, v.Status.Plight = "no-quorum", new("2 are needed") }},
+		{"HB CRITICAL - no leader that a quorum confirms; lab: 3 of 3 members alive |", func(v *node) { v.Status.Health, v.Status.Leader = "no-quorum", api.Named{} }},
+		{"HB WARNING - dead: b/c; ", func(v *node) { v.Members[1].Status, v.Members[1].Name = "dead", "b|c" }},
+		{"HB WARNING - c runs, but gets no tasks; ", func(v *node) { v.Members[2].Agreed = new("down") }},
+		{"HB WARNING - unreachable: c; ", func(v *node) { v.Members[2].Status = "unreachable" }},
+		{"HB OK - ", func(v *node) { v.Members[2].Status = "suspect" }},
+		{"HB WARNING - this node's certificate expires in 10.0 days; ", func(v *node) { v.Now = v.Now.AddDate(0, 0, 50) }},
+		{"HB CRITICAL - this node's certificate expires in 1.0 days; ", func(v *node) { v.Now = v.Now.AddDate(0, 0, 59) }},
+		{"HB WARNING - 500 MiB left for the data directory; ", func(v *node) { v.disk = 500 }},
+		{"HB CRITICAL - 12 MiB left for the data directory; ", func(v *node) { v.disk = 12 }},
+		{"HB WARNING - a has no user hb: useradd --system hb, and so cannot run any command, backup; lab: 3 of 3 members alive, leader b | ", func(v *node) {
+			v.Status.Unable = []api.Unable{{Member: "a", Free: true, Tasks: []string{"backup"}, Why: "has no user hb: useradd --system hb"}}
 		}},
-		{"HB OK - ", func(v *Facts) { v.disk, v.status.Certified = -1, nil }},
-		{"HB OK - lab: 3 of 3 members alive, leader b, drained c | ", func(v *Facts) { v.members.Members[2].Drained = true }},
-		{"HB WARNING - members that cannot start tasks (hb doctor there says why): c; ", func(v *Facts) { v.members.Members[2].Tasks.Slots = new(0) }},
-		{"HB WARNING - tasks that no member may run: build; ", func(v *Facts) { v.unplaced = []string{"build"} }},
-		{"HB WARNING - schedules whose last task failed: backup (task t1: failed); ", func(v *Facts) {
-			v.schedules = []api.Schedule{{Name: "backup", Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t1", Status: "failed"}}}
+		{"HB OK - ", func(v *node) { v.disk, v.Status.Certified = -1, nil }},
+		{"HB OK - lab: 3 of 3 members alive, leader b, drained c | ", func(v *node) { v.Members[2].Drained = true }},
+		{"HB WARNING - c takes no new tasks; ", func(v *node) { v.Members[2].Tasks.Slots = new(0) }},
+		{"HB WARNING - build (t1) cannot start; ", func(v *node) {
+			v.Waiting = []problems.Waiting{{Task: &api.Task{ID: "t1", Name: "build", Submitted: &v.Now, WaitingCause: core.CauseNoMember}}}
 		}},
-		{"HB WARNING - schedules that are skipped: backup (3 runs skipped, task t2 has not ended); ", func(v *Facts) {
-			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}}}
+		{"HB WARNING - schedule backup has failed; ", func(v *node) {
+			v.Schedules = []api.Schedule{{Name: "backup", Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t1", Status: "failed"}}}
 		}},
-		{"HB OK - ", func(v *Facts) { // it was skipped long ago, not for this task
-			v.status.Features.Cluster = int(core.FeaturesJobState)
-			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2")}}
+		{"HB WARNING - schedule backup is skipped; ", func(v *node) {
+			v.Schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}}}
 		}},
-		{"HB WARNING - schedules that are skipped: backup (1 run skipped, ", func(v *Facts) {
-			v.status.Features.Cluster = int(core.FeaturesJobState)
-			v.schedules = []api.Schedule{{Name: "backup", Skipped: 3, SkippedSince: 1, Task: new("t2")}}
+		{"HB OK - ", func(v *node) { // it was skipped long ago, not for this task
+			v.Status.Features.Cluster = int(core.FeaturesJobState)
+			v.Schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2")}}
 		}},
-		{"HB WARNING - schedules that are overdue: backup (no success yet); ", func(v *Facts) {
-			v.schedules = []api.Schedule{{Name: "backup", Paused: true, Overdue: true}}
+		{"HB WARNING - schedule backup is skipped; ", func(v *node) {
+			v.Status.Features.Cluster = int(core.FeaturesJobState)
+			v.Schedules = []api.Schedule{{Name: "backup", Skipped: 3, SkippedSince: 1, Task: new("t2")}}
 		}},
-		{"HB OK - ", func(v *Facts) {
-			v.schedules = []api.Schedule{
+		{"HB WARNING - schedule backup is overdue; ", func(v *node) {
+			v.Schedules = []api.Schedule{{Name: "backup", Paused: true, Overdue: true}}
+		}},
+		{"HB OK - ", func(v *node) {
+			v.Schedules = []api.Schedule{
 				{Name: "paused", Paused: true, Ended: &api.ScheduleEnd{Task: "t1", Status: "failed"}},
 				{Name: "well", Skipped: 3, Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}},
 			}
@@ -82,7 +119,7 @@ func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
 	} {
 		v := vital()
 		x.change(v)
-		s := v.Judge(DefaultLimits())
+		s := v.check(DefaultLimits())
 		if got := s.Line(); len(got) < len(x.line) || got[:len(x.line)] != x.line {
 			t.Errorf("got  %s\nwant %s", got, x.line)
 		}
@@ -133,17 +170,17 @@ func TestRangesAreThoseOfTheGuidelines(t *testing.T) {
 
 func TestTheAlertsHaveTheLimitsOfTheCommands(t *testing.T) {
 	room, ends := DefaultLimits()["disk"], DefaultLimits()["certificate"]
-	if room.warning.least != judge.RoomWarn>>20 || room.critical.least != judge.RoomBad>>20 ||
-		ends.warning.least != judge.EndsWarn.Hours()/24 || ends.critical.least != judge.EndsBad.Hours()/24 {
+	if room.warning.least != problems.RoomWarn>>20 || room.critical.least != problems.RoomBad>>20 ||
+		ends.warning.least != problems.EndsWarn.Hours()/24 || ends.critical.least != problems.EndsBad.Hours()/24 {
 		t.Errorf("hb check has other limits than hb doctor: %v, %v", room, ends)
 	}
 	for file, wants := range map[string][]string{
 		"alerts.yml": {
-			fmt.Sprintf(`expr: hb_disk_free_bytes{job="hb"} < %d * 1024 * 1024`, judge.RoomWarn>>20),
-			fmt.Sprintf(`expr: hb_certificate_expiry_timestamp_seconds{job="hb"} - time() < %v * 86400`, judge.EndsWarn.Hours()/24),
-			fmt.Sprintf(`expr: process_open_fds{job="hb"} / process_max_fds{job="hb"} > %v`, judge.FilesWarn/100.0),
+			fmt.Sprintf(`expr: hb_disk_free_bytes{job="hb"} < %d * 1024 * 1024`, problems.RoomWarn>>20),
+			fmt.Sprintf(`expr: hb_certificate_expiry_timestamp_seconds{job="hb"} - time() < %v * 86400`, problems.EndsWarn.Hours()/24),
+			fmt.Sprintf(`expr: process_open_fds{job="hb"} / process_max_fds{job="hb"} > %v`, problems.FilesWarn/100.0),
 		},
-		"dashboard.json": {fmt.Sprintf(`"value": %d`, judge.EndsWarn/time.Second)},
+		"dashboard.json": {fmt.Sprintf(`"value": %d`, problems.EndsWarn/time.Second)},
 	} {
 		text, err := os.ReadFile("../../scripts/monitoring/" + file)
 		if err != nil {

@@ -1,32 +1,39 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
-	"hb/commands/doctor/judge"
 	"hb/core"
+	"hb/core/api"
+	"hb/core/problems"
 )
 
-// Limits holds the ranges of figures, by name.
+// Limits holds the ranges of figures by name, and those for the number of other problems by code.
 type Limits map[string]limit
 
 // Set sets the range for Warning or Critical from a word like queued=100.
 func (l Limits) Set(level State, word string) error {
 	flag := "--" + strings.ToLower(level.String())
 	name, text, ok := strings.Cut(word, "=")
-	if !ok || !slices.Contains(figureNames(), name) {
+	kind := problems.KindOf(name)
+	name = cmp.Or(kind.Figure, name)
+	if !ok || !slices.Contains(figureNames(), name) && (kind.Code == "" || kind.Severity == api.Critical) {
 		return core.Faultf(core.CodeUsage, "%s %s: expected FIGURE=RANGE, like dead=0", flag, word).
-			WithHint("the figures are %s", strings.Join(figureNames(), ", "))
+			WithHint("the figures are %s, and the codes of warnings and notes in hb-problems(7)", strings.Join(figureNames(), ", "))
 	}
 	r, err := parseThreshold(text)
 	if err != nil {
 		return core.Faultf(core.CodeUsage, "%s %s: %v", flag, word, err)
 	}
-	ranges := l[name]
+	ranges, set := l[name]
+	if !set && kind.Severity == api.Warning {
+		ranges.warning = &threshold{}
+	}
 	if level == Warning {
 		ranges.warning = r
 	} else {
@@ -39,6 +46,16 @@ func (l Limits) Set(level State, word string) error {
 // limit holds the ranges of one figure.
 type limit struct{ warning, critical *threshold }
 
+func (l limit) state(value float64) State {
+	switch {
+	case !l.critical.holds(value):
+		return Critical
+	case !l.warning.holds(value):
+		return Warning
+	}
+	return OK
+}
+
 // DefaultLimits returns the default ranges. A dead member is not critical, because a cluster
 // is meant to survive it.
 func DefaultLimits() Limits {
@@ -47,10 +64,10 @@ func DefaultLimits() Limits {
 	return Limits{
 		"dead": {warning: none}, "unreachable": {warning: none}, "unable": {warning: none},
 		"unplaced": {warning: none}, "failed": {warning: none}, "overdue": {warning: none}, "overlapping": {warning: none}, "unfit": {warning: none},
-		"late": {warning: none}, "links": {warning: none}, "impaired": {warning: none}, "rtt": {warning: &threshold{most: RoundTripWarn}},
+		"late": {warning: none}, "links": {warning: none}, "impaired": {warning: none}, "rtt": {warning: &threshold{most: problems.RoundTripWarn}},
 		"replicas":    {warning: none},
-		"certificate": {atLeast(judge.EndsWarn.Hours() / 24), atLeast(judge.EndsBad.Hours() / 24)},
-		"disk":        {atLeast(judge.RoomWarn >> 20), atLeast(judge.RoomBad >> 20)},
+		"certificate": {atLeast(problems.EndsWarn.Hours() / 24), atLeast(problems.EndsBad.Hours() / 24)},
+		"disk":        {atLeast(problems.RoomWarn >> 20), atLeast(problems.RoomBad >> 20)},
 	}
 }
 

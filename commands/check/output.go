@@ -42,6 +42,10 @@ func (s *Result) Details() string {
 	var b strings.Builder
 	for _, p := range s.Problems {
 		fmt.Fprintf(&b, "\n%s: %s", p.Status, render.Safe(strings.ReplaceAll(p.What, "|", "/")))
+		if p.Problem != nil {
+			why := strings.TrimPrefix(p.Cause+"; "+strings.Join(p.Remedy, "; "), "; ")
+			fmt.Fprintf(&b, "\n  [%s] %s", p.Code, render.Safe(strings.ReplaceAll(why, "|", "/")))
+		}
 	}
 	for _, f := range s.Figures {
 		fmt.Fprintf(&b, "\n%s %s: %s", f.Name, plainNumber(f.Value), f.help)

@@ -16,6 +16,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/linux"
+	"hb/core/problems/gather"
 	"hb/netutil"
 )
 
@@ -109,13 +110,12 @@ func (g *gathering) askAt(ctx context.Context, s judge.Socket) judge.Socket {
 	defer cancel()
 	cl := client.New(s.Path)
 	n := &judge.Node{}
-	status, err := cl.Status(ctx)
+	list, err := gather.List(ctx, cl, gather.Quick)
 	var f *core.Fault
 	switch {
 	case err == nil:
-		n.Status = status
+		n.Status, n.Problems, n.Consequences = list.Status, list.Problems, list.Consequences
 		n.Members, _ = cl.Members(ctx) // without them less is known
-		n.Schedules, _ = cl.Schedules(ctx)
 	case errors.As(err, &f) && f.Code == core.CodeTimeout:
 		s.State, s.Detail = "hangs", f.Message
 		return s

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"hb/commands/doctor/judge"
 	"hb/core/api"
+	"hb/core/problems"
 )
 
 // Sample chooses whom to ask where there are too many members to ask all: this node, those
@@ -25,7 +25,7 @@ func Sample(members []api.Member, most int) []api.Member {
 			self = append(self, m)
 		case m.Role != "member":
 			voters = append(voters, m)
-		case judge.Unwell(&m):
+		case problems.Rank(m) > 0:
 			unwell = append(unwell, m)
 		default:
 			rest = append(rest, m)

@@ -2,7 +2,6 @@ package render
 
 import (
 	"fmt"
-	"time"
 
 	"hb/core"
 	"hb/core/api"
@@ -18,22 +17,4 @@ func Kept(k *api.Kept) string {
 		text += fmt.Sprintf("; %s of output since %s", Size(k.OutputBytes), core.Stamp(k.OutputSince.UnixNano()))
 	}
 	return text
-}
-
-// Missing says what a node lacks of ended tasks, leaving out losses from before a time, or "" for
-// nothing.
-func Missing(k *api.Kept, since time.Time) string {
-	switch {
-	case k == nil:
-	case k.Dropped != nil && k.DroppedJob != nil && k.Dropped.After(since):
-		return fmt.Sprintf("for lack of room this node has deleted %s and %s early, last of %s at %s",
-			Plural(int(k.DroppedOutputs), "output"), Plural(int(k.DroppedRecords), "record"), *k.DroppedJob, core.Stamp(k.Dropped.UnixNano()))
-	case k.Fetching:
-		return "this node has not got all older records of tasks from the other members yet"
-	case k.LostUntil != nil && k.LostUntil.After(since):
-		return "some records of tasks from before " + core.Stamp(k.LostUntil.UnixNano()) + " are lost"
-	case k.HistoryDamaged != nil && k.HistoryDamaged.After(since):
-		return "this node found its history.db damaged, deleted or replaced at " + core.Stamp(k.HistoryDamaged.UnixNano()) + ": it may lack earlier events"
-	}
-	return ""
 }

@@ -20,9 +20,6 @@ func StateMachines(list []api.StateMachine) (rows [][2]string) {
 		if m.Version > 0 {
 			text += fmt.Sprint(", version ", m.Version)
 		}
-		if m.Warning != "" {
-			text += "; warning: " + m.Warning
-		}
 		rows = append(rows, [2]string{"state machine", text})
 	}
 	if len(list) > most {

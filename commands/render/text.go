@@ -125,19 +125,7 @@ func Index(position *string) string {
 	return *position
 }
 
-// Paused returns a warning if the cluster is paused after a restore, and otherwise "".
-func Paused(s *api.Status) string {
-	if !s.Paused {
-		return ""
-	}
-	return "no task starts since the restore, until hb resume --cluster"
-}
 
-// ReservedLock describes a lock that nobody holds because only certain members may.
-func ReservedLock(l *api.LockRecord) string {
-	heirs := append(slices.DeleteFunc(slices.Clone(l.Ready), func(n string) bool { return n == l.LastHolder }), l.LastHolder)
-	return fmt.Sprintf("nobody holds the lock %s: only %s may hold it next", l.Name, strings.Join(heirs, " or "))
-}
 
 // Text returns *s, or "" if s is nil.
 func Text(s *string) string {

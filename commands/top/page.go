@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"hb/commands/doctor/judge"
 	"hb/commands/render"
 	"hb/core/api"
+	"hb/core/problems"
 )
 
 // Page returns what to show.
@@ -37,15 +37,17 @@ func (v *View) head() [][]render.Item {
 	case v.gone != nil:
 		first = []render.Item{{Label: title, Value: "no answer"}, {Value: "since " + v.since.Format("15:04:05") + ": what follows is old"}}
 	case s.Plight != nil:
-		first = append(first, render.Item{Label: "no leader:", Value: *s.Plight}, render.Item{Value: "tasks and roles may be stale"})
+		first = append(first, render.Item{Value: "tasks and roles may be stale"})
 	}
 	leader := "unknown"
 	if s.Leader.ID != nil {
 		leader = cmp.Or(render.Text(s.Leader.Name), *s.Leader.ID) + ", term " + render.Text(s.Term)
 	}
-	var problems []render.Item
-	for _, f := range v.problems {
-		problems = append(problems, render.Item{Label: "warning:", Value: f.What})
+	var wrong []render.Item
+	for _, p := range problems.Fold(s.Problems) {
+		if problems.KindOf(p.Code).Scope != problems.Advice { // the table shows that
+			wrong = append(wrong, render.Item{Label: string(p.Severity) + ":", Value: p.What})
+		}
 	}
 	return [][]render.Item{
 		append(first,
@@ -64,7 +66,7 @@ func (v *View) head() [][]render.Item {
 			{Label: "per second", Value: v.rate(v.rates.entries)},
 			{Label: "at", Value: v.at.Format(time.TimeOnly)},
 		},
-		problems,
+		wrong,
 	}
 }
 
@@ -194,7 +196,7 @@ func (v *View) sorted() []api.Member {
 		return *n
 	}
 	order := map[string]func(a, b api.Member) int{
-		"status": func(a, b api.Member) int { return cmp.Compare(judge.Trouble(b), judge.Trouble(a)) },
+		"status": func(a, b api.Member) int { return cmp.Compare(problems.Rank(b), problems.Rank(a)) },
 		"stress": func(a, b api.Member) int { return cmp.Compare(known(b.Stress), known(a.Stress)) },
 		"tasks":  func(a, b api.Member) int { return cmp.Compare(known(b.Tasks.Running), known(a.Tasks.Running)) },
 		"lag":    func(a, b api.Member) int { return cmp.Compare(position(a.Applied), position(b.Applied)) },

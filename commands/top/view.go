@@ -8,13 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"hb/commands/check"
 	"hb/commands/console"
-	"hb/commands/doctor/judge"
 	"hb/commands/live"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/problems/gather"
 )
 
 // SortColumns returns the columns by which members can be sorted.
@@ -46,9 +45,6 @@ type View struct {
 	tasks   []api.TaskRow // submitted last
 	rates   rates
 
-	problems []judge.Finding
-	judged   time.Time // when Fetch last looked for them
-
 	following sync.Once
 	mutex     sync.Mutex // of events, which come by themselves
 	events    []api.Event
@@ -64,7 +60,7 @@ type rates struct{ tasks, entries []float64 }
 
 // Fetch asks for the status, the members and recent tasks, and starts to follow events.
 func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
-	status, err := cl.Status(ctx)
+	found, err := gather.List(ctx, cl, gather.Quick)
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +74,8 @@ func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 			tasks = page
 		}
 	}
-	at := time.Now()
-	problems, rejudged := v.findProblems(ctx, cl, at)
+	at, status := time.Now(), found.Status
+	status.Problems = found.Problems
 	v.following.Do(func() { go v.follow(context.WithoutCancel(ctx), cl) })
 	return func() {
 		if v.status != nil {
@@ -87,28 +83,7 @@ func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 		}
 		v.at, v.status, v.members, v.tasks = at, status, list.Members, tasks.Tasks
 		v.selected = min(v.selected, len(v.sorted())-1)
-		if rejudged {
-			v.problems = problems
-		}
 	}, nil
-}
-
-// judgeEvery is how often the schedules and the queue are searched for problems.
-const judgeEvery = 10 * time.Second
-
-// findProblems returns what hb check and hb web find wrong with tasks and schedules. It reports
-// false if it has not looked.
-func (v *View) findProblems(ctx context.Context, cl *client.Client, now time.Time) ([]judge.Finding, bool) {
-	if v.c.Form != "table" || now.Sub(v.judged) < judgeEvery {
-		return nil, false
-	}
-	v.judged = now
-	all, err := cl.Schedules(ctx)
-	if err != nil {
-		return nil, false
-	}
-	found, err := check.Work(ctx, cl, all.Schedules)
-	return found, err == nil
 }
 
 // follow stores recent events. It drops its error, which the next Fetch reports.

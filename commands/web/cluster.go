@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
 	"time"
 
 	"hb/commands/doctor/judge"
@@ -12,18 +11,18 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/problems"
+	"hb/core/problems/gather"
 )
 
 // source answers the requests of the page.
 type source struct {
-	client  *client.Client
-	version string
+	client *client.Client
 }
 
-// New returns the site that shows the cluster of cl. version is that of this program, and
-// timeout limits each request to the node.
-func New(cl *client.Client, version string, timeout time.Duration) *Site {
-	p := &source{client: cl, version: version}
+// New returns the site that shows the cluster of cl. timeout limits each request to the node.
+func New(cl *client.Client, timeout time.Duration) *Site {
+	p := &source{client: cl}
 	site := &Site{Answers: map[string]Answer{}, Streams: map[string]http.HandlerFunc{"output": p.output}}
 	for name, answer := range map[string]func(context.Context, *http.Request) (any, error){
 		"look": p.look, "load": p.load, "mesh": p.mesh, "tasks": p.tasks, "task": p.task, "work": p.work, "story": p.story,
@@ -49,9 +48,13 @@ type Overview struct {
 // look returns the state of the cluster, and looks for events after the cursor ?since=.
 func (p *source) look(ctx context.Context, r *http.Request) (any, error) {
 	g := Overview{Cursor: cmp.Or(r.FormValue("since"), "0")}
-	var err error
-	if g.Status, err = p.client.Status(ctx); err != nil {
+	list, err := gather.List(ctx, p.client, gather.Quick)
+	if err != nil {
 		return nil, err
+	}
+	g.Status, g.Wrong = list.Status, []judge.Finding{}
+	for _, problem := range problems.Fold(list.Problems) {
+		g.Wrong = append(g.Wrong, judge.FindingOf(problem))
 	}
 	members, err := p.client.Members(ctx)
 	if err != nil {
@@ -66,15 +69,7 @@ func (p *source) look(ctx context.Context, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	found := judge.Cluster(&judge.Facts{Version: p.version, Now: time.Now(), Node: &judge.Node{Status: g.Status, Members: members}})
-	g.Wrong = worstFirst(clusterProblems(found, g.Status, g.Members))
 	return g, nil
-}
-
-// worstFirst sorts findings by severity. It never returns nil.
-func worstFirst(found []judge.Finding) []judge.Finding {
-	slices.SortStableFunc(found, func(a, b judge.Finding) int { return cmp.Compare(a.Severity, b.Severity) }) // bad, warn
-	return append([]judge.Finding{}, found...)
 }
 
 func (p *source) load(ctx context.Context, _ *http.Request) (any, error) {

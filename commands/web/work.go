@@ -3,15 +3,11 @@ package web
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"hb/commands/check"
-	"hb/commands/doctor/judge"
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
@@ -77,11 +73,10 @@ func (p *source) task(ctx context.Context, r *http.Request) (any, error) {
 	return out, nil
 }
 
-// WorkView holds the schedules, and the problems with tasks and schedules.
+// WorkView holds the schedules and the locks.
 type WorkView struct {
 	Schedules []scheduleRow    `json:"schedules"`
 	Locks     []api.LockRecord `json:"locks"`
-	Wrong     []judge.Finding  `json:"wrong"`
 }
 
 // scheduleRow is a schedule in a list.
@@ -104,10 +99,6 @@ func (p *source) work(ctx context.Context, _ *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	problems, err := check.Work(ctx, p.client, all.Schedules)
-	if err != nil {
-		return nil, err
-	}
 	locks, err := p.client.Locks(ctx)
 	if err != nil {
 		return nil, err
@@ -121,55 +112,5 @@ func (p *source) work(ctx context.Context, _ *http.Request) (any, error) {
 		}
 		out.Schedules = append(out.Schedules, row)
 	}
-	wrong := judge.Cluster(&judge.Facts{Node: &judge.Node{Schedules: all}})
-	out.Wrong = worstFirst(slices.Concat(wrong, vacantLocks(out.Locks), problems, p.failed(ctx, time.Now())))
 	return out, nil
-}
-
-const (
-	// failedWithin is how long ago a task may have failed to be named, and failedAsked how
-	// many at most are looked at.
-	failedWithin = time.Hour
-	failedAsked  = 100
-	failedNamed  = 5
-)
-
-// failed reports the tasks that have failed recently, but for those of schedules, whose state
-// is reported.
-func (p *source) failed(ctx context.Context, now time.Time) []judge.Finding {
-	page, err := p.client.TaskPage(ctx, client.TaskQuery{Newest: failedAsked, Status: []string{api.Failed, api.TimedOut, api.Unknown}})
-	if err != nil {
-		return nil
-	}
-	var names []string
-	newest, how := "", " failed"
-	for _, t := range slices.Backward(page.Tasks) {
-		if t.Schedule == nil && t.Ended != nil && now.Sub(*t.Ended) < failedWithin {
-			names, newest = append(names, taskLabel(t.Name, t.ID)), cmp.Or(newest, t.ID)
-			if t.Status == api.Unknown {
-				how = " failed or ended with an unknown result"
-			}
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	what := render.Plural(len(names), "task") + how + " in the last hour: " + strings.Join(names[:min(len(names), failedNamed)], ", ")
-	if more := len(names) - failedNamed; more > 0 {
-		what += fmt.Sprintf(" and %d more", more)
-	}
-	if oldest := page.Tasks[0].Ended; len(page.Tasks) == failedAsked && oldest != nil && now.Sub(*oldest) < failedWithin {
-		what = "at least " + what
-	}
-	remedy := fmt.Sprintf("see its output: hb logs %s; run it again: hb task retry %[1]s", newest)
-	return []judge.Finding{{ID: "task-failed", Severity: judge.Warn, What: what, Remedy: []string{remedy}}}
-}
-
-// taskLabel returns "NAME (ID)", which the page turns into a link. A name that is not one plain
-// word is quoted, so that the page can tell where it begins.
-func taskLabel(name, id string) string {
-	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r == '"' || r == ' ' || !strconv.IsPrint(r) }) {
-		name = strconv.Quote(name)
-	}
-	return name + " (" + id + ")"
 }

@@ -9,22 +9,23 @@ import (
 	"hb/core"
 )
 
-// ConditionForms lists the conditions of GET /v1/wait, for hints.
+// ConditionForms lists the conditions of GET /v1/wait that every node knows. Since hb 0.5 there
+// is also healthy.
 const ConditionForms = "ready, leader, quorum, members=N, voters=N, applied=INDEX or gone=NODE"
 
 // Condition is a state of the cluster that a client can wait for.
 type Condition struct {
-	Kind string // ready, leader, quorum, members, voters, applied or gone
+	Kind string // ready, leader, quorum, healthy, members, voters, applied or gone
 	N    uint64 // for members, voters and applied
 	Node string // a name or an ID, for gone
 }
 
-// ParseCondition parses one of ConditionForms. Its error has core.CodeUsage.
+// ParseCondition parses healthy or one of ConditionForms. Its error has core.CodeUsage.
 func ParseCondition(s string) (Condition, error) {
 	kind, value, hasValue := strings.Cut(s, "=")
 	c, ok := Condition{Kind: kind}, false
 	switch kind {
-	case "ready", "leader", "quorum":
+	case "ready", "leader", "quorum", "healthy":
 		ok = !hasValue
 	case "members", "voters", "applied":
 		n, err := strconv.ParseUint(value, 10, 64)
@@ -33,7 +34,7 @@ func ParseCondition(s string) (Condition, error) {
 		c.Node, ok = value, value != ""
 	}
 	if !ok {
-		return Condition{Kind: kind}, core.Faultf(core.CodeUsage, "%.80q is not a condition", s).WithHint("conditions are %s", ConditionForms)
+		return Condition{Kind: kind}, core.Faultf(core.CodeUsage, "%.80q is not a condition", s).WithHint("conditions are healthy, %s", ConditionForms)
 	}
 	return c, nil
 }

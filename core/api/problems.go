@@ -1,5 +1,56 @@
 package api
 
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// Problems is the shape hb.problems/1: what one node knows to be wrong, the most severe first.
+type Problems struct {
+	Schema   string    `json:"schema"`
+	Problems []Problem `json:"problems"`
+	// Consequences are the further problems that one of Problems explains.
+	Consequences []Problem `json:"consequences"`
+	// Status is the state that was judged.
+	Status *Status `json:"status"`
+}
+
+// All returns the problems and their consequences.
+func (l *Problems) All() []Problem { return slices.Concat(l.Problems, l.Consequences) }
+
+// Problem is one thing that is wrong. Its texts are for people, and may change.
+type Problem struct {
+	Code     string   `json:"code"`     // never changes; see hb-problems(7)
+	Severity Severity `json:"severity"` // critical, warning, note
+	Subject  string   `json:"subject"`  // the name of a member, schedule or lock, or a task's ID; may be empty
+	// Since is when it began, or else when this node first saw it; null: unknown.
+	Since *time.Time `json:"since"`
+	What  string     `json:"what"`
+	Cause string     `json:"cause"` // empty if What says it all
+	// Remedy is what to do, the likeliest first. What follows the first ": " is a command.
+	Remedy []string `json:"remedy"`
+}
+
+// Text returns what is wrong and why, in one line.
+func (p Problem) Text() string { return strings.TrimSuffix(p.What+"; "+p.Cause, "; ") }
+
+// Severity says how much a problem matters.
+type Severity string
+
+// The severities.
+const (
+	Critical Severity = "critical" // the cluster or a service has stopped, or is about to
+	Warning  Severity = "warning"
+	Note     Severity = "note" // it harms nothing yet
+)
+
+// Down says why and since when the log has a member as down.
+type Down struct {
+	Reason string     `json:"reason"` // crash, unsteady, shutdown, restart, overdue, unreachable
+	Since  *time.Time `json:"since"`
+}
+
 // TaskProblems is the shape hb.task-problems/1: what the leader has noticed about failing tasks.
 type TaskProblems struct {
 	Schema   string        `json:"schema"`

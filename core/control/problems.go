@@ -1,12 +1,38 @@
 package control
 
 import (
+	"context"
 	"net/http"
+	"net/url"
 
 	"hb/core/api"
+	"hb/core/client"
+	"hb/core/consensus/ledger"
 	"hb/core/node/tasks"
+	"hb/core/problems"
+	"hb/core/problems/gather"
 	"hb/core/wire"
 )
+
+// Judge is a Backend that knows its machine, and since when problems last.
+type Judge interface {
+	Judge(*problems.Facts) *api.Problems
+}
+
+func (l local) problems(r *http.Request) (any, error) {
+	confirm, err := yesNo(r, "confirm")
+	if err != nil {
+		return nil, err
+	}
+	f, err := gather.Facts(r.Context(), l, map[bool]gather.Mode{false: gather.Quick, true: gather.Confirmed}[confirm])
+	if err != nil {
+		return nil, err
+	}
+	if j, is := l.s.backend.(Judge); is {
+		return j.Judge(f), nil
+	}
+	return problems.Judge(f), nil
+}
 
 // taskProblems lists the members that fail a job, and the tasks that are lost again and again.
 func (s server) taskProblems(r *http.Request) (any, error) {
@@ -19,4 +45,56 @@ func (s server) taskProblems(r *http.Request) (any, error) {
 		out.Problems = append(out.Problems, api.TaskProblem{Kind: p.Kind, Task: p.Task, Node: p.Node, What: p.What})
 	}
 	return out, nil
+}
+
+// Local returns a gather.Node that asks b without a socket.
+func Local(b Backend) gather.Node { return local{server{b}} }
+
+type local struct{ s server }
+
+// get calls a handler whose request has no parameters.
+func get[T any](ctx context.Context, h handler) (*T, error) {
+	v, err := h((&http.Request{URL: &url.URL{}}).WithContext(ctx))
+	answer, _ := v.(T)
+	return &answer, err
+}
+
+func (l local) Status(ctx context.Context) (*Status, error)   { return get[Status](ctx, l.s.status) }
+func (l local) Members(ctx context.Context) (*Members, error) { return get[Members](ctx, l.s.members) }
+func (l local) Locks(ctx context.Context) (*Locks, error)     { return get[Locks](ctx, l.s.locks) }
+
+func (l local) Leader(ctx context.Context, _ bool) (*Leader, error) {
+	return get[Leader](ctx, l.s.leader)
+}
+
+func (l local) TaskProblems(ctx context.Context) (*api.TaskProblems, error) {
+	return get[api.TaskProblems](ctx, l.s.taskProblems)
+}
+
+func (l local) Schedules(ctx context.Context) (*Schedules, error) {
+	v, err := one[tasks.SchedulesView](ctx, l.s, tasks.ListSchedules{})
+	out := &Schedules{}
+	for _, sc := range v.Schedules {
+		out.Schedules = append(out.Schedules, scheduleFor(ctx, sc))
+	}
+	return out, err
+}
+
+func (l local) TaskPage(ctx context.Context, q client.TaskQuery) (*Tasks, error) {
+	page, err := l.s.listTasks(ctx, ledger.Query{Status: q.Status, Schedule: q.Schedule, Until: q.Until.UnixNano(), Limit: 100})
+	return &page, err
+}
+
+// Task omits the elements and the output.
+func (l local) Task(ctx context.Context, word string) (*Task, error) {
+	id, err := parseTask(word)
+	if err != nil {
+		return nil, err
+	}
+	t, err := one[*wire.Task](ctx, l.s, tasks.Get{Task: id})
+	if err != nil {
+		return nil, err
+	}
+	out := taskOf(t, nil, nil)
+	return out, addWaiting(ctx, l.s, t, out)
 }

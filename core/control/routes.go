@@ -251,21 +251,27 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 		return nil, s.explainMissing(r, err)
 	}
 	out := taskOf(forCaller(r.Context(), s.withTails(r.Context(), t)), s.namesIn(r.Context(), t), s.running(r.Context(), t))
-	if t.Held {
-		out.Waiting = text(s.waitsFor(r.Context(), t))
-		out.WaitingCause = core.CauseHeld
-	} else if t.Status == ledger.Queued { // without a leader nobody knows why
-		if v, err := one[*wire.Explained](r.Context(), s, tasks.Explain{Spec: t.Spec, Task: core.TaskID(t.Id)}); err == nil {
-			out.Waiting, out.Candidates = text(v.Waits), explanationOf(v).Candidates
-			out.WaitingCause = core.Cause(v.WaitsCause)
-		}
-	}
+	_ = addWaiting(r.Context(), s, t, out) // without a leader nobody knows why
 	if t.Elements > 0 && !t.Held {
 		if out.Elements, err = s.elements(r.Context(), t); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
+}
+
+// addWaiting adds to out why t waits, if it does.
+func addWaiting(ctx context.Context, s server, t *wire.Task, out *Task) error {
+	if t.Held {
+		out.Waiting, out.WaitingCause = text(s.waitsFor(ctx, t)), core.CauseHeld
+	} else if t.Status == ledger.Queued {
+		v, err := one[*wire.Explained](ctx, s, tasks.Explain{Spec: t.Spec, Task: core.TaskID(t.Id)})
+		if err != nil {
+			return err
+		}
+		out.Waiting, out.WaitingCause, out.Candidates = text(v.Waits), core.Cause(v.WaitsCause), explanationOf(v).Candidates
+	}
+	return nil
 }
 
 // pathTask reads the task's ID; one that cannot be an ID is simply one that
@@ -309,7 +315,7 @@ func (s server) wait(r *http.Request) (any, error) {
 		await.Conditions = append(await.Conditions, c)
 	}
 	if len(await.Conditions) == 0 {
-		return nil, core.Faultf(core.CodeUsage, "there is no condition to wait for").WithHint("conditions are %s", api.ConditionForms)
+		return nil, core.Faultf(core.CodeUsage, "there is no condition to wait for").WithHint("conditions are healthy, %s", api.ConditionForms)
 	}
 	return one[api.Empty](r.Context(), s, await)
 }

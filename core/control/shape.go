@@ -119,6 +119,9 @@ func memberOf(v *status.MemberView) Member {
 		Since:       wallTime(v.Since),
 		Blame:       text(v.Blame),
 		LastContact: wallTime(v.LastContact),
+		Down: known(api.Down{Reason: v.Record.GetReason(), Since: wallTime(v.Record.GetSinceNanos())}, v.Record.GetState() == ledger.Down),
+
+		DefinitionsRefused: ledger.WasRefused(v.Offer),
 	}
 }
 
@@ -172,7 +175,7 @@ func statusOf(v status.View, members status.MembersView) Status {
 	}
 	out.EphemeralMajority, out.Fallbacks = v.Faults.EphemeralMajority, v.Faults.Fallbacks
 	out.ZoneMajority = known(api.ZoneVotes{Zone: v.MajorityZone, Votes: v.MajorityVotes}, v.MajorityZone != "")
-	out.RoundTrip = v.RoundTrip.Seconds()
+	out.RoundTrip, out.WrongClocks = v.RoundTrip.Seconds(), wrongClocksOf(v.Faults.Clocks)
 	setFaults(&out, v.Faults, members)
 	return out
 }

@@ -25,6 +25,7 @@ import (
 	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/problems/monitor"
 	"hb/core/taskfiles"
 )
 
@@ -57,6 +58,7 @@ type daemon struct {
 	damage             *disk.Monitor
 	results            *results.Keeper
 	tasks              *executor.Executor
+	problems           monitor.Monitor
 
 	slack    sharedSlack
 	scraped  net.Listener // of metrics; nil: they are on the socket only
@@ -97,6 +99,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	d.results.Start(d.Manager, calls, d.tasks.Printed())
 	d.network.Start(calls)
 	d.group.Go(d.Manager.Run)
+	d.watchProblems()
 	server, scraped := d.serveClients(), d.serveMetrics()
 	p := newPace()
 	d.group.Go(func() { d.measure(p) })

@@ -70,7 +70,7 @@ func (m Member) runUntilPaused(ctx context.Context, o Options) (paused bool, err
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	hangups, reloads := o.Reload.Wishes, make(chan os.Signal, 1)
-	o.Reload = &Reload{Wishes: reloads, Read: o.Reload.Read}
+	o.Reload = &Reload{Wishes: reloads, Read: o.Reload.Read, Watch: o.Reload.Watch}
 	go func() {
 		for {
 			select {

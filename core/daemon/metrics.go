@@ -52,7 +52,7 @@ func (d *daemon) Figures() []metric.Family {
 		metric.By("hb_files_bytes_total", "Bytes of the files of tasks, from and to other members.", "counter", "direction", []string{"in", "out"}, map[string]uint64{"in": uint64(in), "out": uint64(out)}),
 		metric.Gauge("go_goroutines", "Goroutines of the node.", float64(runtime.NumGoroutine())),
 	}
-	return slices.Concat(d.network.Metrics(), d.writer.Metrics(), families, d.results.Metrics(), memoryFigures(), diskFigures(d.options.Config.Node.Data), processFigures())
+	return slices.Concat(d.network.Metrics(), d.writer.Metrics(), families, d.problems.Metrics(), d.results.Metrics(), memoryFigures(), diskFigures(d.options.Config.Node.Data), processFigures())
 }
 
 // memoryFigures are what the node's memory is made of, as Prometheus' own client for Go has it.

@@ -128,7 +128,7 @@ func (d *daemon) keepStatus(ctx context.Context, said string) {
 		if !ok {
 			return
 		}
-		if line := statusLine(status); line != said {
+		if line := statusLine(status) + d.problems.Headline(); line != said {
 			said = line
 			d.herald.tell("STATUS=" + line)
 		}

@@ -49,6 +49,8 @@ type Reload struct {
 	// Read gives what is configured now, of which the node takes over what it can, and
 	// what to tell the operator of it. With an error everything stays as it was.
 	Read func() (*config.Config, []string, error)
+	// Watch finds changes that have not been read yet. It may be nil.
+	Watch *config.Watch
 }
 
 // Info says how a running node can be reached.

@@ -152,7 +152,6 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.beginLeave(now)
 	}
 	m.bulletins(now)
-	m.watchIsolation(now)
 	return m.out
 }
 

@@ -10,8 +10,7 @@ import (
 
 // notes remembers what has been said once.
 type notes struct {
-	said     map[string]bool
-	isolated core.Instant // when it was last so; 0: not lately
+	said map[string]bool
 	// named says that there are new names; they are looked at from names on.
 	named bool
 	names core.Instant
@@ -78,22 +77,4 @@ func (m *Machine) lookAtNames(now core.Instant) {
 		}
 		return true
 	})
-}
-
-// isolationOver is for how many periods somebody must have been heard until this node says
-// that it is not isolated any more: where packets are lost it hears members now and then.
-const isolationOver = 30
-
-// watchIsolation says when this node begins and ceases to hear nobody.
-func (m *Machine) watchIsolation(now core.Instant) {
-	switch {
-	case m.Isolated():
-		if m.notes.isolated == 0 {
-			m.note(true, "this node is isolated: it hears no other member, and declares none dead until it does")
-		}
-		m.notes.isolated = now
-	case m.notes.isolated != 0 && now.Sub(m.notes.isolated) >= isolationOver*m.period:
-		m.notes.isolated = 0
-		m.note(false, "members have been heard again for %s", core.FormatDuration(isolationOver*m.period))
-	}
 }

@@ -130,6 +130,18 @@ func (h *Histogram) Add(took time.Duration) {
 	h.sum.Add(int64(took))
 }
 
+// Totals returns how many durations were added, how many of them exceed bound, which must be one
+// of the histogram's, and their sum.
+func (h *Histogram) Totals(bound time.Duration) (all, above uint64, sum time.Duration) {
+	for i := range h.counts {
+		n := h.counts[i].Load()
+		if all += n; i > slices.Index(h.bounds, bound) {
+			above += n
+		}
+	}
+	return all, above, time.Duration(h.sum.Load())
+}
+
 // Family is what it has counted.
 func (h *Histogram) Family(name, help string) Family {
 	f := Family{Name: name, Help: help, Kind: "histogram"}

@@ -176,7 +176,6 @@ func (n *Node) settle() {
 
 	n.tellVoters()
 	n.noteAlone()
-	n.status.LogNoLeader()
 	n.fitness.Advance()
 	n.status.Advance()
 	n.tellPeers() // after fitness, whose verdicts it passes on

@@ -176,7 +176,6 @@ func (n *Node) unreachable(f membership.Unreachable) {
 		kind = "member-" + f.Row.Status.String()
 	}
 	n.status.Emit(kind, f.Row.Name, f.Why)
-	n.status.Headline(Record{Wall: n.view.Wall(), Kind: kind, Subject: f.Row.Name, Detail: f.Why})
 }
 
 // heard follows what a heartbeat says of the log. The log asks those who have more for it:

@@ -59,7 +59,7 @@ const (
 
 var reasonNames = [...]string{
 	ReasonSilent:  "no answer, neither directly nor through others",
-	ReasonRefused: "connection refused: the machine is up, but hb is not running",
+	ReasonRefused: "connection refused: hb was not running there",
 	ReasonHearsay: "another member's table said so",
 	ReasonMissed:  "its heartbeats stopped coming, and it does not answer",
 }

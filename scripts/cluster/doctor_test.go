@@ -13,12 +13,14 @@ func (n *node) findings(t *testing.T, args ...string) map[string]string {
 	found := map[string]string{}
 	for line := range strings.Lines(r.out) {
 		id, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		found[id] = rest
+		if !strings.HasPrefix(rest, "note\t") {
+			found[id] = rest
+		}
 	}
 	if r.err != "" || r.code != min(1, len(found)) {
 		t.Errorf("hb doctor %q: exit %d, %q", args, r.code, r.err)
 	}
-	for _, machine := range []string{"disk-slow", "udp-overflow", "listen-overflow", "stress", "member-stress", "no-cgroups", "no-limits"} {
+	for _, machine := range []string{"disk-slow", "node-starved", "udp-overflow", "listen-overflow", "stress", "member-stress", "no-cgroups", "no-limits"} {
 		delete(found, machine) // the machine that runs the tests
 	}
 	return found

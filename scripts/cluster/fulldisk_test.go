@@ -89,7 +89,7 @@ func TestALeaderWhoseDiskIsFullYieldsAndGoesOnByItselfWhenThereIsRoom(t *testing
 	})
 	c.eventually("others warn of it", time.Minute, func() bool {
 		r := c.hb(other, "check")
-		return r.code == 1 && strings.Contains(r.out, "members that cannot start tasks (hb doctor there says why): "+full.Name+";")
+		return r.code == 1 && strings.Contains(r.out, full.Name+" takes no new tasks;")
 	})
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)

@@ -166,7 +166,7 @@ func (a *apiTour) tasks() {
 	for _, spec := range []string{`{"name":"sh","args":["echo a; exit 1"],"retries":1}`, `{"name":"sh","args":["true"],"array":2}`, `{"name":"sh","args":["true"],"all":true}`} {
 		id := fmt.Sprint(a.call("POST /v1/tasks "+spec, "")["task"])
 		a.calls(id, "GET /v1/tasks/{id}", "GET /v1/tasks/{id}/wait", "GET /v1/tasks/{id}/output", "GET /v1/tasks/{id}/ended",
-			"POST /v1/explain "+spec, "GET /v1/task-problems", "POST /v1/tasks/{id}/retry", "GET /v1/tasks", "POST /v1/tasks/{id}/delete", "GET /v1/tasks/{id}")
+			"POST /v1/explain "+spec, "GET /v1/problems", "GET /v1/task-problems", "POST /v1/tasks/{id}/retry", "GET /v1/tasks", "POST /v1/tasks/{id}/delete", "GET /v1/tasks/{id}")
 	}
 	waiting := fmt.Sprint(a.call(`POST /v1/tasks {"name":"sh","args":["true"],"at":"`+time.Now().Add(time.Hour).Format(time.RFC3339)+`"}`, "")["task"])
 	a.calls(waiting, "GET /v1/tasks/{id}", "POST /v1/tasks/{id}/cancel", "GET /v1/tasks/defined")

@@ -44,7 +44,7 @@ func TestAMishapOnAMachineIsToldAndMended(t *testing.T) {
 	// Nobody works under the name of another.
 	web3.sh("sed 's/^.node.$/[node]\\nname = \"web1\"/' /tmp/right >/etc/hb/hb.toml && systemctl start hb")
 	web1.until("hb doctor --wrong -o plain | grep -P '^member-name\\t.*10.0.0.3:7117 has the name of another: web1'")
-	web1.want("hb status", "has the name of another member: web1 at 10.0.0.3:7117")
+	web1.want("hb status", "10.0.0.3:7117 has the name of another: web1")
 	web3.sh("cp /tmp/right /etc/hb/hb.toml && systemctl restart hb && hb wait ready")
 	web3.want("hb run --on web3 who", "hb")
 
@@ -58,6 +58,6 @@ func TestAMishapOnAMachineIsToldAndMended(t *testing.T) {
 	web3.until("hb join --replace " + token)
 	web3.sh("hb wait ready members=3 --timeout 60s")
 	web3.want("hb run --on web3 who", "hb")
-	web1.until("! hb status | grep 'why\\|but'")
+	web1.until("! hb status | grep '^warning\\|^critical'")
 	web3.want("journalctl -u hb -o cat | grep -c 'this node is isolated' || true", "0")
 }

@@ -10,7 +10,7 @@ func floors() [][]string {
 		2: {"node"},
 		3: {
 			"api", "client", "control", "config", "enroll", "proc", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
-			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "retention", "linux",
+			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "retention", "linux", "problems",
 		},
 		4: {"daemon", "sim", "taskfiles"},
 	}
@@ -58,6 +58,10 @@ func allowedSideways() []sideways {
 		{parts, base + " node/part", "a part sees the base packages, and no other part"},
 
 		{"tasks/runnerd", "proc", "it ends what tasks have started"},
+		{"problems", "api", "it judges those types, which nodes of all versions send"},
+		{"problems/gather", "problems api client", "it asks a node for the facts"},
+		{"problems/monitor", "problems problems/gather api config", "it judges a running node, and watches its configuration"},
+		{"control", "problems problems/gather", "it serves the list"},
 		{"retention", "consensus/history", "it deletes records, and asks whose an output is"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},
 		{"consensus/recovery", "files/blobs", "a backup has the files of tasks"},
@@ -76,9 +80,9 @@ func allowedSideways() []sideways {
 		{"commands/follow", output + " commands/holdd", "it prints, and asks for the terminal"},
 		{"commands/schedule", output + " commands/cmdline commands/follow", "its files have the flags of tasks"},
 		{"commands/simulate", output + " commands/chart", "it prints and plots"},
-		{"commands/check", "commands/render commands/doctor/judge", "it shares limits with hb doctor"},
+		{"commands/check", "commands/render", "it prints"},
 		{"commands/probe", output + " commands/doctor", "it samples members as hb doctor does"},
-		{"commands/top", output + " commands/live commands/check commands/doctor/judge", "it is a live view, with the findings of hb check"},
-		{"commands/web", "commands/render commands/check commands/probe commands/doctor/judge", "it shows their findings"},
+		{"commands/top", output + " commands/live", "it is a live view"},
+		{"commands/web", "commands/render commands/probe commands/doctor/judge", "it shows their findings"},
 	}
 }

@@ -1,6 +1,8 @@
 // Package judge says what is wrong with a machine or its network, and how to mend
 // it, from facts that were gathered before (hb/commands/doctor gathers them).
 //
+// The cluster is judged by hb/core/problems, whose list this package only presents.
+//
 // It is pure: the same Facts give the same Findings, in the same order. So every
 // finding there is has a row in a test, also those that are hard to bring about.
 //

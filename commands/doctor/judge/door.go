@@ -36,7 +36,7 @@ func (f *Facts) lan() (found []Finding) {
 			clusters = append(clusters, n.Cluster)
 		}
 	}
-	if l.Own && !own && !f.inboundDropped() {
+	if l.Own && !own && !f.inboundDropped() && !f.stalls() && !f.closed() {
 		found = append(found, warn("beacons", "this machine's own node does not receive broadcasts from the local network").
 			because("other machines cannot find it by broadcast").mend(f.Firewall.let()...))
 	}
@@ -157,8 +157,12 @@ func (f *Facts) heard(d Door) Finding {
 			because("the machine itself answers, so the network works").
 			mend("on that machine, run hb doctor: the node does not run, or listens on another address (node.bind)", "if it uses another port, name it: HOST:PORT"+orSeed(d))
 	case "filtered":
+		if d.UDP == "answers" {
+			return bad(id+"-filtered", "%s answers by UDP, but not by TCP", who).because("the machine is on, and only TCP is dropped, there or here").
+				mend(there(host(d.Addr), "TCP 7117"))
+		}
 		return bad(id+"-filtered", "%s does not answer: the machine is off, or a firewall drops the packets", who).
-			because("there was no answer by TCP%s", udpWords(d)).
+			because("there was no answer by TCP%s", map[string]string{"silent": ", and none by UDP"}[d.UDP]).
 			mend(there(host(d.Addr), "TCP 7117 and UDP 7117-7118"), "ping "+host(d.Addr)+" shows whether it is on")
 	case "unreachable":
 		return bad(id+"-unreachable", "%s cannot be reached: %s", who, d.Detail).mend("ip route get " + host(d.Addr) + " shows the route; the address may be wrong, or a gateway or firewall refuses")
@@ -183,15 +187,6 @@ func (f *Facts) heard(d Door) Finding {
 	return ok(id, "%s answers%s", who, map[bool]string{true: " by TCP and UDP"}[d.UDP == "answers"])
 }
 
-func udpWords(d Door) string {
-	switch d.UDP {
-	case "answers":
-		return ", but one by UDP: the machine is on, and only TCP is dropped"
-	case "silent":
-		return ", and none by UDP"
-	}
-	return ""
-}
 
 func orSeed(d Door) string {
 	if d.Seed {

@@ -229,9 +229,9 @@ type Token struct {
 
 // Node is what the running node says.
 type Node struct {
-	Status    *api.Status
-	Members   *api.Members
-	Schedules *api.Schedules
+	Status                 *api.Status
+	Members                *api.Members
+	Problems, Consequences []api.Problem
 	// Probes say how each of the others answers, by ID; Mesh who hears whom, where
 	// somebody did not.
 	Probes map[string]api.Probe

@@ -2,7 +2,7 @@ package judge
 
 import (
 	"fmt"
-	"slices"
+	"time"
 )
 
 // Severity says how much a finding matters.
@@ -11,6 +11,7 @@ type Severity string
 // The severities.
 const (
 	OK   Severity = "ok"
+	Note Severity = "note" // changes no exit code
 	Warn Severity = "warn"
 	Bad  Severity = "bad"
 )
@@ -27,6 +28,9 @@ type Finding struct {
 	Why  string `json:"why"`
 	// Remedy is what can be done, a command or a sentence each.
 	Remedy []string `json:"remedy"`
+	// Subject and Since are set for a problem from the node's list.
+	Subject string     `json:"subject,omitempty"`
+	Since   *time.Time `json:"since,omitempty"`
 }
 
 func ok(id, format string, args ...any) Finding {
@@ -66,22 +70,14 @@ func Wrong(all []Finding) (warns, bads int) {
 	return warns, bads
 }
 
-// Cluster gives what is not well in the cluster, as far as the node tells it.
-func Cluster(f *Facts) (wrong []Finding) {
-	for _, check := range []func(*Facts) []Finding{(*Facts).health, (*Facts).members, (*Facts).versions, (*Facts).schedules} {
-		wrong = append(wrong, check(f)...)
-	}
-	return slices.DeleteFunc(wrong, func(found Finding) bool { return found.Severity == OK })
-}
-
 // Judge gives all findings, in the order in which people would look: this machine
 // first, then its network, then the cluster.
 func Judge(f *Facts) (all []Finding) {
 	for _, check := range []func(*Facts) []Finding{
 		(*Facts).config, (*Facts).data, (*Facts).disk, (*Facts).credentials, (*Facts).orphans, (*Facts).socket, (*Facts).limits, (*Facts).platform, (*Facts).cgroups, (*Facts).controllers, (*Facts).memory,
 		(*Facts).links, (*Facts).ports, (*Facts).advertise, (*Facts).inbound, (*Facts).lost, (*Facts).conntrack,
-		(*Facts).unable, (*Facts).risks, (*Facts).sentFiles, (*Facts).owners, (*Facts).queue, (*Facts).lan, (*Facts).seeds, (*Facts).token, (*Facts).clock,
-		(*Facts).health, (*Facts).members, (*Facts).duplicates, (*Facts).reach, (*Facts).versions, (*Facts).schedules,
+		(*Facts).unable, (*Facts).risks, (*Facts).sentFiles, (*Facts).owners, (*Facts).lan, (*Facts).seeds, (*Facts).token, (*Facts).clock,
+		(*Facts).duplicates, (*Facts).reach, (*Facts).versions,
 	} {
 		for _, finding := range check(f) {
 			if finding.Severity != OK && len(finding.Remedy) == 0 {
@@ -90,5 +86,5 @@ func Judge(f *Facts) (all []Finding) {
 			all = append(all, finding)
 		}
 	}
-	return all
+	return append(all, f.problems(all)...)
 }

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/control"
 	"hb/core/enroll"
+	"hb/core/problems"
 	"hb/core/trust/pki"
 )
 
@@ -62,6 +64,26 @@ func well() *Facts {
 	}
 }
 
+// findings adds the list that the node would make to f, and judges it.
+func findings(f *Facts) []Finding {
+	if n := f.Node; f.answers() && n.Members != nil && n.Problems == nil {
+		n.Status.Uptime = 3600
+		list := problems.Judge(&problems.Facts{Now: f.Now, Status: n.Status, Members: n.Members.Members})
+		n.Problems, n.Consequences = list.Problems, list.Consequences
+	}
+	return Judge(f)
+}
+
+func TestAJobsProblemIsANoteAndAStalledNodeBlamesNoFirewall(t *testing.T) {
+	f := well()
+	f.LAN.Nodes, f.Node.Probes["2"] = f.LAN.Nodes[1:], control.Probe{}
+	f.Node.Problems = []api.Problem{{Code: "lock-vacant", Severity: api.Critical}, {Code: "node-starved", Severity: api.Warning}}
+	got := slices.DeleteFunc(Judge(f), func(f Finding) bool { return f.Severity == OK })
+	if len(got) != 2 || got[0].Severity != Note || got[1].Severity != Warn {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func door(addr string, cluster core.ClusterID, name string, ahead time.Duration) Door {
 	return Door{Addr: addr, Name: name, TCP: "open", Seen: &enroll.Seen{
 		Server: pki.Identity{Cluster: cluster, Name: name}, Timed: true, Ahead: ahead, Doubt: time.Millisecond, Program: "0.1.0",
@@ -82,7 +104,7 @@ func stranger() *Facts {
 
 func TestWhatIsWellIsSaidToBe(t *testing.T) {
 	for _, f := range []*Facts{well(), stranger(), {}} {
-		for _, got := range Judge(f) {
+		for _, got := range findings(f) {
 			if got.Severity != OK || len(got.Remedy) > 0 || got.What == "" {
 				t.Errorf("%+v", got)
 			}
@@ -191,7 +213,7 @@ var wrong = []row{
 	{"clusters", Warn, "2 clusters answer", "HOST:PORT", func(f *Facts) { f.LAN.Nodes[1].Cluster = "cd000000" }, true},
 	{"host-name", Bad, "cannot be resolved", "getent", func(f *Facts) { f.connection("unknown") }, true},
 	{"host-refused", Bad, "b (10.0.0.2:7117) refuses connections", "hb doctor", func(f *Facts) { f.connection("refused") }, true},
-	{"host-filtered", Bad, "a firewall drops the packets", "TCP 7117", func(f *Facts) { f.connection("filtered") }, true},
+	{"host-filtered", Bad, "answers by UDP, but not by TCP", "TCP 7117", func(f *Facts) { f.connection("filtered") }, true},
 	{"host-unreachable", Bad, "cannot be reached", "ip route get 10.0.0.2", func(f *Facts) { f.connection("unreachable") }, true},
 	{"seed-refused", Bad, "refuses connections", "cluster.seeds", func(f *Facts) { f.connection("refused"); f.Doors[0].Named, f.Doors[0].Seed = false, true }, true},
 	{"seed-name", Bad, "cannot be resolved", "getent", func(f *Facts) { f.connection("unknown"); f.Doors[0].Named, f.Doors[0].Seed = false, true }, true},
@@ -219,12 +241,12 @@ var wrong = []row{
 	{"clock", Bad, "the clock of c is 1h ahead of that of this machine", "on c", func(f *Facts) { f.Doors[1].Seen.Ahead = time.Hour }, false},
 
 	{"node-fault", Bad, "does not report its status", "journalctl", func(f *Facts) { f.Node = &Node{Fault: "internal"} }, false},
-	{"not-in", Bad, "not in a cluster yet", "cluster.seeds", func(f *Facts) { f.Node.Status.Cluster.ID = nil }, false},
-	{"isolated", Bad, "any of the other 2 members: b, c", "nft insert", func(f *Facts) { f.Node.Status.Health = "isolated" }, false},
+	{"not-in", Bad, "in no cluster yet", "cluster.seeds", func(f *Facts) { f.Node.Status.Cluster.ID = nil }, false},
+	{"isolated", Bad, "none of the other 2 members", "nft insert", func(f *Facts) { f.Node.Status.Health = "isolated" }, false},
 	{"no-quorum", Bad, "of the 3 voters 2 are needed", "start b", func(f *Facts) {
 		f.Node.Status.Health, f.Node.Status.Plight, f.Node.Status.ToDo = "no-quorum", new("of the 3 voters 2 are needed"), new("start b")
 	}, false},
-	{"stress", Warn, "stress 950", "hb drain", func(f *Facts) { f.Node.Status.Stress = 950 }, false},
+	{"stress", Warn, "stress 950", "hb drain", func(f *Facts) { f.Node.Members.Members[0].Stress = new(950) }, false},
 	{"member-name", Warn, "the member at 10.0.0.3:7117 has the name of another: b", "set name under [node]", func(f *Facts) {
 		all := f.Node.Members.Members
 		all[1].Agreed, all[2].Agreed, all[2].Name = new("up"), new("down"), "b"
@@ -234,9 +256,9 @@ var wrong = []row{
 		f.probed(false, true)
 		f.Node.Members.Members[1].Status = "dead"
 	}, false},
-	{"member-dead", Warn, "dead: b, c, d", "for each that is gone for good: hb forget b, hb forget c, hb forget d", func(f *Facts) {
+	{"member-dead", Warn, "dead: b (and 3 more: c", "hb forget b", func(f *Facts) {
 		f.Node.Status.Voters, f.Node.Probes = f.Node.Status.Voters[:1], nil
-		f.Node.Members.Members = append(f.Node.Members.Members, control.Member{ID: "4", Name: "d"})
+		f.Node.Members.Members = append(f.Node.Members.Members, control.Member{ID: "4", Name: "d"}, control.Member{ID: "5", Name: "e"})
 		for i := range f.Node.Members.Members[1:] {
 			f.Node.Members.Members[i+1].Status = "dead"
 		}
@@ -245,11 +267,11 @@ var wrong = []row{
 		f.Node.Members.Members[2].Status = "dead"
 		f.Doors[1].Seed, f.Doors[1].TCP, f.Doors[1].Seen = true, "refused", nil
 	}, false},
-	{"member-suspect", Warn, "suspected of having failed: c (b: no ack)", "--mesh", func(f *Facts) {
+	{"member-suspect", Warn, "suspect: c", "--mesh", func(f *Facts) {
 		f.Node.Members.Members[2].Status, f.Node.Members.Members[2].Blame = "suspect", new("b: no ack")
 	}, false},
-	{"member-unfit", Warn, "could not start them: c", "takes no tasks", func(f *Facts) { f.Node.Members.Members[2].Tasks.Slots = new(0) }, false},
-	{"member-stress", Warn, "overloaded: c", "hb drain", func(f *Facts) { f.Node.Members.Members[2].Stress = new(990) }, false},
+	{"member-unfit", Warn, "c takes no new tasks", "on c: hb status", func(f *Facts) { f.Node.Members.Members[2].Tasks.Slots = new(0) }, false},
+	{"member-stress", Warn, "c is busy", "hb drain", func(f *Facts) { f.Node.Members.Members[2].Stress = new(990) }, false},
 	{"udp", Bad, "b answers by TCP, but not by UDP", "on b: hb doctor", func(f *Facts) { f.probed(false, true) }, false},
 	{"udp", Bad, "b answers by TCP, but not by UDP", "nft insert", func(f *Facts) { f.probed(false, true); *f.Node.Mesh.Pairs[1].Arrives = false }, false},
 	{"tcp", Bad, "b answers by UDP, but not by TCP", "TCP 7117", func(f *Facts) { f.probed(true, false) }, false},
@@ -301,7 +323,7 @@ var wrong = []row{
 	{"node-old", Warn, "the node runs hb 0.0.9", "restart", func(f *Facts) { f.Node.Status.Version = "0.0.9" }, false},
 	{"versions", Warn, "b (hb 0.0.9)", "one after the other", func(f *Facts) { f.Node.Members.Members[1].Version = new("0.0.9") }, false},
 	{"schedule-days", Warn, "backup (0 5 */2 * mon)", "hb schedule add", func(f *Facts) {
-		f.Node.Schedules = &control.Schedules{Schedules: []control.Schedule{{Name: "backup", Cron: new("0 5 */2 * mon")}, {Name: "vanish"}, {Name: "x", Cron: new("@daily"), Cronie: true}}}
+		f.Node.Problems = problems.Judge(&problems.Facts{Status: f.Node.Status, Schedules: []control.Schedule{{Name: "backup", Cron: new("0 5 */2 * mon")}, {Name: "vanish"}, {Name: "x", Cron: new("@daily"), Cronie: true}}}).Problems
 	}, false},
 	{"versions", Warn, "b (hb 0.0.9)", "one after the other", func(f *Facts) { f.Doors[0].Seen.Program = "0.0.9" }, true},
 }
@@ -343,7 +365,7 @@ func TestWhatIsWrongIsFoundAloneAndHasARemedy(t *testing.T) {
 			}
 			x.change(f)
 			var found []Finding
-			for _, got := range Judge(f) {
+			for _, got := range findings(f) {
 				if got.Severity != OK {
 					found = append(found, got)
 				}
@@ -374,8 +396,8 @@ func TestNobodyIsToldToForgetWhereNothingCanBeAgreedOn(t *testing.T) {
 	}
 	f.Node.Status.Health, f.Node.Status.Plight, f.Node.Status.ToDo = "no-quorum", new("of the 3 voters 2 are needed"), new("start b")
 	dead := false
-	for _, got := range Judge(f) {
-		dead = dead || got.ID == "member-dead" && got.What == "dead: b, c"
+	for _, got := range findings(f) {
+		dead = dead || got.ID == "member-dead" && got.What == "dead: c"
 		if strings.Contains(strings.Join(got.Remedy, "\n"), "hb forget") {
 			t.Errorf("%+v", got)
 		}
@@ -390,7 +412,7 @@ func TestAnotherUsersNodeIsNoFaultOfThisUsers(t *testing.T) {
 	f.Root, f.User, f.Credentials = false, "alice", nil
 	f.Config.Closed, f.Data = true, &Data{Dir: "/var/lib/hb", Exists: true, Owner: "root", Closed: true}
 	told := map[string]Finding{}
-	for _, got := range Judge(f) {
+	for _, got := range findings(f) {
 		if told[got.ID] = got; got.Severity != OK {
 			t.Errorf("%+v", got)
 		}
@@ -401,14 +423,14 @@ func TestAnotherUsersNodeIsNoFaultOfThisUsers(t *testing.T) {
 		}
 	}
 	f.Sockets[0].State, f.Node = "denied", nil // nor may this user ask it
-	for _, got := range Judge(f) {
-		if got.Severity != OK || got.ID == "socket-denied" && !strings.Contains(got.What, "belongs to another user and does not let alice in") {
+	for _, got := range findings(f) {
+		if got.Severity != OK && got.ID != "socket-denied" || got.ID == "socket-denied" && (got.Severity != Note || !strings.Contains(got.What, "does not let alice in")) {
 			t.Errorf("%+v", got)
 		}
 	}
 	f.Owner, f.Config, f.Data = "bob", &Config{}, nil
-	for _, got := range Judge(f) {
-		if got.Severity != OK || got.ID == "config" && !strings.Contains(got.What, "belongs to bob") {
+	for _, got := range findings(f) {
+		if got.Severity != OK && got.Severity != Note || got.ID == "config" && !strings.Contains(got.What, "belongs to bob") {
 			t.Errorf("%+v", got)
 		}
 	}

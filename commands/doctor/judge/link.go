@@ -17,7 +17,8 @@ func (f *Facts) linkFaults(m api.Member, p api.Probe) (found []Finding) {
 			mend("ip link shows the MTU here and on "+m.Name+"; compare it with that of each switch, bridge and tunnel in between",
 				fmt.Sprintf("raise it there to %d or more, or lower the MTU of both machines to that of the path", api.LargePacket)))
 	}
-	if p.Pings.Lossy() || p.Out.Lossy() || p.Back.Lossy() {
+	// If both directions pass all packets, failed pings were answered late, and not lost.
+	if p.Pings.Lossy() && (p.Out == nil || p.Back == nil || p.Out.Received < p.Out.Sent || p.Back.Received < p.Back.Sent) || p.Out.Lossy() || p.Back.Lossy() {
 		found = append(found, warn("loss", "packet loss on the link to %s: %s", m.Name, losses(p)).
 			because("loss slows the log and tasks down, and makes members suspect each other").
 			mend("hb probe --mesh -c 5 shows which links lose packets; check cables, Wi-Fi and load there (ip -s link)"))

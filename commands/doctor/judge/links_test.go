@@ -14,7 +14,7 @@ func TestACableThatIsOutIsToldAsThatAndNothingElseIsBlamed(t *testing.T) {
 	f.Doors[0].Seed, f.Doors[0].Seen, f.Doors[0].TCP = true, nil, "unreachable"
 	f.Doors[1].Seed, f.Doors[1].Seen, f.Doors[1].TCP = true, nil, "filtered"
 	told := map[string]int{}
-	for _, found := range Judge(f) {
+	for _, found := range findings(f) {
 		if found.Severity == OK {
 			continue
 		}

@@ -3,11 +3,14 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"hb/core"
+	"hb/core/api"
+	"hb/core/problems"
 	"hb/core/tasks/runnerd"
 	"hb/core/text/hostlist"
 	"hb/core/trust/pki"
@@ -43,6 +46,8 @@ func (f *Facts) config() []Finding {
 			first = first.mend(fmt.Sprintf("hb config check shows %d more faults", more))
 		}
 		return []Finding{first.mend("correct that line; when hb config check prints nothing more: " + then)}
+	case f.Node != nil && slices.ContainsFunc(f.Node.Problems, func(p api.Problem) bool { return strings.HasPrefix(p.Code, "config") }):
+		return nil // the node does not use what the file says
 	case c.Path == "":
 		return []Finding{ok("config", "there is no configuration file: the defaults apply")}
 	}
@@ -82,10 +87,10 @@ func (f *Facts) disk() (found []Finding) {
 	case d.Inodes < inodesBad:
 		found = append(found, bad("disk-full", "the file system of %s has inodes for only %d more files", d.Dir, d.Inodes).
 			because("a node that cannot write to its log accepts no changes").mend("delete files; this shows how many there may be: df -i "+d.Dir))
-	case d.Free < RoomBad:
+	case d.Free < problems.RoomBad:
 		found = append(found, bad("disk-full", "the disk of %s has %s left", d.Dir, size(d.Free)).
 			because("a node that cannot write to its log accepts no changes").mend(d.largest()))
-	case d.Free < RoomWarn:
+	case d.Free < problems.RoomWarn:
 		found = append(found, warn("disk-full", "the disk of %s has %s left", d.Dir, size(d.Free)).mend(d.largest()))
 	}
 	switch {
@@ -130,9 +135,9 @@ func (f *Facts) credentials() []Finding {
 	case c.Fault != "":
 		return []Finding{bad("credentials", "%s", c.Fault).mend(cmp.Or(c.Hint, "hb join TOKEN, with a token that hb token create prints on a member"))}
 	}
-	if left := c.End.Sub(f.Now); left < EndsWarn {
+	if left := c.End.Sub(f.Now); left < problems.EndsWarn {
 		grade := warn
-		if left < EndsBad {
+		if left < problems.EndsBad {
 			grade = bad
 		}
 		return []Finding{grade("credentials-end", "this node's certificate expires in %s", days(left)).
@@ -173,12 +178,12 @@ func (f *Facts) socket() []Finding {
 			return []Finding{bad("node-hangs", "the node at %s does not answer: %s", s.Path, s.Detail).
 				mend(f.nodeLog()+" may say why", f.restart())}
 		case "denied":
+			finding := warn("socket-denied", "the socket %s does not let %s in", s.Path, f.User).
+				because("what the node itself knows was not checked").mend("sudo hb doctor", cmp.Or(s.Hint, "or join the group that owns the socket"))
 			if f.anothers() {
-				return []Finding{ok("socket-denied", "the node on %s belongs to another user and does not let %s in, so what it knows was not checked: %s",
-					s.Path, f.User, cmp.Or(s.Hint, "sudo hb doctor checks more"))}
+				finding.Severity = Note
 			}
-			return []Finding{warn("socket-denied", "the socket %s does not let %s in", s.Path, f.User).
-				because("what the node itself knows was not checked").mend("sudo hb doctor", cmp.Or(s.Hint, "or join the group that owns the socket"))}
+			return []Finding{finding}
 		}
 	}
 	member := f.Credentials != nil && !f.Credentials.None && f.Credentials.Fault == ""
@@ -229,7 +234,7 @@ func (f *Facts) limits() []Finding {
 		return []Finding{warn("file-limit", "the node may open %d files", p.MostFiles).
 			because("each task, each client and each other member needs some").
 			mend(f.raiseFileLimit())}
-	case p.Files > p.MostFiles*FilesWarn/100:
+	case p.Files > p.MostFiles*problems.FilesWarn/100:
 		return []Finding{warn("file-limit", "the node has %d of %d files open", p.Files, p.MostFiles).
 			mend(f.raiseFileLimit(), fmt.Sprintf("ls -l /proc/%d/fd shows what they are", p.PID))}
 	}

@@ -11,7 +11,7 @@ import (
 
 // reach judges by probes how the others answer.
 func (f *Facts) reach() (found []Finding) {
-	if !f.answers() || f.Node.Members == nil || len(f.Node.Probes) == 0 {
+	if !f.answers() || f.Node.Members == nil || len(f.Node.Probes) == 0 || f.stalls() {
 		return nil
 	}
 	sharers := f.sharers()

@@ -17,7 +17,7 @@ func TestRemediesDoNotNeedAServiceThatIsNotThere(t *testing.T) {
 		}
 		x.change(f)
 		f.NoUnit = true
-		for _, got := range Judge(f) {
+		for _, got := range findings(f) {
 			for _, line := range got.Remedy {
 				if service.MatchString(line) && !forOthers.MatchString(line) {
 					t.Errorf("%s: %s", got.ID, line)

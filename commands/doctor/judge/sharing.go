@@ -39,14 +39,6 @@ func (f *Facts) sentFiles() (found []Finding) {
 	return found
 }
 
-func (f *Facts) queue() []Finding {
-	if f.Node == nil || f.Node.Status == nil || f.Node.Status.QueueFull == "" {
-		return nil
-	}
-	return []Finding{warn("queue-full", "%s", f.Node.Status.QueueFull).
-		because("only users who have few open tasks, schedules and administrators can still submit").
-		mend("wait until tasks have ended, or: hb tasks cancel --by USER")}
-}
 
 // owners recommends owners_only where several users submit, or only some members have it.
 func (f *Facts) owners() []Finding {

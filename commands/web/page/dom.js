@@ -53,16 +53,16 @@ export function rows(list, items, key, make) {
 
 const taskID = '[0-9a-v]{26}(?:\\.\\d+)?'
 const quoted = /"(?:[^"\\]|\\.)*"/.source
-const named = new RegExp(`(${quoted}|\\S+) \\((${taskID})\\)|\\b(task) (${taskID})(?=:)|\\b(${taskID})\\b`, 'g')
+const named = new RegExp(`(${quoted}|\\S+) \\((${taskID})\\)|\\b(${taskID})\\b`, 'g')
 
-// linked gives text in which tasks are links: "NAME (ID)" and "task ID:" by their first
+// linked gives text in which tasks are links: "NAME (ID)" by its first
 // word or quoted name, other IDs as they are, since they belong to commands.
 export function linked(text) {
   const parts = []
   let end = 0
   for (const found of String(text).matchAll(named)) {
-    const [all, name, of, task, id, bare] = found
-    parts.push(plain(text.slice(end, found.index)), el('a', { href: `#task=${of ?? id ?? bare}`, class: bare ? 'in id' : 'in' }, name ?? task ?? bare))
+    const [all, name, of, bare] = found
+    parts.push(plain(text.slice(end, found.index)), el('a', { href: `#task=${of ?? bare}`, class: bare ? 'in id' : 'in' }, name ?? bare))
     end = found.index + all.length
   }
   return [...parts, plain(text.slice(end))]

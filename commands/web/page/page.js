@@ -14,7 +14,7 @@ import { clock, many } from './words.js'
 const id = (name) => document.getElementById(name)
 
 // seen is what the page knows.
-const seen = { look: null, load: { times: [], queued: [], members: [] }, work: { schedules: [], locks: [], wrong: [] }, story: { events: [] }, tasks: [], fault: null, at: null }
+const seen = { look: null, load: { times: [], queued: [], members: [] }, work: { schedules: [], locks: [] }, story: { events: [] }, tasks: [], fault: null, at: null }
 let choice = 'by job', limit = 50
 let range = null // of the timeline, once the user has chosen one
 
@@ -23,7 +23,7 @@ const perJob = 8
 
 // trouble is all that is wrong: first that nothing is known, then what the node says.
 function trouble() {
-  const found = [...(seen.look?.wrong ?? []), ...(seen.look ? seen.work.wrong : [])].sort((a, b) => (a.severity > b.severity) - (a.severity < b.severity))
+  const found = seen.look?.wrong ?? []
   if (!seen.fault) return found
   const old = seen.at ? `What follows is from ${clock(seen.at)}.` : ''
   return [{ id: 'fault', severity: 'bad', what: seen.fault.message, why: old, remedy: seen.fault.hint ? [seen.fault.hint] : [] }, ...found]
@@ -89,11 +89,12 @@ function show() {
 
 function showNow() {
   due = false
-  const wrong = trouble()
+  const found = trouble()
+  const wrong = found.filter((f) => f.severity !== 'note')
   const state = seen.fault ? (seen.fault.status === 403 ? 'closed' : 'no answer') : wrong.length ? `${many(wrong.length, 'thing')} to look at` : 'all is well'
   say(id('state'), state)
   set(id('state'), 'class', wrong.some((f) => f.severity === 'bad') ? 'bad' : wrong.length ? 'warn' : 'well')
-  showWrong(id('wrong'), wrong)
+  showWrong(id('wrong'), found)
   set(id('all'), 'hidden', false)
   set(id('figures'), 'hidden', !seen.look)
   set(id('parts'), 'hidden', !seen.look)

@@ -68,6 +68,6 @@ function wrongRow(open) {
 
 // showWrong names what is not well, the worst first.
 export function showWrong(section, wrong) {
-  rows(section.querySelector('ul'), wrong, (f) => f.id, (f) => wrongRow(f === wrong[0] || wrong.length <= 2))
+  rows(section.querySelector('ul'), wrong, (f) => `${f.id} ${wrong.filter((o) => o.id === f.id).indexOf(f)}`, (f) => wrongRow(f === wrong[0] || wrong.length <= 2))
   set(section, 'hidden', wrong.length === 0)
 }

@@ -57,7 +57,7 @@ func Refused(o, earlier *wire.Offer) *wire.Unable {
 	for _, d := range earlier.GetTasks() {
 		known[d.Name] = d.Digest
 	}
-	u := &wire.Unable{Why: "defines more tasks than the cluster accepts: hb config check"}
+	u := &wire.Unable{Why: tooManyTasks}
 	for _, d := range o.Tasks {
 		if digest, ok := known[d.Name]; !ok || digest != d.Digest {
 			u.Tasks = append(u.Tasks, d.Name)
@@ -65,6 +65,24 @@ func Refused(o, earlier *wire.Offer) *wire.Unable {
 	}
 	return u
 }
+
+const tooManyTasks = "defines more tasks than the cluster accepts: hb config check"
+
+// Fitted returns o if the log accepts its size. Otherwise it returns o with the definitions of the
+// earlier offer, and with a mark from which other members learn of the refusal.
+func Fitted(o, earlier *wire.Offer) *wire.Offer {
+	u := Refused(o, earlier)
+	if u == nil {
+		return o
+	}
+	u.Tasks = u.Tasks[:min(len(u.Tasks), 20)]
+	o = proto.CloneOf(o)
+	o.Tasks, o.Unable = earlier.GetTasks(), []*wire.Unable{u}
+	return o
+}
+
+// WasRefused reports whether an offer has the mark of Fitted.
+func WasRefused(o *wire.Offer) bool { return len(o.GetUnable()) == 1 && o.Unable[0].Why == tooManyTasks }
 
 // Offerable is what the log takes of an offer: what a member cannot run only once
 // all members know of such.

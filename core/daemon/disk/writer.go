@@ -338,3 +338,6 @@ func (w *Writer) Metrics() []metric.Family {
 		w.journalSyncs.Family("hb_journal_sync_seconds", "How long it takes until a write to the journal of tasks is on disk."),
 	}
 }
+
+// LogSyncs returns how long the writes to the log have taken.
+func (w *Writer) LogSyncs() *metric.Histogram { return w.logSyncs }

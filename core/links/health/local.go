@@ -15,7 +15,6 @@ type Local struct {
 	// Obstacle is why the machine cannot start tasks, as its driver says, or "".
 	Obstacle string
 
-	loggedObstacle   string
 	state, announced string
 	since            core.Instant // when state began
 }
@@ -41,10 +40,3 @@ func (l *Local) Next() core.Instant {
 	return l.since.Add(settleFor)
 }
 
-// ObstacleChanged records why the node takes no tasks, and reports whether that
-// differs from the last call.
-func (l *Local) ObstacleChanged(why string) bool {
-	changed := why != l.loggedObstacle
-	l.loggedObstacle = why
-	return changed
-}

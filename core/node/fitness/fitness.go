@@ -18,7 +18,6 @@
 //   - A member that gossip suspects or calls dead is left to the failure detector, unless
 //     the detector calls it unreachable.
 //   - An idle disk is never stalled.
-//   - CheckObstacle logs each change once.
 package fitness
 
 import (

@@ -187,15 +187,3 @@ func TestAVoterThatCannotWorkDoesNotCountForAQuorum(t *testing.T) {
 	}
 }
 
-func TestEachChangeOfTheObstacleIsLoggedOnce(t *testing.T) {
-	f := newFixture(2)
-	f.OnAdvance = func() { f.part.CheckObstacle() }
-	f.part.Appending(1)
-	f.Pass(3 * time.Second)
-	f.part.Synced(1)
-	f.Pass(3 * time.Second)
-	want := []string{"this node takes no new tasks for now: the disk of its data directory takes no writes", "this node takes new tasks again"}
-	if !slices.Equal(f.Lines, want) {
-		t.Errorf("logged %q", f.Lines)
-	}
-}

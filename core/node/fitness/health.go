@@ -69,14 +69,3 @@ func (p *Part) Obstacle() string {
 	return p.local.Obstacle
 }
 
-// CheckObstacle is like Obstacle, but also logs a result that differs from its last one.
-func (p *Part) CheckObstacle() string {
-	why := p.Obstacle()
-	switch changed := p.local.ObstacleChanged(why); {
-	case changed && why == "":
-		p.out.Log(false, "this node takes new tasks again")
-	case changed:
-		p.out.Log(true, "this node takes no new tasks for now: "+why)
-	}
-	return why
-}

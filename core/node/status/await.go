@@ -23,6 +23,7 @@ type Condition struct {
 	//	quorum   a quorum has answered since the request
 	//	leader   quorum holds, and this node knows a leader
 	//	ready    quorum holds, and this node has caught up, is up, and its offer is committed
+	//	healthy  quorum holds, this node has caught up, and its health is healthy
 	//	members  N members are alive
 	//	voters   N members vote, and the configuration is not joint
 	//	applied  this node has applied and stored entry N
@@ -74,6 +75,8 @@ func (p *Part) holds(a *awaitWaiter, c Condition) bool {
 		return p.confirmQuorum(a) && p.view.IsUp() && p.view.Log().Stored(max(a.target, m.GetIndex())) && p.host.OfferCommitted()
 	case "leader":
 		return p.confirmQuorum(a) && p.view.Leader().ID != 0
+	case "healthy":
+		return p.confirmQuorum(a) && p.view.IsUp() && p.view.Ledger().Applied() >= a.target && p.health() == "healthy"
 	case "quorum":
 		return p.confirmQuorum(a)
 	case "members":

@@ -86,10 +86,9 @@ func (p *Part) Flush() {
 }
 
 // isHeadline reports whether an event is important enough to be logged. Events of tasks and
-// values are not, and neither is this node's own opinion of a member.
+// values are not, and neither are those that the list of problems covers.
 func isHeadline(rec events.Record) bool {
-	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}, rec.Kind) ||
-		slices.Contains([]string{ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
+	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", ledger.LockAcquired, ledger.LockReleased, ledger.LockLost}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
 }
 
 // sharedDetail returns the detail that events must have in common to share a line. That of
@@ -103,6 +102,5 @@ func sharedDetail(rec events.Record) string {
 
 // isFailure reports whether an event is a failure, as opposed to a requested change.
 func isFailure(rec events.Record) bool {
-	return rec.Kind == "member-unreachable" || rec.Kind == ledger.LinkDown || rec.Kind == ledger.MemberImpaired || rec.Kind == ledger.LockLost || rec.Kind == ledger.LockBlocked ||
-		rec.Kind == "agreed-down" && slices.Contains([]string{ledger.Crash, ledger.Unsteady, ledger.Overdue, ledger.Unreachable}, rec.Detail)
+	return rec.Kind == ledger.LockLost || rec.Kind == "agreed-down" && slices.Contains([]string{ledger.Crash, ledger.Unsteady, ledger.Overdue, ledger.Unreachable}, rec.Detail)
 }

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"hb/core"
+	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/wire"
 )
@@ -52,28 +52,28 @@ func (p *Part) NoQuorum() *core.Fault {
 	return fault
 }
 
-// explainAfter is how long a node must have known no leader before it logs why. It is
-// longer than any election.
-const explainAfter = 5 * time.Second
+// leader returns the leader that users are shown. A member without a vote knows its leader only
+// from gossip, which never retracts one, so it shows none once a majority of the voters is dead.
+func (p *Part) leader() cluster.Leader {
+	voters, dead := p.view.Voters(), 0
+	for _, id := range voters {
+		if s := p.view.Status(id); s == core.Dead || s == core.Left {
+			dead++
+		}
+	}
+	// Where only UDP is dropped, voters that seem dead still work.
+	if !p.view.Votes() && dead > 0 && 2*dead >= len(voters) && len(p.host.HealthReport().GetLinks()) == 0 {
+		return cluster.Leader{}
+	}
+	return p.view.Leader()
+}
 
-// LogNoLeader logs why there has been no leader for a while, once for each reason. If it
-// has done so, it also logs the next leader.
-func (p *Part) LogNoLeader() {
-	if leader := p.view.Leader(); leader.ID != 0 {
-		if p.loggedReason != "" {
-			p.Headline(p.leaderRecord(leader))
-		}
-		p.loggedReason = ""
-		return
+// health returns the host's health, or no-quorum if its leader cannot have a quorum.
+func (p *Part) health() string {
+	if health := p.host.Health(); health != "degraded" || p.leader().ID != 0 {
+		return health
 	}
-	if p.view.Leaderless() < explainAfter {
-		return
-	}
-	if why, hint := p.noLeaderReason(); why != p.loggedReason {
-		if p.loggedReason = why; why != "" {
-			p.out.Log(true, fmt.Sprintf("no leader: %s; %s", why, hint))
-		}
-	}
+	return "no-quorum"
 }
 
 const recoverHint = "stop the node on a surviving machine and run hb recover --dry-run there, which explains what to do"
@@ -82,7 +82,7 @@ const recoverHint = "stop the node on a surviving machine and run hb recover --d
 // are empty if there is a leader, or if nothing is known to prevent an election.
 func (p *Part) noLeaderReason() (why, hint string) {
 	voters := p.view.Log().Voters()
-	if !p.view.Self().Joined || p.view.Leader().ID != 0 || len(voters) == 0 {
+	if !p.view.Self().Joined || p.leader().ID != 0 || len(voters) == 0 {
 		return "", ""
 	}
 	if _, why, hint = p.host.Certificate(); why != "" {
@@ -91,7 +91,15 @@ func (p *Part) noLeaderReason() (why, hint string) {
 	doubtful, void := p.host.Log().Doubtful(), p.host.Log().Void()
 	unresponsive := p.unresponsive(voters, void)
 	need := len(voters)/2 + 1
+	alive := slices.DeleteFunc(slices.Clone(unresponsive), func(raft core.RaftID) bool {
+		id, _ := p.view.NodeOf(raft)
+		return p.view.Status(id) != core.Alive || p.view.Members().Isolated()
+	})
 	switch able := len(voters) - len(unresponsive) - len(void); {
+	case able < need && able+len(alive) >= need:
+		return fmt.Sprintf("an election needs %d of the %d voters%s%s by TCP", need, len(voters),
+				p.clause(void, "has lost its log", "have lost their logs"), p.clause(unresponsive, "does not answer", "do not answer")),
+			"enough voters are alive, so find what drops the connections, on " + p.view.Self().Name + ": hb doctor"
 	case able < need:
 		return fmt.Sprintf("an election needs %d of the %d voters%s%s", need, len(voters),
 				p.clause(unresponsive, "does not answer", "do not answer"), p.clause(void, "has lost its log", "have lost their logs")),

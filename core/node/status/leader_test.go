@@ -32,7 +32,7 @@ func TestNoQuorumNamesTheCause(t *testing.T) {
 		"needs 2 of the 3 voters, and n2 and n3 do not answer": func(f *fixture) {
 			f.PathDown[2], f.PathDown[3] = time.Minute, time.Minute
 		},
-		"and n2 does not answer, and n3 has lost its log": func(f *fixture) {
+		"and n3 has lost its log, and n2 does not answer": func(f *fixture) {
 			f.PathDown[2], f.log.void = time.Minute, []core.RaftID{3}
 		},
 		"the last write of n1, and only n2 could say": func(f *fixture) {
@@ -47,16 +47,3 @@ func TestNoQuorumNamesTheCause(t *testing.T) {
 	}
 }
 
-func TestTheLackOfALeaderIsLoggedOnceAndSoIsItsEnd(t *testing.T) {
-	f := newFixture(t)
-	f.Leader, f.PathDown[2], f.PathDown[3] = 0, time.Minute, time.Minute
-	if f.Pass(explainAfter - time.Second); len(f.Lines) != 0 {
-		t.Errorf("logged %q during an election", f.Lines)
-	}
-	f.Pass(3 * time.Second)
-	f.Leader = 2
-	f.Pass(2 * time.Second)
-	if len(f.Lines) != 2 || !strings.HasPrefix(f.Lines[0], "no leader: an election needs 2") || f.Lines[1] != "leader n2: term 1" {
-		t.Errorf("logged %q", f.Lines)
-	}
-}

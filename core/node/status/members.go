@@ -45,6 +45,7 @@ type MemberView struct {
 	Addr       netip.AddrPort
 	Status     core.Status
 	Agreed     string // up, down or left; empty if the ledger lacks the member
+	Record *wire.Agreed // its entry in the ledger, or nil
 	Role       string // leader, voter, learner, member
 	Self       bool
 	Drained    bool
@@ -162,9 +163,12 @@ func (p *Part) memberView(row member.Row) MemberView {
 		Self: row.ID == p.view.ID(), RTT: -1, Version: row.Version, Tags: row.Tags, Instance: row.Instance,
 		Since: p.view.WallAt(row.Since), Blame: p.view.Members().Blame(row.ID),
 	}
+	if v.Role == "leader" && p.leader().ID == 0 {
+		v.Role = "voter"
+	}
 	v.Blame = cmp.Or(v.Blame, p.doubtAbout(row.ID))
 	if m, ok := p.view.Ledger().Member(row.ID); ok {
-		v.Agreed, v.Drained, v.Offer, v.Taken = m.State, m.Drained, m.Offer, p.view.Ledger().Taken(row.ID)
+		v.Record, v.Agreed, v.Drained, v.Offer, v.Taken = m, m.State, m.Drained, m.Offer, p.view.Ledger().Taken(row.ID)
 		if cmp.Or(cmp.Compare(m.Row.Instance, uint32(row.Instance)), cmp.Compare(m.Row.Incarnation, uint32(row.Incarnation))) >= 0 && !v.Self {
 			v.Tags = m.Row.Tags // gossip has nothing newer
 		}
@@ -209,7 +213,7 @@ func (p *Part) ledgerMemberView(m *wire.Agreed) MemberView {
 	v := MemberView{
 		ID: core.NodeID(m.Row.Id), Name: m.Row.Name, Status: core.Dead, Agreed: m.State, Role: p.view.Role(core.NodeID(m.Row.Id)),
 		RTT: -1, Version: m.Row.Version, Tags: m.Row.Tags, Instance: core.Instance(m.Row.Instance), Since: m.SinceNanos,
-		Drained: m.Drained, Offer: m.Offer, Taken: p.view.Ledger().Taken(core.NodeID(m.Row.Id)),
+		Record: m, Drained: m.Drained, Offer: m.Offer, Taken: p.view.Ledger().Taken(core.NodeID(m.Row.Id)),
 	}
 	if m.State == ledger.Left {
 		v.Status = core.Left

@@ -67,6 +67,7 @@ type FeaturesView struct {
 // A FaultsView lists the faults of members that are alive.
 type FaultsView struct {
 	Links    []LinkView
+	Clocks []ClockView
 	Impaired []*wire.Impaired
 	// QueueFull describes whose tasks fill the queue. It is empty while there is room.
 	QueueFull string
@@ -83,12 +84,12 @@ type LinkView struct {
 }
 
 func (p *Part) statusView() View {
-	leader := p.view.Leader()
+	leader := p.leader()
 	v := View{
 		ID: p.view.ID(), Name: p.view.Self().Name, Version: p.view.Self().Version, Cluster: p.view.Self().Info(),
-		Detector: p.view.Self().Detector, Term: max(p.view.Log().Term(), leader.Term),
+		Detector: p.view.Self().Detector, Term: max(p.view.Log().Term(), p.view.Leader().Term),
 		Commit: p.view.Log().Commit(), Applied: p.view.Ledger().Applied(), Role: p.view.Role(p.view.ID()),
-		Health: p.host.Health(), Stress: p.host.Load().Stress, Uptime: p.view.Now().Sub(p.view.Self().Started),
+		Health: p.health(), Stress: p.host.Load().Stress, Uptime: p.view.Now().Sub(p.view.Self().Started),
 	}
 	if leader.ID != 0 {
 		v.Leader = p.view.DescribeLeader(leader.ID, leader.Term)
@@ -129,7 +130,7 @@ func (p *Part) featuresView() FeaturesView {
 
 func (p *Part) faultsView() FaultsView {
 	report := p.host.HealthReport()
-	v := FaultsView{Impaired: report.Members, Unfit: p.host.Obstacle(), EphemeralMajority: p.ephemeralMajority(), Fallbacks: p.fallbacks()}
+	v := FaultsView{Clocks: p.WrongClocks(), Impaired: report.Members, Unfit: p.host.Obstacle(), EphemeralMajority: p.ephemeralMajority(), Fallbacks: p.fallbacks()}
 	if p.view.Ledger().QueueFull() {
 		v.QueueFull = fmt.Sprintf("the queue is full with %d open tasks", p.view.Ledger().Open())
 		if user, open := p.view.Ledger().Busiest(); user != "" {

@@ -20,7 +20,6 @@
 //     records that were held back for it are compacted.
 //   - After a restart, the entries that are applied again yield no headlines and do not
 //     count tasks as ended.
-//   - The reason for a lack of a leader is logged once, until it changes.
 package status
 
 import (
@@ -109,7 +108,6 @@ type Part struct {
 	headlines    headlines
 	counters     counters
 	refusals     refusals
-	loggedReason string // the last noLeaderReason that LogNoLeader saw; empty under a leader
 }
 
 // New returns a Part whose journal has the stored events of earlier starts.

@@ -29,7 +29,6 @@ func newFixture(t *testing.T) *fixture {
 	f.part = New(f.Env, f, Options{})
 	f.OnApplied = f.part.Applied
 	f.OnAdvance = func() {
-		f.part.LogNoLeader()
 		f.part.Advance()
 	}
 	f.Screen = func(c *wire.Command) { t.Errorf("the part has proposed %v", c) }

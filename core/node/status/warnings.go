@@ -14,7 +14,7 @@ import (
 // fallbacksNamed is how many members on a fallback address are described.
 const fallbacksNamed = 3
 
-// ephemeralMajority returns a warning with its remedy if the quorum depends on members that
+// ephemeralMajority returns a warning, "; " and its remedy if the quorum depends on members that
 // joined with --forget-after and are not promoted, or else "".
 func (p *Part) ephemeralMajority() string {
 	var workers, demoted []string
@@ -35,17 +35,17 @@ func (p *Part) ephemeralMajority() string {
 	if len(workers) <= voters/2 || p.view.Log().Joint() {
 		return ""
 	}
-	remedy := "let a machine join with a token without it"
+	remedy := "let a machine join with a token without --forget-after"
 	switch {
 	case permanent > voters/2:
 		remedy = "the votes move once the other members have been up for ten seconds"
 	case permanent > 0:
-		remedy = fmt.Sprintf("hb voters set %d prevents this", 2*permanent-1)
+		remedy = fmt.Sprintf("keep the majority on the others: hb voters set %d", 2*permanent-1)
 	case len(demoted) > 0:
-		remedy = "run hb voters auto " + demoted[0]
+		remedy = "let a permanent member vote: hb voters auto " + demoted[0]
 	}
 	slices.Sort(workers)
-	return fmt.Sprintf("%d of %d voters joined with --forget-after (%s), so the cluster stops when they go: %s", len(workers), voters, hostlist.Some(workers), remedy)
+	return fmt.Sprintf("%d of %d voters joined with --forget-after (%s), so the cluster stops when they go; %s", len(workers), voters, hostlist.Some(workers), remedy)
 }
 
 // fallbacks returns a warning about the members that were lately forced off their address, or "".

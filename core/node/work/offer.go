@@ -42,7 +42,6 @@ func (p *Part) AdvanceOffer() {
 	}
 	p.offer.inFlight, p.offer.retry = true, now.Add(offerRetry+p.view.Overload.Slack())
 	offer := p.ownOffer()
-	offer.Node = uint64(p.view.ID())
 	p.commit.Propose(&wire.Command{Body: &wire.Command_Offer{Offer: offer}}, func(r commit.Result) {
 		p.offer.inFlight = false
 		if !ledger.SameOffer(offer, p.ownOffer()) {
@@ -73,8 +72,15 @@ func (p *Part) OfferCommitted() bool {
 	return p.offer.committed
 }
 
-// ownOffer returns a copy of this node's offer without what not all members support.
-func (p *Part) ownOffer() *wire.Offer { return p.view.Ledger().Offerable(p.view.Self().Offer) }
+// ownOffer returns a copy of this node's offer without what not all members support, or what is
+// too large for the log.
+func (p *Part) ownOffer() *wire.Offer {
+	state := p.view.Ledger()
+	own := state.Offerable(p.view.Self().Offer)
+	own.Node = uint64(p.view.ID())
+	logged, _ := state.Member(p.view.ID())
+	return state.Offerable(ledger.Fitted(own, logged.GetOffer()))
+}
 
 // offerDue reports whether the offer must be proposed.
 func (p *Part) offerDue() bool {

@@ -128,6 +128,17 @@ var lacksSlot = regexp.MustCompile(`^(\S+ has no free slot|all \d+ slots of |nee
 // reasons have no core.Cause of their own.
 func LacksSlot(reason string) bool { return lacksSlot.MatchString(reason) }
 
+// AtLimit reports whether a task waits for this reason because of --at-most.
+func AtLimit(reason string) bool { return strings.HasPrefix(reason, "--at-most ") }
+
+// KeyHolder returns the task that a reason names as the holder of an exclusive key, or "".
+func KeyHolder(reason string) (task string) {
+	if _, err := fmt.Sscanf(reason, "task %s holds %q", &task, new(string)); err != nil {
+		return ""
+	}
+	return task
+}
+
 // waits says why a task waits.
 func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates []Candidate) (string, core.Cause) {
 	if t.Spec.Leased() && m.opt.Ledger().OldLeasesMayLast() {

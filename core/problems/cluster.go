@@ -1,0 +1,257 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/consensus/ledger"
+	"hb/core/text/hostlist"
+)
+
+const (
+	// RoundTripWarn is the longest round trip that is no problem, in milliseconds.
+	RoundTripWarn = 450
+	// stressWarn is the stress, of 1000, at which a member answers late.
+	stressWarn = 900
+	// network is the key of a cause that explains all that this node observes of others.
+	network = "network"
+)
+
+// leader reports why the cluster is of no use from this node.
+func (j *judge) leader() {
+	s := j.Status
+	var p *problem
+	switch {
+	case s.Cluster.ID == nil:
+		j.add("not-in", s.Name, "the node is in no cluster yet")
+		j.explained[network] = true
+		return
+	case s.Health == "isolated":
+		p = j.add("isolated", s.Name, "the node hears none of the other %d members", s.Members-1).
+			because("either %s is cut off from the network, or all others are down", s.Name).
+			fix("%s", KindOf("isolated").Remedy).fix("check the network, on %s: hb doctor", s.Name)
+		if j.explained[network], j.explained[s.ID] = true, true; s.Leader.ID != nil && *s.Leader.ID != s.ID && s.Role == "voter" {
+			p.because("no UDP arrives at %s, although the leader reaches it by TCP", s.Name).Remedy = p.Remedy[1:]
+			return
+		}
+	case s.Health != "no-quorum":
+		return
+	case s.Plight == nil:
+		j.add("no-quorum", "", "no leader that a quorum confirms").fix("wait for an election; if none comes, check each voter: hb doctor")
+		return
+	default:
+		p = j.add("no-quorum", "", "no leader: %s", *s.Plight).because("without a leader the cluster takes no tasks, fires no schedules and grants no locks")
+	}
+	for _, m := range j.Members {
+		if m.Self && s.Health == "no-quorum" && j.isCut(&m) {
+			p.because("a firewall or a route probably drops the packets of %s; the other members may be fine", m.Name)
+			j.explained[m.ID] = true
+		} else if (m.Role == "voter" || m.Role == "leader") && m.Status != "alive" && !j.isCut(&m) {
+			p.fix("%s", j.start(m.Name))
+			j.explained[m.ID] = true
+		}
+	}
+	if s.ToDo != nil {
+		p.fix("%s", *s.ToDo)
+	}
+}
+
+// start returns how to start another member's node, which is probably run like this one.
+func (j *judge) start(name string) string {
+	if j.Machine.Service {
+		return "start its node, on " + name + ": systemctl start hb.service"
+	}
+	return "start the node on " + name + ", with hb node or as a service"
+}
+
+// about adds a problem of a member. The first one explains the later ones.
+func (j *judge) about(m *api.Member, code, format string, args ...any) *problem {
+	p := j.add(code, m.Name, format, args...).explains(m.ID)
+	if !m.Self {
+		p.follows(network)
+	}
+	return p
+}
+
+func (j *judge) members() {
+	var otherVersions []string
+	for i := range j.Members {
+		m := &j.Members[i]
+		j.cut(m)
+		j.absence(m)
+		j.fitness(m)
+		if m.Status != "alive" {
+			continue
+		}
+		if m.DefinitionsRefused && !m.Self {
+			j.add("definitions-refused", m.Name, "%s defines more tasks than the cluster accepts", m.Name)
+		}
+		if m.Version != nil && *m.Version != j.Status.Version {
+			otherVersions = append(otherVersions, fmt.Sprintf("%s (hb %s)", m.Name, *m.Version))
+		}
+	}
+	if len(otherVersions) > 0 {
+		j.add("versions", "", "this node runs hb %s, unlike %s", j.Status.Version, hostlist.Some(otherVersions))
+	}
+}
+
+// absence reports a member that does not answer, or that the log has as down.
+func (j *judge) absence(m *api.Member) {
+	blame, down := text(m.Blame), cmp.Or(m.Down, &api.Down{Since: m.Since})
+	switch {
+	case m.Status == "dead", m.Status == "left" && text(m.Agreed) == "down":
+		if slices.Contains([]string{ledger.Shutdown, ledger.Restart, ledger.Overdue}, down.Reason) {
+			blame = "its node was shut down"
+		}
+		p := j.about(m, "member-dead", "dead: %s", m.Name).because("%s; %s", cmp.Or(blame, "it stopped answering"), j.margin()).
+			fix("%s", j.start(m.Name)).fix("if that fails, on %s: hb doctor", m.Name)
+		if p.Since = down.Since; j.Status.Health != "no-quorum" && j.Status.VotersToSpare(j.Members) >= 0 {
+			p.fix("if the machine is gone for good: hb forget %s", m.Name)
+		}
+	case m.Status == "unreachable":
+		j.about(m, "member-unreachable", "unreachable: %s", m.Name).because("%s", blame)
+	case m.Status == "alive" && text(m.Agreed) != "up" && slices.ContainsFunc(j.Members, func(o api.Member) bool {
+		return o.Name == m.Name && o.Status == "alive" && text(o.Agreed) == "up"
+	}):
+		j.about(m, "member-name", "the member at %s has the name of another: %s", cmp.Or(text(m.Address), m.ID), m.Name)
+	}
+	if (m.Status == "alive" || m.Status == "suspect") && text(m.Agreed) == "down" {
+		cause := map[string]string{
+			ledger.Unsteady:    "it often answered too late, so either its node stalls or its network loses packets",
+			ledger.Unreachable: "the leader could not connect to it",
+		}[down.Reason]
+		j.about(m, "member-down", "%s runs, but gets no tasks", m.Name).because("%s", cmp.Or(cause, "it was down, and the leader has not taken it back yet")).
+			fix("find the cause, on %s: hb doctor", m.Name).Since = down.Since
+	}
+	// A node that has just started suspects the members that it has yet to meet.
+	if m.Status == "suspect" && (m.LastContact != nil || j.Status.Uptime > 60) {
+		j.add("member-suspect", m.Name, "suspect: %s", m.Name).because("%s", blame).follows(m.ID, network).Since = m.Since
+	}
+}
+
+// fitness reports a member that answers, but cannot work well.
+func (j *judge) fitness(m *api.Member) {
+	s := j.Status
+	if m.Self && s.Unfit != "" {
+		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s", s.Unfit)
+	} else if unfit(m) {
+		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).
+			because("its disk is full, read-only or hangs, or it cannot start processes; %s", j.margin()).fix("see which, on %s: hb status", m.Name)
+	}
+	if i := slices.IndexFunc(s.Impaired, func(i api.Impaired) bool { return i.ID == m.ID }); i >= 0 {
+		j.about(m, "member-impaired", "%s %s", m.Name, s.Impaired[i].Reason).fix("find the cause, on %s: hb doctor", m.Name)
+	}
+	if stressed(m) && s.Tasks.Assigned+s.Tasks.Queued == 0 {
+		code := map[bool]string{true: "stress", false: "member-stress"}[m.Self]
+		j.add(code, m.Name, "%s is busy: stress %d of 1000", m.Name, *m.Stress).follows(m.ID, network)
+	}
+}
+
+func unfit(m *api.Member) bool {
+	return m.Status == "alive" && m.Tasks.Slots != nil && *m.Tasks.Slots == 0
+}
+
+func stressed(m *api.Member) bool {
+	return m.Status == "alive" && m.Stress != nil && *m.Stress >= stressWarn
+}
+
+// Rank orders members by how much they need attention. It is positive for those that do.
+func Rank(m api.Member) int {
+	if m.Status == "alive" && (text(m.Agreed) == "down" || m.Drained || unfit(&m) || stressed(&m)) {
+		return 1
+	}
+	return map[string]int{"left": -1, "pending": 1, "unreachable": 2, "suspect": 3, "dead": 4}[m.Status]
+}
+
+// margin says how many more voters may fail.
+func (j *judge) margin() string {
+	spare := j.Status.VotersToSpare(j.Members)
+	effect := map[int]string{-1: "that is no majority, so the cluster has stopped", 0: "if one more fails, the cluster stops"}[max(spare, -1)]
+	return fmt.Sprintf("%d of %d voters work: %s", j.Status.VotersFit(j.Members), len(j.Status.Voters), cmp.Or(effect, fmt.Sprint(spare, " more may fail")))
+}
+
+// brokenTo returns the members to which a member's link is broken, and whether TCP passes to all.
+func (j *judge) brokenTo(id string) (peers []api.Named, udpOnly bool) {
+	udpOnly = true
+	for _, l := range j.Status.Links {
+		if i := slices.IndexFunc(l.Between, func(n api.Named) bool { return text(n.ID) == id }); i >= 0 {
+			peers, udpOnly = append(peers, l.Between[len(l.Between)-1-i]), udpOnly && l.UDPOnly
+		}
+	}
+	return peers, udpOnly
+}
+
+// isCut reports whether a member, and not its peers, is to blame for its broken links: it counts
+// as absent, or has more of them than each peer. A node that stalls also breaks its connections.
+func (j *judge) isCut(m *api.Member) bool {
+	peers, udpOnly := j.brokenTo(m.ID)
+	if len(peers) == 0 || !udpOnly && (m.Status == "dead" || m.Down != nil && m.Down.Reason == ledger.Unsteady) {
+		return false
+	}
+	return m.Status != "alive" && udpOnly || text(m.Agreed) == "down" || !slices.ContainsFunc(peers, func(peer api.Named) bool {
+		theirs, _ := j.brokenTo(text(peer.ID))
+		return len(theirs) >= len(peers)
+	})
+}
+
+func (j *judge) cut(m *api.Member) {
+	if !j.isCut(m) {
+		// A link is measured anew whenever a member returns from the dead, as one without UDP keeps doing.
+		if at := j.NoUDP[m.ID]; j.Now.Sub(at) < 30*time.Second && m.Down != nil && m.Down.Reason == ledger.Unsteady {
+			j.about(m, "member-cut", "%s gets no tasks, and no UDP passed to it at %s", m.Name, stamp(at)).fix("find out where, on %s: hb doctor", m.Name)
+		}
+		return
+	}
+	peers, udpOnly := j.brokenTo(m.ID)
+	var names []string
+	for _, peer := range peers {
+		names = append(names, text(peer.Name))
+	}
+	slices.Sort(names)
+	p := j.about(m, "member-cut", "no %s passes between %s and %s", map[bool]string{true: "UDP", false: "TCP"}[udpOnly], m.Name, hostlist.Some(names)).
+		because("its node runs, so a firewall or a route probably drops the packets").fix("find out where, on %s: hb doctor", m.Name)
+	if text(m.Agreed) == "down" {
+		p.What += ", so " + m.Name + " gets no tasks"
+	}
+	j.explained["links "+m.ID] = true
+}
+
+func (j *judge) links() {
+	for _, l := range j.Status.Links {
+		p := j.add("link-broken", "", "%s", l.Text).follows(network)
+		for _, end := range l.Between {
+			p.follows("links "+text(end.ID)).fix("find out why, on %s: hb doctor", text(end.Name))
+			p.Subject = strings.TrimPrefix(p.Subject+"/"+text(end.Name), "/")
+			p.consequence = p.consequence || slices.ContainsFunc(j.Members, func(m api.Member) bool { return m.ID == text(end.ID) && text(m.Agreed) == "down" })
+		}
+	}
+}
+
+// cluster reports what concerns the voters, the clocks and the queue.
+func (j *judge) cluster() {
+	s := j.Status
+	for _, c := range s.WrongClocks {
+		by := time.Duration(c.Ahead * float64(time.Second)).Round(time.Second)
+		j.add("clock", c.Name, "the clock of %s is %s %s", c.Name, core.FormatDuration(by.Abs()), map[bool]string{true: "ahead", false: "behind"}[by > 0]).
+			fix("let NTP set it, on %s: timedatectl set-ntp true", c.Name)
+	}
+	if ms := int(s.RoundTrip * 1000); ms > RoundTripWarn {
+		j.add("round-trip", s.Name, "round trip %d ms to the leader or a majority; hb is made for up to 600 ms", ms).follows(network)
+	}
+	if what, remedy, ok := strings.Cut(s.EphemeralMajority, "; "); ok {
+		j.add("ephemeral-majority", "", "%s", what).fix("%s", remedy)
+	}
+	if z := s.ZoneMajority; z != nil {
+		j.add("zone-majority", z.Zone, "%d of %d voters are in zone %s, so the cluster stops if that zone fails", z.Votes, len(s.Voters), z.Zone)
+	}
+	for _, said := range [][2]string{{"address-fallback", s.Fallbacks}, {"queue-full", s.QueueFull}} {
+		if said[1] != "" {
+			j.add(said[0], "", "%s", said[1])
+		}
+	}
+}

@@ -1,0 +1,144 @@
+// Package gather collects the facts that package problems judges. A node gathers its own. A client
+// does so only for a node before hb 0.5, which has no list.
+package gather
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/problems"
+	"hb/core/tasks/dispatch"
+)
+
+// A Node answers like a [client.Client].
+type Node interface {
+	Status(context.Context) (*api.Status, error)
+	Members(context.Context) (*api.Members, error)
+	Leader(ctx context.Context, stale bool) (*api.Leader, error)
+	Schedules(context.Context) (*api.Schedules, error)
+	Locks(context.Context) (*api.Locks, error)
+	TaskPage(context.Context, client.TaskQuery) (*api.Tasks, error)
+	Task(ctx context.Context, id string) (*api.Task, error)
+	TaskProblems(context.Context) (*api.TaskProblems, error)
+}
+
+// A Mode says how much to ask of the leader.
+type Mode int
+
+// The modes.
+const (
+	Quick     Mode = iota // for people: only a member without a vote has its leader confirmed
+	Confirmed             // for monitoring: every member has, and waits longer
+	Routine               // for a timer: an idle cluster sends nothing, and in a large one only voters ask
+)
+
+const (
+	oldestAsked  = 20 // how many of the oldest queued tasks are explained
+	largeCluster = 16 // members
+)
+
+// List returns the problems that a node of any version knows.
+func List(ctx context.Context, cl *client.Client, mode Mode) (*api.Problems, error) {
+	if list, err := cl.Problems(ctx, mode == Confirmed); !client.IsOlder(err) && (err != nil || list.Status != nil) {
+		return list, err
+	}
+	f, err := Facts(ctx, cl, mode)
+	if err != nil {
+		return nil, err
+	}
+	if f.Status.Leader.ID != nil {
+		if voters, err := cl.Voters(ctx); err == nil {
+			f.Status.WrongClocks = voters.WrongClocks
+		}
+	}
+	for i, u := range f.Status.Unable {
+		f.Status.Unable[i].Remedy = client.Remedy(u)
+	}
+	return problems.Judge(f), nil
+}
+
+// Facts asks a node for all facts but those of its machine. If no quorum confirms the leader, their
+// status has none. Without a leader they omit jobs, whose state may be stale.
+func Facts(ctx context.Context, n Node, mode Mode) (*problems.Facts, error) {
+	s, err := n.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	members, err := n.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f := &problems.Facts{Now: time.Now(), Status: s, Members: members.Members}
+	votes := s.Role == "leader" || s.Role == "voter"
+	asks := mode != Routine || votes || s.Members <= largeCluster
+	if s.Leader.ID != nil && (mode == Confirmed || asks && !votes && (mode == Quick || s.Health != "healthy")) {
+		if _, err := n.Leader(ctx, false); err != nil {
+			if s.Leader, s.Survives = (api.Named{}), 0; s.Health != "isolated" {
+				s.Health = "no-quorum"
+			}
+		}
+	}
+	if s.Leader.ID == nil {
+		return f, nil
+	}
+	patience := 2 * time.Second
+	if mode == Quick {
+		patience = min(patience, time.Second/2+time.Duration(oldestAsked*s.RoundTrip*float64(time.Second)))
+	}
+	if all, err := n.Schedules(ctx); ok(f, err) {
+		f.Schedules = all.Schedules
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if all, err := n.Locks(ctx); ok(f, err) {
+		f.Locks = all.Locks
+	}
+	if t := s.Tasks; asks && (mode != Routine || t.Queued+t.Assigned > 0 || t.Ended[api.Failed]+t.Ended[api.Succeeded] > 0) {
+		if all, err := n.TaskProblems(ctx); ok(f, err) {
+			f.Failing = all.Problems
+		}
+	}
+	if asks && s.Tasks.Queued > 0 {
+		addWaiting(ctx, n, f, "", oldestAsked)
+		for i := range f.Schedules {
+			if s.Tasks.Queued > oldestAsked && problems.HasOpenTask(&f.Schedules[i]) && ctx.Err() == nil {
+				addWaiting(ctx, n, f, f.Schedules[i].Name, 1)
+			}
+		}
+	}
+	return f, nil
+}
+
+// ok reports whether err is nil, and records in f if an answer is missing.
+func ok(f *problems.Facts, err error) bool {
+	f.Partial = f.Partial || err != nil && !client.IsOlder(err) && !errors.Is(err, core.CodeError(core.CodeUnheard))
+	return err == nil
+}
+
+// addWaiting adds the oldest tasks that have long been queued, of one schedule unless that is "".
+func addWaiting(ctx context.Context, n Node, f *problems.Facts, schedule string, most int) {
+	until := f.Now.Add(-problems.LongWait)
+	page, err := n.TaskPage(ctx, client.TaskQuery{Status: []string{api.Queued}, Schedule: schedule, Until: until})
+	if !ok(f, err) {
+		return
+	}
+	for _, row := range page.Tasks[:min(len(page.Tasks), most)] {
+		if row.Submitted == nil || row.Submitted.After(until) || slices.ContainsFunc(f.Waiting, func(w problems.Waiting) bool { return w.ID == row.ID }) {
+			continue
+		}
+		if t, err := n.Task(ctx, row.ID); ok(f, err) && t.Waiting != nil {
+			t.WaitingCause, t.Submitted = client.WaitingCause(t), row.Submitted
+			w := problems.Waiting{Task: t}
+			if id := dispatch.KeyHolder(*t.Waiting); id != "" {
+				w.Holder, err = n.Task(ctx, id)
+				ok(f, err)
+			}
+			f.Waiting = append(f.Waiting, w)
+		}
+	}
+}

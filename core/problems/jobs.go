@@ -1,0 +1,149 @@
+package problems
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/tasks/dispatch"
+)
+
+// LongWait is how long a task may be queued before hb asks why.
+const LongWait = time.Minute
+
+// waiting reports queued tasks, unless they merely wait for their turn in a batch.
+func (j *judge) waiting() {
+	for _, t := range j.Waiting {
+		var p *problem
+		why, name, since := text(t.Waiting), cmp.Or(text(t.Schedule), t.Name), *t.Submitted
+		if name == "" || strings.ContainsAny(name, "\" \t\n") {
+			name = strconv.Quote(name)
+		}
+		if h := t.Holder; h != nil && len(h.Attempts) > 0 {
+			if started := h.Attempts[len(h.Attempts)-1].Started; started != nil && started.After(since) {
+				since = *started
+			}
+		}
+		switch waited := j.Now.Sub(since); {
+		case t.WaitingCause == core.CauseNoMember:
+			p = j.unplaced(t.Task, name)
+		case t.Holder != nil && waited >= LongWait:
+			p = j.add("key-wait", t.ID, "%s (%s) waits for the key %s", name, t.ID, text(t.Exclusive)).fix("if the holder hangs: hb task cancel %s", t.Holder.ID)
+			if waited < time.Hour {
+				p.Severity = api.Note
+			}
+		case dispatch.AtLimit(why) && waited >= time.Hour:
+			p = j.add("key-wait", t.ID, "%s (%s) waits for a key", name, t.ID).fix("see what holds it: hb tasks --status running")
+			p.Severity = api.Note
+		case t.Schedule != nil && dispatch.LacksSlot(why) && !j.explained["schedule "+name]:
+			p = j.add("schedule-late", name, "schedule %s waits for a slot for task %s", name, t.ID)
+		default:
+			continue
+		}
+		if p.because("%s", why).Since = &since; t.Schedule != nil && p.Severity != api.Note {
+			j.explained["schedule "+name] = true
+		}
+	}
+}
+
+// unplaced reports a task that no member may run, with a remedy for the first member that could.
+func (j *judge) unplaced(t *api.Task, name string) *problem {
+	p := j.add("task-unplaced", t.ID, "%s (%s) cannot start", name, t.ID)
+	for _, c := range t.Candidates {
+		tag, lacks := strings.CutPrefix(text(c.Why), "not ")
+		switch {
+		case strings.HasPrefix(text(c.Why), "drained"):
+			p.Remedy = nil // better than to tag another member
+			p.fix("let %s take tasks again: hb resume %[1]s", c.Node)
+		case len(p.Remedy) == 0 && lacks && slices.Contains(t.Where, tag) && !strings.Contains(tag, "!="):
+			p.fix("if it should run there, on %s: hb tag %s", c.Node, tag)
+		}
+	}
+	return p.fix("if it is not needed: hb task cancel %s", t.ID)
+}
+
+// HasOpenTask reports whether the last task that a schedule has submitted has yet to end.
+func HasOpenTask(s *api.Schedule) bool {
+	return s.Task != nil && (s.Ended == nil || s.Ended.Task != *s.Task) &&
+		!slices.ContainsFunc(s.Runs, func(r api.ScheduleRun) bool { return r.Task == *s.Task })
+}
+
+func (j *judge) schedules() {
+	for _, s := range j.Schedules {
+		add := func(code, what string) *problem {
+			if s.Overdue && code != "schedule-overdue" {
+				what += " and is overdue"
+			}
+			return j.add(code, s.Name, "schedule %s %s", s.Name, what).explains("schedule " + s.Name)
+		}
+		if slices.ContainsFunc([]*time.Time{s.Last, s.Set}, func(at *time.Time) bool {
+			return at != nil && at.Sub(j.Now) > time.Minute && len(s.Next) > 0 && s.Next[0].After(at.Add(-time.Minute))
+		}) {
+			add("schedule-future", "is not due until "+stamp(s.Next[0])).because("its last run lies in the future, so a clock is or was wrong")
+		}
+		if j.Status.Features.Cluster < int(core.FeaturesJobState) { // only the total is counted
+			s.SkippedSince = s.Skipped
+		}
+		run := "run it now: hb schedule run " + s.Name
+		switch e := s.Ended; {
+		case s.Paused:
+			run = "it is paused: hb schedule resume " + s.Name + " && hb schedule run " + s.Name
+		case s.SkippedSince > 0 && HasOpenTask(&s):
+			add("schedule-skipped", "is skipped").because("task %s has not ended; runs skipped: %d", *s.Task, s.SkippedSince).fix("if it hangs: hb task cancel %s", *s.Task)
+		case e != nil && e.Status != api.Succeeded && e.Status != api.Cancelled:
+			add("schedule-failed", "has failed").because("task %s ended as %s, exit %d", e.Task, e.Status, e.Exit).fix("see its output: hb logs %s", s.Name).fix("%s", run).Since = e.At
+		case s.Failing:
+			add("schedule-failed", "has failed").because("no success since a run failed or did not start").fix("%s", run)
+		}
+		if s.Overdue {
+			if p := add("schedule-overdue", "is overdue").because("no success yet").fix("%s", run); s.Succeeded != nil {
+				p.because("it last succeeded at %s", stamp(*s.Succeeded))
+			}
+		}
+		if !s.Cronie && s.Cron != nil {
+			j.add("schedule-days", s.Name, "schedule %s (%s) is due on other days than cron would run it", s.Name, *s.Cron).because("it was added with hb 0.1")
+		}
+	}
+}
+
+// services reports the remaining problems of jobs.
+func (j *judge) services() {
+	if j.Status.Paused {
+		j.add("paused", "", "no task starts since the restore, until hb resume --cluster")
+	}
+	for _, f := range j.Failing {
+		p := j.add(f.Kind, f.Task, "%s", f.What).fix("see its attempts: hb task show %s", f.Task)
+		if f.Kind == "member-fails" {
+			p.fix("keep tasks away from it: hb drain %s", f.Node).Subject = f.Node
+		}
+	}
+	for _, m := range j.Members {
+		if m.StoppedRun != "" {
+			j.add("run-stopped", m.Name, "the rolling run %s has stopped at %s", m.StoppedRun, m.Name).
+				fix("once %s is in order: hb resume %[1]s", m.Name).fix("see why it stopped: hb task show %s", m.StoppedRun)
+		}
+	}
+	for _, l := range j.Locks {
+		if l.Holder() == nil {
+			j.add("lock-vacant", l.Name, "%s", VacantLock(&l))
+		}
+	}
+	for _, m := range j.Status.StateMachines {
+		if m.Warning != "" {
+			j.add("state-machine", m.Name, "state machine %s: %s", m.Name, m.Warning)
+		}
+	}
+	if j.Partial {
+		j.add("jobs-unchecked", "", "not all tasks were checked, because the leader did not answer in time")
+	}
+}
+
+// VacantLock describes a lock that nobody holds because only certain members may.
+func VacantLock(l *api.LockRecord) string {
+	next := append(slices.DeleteFunc(slices.Clone(l.Ready), func(n string) bool { return n == l.LastHolder }), l.LastHolder)
+	return "nobody holds the lock " + l.Name + ": only " + strings.Join(next, " or ") + " may hold it next"
+}

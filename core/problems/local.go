@@ -1,0 +1,122 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/text/hostlist"
+)
+
+// The limits that hb doctor, hb check and the alerts in scripts/monitoring share.
+const (
+	// RoomWarn and RoomBad are bytes left for the data directory.
+	RoomWarn, RoomBad = 1 << 30, 64 << 20
+	// EndsWarn and EndsBad are the remaining life of a certificate that should long have been renewed.
+	EndsWarn, EndsBad = 15 * 24 * time.Hour, 3 * 24 * time.Hour
+	// FilesWarn is the share, in percent, of the files that a node may open.
+	FilesWarn = 90
+)
+
+// Machine is what a node has measured of its own machine. The zero value has no problem.
+type Machine struct {
+	// Service reports that systemd runs the node, whose process is PID.
+	Service bool
+	PID     int
+	// Free is how many bytes are left for the data directory, or nil if that is unknown.
+	Free *uint64
+	// Sync is the mean of the recent syncs if most were slow, and Synced when the last one ended.
+	Sync   time.Duration
+	Synced time.Time
+	// Paused is the share of the recent time for which the node stood still, and Slack by how
+	// much it has lengthened its timeouts. Neither counts a single peak.
+	Paused float64
+	Slack  time.Duration
+	// ConfigFault is the place of the first fault in the configuration at ConfigPath. Reload and
+	// Restart are the changed keys that wait for either.
+	ConfigPath, ConfigFault string
+	Reload, Restart         []string
+}
+
+func (j *judge) processor() {
+	switch m, name := j.Machine, j.Status.Name; {
+	case m.Paused >= 0.2:
+		j.add("node-starved", name, "%s is short of processor time", name).
+			because("its node lately stood still for %.0f%% of the time", 100*m.Paused).explains(j.Status.ID)
+		j.explained["links "+j.Status.ID] = true
+	case m.Slack >= time.Second/2 && j.Status.Uptime > 60: // a start is a burst of work
+		j.add("node-starved", name, "%s is short of processor time", name).
+			because("its node runs late, and has lengthened its timeouts by %s", core.FormatDuration(m.Slack.Round(time.Second/10))).Severity = api.Note
+	}
+}
+
+func (j *judge) disk() {
+	m, s := j.Machine, j.Status
+	if m.Free != nil && *m.Free < RoomWarn {
+		p := j.add("disk-full", s.Name, "%d MiB left for the data directory of %s", *m.Free>>20, s.Name)
+		if *m.Free < RoomBad {
+			p.Severity, p.consequence = api.Critical, s.Unfit != ""
+		}
+	}
+	if m.Sync > 0 {
+		p := j.add("disk-slow", s.Name, "the disk of %s is slow", s.Name).follows(s.ID).
+			because("a write to the log took %s to sync, last at %s", core.FormatDuration(m.Sync.Round(time.Millisecond)), stamp(m.Synced))
+		if m.Sync < time.Second/2 {
+			p.Severity = api.Note
+		}
+	}
+	if s.Damage != "" {
+		j.add("damage", s.Name, "%s", s.Damage)
+	}
+	if lost := Missing(s.Kept, j.Now.Add(-24*time.Hour)); lost != "" {
+		j.add("not-kept", s.Name, "%s", lost)
+	}
+}
+
+// Missing says what a node lacks of ended tasks, without losses from before since, or returns "".
+func Missing(k *api.Kept, since time.Time) string {
+	switch {
+	case k == nil:
+	case k.Dropped != nil && k.DroppedJob != nil && k.Dropped.After(since):
+		return fmt.Sprintf("for lack of room this node has deleted results early (outputs: %d, records: %d), last of %s at %s", k.DroppedOutputs, k.DroppedRecords, *k.DroppedJob, stamp(*k.Dropped))
+	case k.Fetching:
+		return "this node has not got all older records of tasks from the other members yet"
+	case k.LostUntil != nil && k.LostUntil.After(since):
+		return "some records of tasks from before " + stamp(*k.LostUntil) + " are lost"
+	case k.HistoryDamaged != nil && k.HistoryDamaged.After(since):
+		return "this node found its history.db damaged, deleted or replaced at " + stamp(*k.HistoryDamaged) + ": it may lack earlier events"
+	}
+	return ""
+}
+
+// config reports what is wrong with the node's settings and credentials.
+func (j *judge) config() {
+	m, s := j.Machine, j.Status
+	switch {
+	case m.ConfigFault != "":
+		j.add("config", s.Name, "the configuration of %s has a fault, so its node would not start again", s.Name).because("%s", m.ConfigFault).
+			fix("see what to correct, on %s: hb config check --config %s", s.Name, m.ConfigPath)
+	case len(m.Restart) > 0:
+		p := j.add("config-restart", s.Name, "%s has changes that need a restart: %s", m.ConfigPath, hostlist.Some(m.Restart))
+		if m.Service {
+			p.fix("apply them, on %s: systemctl restart hb.service", s.Name)
+		}
+	}
+	if len(m.Reload) > 0 {
+		j.add("config-reload", s.Name, "%s has changes that need a reload: %s", m.ConfigPath, hostlist.Some(m.Reload)).
+			fix("apply them, on %s: %s", s.Name, map[bool]string{true: "systemctl reload hb.service", false: fmt.Sprint("kill -HUP ", m.PID)}[m.Service])
+	}
+	for _, u := range s.Unable {
+		if p := j.add("tasks-user", cmp.Or(cmp.Or(u.Tasks...), s.Name), "%s", u.Text()); u.Remedy != "" {
+			p.fix("as root, on %s: %s", s.Name, u.Remedy)
+		}
+	}
+	if s.Certified != nil && s.Certified.Sub(j.Now) < EndsWarn {
+		left := s.Certified.Sub(j.Now)
+		if p := j.add("credentials-end", s.Name, "this node's certificate expires in %.1f days", left.Hours()/24); left < EndsBad {
+			p.Severity = api.Critical
+		}
+	}
+}

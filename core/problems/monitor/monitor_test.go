@@ -1,0 +1,59 @@
+package monitor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"hb/core/api"
+	"hb/core/metric"
+	"hb/core/problems"
+)
+
+func TestAProblemIsLoggedWhenItBeginsAndEnds(t *testing.T) {
+	// In a round the problem is there (x), absent (.) or unknown (?). It is logged (p), or resolved (r).
+	for _, x := range []struct{ code, rounds, want string }{
+		{"member-dead", "x..xxx.x...", "    p    r "},
+		{"schedule-failed", "xx??x.", "p    r"},
+		{"stress", "xxx..", "     "},
+	} {
+		got := []byte(strings.Repeat(" ", len(x.rounds)))
+		var m Monitor
+		for i, round := range x.rounds {
+			m.Log = func(_ bool, text string) { got[i] = text[0] }
+			list := &api.Problems{}
+			if round == 'x' {
+				list.Problems = []api.Problem{{Code: x.code, Remedy: []string{""}}}
+			}
+			m.record(list, round == '?')
+		}
+		if string(got) != x.want {
+			t.Errorf("%s in %q: logged %q, want %q", x.code, x.rounds, got, x.want)
+		}
+	}
+}
+
+func TestAProblemKeepsItsStart(t *testing.T) {
+	var m Monitor
+	f := &problems.Facts{Now: time.Unix(100, 0), Status: &api.Status{}}
+	m.record(m.Judge(f), false)
+	f.Now = f.Now.Add(time.Hour)
+	if since := m.Judge(f).Problems[0].Since; since.Unix() != 100 {
+		t.Errorf("since %v", since)
+	}
+}
+
+func TestSensorsIgnoreASinglePeakAndRecover(t *testing.T) {
+	now, paused := time.Unix(100, 0), time.Duration(0)
+	s := Sensors{Syncs: metric.NewHistogram(time.Millisecond, slowSync), Delays: func() (_, _ time.Duration) { return paused, 0 }}
+	for i, x := range []struct{ bad, starved, slow bool }{
+		{}, {bad: true}, {bad: true, starved: true}, {true, true, true}, {starved: true}, {starved: true}, {},
+	} {
+		took := map[bool]time.Duration{true: 3 * time.Second}[x.bad]
+		now, paused = now.Add(minPause), paused+took
+		s.Syncs.Add(took)
+		if s.sample(now); s.state.Paused > 0.5 != x.starved || s.state.Sync > 0 != x.slow {
+			t.Errorf("round %d: got %+v, want %+v", i, s.state, x)
+		}
+	}
+}

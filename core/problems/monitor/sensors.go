@@ -1,0 +1,118 @@
+package monitor
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"hb/core/api"
+	"hb/core/config"
+	"hb/core/files/space"
+	"hb/core/metric"
+	"hb/core/problems"
+)
+
+const (
+	slowSync   = 128 * time.Millisecond
+	slowSyncs  = 3               // so many make a disk slow
+	syncMemory = 5 * time.Minute // for so long, if nothing more is written
+	rounds     = 4               // over which the lack of processor time is judged
+	// filePatience is how long a list waits for the file system, which may hang.
+	filePatience = 500 * time.Millisecond
+)
+
+// Sensors measure a node's machine.
+type Sensors struct {
+	DataDir string
+	Service bool          // systemd runs the node
+	Config  *config.Watch // nil if the node has no configuration file
+	Syncs   *metric.Histogram
+	// Delays returns how long the node has stood still in all, and its present slack.
+	Delays func() (paused, slack time.Duration)
+
+	mu      sync.Mutex
+	state   problems.Machine
+	reading chan struct{} // closed when the files have been read; nil if nobody reads them
+	totals  totals        // at the last sample
+	slow    uint64        // slow syncs since the disk was last fast
+	noUDP   map[string]time.Time
+	paused  [rounds]float64
+	slack   [rounds]time.Duration
+}
+
+type totals struct {
+	at              time.Time
+	syncs, slow     uint64
+	syncing, paused time.Duration
+}
+
+// sample evaluates the time since its last call.
+func (s *Sensors) sample(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, t := s.totals, &s.totals
+	t.syncs, t.slow, t.syncing = s.Syncs.Totals(slowSync)
+	switch syncs, slow := t.syncs-old.syncs, t.slow-old.slow; {
+	case 2*slow > syncs:
+		if s.slow, s.state.Synced = s.slow+slow, now; s.slow >= slowSyncs {
+			s.state.Sync = (t.syncing - old.syncing) / time.Duration(syncs)
+		}
+	case syncs > 0 || now.Sub(s.state.Synced) > syncMemory:
+		s.slow, s.state.Sync = 0, 0
+	}
+	copy(s.paused[1:], s.paused[:])
+	copy(s.slack[1:], s.slack[:])
+	t.paused, s.slack[0] = s.Delays()
+	t.at, s.paused[0] = now, min(1, float64(t.paused-old.paused)/float64(now.Sub(old.at)))
+	// The second highest value ignores a single peak.
+	s.state.Paused, s.state.Slack = slices.Sorted(slices.Values(s.paused[:]))[rounds-2], slices.Sorted(slices.Values(s.slack[:]))[rounds-2]
+}
+
+// noteLinks records the ends of the links that pass no UDP, and returns those of the last minute.
+func (s *Sensors) noteLinks(now time.Time, links []api.BrokenLink) map[string]time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noUDP = maps.Collect(maps.All(s.noUDP)) // earlier results are still being read
+	maps.DeleteFunc(s.noUDP, func(_ string, at time.Time) bool { return now.Sub(at) > time.Minute })
+	for _, l := range links {
+		if l.UDPOnly {
+			s.noUDP[*l.Between[0].ID], s.noUDP[*l.Between[1].ID] = now, now
+		}
+	}
+	return s.noUDP
+}
+
+// machine returns the last sample, and the present state of the files if that comes in time.
+func (s *Sensors) machine() problems.Machine {
+	s.mu.Lock()
+	if s.reading == nil {
+		s.reading = make(chan struct{})
+		go s.readFiles()
+	}
+	done := s.reading
+	s.mu.Unlock()
+	select {
+	case <-done:
+	case <-time.After(filePatience):
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state
+}
+
+func (s *Sensors) readFiles() {
+	drift := s.Config.Drift()
+	usage, err := space.Of(s.DataDir)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := &s.state
+	m.Service, m.PID, m.Free = s.Service, os.Getpid(), nil
+	m.ConfigPath, m.ConfigFault, m.Reload, m.Restart = drift.Path, drift.Fault, drift.Reload, drift.Restart
+	if err == nil && usage.Total.Bytes > 0 {
+		m.Free = new(uint64(usage.Free.Bytes))
+	}
+	close(s.reading)
+	s.reading = nil
+}

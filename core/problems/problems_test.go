@@ -1,0 +1,178 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+)
+
+// healthy returns the facts of a, one of three voters.
+func healthy() *Facts {
+	f := &Facts{Now: time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC), Status: &api.Status{
+		ID: "a", Name: "a", Cluster: api.Cluster{ID: new("1")}, Health: "healthy", Members: 3, Uptime: 100,
+		Features: api.Features{Cluster: int(core.FeaturesNow)},
+	}}
+	for _, name := range []string{"a", "b", "c"} {
+		f.Members = append(f.Members, api.Member{ID: name, Name: name, Self: name == "a", Status: "alive", Agreed: new("up"), Role: "voter"})
+		f.Status.Voters = append(f.Status.Voters, api.Named{ID: &name})
+	}
+	return f
+}
+
+func (f *Facts) down(i int, status, reason string) {
+	f.Members[i].Status, f.Members[i].Agreed, f.Members[i].Down = status, new("down"), &api.Down{Reason: reason}
+}
+
+func (f *Facts) breakLinks(udpOnly bool, pairs ...string) {
+	for _, pair := range pairs {
+		a, b := pair[:1], pair[1:]
+		f.Status.Links = append(f.Status.Links, api.BrokenLink{Between: []api.Named{{ID: &a, Name: &a}, {ID: &b, Name: &b}}, UDPOnly: udpOnly, Text: pair})
+	}
+}
+
+func (f *Facts) wait(d time.Duration, why string, t api.Task) *Waiting {
+	t.ID, t.Name, t.Submitted, t.Waiting = "t1", "df -h", new(f.Now.Add(-d)), &why
+	f.Waiting = append(f.Waiting, Waiting{Task: &t})
+	return &f.Waiting[0]
+}
+
+func (f *Facts) holder(d time.Duration) *api.Task {
+	return &api.Task{ID: "t0", Attempts: []api.Attempt{{Started: new(f.Now.Add(-d))}}}
+}
+
+// incidents each cause one problem, or none if the code is empty.
+var incidents = []struct {
+	code, says string
+	cause      func(*Facts)
+}{
+	{"", "", func(*Facts) {}},
+	{"not-in", "critical", func(f *Facts) { f.Status.Cluster.ID = nil }},
+	{"isolated", "on a: hb doctor", func(f *Facts) { f.Status.Health, f.Members[1].Status = "isolated", "unreachable" }},
+	{"no-quorum", "on c: systemctl start", func(f *Facts) {
+		f.Machine.Service = true
+		f.Status.Health, f.Status.Plight, f.Members[1].Status, f.Members[2].Status = "no-quorum", new("b and c do not answer"), "dead", "dead"
+	}},
+	{"no-quorum", "drops the packets of a", func(f *Facts) {
+		f.Status.Health, f.Status.Plight = "no-quorum", new("b and c do not answer by TCP")
+		f.breakLinks(false, "ab", "ac")
+	}},
+	{"isolated", "no UDP arrives at a", func(f *Facts) {
+		f.Status.Health, f.Status.Role, f.Status.Leader.ID = "isolated", "voter", new("b")
+		f.down(0, "alive", "unsteady")
+	}},
+	{"member-dead", "was shut down; 2 of 3 voters work", func(f *Facts) { f.down(2, "dead", "shutdown"); f.Members[2].Blame = new("refused") }},
+	{"member-dead", "hb forget c", func(f *Facts) { f.down(2, "dead", "crash"); f.breakLinks(false, "ac") }},
+	{"member-unreachable", "c", func(f *Facts) { f.Members[2].Status = "unreachable" }},
+	{"member-cut", "no TCP passes between c and a, b, so c gets no tasks", func(f *Facts) { f.down(2, "alive", "unreachable"); f.breakLinks(false, "ac", "bc") }},
+	{"member-cut", "no UDP passes between c and a, b", func(f *Facts) { f.Members[2].Status = "dead"; f.breakLinks(true, "ac", "bc") }},
+	{"member-cut", "no UDP passed to it at", func(f *Facts) { f.down(2, "dead", "unsteady"); f.NoUDP = map[string]time.Time{"c": f.Now} }},
+	{"link-broken", "on c: hb doctor", func(f *Facts) { f.breakLinks(false, "bc") }},
+	{"member-down", "stalls", func(f *Facts) { f.down(2, "suspect", "unsteady"); f.breakLinks(false, "ac", "bc") }},
+	{"member-impaired", "c lags", func(f *Facts) { f.Status.Impaired = []api.Impaired{{ID: "c", Reason: "lags"}} }},
+	{"member-unfit", "on c: hb status", func(f *Facts) { f.Members[2].Tasks.Slots, f.Status.Impaired = new(0), []api.Impaired{{ID: "c"}} }},
+	{"member-unfit", "is full", func(f *Facts) { f.Status.Unfit, f.Machine.Free = "its disk is full", new(uint64(0)) }},
+	{"member-name", "another: b", func(f *Facts) { f.Members[2].Name, f.Members[2].Agreed = "b", nil }},
+	{"definitions-refused", "c defines", func(f *Facts) { f.Members[2].DefinitionsRefused = true }},
+	{"clock", "b is 2m behind", func(f *Facts) { f.Status.WrongClocks = []api.WrongClock{{Name: "b", Ahead: -120}} }},
+	{"round-trip", "500 ms", func(f *Facts) { f.Status.RoundTrip = 0.5 }},
+	{"ephemeral-majority", "[do: this]", func(f *Facts) { f.Status.EphemeralMajority = "workers vote; do: this" }},
+	{"zone-majority", "zone x", func(f *Facts) { f.Status.ZoneMajority = &api.ZoneVotes{Zone: "x", Votes: 2} }},
+	{"address-fallback", "moved", func(f *Facts) { f.Status.Fallbacks = "moved" }},
+	{"queue-full", "by alice", func(f *Facts) { f.Status.QueueFull = "filled by alice" }},
+	{"node-starved", "80%", func(f *Facts) {
+		f.Machine.Paused, f.Machine.Sync = 0.8, time.Second
+		f.down(0, "alive", "unsteady")
+		f.breakLinks(false, "ab")
+	}},
+	{"node-starved", "note", func(f *Facts) { f.Machine.Slack = time.Second }},
+	{"disk-slow", "took 1s to sync, last at 2026-03-02", func(f *Facts) { f.Machine.Sync, f.Machine.Synced = time.Second, f.Now }},
+	{"disk-full", "critical", func(f *Facts) { f.Machine.Free = new(uint64(1 << 20)) }},
+	{"damage", "torn", func(f *Facts) { f.Status.Damage = "torn" }},
+	{"credentials-end", "10.0 days", func(f *Facts) { f.Status.Certified = new(f.Now.AddDate(0, 0, 10)) }},
+	{"config", "hb.toml:3", func(f *Facts) { f.Machine.ConfigFault = "hb.toml:3" }},
+	{"config-reload", "kill -HUP 7", func(f *Facts) { f.Machine = Machine{PID: 7, Reload: []string{"tasks.x"}} }},
+	{"config-restart", "systemctl restart", func(f *Facts) { f.Machine = Machine{Service: true, Restart: []string{"node.bind"}} }},
+	{"tasks-user", "on a: useradd x", func(f *Facts) { f.Status.Unable = []api.Unable{{Remedy: "useradd x"}} }},
+	{"paused", "hb resume --cluster", func(f *Facts) { f.Status.Paused = true }},
+	{"task-unplaced", "hb resume c", func(f *Facts) {
+		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Schedule: new("s"), Candidates: []api.Candidate{{Node: "c", Why: new("drained")}}})
+		f.Schedules = []api.Schedule{{Name: "s", Task: new("t1"), SkippedSince: 3, Overdue: true}}
+	}},
+	{"task-unplaced", "on b: hb tag role=db", func(f *Facts) {
+		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Where: []string{"role=db"}, Candidates: []api.Candidate{{Node: "b", Why: new("not role=db")}}})
+	}},
+	{"key-wait", `"df -h" (t1) waits`, func(f *Facts) { f.wait(time.Hour, "--at-most db: 2 run already", api.Task{}) }},
+	{"key-wait", "warning", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Hour) }},
+	{"key-wait", "note", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Minute) }},
+	{"", "a key that is passed on", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Second) }},
+	{"", "a batch", func(f *Facts) {
+		f.wait(time.Hour, "a has no free slot", api.Task{})
+		f.Status.Tasks.Assigned, f.Members[0].Stress = 4, new(1000)
+	}},
+	{"schedule-late", "no free slot", func(f *Facts) { f.wait(time.Hour, "a has no free slot", api.Task{Schedule: new("s")}) }},
+	{"schedule-skipped", "cancel t2", func(f *Facts) { f.Schedules = []api.Schedule{{Task: new("t2"), SkippedSince: 1}} }},
+	{"", "a retried run", func(f *Facts) {
+		f.Schedules = []api.Schedule{{SkippedSince: 1, Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t2", Status: api.Succeeded}, Runs: []api.ScheduleRun{{Task: "t1"}}}}
+	}},
+	{"schedule-failed", "hb schedule run s", func(f *Facts) { f.Schedules = []api.Schedule{{Name: "s", Failing: true, Overdue: true}} }},
+	{"schedule-overdue", "hb schedule resume s", func(f *Facts) { f.Schedules = []api.Schedule{{Name: "s", Paused: true, Overdue: true}} }},
+	{"schedule-future", "until 2026-03-22", func(f *Facts) {
+		f.Schedules = []api.Schedule{{Last: new(f.Now.AddDate(0, 0, 20)), Next: []time.Time{f.Now.AddDate(0, 0, 20)}}}
+	}},
+	{"", "a rewound schedule", func(f *Facts) {
+		f.Schedules = []api.Schedule{{Last: new(f.Now.AddDate(0, 0, 20)), Next: []time.Time{f.Now}}}
+	}},
+	{"member-fails", "hb drain c", func(f *Facts) { f.Failing = []api.TaskProblem{{Kind: "member-fails", Node: "c"}} }},
+	{"task-lost", "show t1", func(f *Facts) { f.Failing = []api.TaskProblem{{Kind: "task-lost", Task: "t1"}} }},
+	{"run-stopped", "hb resume b", func(f *Facts) { f.Members[1].StoppedRun = "t1" }},
+	{"lock-vacant", "only c", func(f *Facts) { f.Locks = []api.LockRecord{{Name: "db", LastHolder: "c"}} }},
+	{"state-machine", "full", func(f *Facts) { f.Status.StateMachines = []api.StateMachine{{Warning: "full"}, {}} }},
+	{"not-kept", "are lost", func(f *Facts) { f.Status.Kept = &api.Kept{LostUntil: &f.Now} }},
+	{"jobs-unchecked", "note", func(f *Facts) { f.Partial = true }},
+	{"member-suspect", "note", func(f *Facts) { f.Members[2].Status = "suspect" }},
+	{"", "a member not met yet", func(f *Facts) { f.Members[2].Status, f.Status.Uptime = "suspect", 5 }},
+	{"stress", "950", func(f *Facts) { f.Members[0].Stress = new(950) }},
+	{"member-stress", "b is", func(f *Facts) { f.Members[1].Stress = new(950) }},
+	{"versions", "b (hb 0.1)", func(f *Facts) { f.Members[1].Version = new("0.1") }},
+	{"schedule-days", "* *", func(f *Facts) { f.Schedules = []api.Schedule{{Cron: new("* *")}} }},
+}
+
+func TestOneCauseGivesOneProblem(t *testing.T) {
+	untested := slices.Clone(Kinds)
+	for _, x := range incidents {
+		f := healthy()
+		x.cause(f)
+		got := Judge(f).Problems
+		if len(got) != min(len(x.code), 1) || x.code != "" && (got[0].Code != x.code || got[0].Severity == "" || !strings.Contains(fmt.Sprint(got), x.says)) {
+			t.Errorf("got %v, want only %q with %q", got, x.code, x.says)
+		}
+		untested = slices.DeleteFunc(untested, func(k Kind) bool { return k.Code == x.code })
+	}
+	if len(untested) > 0 {
+		t.Errorf("no incident causes %v", untested)
+	}
+}
+
+func TestNoMemberIsToBeForgottenWithoutAQuorum(t *testing.T) {
+	f := healthy()
+	f.Members[1].Status, f.Members[2].Status = "dead", "dead"
+	if got := fmt.Sprint(Judge(f).All()); strings.Contains(got, "hb forget") || !strings.Contains(got, "no majority") {
+		t.Error(got)
+	}
+}
+
+func TestManyOfAKindShareALine(t *testing.T) {
+	f := healthy()
+	f.Status.Paused = true
+	for i := range 200 {
+		f.Members = append(f.Members, api.Member{ID: fmt.Sprint(i), Name: fmt.Sprint("w", i), Status: "dead"})
+	}
+	if got := Fold(Judge(f).Problems); len(got) != 2 || got[0].What != "dead: w0 (and 199 more: w[1-199])" {
+		t.Errorf("got %v", got)
+	}
+}
