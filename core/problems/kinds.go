@@ -79,7 +79,7 @@ var Kinds = []Kind{
 	{"task-lost", api.Warning, Job, "", "An open task was lost, or could not start, three times in a row.", "read its attempts, and cancel it if it brings its members down"},
 	{"run-stopped", api.Warning, Job, "", "A rolling run has stopped half-way, and left a member drained.", "repair that member, and hb resume it"},
 	{"lock-vacant", api.Critical, Job, "", "Nobody holds a lock with --ready, so its service runs nowhere.", "start the service on a member that may hold the lock; hb help lock says how to force another"},
-	{"state-machine", api.Warning, Job, "replicas", "A program's state machine fails, or is near a limit.", "read that program's log; hb-api(7) says how to shrink or delete a state machine"},
+	{"state-machine", api.Warning, Job, "replicas", "A program's state machine fails, or is near a limit.", "read that program's log; hb-library(7) says how to shrink or delete a state machine"},
 	{"not-kept", api.Warning, Job, "", "Within the last day, this node lost results of tasks or deleted them early; or it still fetches them.", "make room on its disk if that is short; other members may still have the records"},
 	{"jobs-unchecked", api.Note, Job, "", "The leader did not answer in time, so the list may lack problems of jobs.", "ask again"},
 
