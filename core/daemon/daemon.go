@@ -75,6 +75,7 @@ type daemon struct {
 // Run runs one node until ctx ends (then it shuts down in order), until it has
 // left its cluster, or until it cannot go on. It gives nil or a *core.Fault.
 func Run(ctx context.Context, o Options) error {
+	tuneRuntime()
 	d, fault := open(ctx, o)
 	if fault == nil && d != nil {
 		fault = d.run(ctx)
@@ -88,9 +89,6 @@ func Run(ctx context.Context, o Options) error {
 // run serves until the machine stops, then ends everything in an order in which
 // nothing that was promised is lost.
 func (d *daemon) run(ctx context.Context) *core.Fault {
-	if tuned() {
-		linux.RelaxSysmon()
-	}
 	var logging, writing sync.WaitGroup
 	logging.Go(func() { d.logger.run(d.options.Log) })
 	writing.Go(d.writer.Run)

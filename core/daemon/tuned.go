@@ -6,6 +6,7 @@ import (
 	"runtime/metrics"
 
 	"hb/core/daemon/resources"
+	"hb/core/linux"
 )
 
 // tuned says whether a node does for speed what none of its promises needs:
@@ -19,6 +20,17 @@ import (
 // HB_TUNED=off in the environment switches all of it off. That is how to measure it, with a
 // script that sets it and executes hb: scripts/bench --only commits --beside SCRIPT
 func tuned() bool { return os.Getenv("HB_TUNED") != "off" }
+
+// tuneRuntime applies the runtime's settings before the node reads its data.
+func tuneRuntime() {
+	if !tuned() {
+		return
+	}
+	linux.RelaxSysmon()
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(startPercent)
+	}
+}
 
 // collector has the garbage collector run less often while a node is busy, as it is when it
 // starts. The heap of a node is so small, some MiB, that under load the collector would begin
