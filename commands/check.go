@@ -1,8 +1,8 @@
 package commands
 
 import (
-	"errors"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,14 +12,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hb/core/problems/gather"
-	"hb/core/client"
-	"hb/core"
 	"hb/commands/check"
 	"hb/commands/cmdline"
 	"hb/commands/render"
+	"hb/core"
+	"hb/core/client"
 	"hb/core/config"
 	"hb/core/files/space"
+	"hb/core/problems/gather"
 )
 
 func checkCommand() *cli.Command {
@@ -44,30 +44,7 @@ a note.
 In addition, each of these figures can have a range outside of which hb check
 warns or is critical:
 
-    alive, dead, suspect, unreachable
-                    members with this status
-    spare           voters that can fail before there is no majority
-    stress          load of this machine: 0 (idle) to 1000 (saturated)
-    lag             committed log entries that this node has not applied yet
-    queued          tasks that wait
-    unplaced        tasks that have waited for a minute, and no member may run
-    unable          tasks in hb.toml that this node cannot run: their user does
-                    not exist, or the cluster refuses so many definitions
-    failed          schedules whose last run failed, was cut short or did not start
-    late            schedules with a run that has waited a minute for a slot
-    replicas        state machines of programs that fail or are near a limit
-    overdue         schedules that have not succeeded within their --overdue-after
-    overlapping     schedules that are skipped because their last task still runs
-    drained         members that get no new tasks
-    unfit           members that cannot start tasks, as when their disk is full
-    links           broken links between living members, bypassed or not
-    impaired        members that live, but are agreed down, do not start their
-                    tasks or do not keep up with the log
-    rtt             milliseconds of a round trip to the leader, or to a majority
-                    of the voters; the limit is 600
-    certificate     days until this node's certificate expires
-    disk            MiB free for the data directory, if hb check can see it
-
+` + figureList() + `
 ` + strings.Join(fill([]string{check.DefaultsText()}, 80), "\n") + `
 
 Ranges follow the plugin guidelines: 10 means 0 to 10, 10: means 10 or more,
@@ -93,6 +70,13 @@ Examples:
 		},
 		Action: plainWords(0, runCheck),
 	}
+}
+
+func figureList() (text string) {
+	for name, help := range check.Figures {
+		text += fmt.Sprintf("    %-13s%s\n", name, strings.Join(fill([]string{help}, 63), "\n"+strings.Repeat(" ", 17)))
+	}
+	return text
 }
 
 // checkTime is how long a node may take to answer hb check: less than the ten seconds

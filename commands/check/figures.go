@@ -45,16 +45,18 @@ var allFigures = []figure{
 	{Name: "unfit", help: "Members that cannot start tasks, for example because their disk is full."},
 	{Name: "links", help: "Broken links between living members, bypassed or not."},
 	{Name: "impaired", help: "Members that live, but are agreed down, do not start their tasks or do not keep up with the log."},
-	{Name: "rtt", help: "Round trip to the leader, or to a majority of the voters.", format: "round trip %s ms", unit: "ms", base: "rtt_seconds", factor: 0.001},
+	{Name: "rtt", help: "Round trip to the leader, or to a majority of the voters; ranges are in milliseconds.", format: "round trip %s ms", unit: "ms", base: "rtt_seconds", factor: 0.001},
 	{Name: "late", help: "Schedules with a run that has waited for a slot for over a minute."},
 	{Name: "replicas", help: "State machines that fail or are near a limit."},
 }
 
-func figureNames() (names []string) {
+// Figures yields the name and the meaning of each figure.
+func Figures(yield func(name, help string) bool) {
 	for _, f := range allFigures {
-		names = append(names, f.Name)
+		if !yield(f.Name, f.help) {
+			return
+		}
 	}
-	return names
 }
 
 // counts returns the number of problems and consequences by figure, or by code if they have none.

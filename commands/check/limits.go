@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -20,11 +21,11 @@ type Limits map[string]limit
 func (l Limits) Set(level State, word string) error {
 	flag := "--" + strings.ToLower(level.String())
 	name, text, ok := strings.Cut(word, "=")
-	kind := problems.KindOf(name)
+	kind, figures := problems.KindOf(name), maps.Collect(Figures)
 	name = cmp.Or(kind.Figure, name)
-	if !ok || !slices.Contains(figureNames(), name) && (kind.Code == "" || kind.Severity == api.Critical) {
+	if !ok || figures[name] == "" && (kind.Code == "" || kind.Severity == api.Critical) {
 		return core.Faultf(core.CodeUsage, "%s %s: expected FIGURE=RANGE, like dead=0", flag, word).
-			WithHint("the figures are %s, and the codes of warnings and notes in hb-problems(7)", strings.Join(figureNames(), ", "))
+			WithHint("the figures are %s, and the codes of warnings and notes in hb-problems(7)", strings.Join(slices.Sorted(maps.Keys(figures)), ", "))
 	}
 	r, err := parseThreshold(text)
 	if err != nil {
@@ -75,7 +76,7 @@ func DefaultLimits() Limits {
 func DefaultsText() string {
 	limits := DefaultLimits()
 	var warns, criticals []string
-	for _, name := range figureNames() {
+	for name := range Figures {
 		if r := limits[name].warning.text(); r != nil {
 			warns = append(warns, name+"="+*r)
 		}

@@ -21,7 +21,6 @@ import (
 	"hb/commands/doctor/judge"
 	"hb/core"
 	"hb/core/api"
-	"hb/core/client"
 	"hb/core/config"
 	"hb/core/files/space"
 	"hb/core/linux"
@@ -184,14 +183,7 @@ func (g *gathering) lookAtCredentials() {
 // lookAtTasks finds the tasks that no user is there for: the node says so, and where
 // none runs, it will.
 func (g *gathering) lookAtTasks() {
-	if n := g.facts.Node; n != nil && n.Status != nil {
-		for _, u := range n.Status.Unable {
-			u.Remedy = client.Remedy(u)
-			g.facts.Unable = append(g.facts.Unable, u)
-		}
-		return
-	}
-	if !g.System {
+	if g.facts.Node != nil || !g.System { // a node lists these problems itself
 		return
 	}
 	lacking := map[string]*api.Unable{} // by user

@@ -41,6 +41,11 @@ func (j *judge) leader() {
 		}
 	case s.Health != "no-quorum":
 		return
+	case j.onlyCutOff():
+		j.add("no-quorum", "", "no leader: %s has no TCP connection to enough voters, although they are alive", s.Name).
+			because("a firewall or a route probably drops its packets; the other members may be fine").fix("find out where, on %s: hb doctor", s.Name)
+		j.explained[s.ID], j.explained["links "+s.ID] = true, true
+		return
 	case s.Plight == nil:
 		j.add("no-quorum", "", "no leader that a quorum confirms").fix("wait for an election; if none comes, check each voter: hb doctor")
 		return
@@ -48,17 +53,21 @@ func (j *judge) leader() {
 		p = j.add("no-quorum", "", "no leader: %s", *s.Plight).because("without a leader the cluster takes no tasks, fires no schedules and grants no locks")
 	}
 	for _, m := range j.Members {
-		if m.Self && s.Health == "no-quorum" && j.isCut(&m) {
-			p.because("a firewall or a route probably drops the packets of %s; the other members may be fine", m.Name)
-			j.explained[m.ID] = true
-		} else if (m.Role == "voter" || m.Role == "leader") && m.Status != "alive" && !j.isCut(&m) {
+		if (m.Role == "voter" || m.Role == "leader") && m.Status != "alive" && !j.isCut(&m) {
 			p.fix("%s", j.start(m.Name))
 			j.explained[m.ID] = true
 		}
 	}
 	if s.ToDo != nil {
-		p.fix("%s", *s.ToDo)
+		p.fix("%s", strings.ReplaceAll(*s.ToDo, ": ", ", ")) // nothing in it is to be pasted unread
 	}
+}
+
+// onlyCutOff reports whether a majority of the voters is alive, and this node's connections fail.
+func (j *judge) onlyCutOff() bool {
+	_, udpOnly := j.brokenTo(j.Status.ID)
+	alive := slices.DeleteFunc(slices.Clone(j.Members), func(m api.Member) bool { return m.Status != "alive" || m.Role != "voter" && m.Role != "leader" })
+	return !udpOnly && 2*len(alive) > len(j.Status.Voters) && !j.explained[j.Status.ID]
 }
 
 // start returns how to start another member's node, which is probably run like this one.

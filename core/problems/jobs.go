@@ -2,6 +2,7 @@ package problems
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,7 +60,7 @@ func (j *judge) unplaced(t *api.Task, name string) *problem {
 		case strings.HasPrefix(text(c.Why), "drained"):
 			p.Remedy = nil // better than to tag another member
 			p.fix("let %s take tasks again: hb resume %[1]s", c.Node)
-		case len(p.Remedy) == 0 && lacks && slices.Contains(t.Where, tag) && !strings.Contains(tag, "!="):
+		case len(p.Remedy) == 0 && lacks && slices.Contains(t.Where, tag) && regexp.MustCompile(`^\w[\w.-]*=[\w./:-]+$`).MatchString(tag): // safe to paste
 			p.fix("if it should run there, on %s: hb tag %s", c.Node, tag)
 		}
 	}

@@ -86,6 +86,6 @@ var Kinds = []Kind{
 	{"member-suspect", api.Note, Advice, "suspect", "A member did not answer, but may still do so.", "if it stays so, see which members reach each other: hb probe --mesh"},
 	{"stress", api.Note, Advice, "", "This machine has a stress of 900 or more while the cluster runs no task.", "top shows what keeps it busy; hb drain keeps new tasks away"},
 	{"member-stress", api.Note, Advice, "", "Another member has a stress of 900 or more while the cluster runs no task.", "run top there; hb drain keeps new tasks away"},
-	{"versions", api.Note, Advice, "", "Members run different versions of hb. New features wait for the oldest.", "install the same version on all machines, one after the other; see hb-operations(7)"},
+	{"versions", api.Note, Advice, "", "Members run different versions of hb. New features wait for the oldest.", "install the same version on all machines, one after the other; see UPGRADE in hb-operations(7)"},
 	{"schedule-days", api.Note, Advice, "", "A schedule that was added with hb 0.1 runs when either day field matches, on other days than in cron.", "hb schedule add with the same words makes it follow cron's rule"},
 }

@@ -57,8 +57,8 @@ var incidents = []struct {
 		f.Machine.Service = true
 		f.Status.Health, f.Status.Plight, f.Members[1].Status, f.Members[2].Status = "no-quorum", new("b and c do not answer"), "dead", "dead"
 	}},
-	{"no-quorum", "drops the packets of a", func(f *Facts) {
-		f.Status.Health, f.Status.Plight = "no-quorum", new("b and c do not answer by TCP")
+	{"no-quorum", "may be fine [find out where, on a: hb doctor]", func(f *Facts) {
+		f.Status.Health, f.Status.ToDo = "no-quorum", new("hb recover, as older nodes advise")
 		f.breakLinks(false, "ab", "ac")
 	}},
 	{"isolated", "no UDP arrives at a", func(f *Facts) {
@@ -105,6 +105,9 @@ var incidents = []struct {
 	}},
 	{"task-unplaced", "on b: hb tag role=db", func(f *Facts) {
 		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Where: []string{"role=db"}, Candidates: []api.Candidate{{Node: "b", Why: new("not role=db")}}})
+	}},
+	{"task-unplaced", "[if it is not needed", func(f *Facts) {
+		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Where: []string{"a=$(b)"}, Candidates: []api.Candidate{{Why: new("not a=$(b)")}}})
 	}},
 	{"key-wait", `"df -h" (t1) waits`, func(f *Facts) { f.wait(time.Hour, "--at-most db: 2 run already", api.Task{}) }},
 	{"key-wait", "warning", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Hour) }},

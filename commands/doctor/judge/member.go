@@ -34,7 +34,7 @@ func (f *Facts) problems(own []Finding) (found []Finding) {
 	for _, p := range problems.Fold(slices.Concat(n.Problems, dead)) {
 		finding := FindingOf(p)
 		switch scope := problems.KindOf(p.Code).Scope; {
-		case p.Code == "versions", // doctor compares with the installed version
+		case p.Code == "versions" && n.Status.Version != f.Version, // node-old
 			slices.ContainsFunc(own, func(o Finding) bool { return o.ID == p.Code && o.Severity != OK }),
 			p.Code == "member-dead" && n.Members != nil && slices.ContainsFunc(n.Members.Members, func(m api.Member) bool { return m.Name == p.Subject && f.runs(m) }):
 			continue
@@ -65,10 +65,10 @@ func (f *Facts) cut() bool {
 
 // versions judges which hb the others run.
 func (f *Facts) versions() (found []Finding) {
-	if f.answers() {
-		if v := f.Node.Status.Version; v != f.Version {
-			found = append(found, warn("node-old", "the node runs hb %s, but hb %s is installed", v, f.Version).mend("restart the node: "+f.restart()))
-		}
+	if f.answers() && f.Node.Status.Version != f.Version {
+		return []Finding{warn("node-old", "the node runs hb %s, but hb %s is installed", f.Node.Status.Version, f.Version).mend("restart the node: " + f.restart())}
+	} else if f.answers() {
+		return nil // its list compares the members
 	}
 	var other []string
 	for _, n := range f.others() {
@@ -85,16 +85,8 @@ func (f *Facts) versions() (found []Finding) {
 	return found
 }
 
-// others are the nodes whose versions matter: the members, or who answered.
+// others are the nodes of the cluster that answered doctor.
 func (f *Facts) others() (list []Neighbour) {
-	if f.answers() && f.Node.Members != nil {
-		for _, m := range f.Node.Members.Members {
-			if !m.Self && m.Status != "left" && m.Status != "dead" {
-				list = append(list, Neighbour{Name: m.Name, Version: value(m.Version)})
-			}
-		}
-		return list
-	}
 	if f.LAN != nil {
 		for _, n := range f.LAN.Nodes {
 			if n.Cluster != "" && (!f.member() || strings.HasPrefix(f.cluster(), n.Cluster)) {

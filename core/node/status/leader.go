@@ -70,7 +70,7 @@ func (p *Part) leader() cluster.Leader {
 
 // health returns the host's health, or no-quorum if its leader cannot have a quorum.
 func (p *Part) health() string {
-	if health := p.host.Health(); health != "degraded" || p.leader().ID != 0 {
+	if health := p.host.Health(); health == "isolated" || p.leader().ID != 0 {
 		return health
 	}
 	return "no-quorum"

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/membership/member"
 	"hb/core/node/cluster"
+	"hb/core/node/part/parttest"
 )
 
 func TestALeaderIsConfirmedOnlyByAQuorum(t *testing.T) {
@@ -47,3 +49,34 @@ func TestNoQuorumNamesTheCause(t *testing.T) {
 	}
 }
 
+func (f *fixture) kill(ids ...core.NodeID) {
+	for _, id := range ids {
+		row := parttest.Row(id)
+		row.Status = core.Dead
+		f.Table.Merge(f.Now, member.Evidence{Row: row})
+	}
+}
+
+func TestRecoveryIsAdvisedOnlyIfVotersMayBeGone(t *testing.T) {
+	f := newFixture(t)
+	f.Leader, f.PathDown[2], f.PathDown[3] = 0, time.Minute, time.Minute
+	for dead, want := range []bool{false, false, true} {
+		f.kill([]core.NodeID{2, 3}[:dead]...)
+		if hint := f.part.NoQuorum().Hint; strings.Contains(hint, "hb recover") != want {
+			t.Errorf("with %d dead voters the hint is %q", dead, hint)
+		}
+	}
+}
+
+func TestAMemberWithoutAVoteSeesTheQuorumGo(t *testing.T) {
+	f := newFixture(t)
+	f.Leader, f.Voters = 2, []core.RaftID{2, 3, 4}
+	f.kill(3)
+	if v := answer[View](t, f, f.ask(Get{})); v.Leader.ID != 2 {
+		t.Errorf("with two of three voters: %+v", v)
+	}
+	f.kill(4)
+	if v := answer[View](t, f, f.ask(Get{})); v.Leader.ID != 0 || v.Health != "no-quorum" || !strings.Contains(v.NoLeaderReason, "n3 and n4") {
+		t.Errorf("with one of three voters: %+v", v)
+	}
+}

@@ -1,11 +1,13 @@
 package work_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 
@@ -49,5 +51,17 @@ func TestALeavingNodeProposesNoOffer(t *testing.T) {
 	f.leaving = true
 	if f.offer("a"); len(f.Committed) != 0 {
 		t.Errorf("committed %v", f.Committed)
+	}
+}
+
+func TestAnOversizedOfferLeavesAMarkAndTheEarlierTasks(t *testing.T) {
+	f := newFixture(t, 1)
+	for i, name := range []string{"a", strings.Repeat("x", 64), "a"} {
+		f.Self.Offer = &wire.Offer{Tasks: slices.Repeat([]*wire.Definition{{Name: name}}, len(name)*len(name))}
+		f.part.Reconfigured(2)
+		f.Pass(3 * time.Second)
+		if m, _ := f.View.Ledger().Member(1); len(f.Committed) != i+1 || ledger.WasRefused(m.Offer) != (i == 1) || m.Offer.Tasks[0].Name != "a" {
+			t.Errorf("offer %d: the ledger has %v after %d commands", i, m.Offer, len(f.Committed))
+		}
 	}
 }
