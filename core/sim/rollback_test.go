@@ -17,7 +17,7 @@ import (
 func stopsAsSuperseded(t *testing.T, w *World, i int) {
 	t.Helper()
 	until(t, w, 30*time.Second, func() bool { return !w.hosts[i].up() })
-	if f := w.Fault(i); f == nil || f.Code != core.CodeBadInput || !strings.Contains(f.Message, "start") || f.Hint == "" {
+	if f := w.Fault(i); f == nil || f.Code != core.CodeBadInput || !strings.Contains(f.Message, "is outdated") || f.Hint == "" {
 		t.Errorf("it stopped with %+v", f)
 	}
 }

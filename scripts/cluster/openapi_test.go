@@ -205,6 +205,7 @@ func (a *apiTour) views() {
 	a.calls("", "GET /v1/members", "GET /v1/status", "GET /v1/load", "GET /v1/leader", "GET /v1/leader?stale=true", "GET /v1/voters", "GET /v1/keys",
 		"GET /v1/events?since=0", "GET /v1/log", "GET /v1/log/positions", "GET /v1/tokens", "GET /v1/snapshot?stale=true", "GET /metrics",
 		"GET /v1/openapi.json", `POST /v1/probe {"targets":["n2"]}`, "POST /v1/probe/mesh")
+	a.calls("heap", "GET /debug/pprof/{name}")
 }
 
 func TestTheAnswersOfEveryRouteMatchTheDescription(t *testing.T) {
