@@ -91,6 +91,18 @@ func (c *chain) inspectActive() {
 	}
 }
 
+// inspectBeforeWrite looks for the changes that a new frame would hide. Others show after the sync.
+func (c *chain) inspectBeforeWrite() {
+	s := c.active()
+	if c.on && !s.stamp.written {
+		c.inspect(c.name(s.number), &s.stamp)
+	}
+	if c.on && !c.hasLastFrame() {
+		c.inspectActive()
+	}
+	s.stamp.written = true
+}
+
 // hasLastFrame reports whether the header of the last frame is still in the active segment.
 func (c *chain) hasLastFrame() bool {
 	if c.blank() {
@@ -122,7 +134,11 @@ func (s *Store) Audit() error {
 	}
 	for _, c := range []*chain{&w.chain, &j.chain} {
 		for i := range c.segs {
-			c.inspect(c.name(c.segs[i].number), &c.segs[i].stamp)
+			seg := &c.segs[i]
+			path, busy := c.name(seg.number), seg.stamp.written
+			if c.inspect(path, &seg.stamp); c.altered == nil && !seg.scrubber.intact(path, busy) {
+				c.altered = Altered(path + " was overwritten")
+			}
 		}
 		if c.altered != nil {
 			return c.altered

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"hb/core/wire"
 )
@@ -167,5 +168,40 @@ func TestTheCheckpointDoesNotBringBackAnIdentityThatWasGivenUp(t *testing.T) {
 	must(t, s.SetAside())
 	if _, r := openAt(t, dir); r.Identity != nil {
 		t.Errorf("after it has left it is %v", r.Identity)
+	}
+}
+
+// overwriteHeader changes the active segment far from its last frame, and keeps its size.
+func overwriteHeader(t *testing.T, s *Store) {
+	f, err := os.OpenFile(s.wal.name(s.wal.active().number), os.O_WRONLY, 0)
+	must(t, err)
+	_, err = f.WriteAt([]byte("XXXXXXXX"), 100)
+	must(t, errors.Join(err, f.Close()))
+	must(t, os.Chtimes(f.Name(), time.Time{}, time.Now().Add(time.Second))) // file times may be coarse
+}
+
+func TestFirstWriteAfterAnOverwriteIsNotConfirmed(t *testing.T) {
+	s, _, _ := audited(t)
+	overwriteHeader(t, s)
+	must(t, s.Write([]*wire.Record{hardState(3, 99, 26)}))
+	if _, altered := s.Sync().(Altered); !altered {
+		t.Error("Sync succeeded")
+	}
+}
+
+func TestAuditFindsAnOverwriteBetweenTwoWrites(t *testing.T) {
+	for busy, audits := range map[bool]int{false: 2, true: scrubEvery} {
+		s, _, _ := audited(t)
+		put(t, s, hardState(3, 99, 26))
+		overwriteHeader(t, s)
+		put(t, s, hardState(3, 99, 27))
+		var err error
+		for range audits {
+			err = s.Audit()
+			s.wal.active().stamp.written = busy // real writes would fill the test's small segment
+		}
+		if _, altered := err.(Altered); !altered {
+			t.Errorf("busy %v: Audit = %v after %d calls, want Altered", busy, err, audits)
+		}
 	}
 }

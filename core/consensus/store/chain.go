@@ -112,11 +112,7 @@ func (c *chain) seal() error {
 // frame of a segment is a base or a resume, whatever h says. ErrFull leaves the
 // chain as it was, but for what is written over next time.
 func (c *chain) write(h head, parts ...[]byte) error {
-	// The new frame would hide that the last one is gone. Other changes show after the sync.
-	if c.on && (c.blank() || !c.hasLastFrame()) {
-		c.inspectActive()
-	}
-	c.active().stamp.written = true
+	c.inspectBeforeWrite()
 	h.seq = c.seq + 1
 	if c.blank() && h.kind != kindSeal {
 		h.kind = kindBase
@@ -131,6 +127,9 @@ func (c *chain) write(h head, parts ...[]byte) error {
 	if _, err := c.file.WriteAt(c.buf, c.off); err != nil {
 		c.remains = max(c.remains, end)
 		return c.refused(err)
+	}
+	if c.on {
+		c.active().scrubber.add(c.file, c.off, c.buf[:end-c.off])
 	}
 	c.at, c.off, c.remains = c.off, end, 0
 	c.seq, c.dirty, c.broken = h.seq, true, c.broken && h.kind != kindResume

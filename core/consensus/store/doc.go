@@ -101,6 +101,7 @@
 // # Limits
 //
 // Frames that vanish whole leave no trace unless the checkpoint counts them, so an
-// older copy of the whole directory is not noticed. Audit compares sizes and times:
-// bits that rot are found by the next start. A store is used by one goroutine.
+// older copy of the whole directory is not noticed. Audit compares sizes and times, and
+// reads back only segments that were written lately (scrub.go): bits that rot in
+// others are found by the next start. A store is used by one goroutine.
 package store

@@ -29,6 +29,7 @@ type segment struct {
 	size                int64
 	low, high           uint64 // smallest and greatest index it holds; 0: none
 	stamp               stamp
+	scrubber            scrubber
 }
 
 func (s *segment) covers(index uint64) {
