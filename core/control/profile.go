@@ -40,6 +40,8 @@ func recordProfile(w http.ResponseWriter, r *http.Request, defaultSeconds uint64
 	switch {
 	case err != nil:
 		return err
+	case r.URL.Query().Has("debug"):
+		return core.Faultf(core.CodeUsage, "a CPU profile or a trace has no text form: leave out debug")
 	case !given:
 		seconds = defaultSeconds
 	case seconds < 1 || seconds > maxProfileSeconds:
@@ -67,9 +69,11 @@ func writeProfile(w http.ResponseWriter, r *http.Request, p *pprof.Profile) erro
 		return err
 	case r.URL.Query().Has("seconds"):
 		return core.Faultf(core.CodeUsage, "the %s profile takes no seconds", p.Name()).WithHint("fetch it twice, and compare with go tool pprof -base")
+	case debug > 2:
+		return core.Faultf(core.CodeUsage, "debug=%d: expected 0, 1 or 2", debug)
 	case debug > 0:
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	}
-	_ = p.WriteTo(w, int(min(debug, 2))) // fails only if the client has gone
+	_ = p.WriteTo(w, int(debug)) // fails only if the client has gone
 	return nil
 }

@@ -34,6 +34,8 @@ func TestProfiles(t *testing.T) {
 		{Admin, "profile?seconds=301", 400, "1 to 300"},
 		{Admin, "profile?seconds=5s", 400, "decimal number"},
 		{Admin, "heap?seconds=5", 400, "takes no seconds"},
+		{Admin, "heap?debug=3", 400, "0, 1 or 2"},
+		{Admin, "profile?debug=1", 400, "no text form"},
 		{Admin, "cmdline", 404, "no profile is named"},
 		{Submit, "heap", 403, "only administrators"},
 	} {
