@@ -60,9 +60,9 @@ func TestThePageFitsEveryScreenWhateverThereIs(t *testing.T) {
 	}{
 		{"nothing", "all is well", scene{members: 1}},
 		{"three", "all is well", scene{members: 3, tasks: 40}},
-		{"three-trouble", "5 things to look at", scene{members: 3, tasks: 40, trouble: true}},
+		{"three-trouble", "1 thing to look at", scene{members: 3, tasks: 40, trouble: true}},
 		{"hundred", "all is well", scene{members: 100, tasks: 10_000}},
-		{"trouble", "8 things to look at", scene{members: 100, tasks: 400, trouble: true}},
+		{"trouble", "2 things to look at", scene{members: 100, tasks: 400, trouble: true}},
 	} {
 		b.show(&c.scene)
 		b.until(`document.querySelector("#state").textContent === "` + c.state + `"`)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"time"
 
 	"hb/core/api"
 	"hb/core/client"
@@ -73,9 +74,13 @@ func (l local) TaskProblems(ctx context.Context) (*api.TaskProblems, error) {
 
 func (l local) Schedules(ctx context.Context) (*Schedules, error) {
 	v, err := one[tasks.SchedulesView](ctx, l.s, tasks.ListSchedules{})
-	out := &Schedules{}
+	out, now := &Schedules{}, time.Now()
 	for _, sc := range v.Schedules {
-		out.Schedules = append(out.Schedules, scheduleFor(ctx, sc))
+		show := scheduleWithoutNext
+		if max(sc.FiredNanos, sc.SetNanos) > now.UnixNano() { // only schedule-future needs the due times
+			show = shownSchedule
+		}
+		out.Schedules = append(out.Schedules, show(sc, now))
 	}
 	return out, err
 }

@@ -257,6 +257,20 @@ func (s server) runSchedule(r *http.Request) (any, error) {
 
 // shownSchedule gives a schedule, and when it will be due from a moment on.
 func shownSchedule(sc *wire.Schedule, now time.Time) Schedule {
+	out := scheduleWithoutNext(sc, now)
+	line, err := cron.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading))
+	if err != nil || sc.Paused {
+		return out
+	}
+	at, ever := line.Upcoming(sc.LastNanos, now.UnixNano())
+	for ; ever && len(out.Next) < nextTimes; at, ever = line.Next(at) {
+		out.Next = append(out.Next, time.Unix(0, at).UTC())
+	}
+	return out
+}
+
+// scheduleWithoutNext omits the due times, which are costly to compute.
+func scheduleWithoutNext(sc *wire.Schedule, now time.Time) Schedule {
 	out := Schedule{
 		Schema: "hb.schedule/1", Name: sc.Name, Cron: text(sc.Cron), Event: text(sc.Event), Zone: sc.Zone,
 		Overlap: sc.Overlap, CatchUp: sc.CatchUp, Paused: sc.Paused, Next: []time.Time{},
@@ -271,14 +285,6 @@ func shownSchedule(sc *wire.Schedule, now time.Time) Schedule {
 	showState(&out, sc, now)
 	if out.Zone == "" {
 		out.Zone = "UTC"
-	}
-	line, err := cron.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading))
-	if err != nil || sc.Paused {
-		return out
-	}
-	at, ever := line.Upcoming(sc.LastNanos, now.UnixNano())
-	for ; ever && len(out.Next) < nextTimes; at, ever = line.Next(at) {
-		out.Next = append(out.Next, time.Unix(0, at).UTC())
 	}
 	return out
 }

@@ -59,5 +59,5 @@ func TestAMishapOnAMachineIsToldAndMended(t *testing.T) {
 	web3.sh("hb wait ready members=3 --timeout 60s")
 	web3.want("hb run --on web3 who", "hb")
 	web1.until("! hb status | grep '^warning\\|^critical'")
-	web3.want("journalctl -u hb -o cat | grep -c 'this node is isolated' || true", "0")
+	web3.want("journalctl -u hb -o cat | grep -c 'problem isolated' || true", "0")
 }
