@@ -49,7 +49,7 @@ type Member struct {
 	Blame      *string           `json:"blame"` // who suspects it, and why
 	// LastContact is when a UDP packet last came directly from it; null: never, or it is this node.
 	LastContact *time.Time `json:"last_contact"`
-	Down *Down `json:"down,omitempty"` // absent unless Agreed is down
+	Down        *Down      `json:"down,omitempty"` // absent unless Agreed is down
 	// DefinitionsRefused reports that it defines more tasks than the cluster accepts.
 	DefinitionsRefused bool `json:"definitions_refused,omitempty"`
 }
@@ -152,6 +152,8 @@ type Status struct {
 	Damage string `json:"damage,omitempty"`
 	// RoundTrip is that to the leader or to a majority of the voters, whichever is longer.
 	RoundTrip float64 `json:"round_trip_seconds"`
+	// Slack is how much longer this node's timeouts are because it is short of processor time.
+	Slack float64 `json:"slack_seconds,omitempty"`
 	// WrongClocks are those of the voters and this node that differ from most voters'.
 	WrongClocks []WrongClock `json:"wrong_clocks,omitempty"`
 	// Problems is set by hb status and hb top. In the API, GET /v1/problems has them.

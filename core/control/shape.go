@@ -119,7 +119,7 @@ func memberOf(v *status.MemberView) Member {
 		Since:       wallTime(v.Since),
 		Blame:       text(v.Blame),
 		LastContact: wallTime(v.LastContact),
-		Down: known(api.Down{Reason: v.Record.GetReason(), Since: wallTime(v.Record.GetSinceNanos())}, v.Record.GetState() == ledger.Down),
+		Down:        known(api.Down{Reason: v.Record.GetReason(), Since: wallTime(v.Record.GetSinceNanos())}, v.Record.GetState() == ledger.Down),
 
 		DefinitionsRefused: ledger.WasRefused(v.Offer),
 	}
@@ -168,6 +168,7 @@ func statusOf(v status.View, members status.MembersView) Status {
 		Unconfined:   text(v.Unconfined),
 		Unlimited:    append([]string{}, v.Unlimited...),
 		RunOnce:      text(v.OnceBy),
+		Slack:        v.Slack.Seconds(),
 		Paused:       v.Paused,
 	}
 	for _, id := range v.Voters {

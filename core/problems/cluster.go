@@ -20,6 +20,8 @@ const (
 	stressWarn = 900
 	// network is the key of a cause that explains all that this node observes of others.
 	network = "network"
+	// starved is the key of this node's lack of processor time.
+	starved = "starved"
 )
 
 // leader reports why the cluster is of no use from this node.
@@ -250,7 +252,8 @@ func (j *judge) cluster() {
 			fix("let NTP set it, on %s: timedatectl set-ntp true", c.Name)
 	}
 	if ms := int(s.RoundTrip * 1000); ms > RoundTripWarn {
-		j.add("round-trip", s.Name, "round trip %d ms to the leader or a majority; hb is made for up to 600 ms", ms).follows(network)
+		p := j.add("round-trip", s.Name, "round trip %d ms to the leader or a majority; hb is made for up to 600 ms", ms).follows(network, starved)
+		p.consequence = p.consequence || s.Slack >= 0.5 // the node itself is late
 	}
 	if what, remedy, ok := strings.Cut(s.EphemeralMajority, "; "); ok {
 		j.add("ephemeral-majority", "", "%s", what).fix("%s", remedy)

@@ -58,7 +58,7 @@ var Kinds = []Kind{
 	{"queue-full", api.Warning, Cluster, "", "Only schedules, administrators and users with few open tasks can still submit.", "wait until tasks have ended, or cancel that user's with hb tasks cancel --by USER"},
 
 	{"node-starved", api.Warning, Local, "", "The node repeatedly stood still for a fifth of the time or more. It is a note if the node only waits for a processor, and has lengthened its timeouts by half a second or more.", "give the node more processor time; look for a CPU quota, swapping, a paused virtual machine or busy programs"},
-	{"disk-slow", api.Warning, Local, "", "Most recent writes to the log, and at least three, took over 128 ms to sync. It is a note while they average under half a second. It ends with fast writes, or five minutes after the last slow one.", "find what keeps the disk busy, or move the data directory (node.data in hb.toml)"},
+	{"disk-slow", api.Warning, Local, "", "Most recent writes to the log, and at least three, took over 128 ms to sync, and a lack of processor time does not explain that. It is a note while they average under half a second. It ends with fast writes, or five minutes after the last slow one.", "find what keeps the disk busy, or move the data directory (node.data in hb.toml)"},
 	{"disk-full", api.Warning, Local, "disk", "The data directory has less than 1 GiB left. Below 64 MiB it is critical.", "delete what is not needed on that file system"},
 	{"damage", api.Warning, Local, "", "The node found a damaged file in its data directory. The message says how to go on.", "dmesg shows errors of the disk; keep cleanup jobs away from the data directory"},
 	{"credentials-end", api.Warning, Local, "certificate", "The node's certificate expires within 15 days, so its renewal fails. Within 3 days it is critical.", "see the node's log for why the renewal fails; it needs a leader"},
@@ -81,7 +81,7 @@ var Kinds = []Kind{
 	{"lock-vacant", api.Critical, Job, "", "Nobody holds a lock with --ready, so its service runs nowhere.", "start the service on a member that may hold the lock; hb help lock says how to force another"},
 	{"state-machine", api.Warning, Job, "replicas", "A program's state machine fails, or is near a limit.", "read that program's log; hb-library(7) says how to shrink or delete a state machine"},
 	{"not-kept", api.Warning, Job, "", "Within the last day, this node lost results of tasks or deleted them early; or it still fetches them.", "make room on its disk if that is short; other members may still have the records"},
-	{"jobs-unchecked", api.Note, Job, "", "The leader did not answer in time, so the list may lack problems of jobs.", "ask again"},
+	{"jobs-unchecked", api.Note, Job, "", "The leader did not answer in time, so the list may lack problems of jobs. It is not logged.", "ask again"},
 
 	{"member-suspect", api.Note, Advice, "suspect", "A member did not answer, but may still do so.", "if it stays so, see which members reach each other: hb probe --mesh"},
 	{"stress", api.Note, Advice, "", "This machine has a stress of 900 or more while the cluster runs no task.", "top shows what keeps it busy; hb drain keeps new tasks away"},

@@ -44,11 +44,11 @@ func (j *judge) processor() {
 	switch m, name := j.Machine, j.Status.Name; {
 	case m.Paused >= 0.2:
 		j.add("node-starved", name, "%s is short of processor time", name).
-			because("its node lately stood still for %.0f%% of the time", 100*m.Paused).explains(j.Status.ID)
+			because("its node lately stood still for %.0f%% of the time", 100*m.Paused).explains(j.Status.ID).explains(starved)
 		j.explained["links "+j.Status.ID] = true
 	case m.Slack >= time.Second/2 && j.Status.Uptime > 60: // a start is a burst of work
 		j.add("node-starved", name, "%s is short of processor time", name).
-			because("its node runs late, and has lengthened its timeouts by %s", core.FormatDuration(m.Slack.Round(time.Second/10))).Severity = api.Note
+			because("its node runs late, and has lengthened its timeouts by %s", core.FormatDuration(m.Slack.Round(time.Second/10))).explains(starved).Severity = api.Note
 	}
 }
 

@@ -46,6 +46,7 @@ type View struct {
 	OnceBy                       string         // the member whose hb.toml makes tasks run at most once, if any
 	Faults                       FaultsView
 	RoundTrip                    time.Duration // to the leader or to a majority of the voters, whichever is longer
+	Slack                        time.Duration // see package overload
 	StateMachines                []fsm.Status
 }
 
@@ -67,7 +68,7 @@ type FeaturesView struct {
 // A FaultsView lists the faults of members that are alive.
 type FaultsView struct {
 	Links    []LinkView
-	Clocks []ClockView
+	Clocks   []ClockView
 	Impaired []*wire.Impaired
 	// QueueFull describes whose tasks fill the queue. It is empty while there is room.
 	QueueFull string
@@ -89,7 +90,7 @@ func (p *Part) statusView() View {
 		ID: p.view.ID(), Name: p.view.Self().Name, Version: p.view.Self().Version, Cluster: p.view.Self().Info(),
 		Detector: p.view.Self().Detector, Term: max(p.view.Log().Term(), p.view.Leader().Term),
 		Commit: p.view.Log().Commit(), Applied: p.view.Ledger().Applied(), Role: p.view.Role(p.view.ID()),
-		Health: p.health(), Stress: p.host.Load().Stress, Uptime: p.view.Now().Sub(p.view.Self().Started),
+		Slack: p.view.Overload.Slack(), Health: p.health(), Stress: p.host.Load().Stress, Uptime: p.view.Now().Sub(p.view.Self().Started),
 	}
 	if leader.ID != 0 {
 		v.Leader = p.view.DescribeLeader(leader.ID, leader.Term)

@@ -76,7 +76,9 @@ func Facts(ctx context.Context, n Node, mode Mode) (*problems.Facts, error) {
 	f := &problems.Facts{Now: time.Now(), Status: s, Members: members.Members}
 	votes := s.Role == "leader" || s.Role == "voter"
 	asks := mode != Routine || votes || s.Members <= largeCluster
-	if s.Leader.ID != nil && (mode == Confirmed || asks && !votes && (mode == Quick || s.Health != "healthy")) {
+	// A voter knows of its quorum. An overloaded node would take a late answer for none.
+	unsure := asks && !votes && s.Slack == 0 && (mode == Quick || s.Health != "healthy")
+	if s.Leader.ID != nil && (mode == Confirmed || unsure) {
 		if _, err := n.Leader(ctx, false); err != nil {
 			if s.Leader, s.Survives = (api.Named{}), 0; s.Health != "isolated" {
 				s.Health = "no-quorum"

@@ -92,7 +92,7 @@ func (m *Monitor) record(list *api.Problems, jobsUnknown bool) {
 	for _, p := range list.Problems {
 		scope, old := problems.KindOf(p.Code).Scope, logged[key(p)]
 		settled := scope != problems.Cluster || before[key(p)].Code != ""
-		if scope != problems.Advice && settled && !covered[key(p)] && (old.Code == "" || old.Severity == api.Note && p.Severity != api.Note) {
+		if scope != problems.Advice && p.Code != "jobs-unchecked" && settled && !covered[key(p)] && (old.Code == "" || old.Severity == api.Note && p.Severity != api.Note) {
 			begun = append(begun, p)
 			m.logged = append(slices.DeleteFunc(m.logged, func(o api.Problem) bool { return key(o) == key(p) }), p)
 		}

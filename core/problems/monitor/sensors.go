@@ -53,18 +53,18 @@ func (s *Sensors) sample(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old, t := s.totals, &s.totals
+	copy(s.paused[1:], s.paused[:])
+	copy(s.slack[1:], s.slack[:])
+	t.paused, s.slack[0] = s.Delays()
 	t.syncs, t.slow, t.syncing = s.Syncs.Totals(slowSync)
 	switch syncs, slow := t.syncs-old.syncs, t.slow-old.slow; {
-	case 2*slow > syncs:
+	case 2*slow > syncs && (t.syncing-old.syncing)/time.Duration(syncs) > s.slack[0]: // or else it waited for a processor
 		if s.slow, s.state.Synced = s.slow+slow, now; s.slow >= slowSyncs {
 			s.state.Sync = (t.syncing - old.syncing) / time.Duration(syncs)
 		}
 	case syncs > 0 || now.Sub(s.state.Synced) > syncMemory:
 		s.slow, s.state.Sync = 0, 0
 	}
-	copy(s.paused[1:], s.paused[:])
-	copy(s.slack[1:], s.slack[:])
-	t.paused, s.slack[0] = s.Delays()
 	t.at, s.paused[0] = now, min(1, float64(t.paused-old.paused)/float64(now.Sub(old.at)))
 	// The second highest value ignores a single peak.
 	s.state.Paused, s.state.Slack = slices.Sorted(slices.Values(s.paused[:]))[rounds-2], slices.Sorted(slices.Values(s.slack[:]))[rounds-2]
