@@ -31,10 +31,10 @@ One cause gives one problem: a firewall that breaks a member's links, so that it
 :   show it as it is now. The JSON of status and top has it in problems. It changes no exit code.
 
 **hb check**
-:   exits with the worst severity. A problem with a figure follows that figure's ranges. **--warning** *CODE*= switches a warning off, together with those of the same figure. **--warning** *CODE*=0 warns of a note.
+:   exits with the worst severity. A problem with a figure follows that figure's ranges. **--warning** *CODE*= switches a warning off, together with those of the same figure; its consequences then warn by their own figures. **--warning** *CODE*=0 warns of a note.
 
 **hb doctor**
-:   adds what needs a look at the machine and its network. The code is the finding's ID.
+:   adds what needs a look at the machine and its network. The code is the finding's ID. For the sake of scripts, it lists member-dead and member-unfit even where no-quorum or disk-full explains them.
 
 **GET /v1/problems**
 :   returns it; see **hb-api**(7).

@@ -85,7 +85,7 @@ func (v *Facts) figures() (list []figure) {
 	for name, n := range map[string]int{
 		"alive": status["alive"], "dead": status["dead"], "suspect": status["suspect"], "unreachable": status["unreachable"],
 		"spare": s.VotersToSpare(v.Members), "stress": s.Stress, "lag": int(max(0, commit-applied)), "queued": s.Tasks.Queued,
-		"unable": unable, "drained": len(v.drained()), "links": len(s.Links), "rtt": int(s.RoundTrip * 1000),
+		"unable": unable, "drained": len(v.drained()), "links": cmp.Or(len(s.Links), int(values["links"])), "rtt": int(s.RoundTrip * 1000),
 	} {
 		values[name] = float64(n)
 	}

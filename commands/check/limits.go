@@ -23,7 +23,10 @@ func (l Limits) Set(level State, word string) error {
 	name, text, ok := strings.Cut(word, "=")
 	kind, figures := problems.KindOf(name), maps.Collect(Figures)
 	name = cmp.Or(kind.Figure, name)
-	if !ok || figures[name] == "" && (kind.Code == "" || kind.Severity == api.Critical) {
+	if kind.Severity == api.Critical {
+		return core.Faultf(core.CodeUsage, "%s %s: %s is always critical", flag, word, name)
+	}
+	if !ok || figures[name] == "" && kind.Code == "" {
 		return core.Faultf(core.CodeUsage, "%s %s: expected FIGURE=RANGE, like dead=0", flag, word).
 			WithHint("the figures are %s, and the codes of warnings and notes in hb-problems(7)", strings.Join(slices.Sorted(maps.Keys(figures)), ", "))
 	}

@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -40,7 +41,11 @@ func (s *Result) Line() string {
 // Details returns a line for each problem and each figure.
 func (s *Result) Details() string {
 	var b strings.Builder
-	for _, p := range s.Problems {
+	all := slices.Clone(s.Problems)
+	for _, p := range s.Notes {
+		all = append(all, problem{"NOTE", p.What, &p})
+	}
+	for _, p := range all {
 		fmt.Fprintf(&b, "\n%s: %s", p.Status, render.Safe(strings.ReplaceAll(p.What, "|", "/")))
 		if p.Problem != nil {
 			why := strings.TrimPrefix(p.Cause+"; "+strings.Join(p.Remedy, "; "), "; ")

@@ -116,10 +116,10 @@ func (j *judge) absence(m *api.Member) {
 	blame, down := text(m.Blame), cmp.Or(m.Down, &api.Down{Since: m.Since})
 	switch {
 	case m.Status == "dead", m.Status == "left" && text(m.Agreed) == "down":
-		if slices.Contains([]string{ledger.Shutdown, ledger.Restart, ledger.Overdue}, down.Reason) {
+		if shutDown(m) {
 			blame = "its node was shut down"
 		}
-		p := j.about(m, "member-dead", "dead: %s", m.Name).because("%s; %s", cmp.Or(blame, "it stopped answering"), j.margin()).
+		p := j.about(m, "member-dead", "dead: %s", m.Name).because("%s; %s", cmp.Or(blame, "it stopped answering"), j.margin(m)).
 			fix("%s", j.start(m.Name)).fix("if that fails, on %s: hb doctor", m.Name)
 		if p.Since = down.Since; j.Status.Health != "no-quorum" && j.Status.VotersToSpare(j.Members) >= 0 {
 			p.fix("if the machine is gone for good: hb forget %s", m.Name)
@@ -149,10 +149,10 @@ func (j *judge) absence(m *api.Member) {
 func (j *judge) fitness(m *api.Member) {
 	s := j.Status
 	if m.Self && s.Unfit != "" {
-		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s", s.Unfit)
+		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s", s.Unfit).follows("disk-full")
 	} else if unfit(m) {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).
-			because("its disk is full, read-only or hangs, or it cannot start processes; %s", j.margin()).fix("see which, on %s: hb status", m.Name)
+			because("its disk is full, read-only or hangs, or it cannot start processes; %s", j.margin(m)).fix("see which, on %s: hb status", m.Name)
 	}
 	if i := slices.IndexFunc(s.Impaired, func(i api.Impaired) bool { return i.ID == m.ID }); i >= 0 {
 		j.about(m, "member-impaired", "%s %s", m.Name, s.Impaired[i].Reason).fix("find the cause, on %s: hb doctor", m.Name)
@@ -179,8 +179,11 @@ func Rank(m api.Member) int {
 	return map[string]int{"left": -1, "pending": 1, "unreachable": 2, "suspect": 3, "dead": 4}[m.Status]
 }
 
-// margin says how many more voters may fail.
-func (j *judge) margin() string {
+// margin says how many more voters may fail, now that m has.
+func (j *judge) margin(m *api.Member) string {
+	if m.Role == "member" {
+		return "it has no vote"
+	}
 	spare := j.Status.VotersToSpare(j.Members)
 	effect := map[int]string{-1: "that is no majority, so the cluster has stopped", 0: "if one more fails, the cluster stops"}[max(spare, -1)]
 	return fmt.Sprintf("%d of %d voters work: %s", j.Status.VotersFit(j.Members), len(j.Status.Voters), cmp.Or(effect, fmt.Sprint(spare, " more may fail")))
@@ -204,17 +207,26 @@ func (j *judge) isCut(m *api.Member) bool {
 	if len(peers) == 0 || !udpOnly && (m.Status == "dead" || m.Down != nil && m.Down.Reason == ledger.Unsteady) {
 		return false
 	}
-	return m.Status != "alive" && udpOnly || text(m.Agreed) == "down" || !slices.ContainsFunc(peers, func(peer api.Named) bool {
+	return doubted(m) && udpOnly || text(m.Agreed) == "down" || !slices.ContainsFunc(peers, func(peer api.Named) bool {
 		theirs, _ := j.brokenTo(text(peer.ID))
 		return len(theirs) >= len(peers)
 	})
 }
 
+// doubted reports whether a member that has not shut down is suspected now, or again and again.
+func doubted(m *api.Member) bool {
+	return !shutDown(m) && m.Status != "left" && (m.Status != "alive" || m.Blame != nil || m.Down != nil)
+}
+
+func shutDown(m *api.Member) bool {
+	return m.Down != nil && slices.Contains([]string{ledger.Shutdown, ledger.Restart, ledger.Overdue}, m.Down.Reason)
+}
+
 func (j *judge) cut(m *api.Member) {
 	if !j.isCut(m) {
 		// A link is measured anew whenever a member returns from the dead, as one without UDP keeps doing.
-		if at := j.NoUDP[m.ID]; j.Now.Sub(at) < 30*time.Second && m.Down != nil && m.Down.Reason == ledger.Unsteady {
-			j.about(m, "member-cut", "%s gets no tasks, and no UDP passed to it at %s", m.Name, stamp(at)).fix("find out where, on %s: hb doctor", m.Name)
+		if at := j.NoUDP[m.ID]; j.Now.Sub(at) < 30*time.Second && doubted(m) {
+			j.about(m, "member-cut", "no UDP passed to %s at %s", m.Name, stamp(at)).fix("find out where, on %s: hb doctor", m.Name)
 		}
 		return
 	}

@@ -62,7 +62,7 @@ var Kinds = []Kind{
 	{"disk-full", api.Warning, Local, "disk", "The data directory has less than 1 GiB left. Below 64 MiB it is critical.", "delete what is not needed on that file system"},
 	{"damage", api.Warning, Local, "", "The node found a damaged file in its data directory. The message says how to go on.", "dmesg shows errors of the disk; keep cleanup jobs away from the data directory"},
 	{"credentials-end", api.Warning, Local, "certificate", "The node's certificate expires within 15 days, so its renewal fails. Within 3 days it is critical.", "see the node's log for why the renewal fails; it needs a leader"},
-	{"config", api.Warning, Local, "", "hb.toml or a file in hb.d has a fault. The node keeps its settings, but would not start again.", "correct what hb config check prints, and reload the node"},
+	{"config", api.Warning, Local, "", "hb.toml or a file in hb.d has a fault, or is gone. The node keeps its settings, but would not start with them again.", "correct what hb config check prints, and reload the node"},
 	{"config-reload", api.Note, Local, "", "hb.toml or hb.d has changes that a reload would apply.", "systemctl reload hb.service, or send hb node a SIGHUP"},
 	{"config-restart", api.Note, Local, "", "hb.toml or hb.d has changes that only a restart applies.", "stop the node and start it again"},
 	{"tasks-user", api.Warning, Local, "unable", "The node cannot run tasks that it defines: their user does not exist, or there are too many.", "correct the tasks in hb.toml, and reload the node"},

@@ -57,7 +57,9 @@ func (j *judge) disk() {
 	if m.Free != nil && *m.Free < RoomWarn {
 		p := j.add("disk-full", s.Name, "%d MiB left for the data directory of %s", *m.Free>>20, s.Name)
 		if *m.Free < RoomBad {
-			p.Severity, p.consequence = api.Critical, s.Unfit != ""
+			if p.explains("disk-full").Severity = api.Critical; s.Unfit != "" {
+				p.because("%s", s.Unfit).What += ", which takes no new tasks"
+			}
 		}
 	}
 	if m.Sync > 0 {
@@ -95,17 +97,19 @@ func Missing(k *api.Kept, since time.Time) string {
 func (j *judge) config() {
 	m, s := j.Machine, j.Status
 	switch {
+	case m.ConfigFault != "" && m.ConfigFault == m.ConfigPath:
+		j.add("config", s.Name, "%s is gone or unreadable, so %s would not start with its present settings", m.ConfigPath, s.Name).fix("put it back")
 	case m.ConfigFault != "":
 		j.add("config", s.Name, "the configuration of %s has a fault, so its node would not start again", s.Name).because("%s", m.ConfigFault).
 			fix("see what to correct, on %s: hb config check --config %s", s.Name, m.ConfigPath)
 	case len(m.Restart) > 0:
-		p := j.add("config-restart", s.Name, "%s has changes that need a restart: %s", m.ConfigPath, hostlist.Some(m.Restart))
+		p := j.add("config-restart", s.Name, "the configuration of %s has changes that need a restart: %s", s.Name, hostlist.Some(m.Restart))
 		if m.Service {
 			p.fix("apply them, on %s: systemctl restart hb.service", s.Name)
 		}
 	}
 	if len(m.Reload) > 0 {
-		j.add("config-reload", s.Name, "%s has changes that need a reload: %s", m.ConfigPath, hostlist.Some(m.Reload)).
+		j.add("config-reload", s.Name, "the configuration of %s has changes that need a reload: %s", s.Name, hostlist.Some(m.Reload)).
 			fix("apply them, on %s: %s", s.Name, map[bool]string{true: "systemctl reload hb.service", false: fmt.Sprint("kill -HUP ", m.PID)}[m.Service])
 	}
 	for _, u := range s.Unable {

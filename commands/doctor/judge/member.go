@@ -29,9 +29,11 @@ func (f *Facts) problems(own []Finding) (found []Finding) {
 		s := n.Status
 		found = append(found, ok("cluster", "%s: %s, %d of %d members alive, leader %s", value(s.Cluster.Name), s.Health, s.MembersAlive, s.Members, value(s.Leader.Name)))
 	}
-	// Scripts look for member-dead, also where no-quorum names the same members.
-	dead := slices.DeleteFunc(slices.Clone(n.Consequences), func(p api.Problem) bool { return p.Code != "member-dead" || n.Status.Health != "no-quorum" })
-	for _, p := range problems.Fold(slices.Concat(n.Problems, dead)) {
+	// Scripts look for member-dead and member-unfit, also where no-quorum or disk-full explains them.
+	kept := slices.DeleteFunc(slices.Clone(n.Consequences), func(p api.Problem) bool {
+		return f.cut() || p.Code != "member-unfit" && (p.Code != "member-dead" || n.Status.Health != "no-quorum")
+	})
+	for _, p := range problems.Fold(slices.Concat(n.Problems, kept)) {
 		finding := FindingOf(p)
 		switch scope := problems.KindOf(p.Code).Scope; {
 		case p.Code == "versions" && n.Status.Version != f.Version, // node-old
@@ -44,7 +46,7 @@ func (f *Facts) problems(own []Finding) (found []Finding) {
 			finding.Severity = Warn
 		case p.Code == "isolated" && f.unlinked():
 			finding.Why, finding.Remedy = "this machine's network interface does not work", []string{linkFirst}
-		case p.Code == "isolated", p.Code == "member-cut" && p.Subject == n.Status.Name:
+		case p.Code == "isolated", slices.Contains(p.Remedy, "find out where, on "+n.Status.Name+": hb doctor"):
 			finding.Remedy = append(f.Firewall.let(), "hb doctor HOST:PORT, with a member's address, finds out where the connection fails")
 		}
 		found = append(found, finding)

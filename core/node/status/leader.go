@@ -57,15 +57,21 @@ func (p *Part) NoQuorum() *core.Fault {
 func (p *Part) leader() cluster.Leader {
 	voters, dead := p.view.Voters(), 0
 	for _, id := range voters {
-		if s := p.view.Status(id); s == core.Dead || s == core.Left {
+		if s := p.view.Status(id); (s == core.Dead || s == core.Left) && !p.bypassed(id) {
 			dead++
 		}
 	}
-	// Where only UDP is dropped, voters that seem dead still work.
-	if !p.view.Votes() && dead > 0 && 2*dead >= len(voters) && len(p.host.HealthReport().GetLinks()) == 0 {
+	if !p.view.Votes() && dead > 0 && 2*dead >= len(voters) {
 		return cluster.Leader{}
 	}
 	return p.view.Leader()
+}
+
+// bypassed reports whether a member that seems dead is still reached, by TCP or through a relay.
+func (p *Part) bypassed(id core.NodeID) bool {
+	return slices.ContainsFunc(p.host.HealthReport().GetLinks(), func(l *wire.BrokenLink) bool {
+		return (core.NodeID(l.A) == id || core.NodeID(l.B) == id) && (l.UdpOnly || l.Via != 0)
+	})
 }
 
 // health returns the host's health, or no-quorum if its leader cannot have a quorum.

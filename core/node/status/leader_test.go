@@ -9,6 +9,7 @@ import (
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/part/parttest"
+	"hb/core/wire"
 )
 
 func TestALeaderIsConfirmedOnlyByAQuorum(t *testing.T) {
@@ -76,6 +77,7 @@ func TestAMemberWithoutAVoteSeesTheQuorumGo(t *testing.T) {
 		t.Errorf("with two of three voters: %+v", v)
 	}
 	f.kill(4)
+	f.links = []*wire.BrokenLink{{A: 1, B: 2}} // which explains no death
 	if v := answer[View](t, f, f.ask(Get{})); v.Leader.ID != 0 || v.Health != "no-quorum" || !strings.Contains(v.NoLeaderReason, "n3 and n4") {
 		t.Errorf("with one of three voters: %+v", v)
 	}

@@ -44,9 +44,9 @@ type MemberView struct {
 	Name       string
 	Addr       netip.AddrPort
 	Status     core.Status
-	Agreed     string // up, down or left; empty if the ledger lacks the member
-	Record *wire.Agreed // its entry in the ledger, or nil
-	Role       string // leader, voter, learner, member
+	Agreed     string       // up, down or left; empty if the ledger lacks the member
+	Record     *wire.Agreed // its entry in the ledger, or nil
+	Role       string       // leader, voter, learner, member
 	Self       bool
 	Drained    bool
 	StoppedRun string // the rolling run that ended and left it drained, if any

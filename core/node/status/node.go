@@ -131,6 +131,9 @@ func (p *Part) featuresView() FeaturesView {
 
 func (p *Part) faultsView() FaultsView {
 	report := p.host.HealthReport()
+	if p.leader().ID == 0 { // nobody keeps the log's report up to date
+		report = &wire.Health{Links: p.host.BrokenLinks(), Members: report.Members}
+	}
 	v := FaultsView{Clocks: p.WrongClocks(), Impaired: report.Members, Unfit: p.host.Obstacle(), EphemeralMajority: p.ephemeralMajority(), Fallbacks: p.fallbacks()}
 	if p.view.Ledger().QueueFull() {
 		v.QueueFull = fmt.Sprintf("the queue is full with %d open tasks", p.view.Ledger().Open())

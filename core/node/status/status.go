@@ -104,10 +104,10 @@ type Part struct {
 	host    Host
 	opts    Options
 
-	events       *events.Journal
-	headlines    headlines
-	counters     counters
-	refusals     refusals
+	events    *events.Journal
+	headlines headlines
+	counters  counters
+	refusals  refusals
 }
 
 // New returns a Part whose journal has the stored events of earlier starts.

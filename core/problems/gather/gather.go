@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -58,6 +59,11 @@ func List(ctx context.Context, cl *client.Client, mode Mode) (*api.Problems, err
 	}
 	for i, u := range f.Status.Unable {
 		f.Status.Unable[i].Remedy = client.Remedy(u)
+	}
+	for _, m := range f.Members {
+		if m.Blame != nil { // the machine may have gone off since
+			*m.Blame = strings.Replace(*m.Blame, "the machine is up, but hb is not running", "hb was not running there", 1)
+		}
 	}
 	return problems.Judge(f), nil
 }
