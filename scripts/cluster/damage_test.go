@@ -179,6 +179,13 @@ func newCell(t *testing.T, kind fileKind, h harm, three bool) *cell {
 		c.snapshotLog(c.victim)
 	}
 	c.work()
+	if h.name == "older" && (kind.name == "mark" || kind.name == "history") {
+		untilTrue(t, "the history is flushed after the restart", func() bool {
+			now, _ := os.ReadFile(filepath.Join(c.victim.Data(), "history.mark"))
+			older, _ := os.ReadFile(filepath.Join(c.older, "history.mark"))
+			return !bytes.Equal(now, older)
+		})
+	}
 	return c
 }
 
