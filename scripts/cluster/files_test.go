@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -123,7 +124,8 @@ func TestFilesArriveWhateverFails(t *testing.T) {
 			counts["with a full disk"]++
 			ballast := disks[i].fill()
 			<-time.After(away)
-			if err := os.Remove(ballast); err != nil {
+			// Without the sync, a power cut would bring the ballast back.
+			if err := errors.Join(os.Remove(ballast), exec.Command("sync", disks[i].at).Run()); err != nil {
 				t.Fatal(err)
 			}
 		}
