@@ -101,5 +101,8 @@ func (l local) Task(ctx context.Context, word string) (*Task, error) {
 		return nil, err
 	}
 	out := taskOf(t, nil, nil)
+	if n := len(t.Attempts); n > 0 && t.Attempts[n-1].Result == nil { // only the leader knows the exact start
+		out.Attempts[n-1].Started = wallTime(t.Attempts[n-1].GrantedNanos)
+	}
 	return out, addWaiting(ctx, l.s, t, out)
 }

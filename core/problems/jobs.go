@@ -24,16 +24,19 @@ func (j *judge) waiting() {
 		if name == "" || strings.ContainsAny(name, "\" \t\n") {
 			name = strconv.Quote(name)
 		}
+		held := false // a holder that has not started waits for its own turn
 		if h := t.Holder; h != nil && len(h.Attempts) > 0 {
-			if started := h.Attempts[len(h.Attempts)-1].Started; started != nil && started.After(since) {
+			started := h.Attempts[len(h.Attempts)-1].Started
+			if held = started != nil; held && started.After(since) {
 				since = *started
 			}
 		}
 		switch waited := j.Now.Sub(since); {
 		case t.WaitingCause == core.CauseNoMember:
 			p = j.unplaced(t.Task, name)
-		case t.Holder != nil && waited >= LongWait:
-			p = j.add("key-wait", t.ID, "%s (%s) waits for the key %s", name, t.ID, text(t.Exclusive)).fix("if the holder hangs: hb task cancel %s", t.Holder.ID)
+		case held && waited >= LongWait:
+			p = j.add("key-wait", t.ID, "%s (%s) waits for the key %s", name, t.ID, text(t.Exclusive)).explains("holder "+t.Holder.ID).
+				fix("if the holder hangs: hb task cancel %s", t.Holder.ID)
 			if waited < time.Hour {
 				p.Severity = api.Note
 			}

@@ -116,6 +116,11 @@ var incidents = []struct {
 	{"key-wait", `"df -h" (t1) waits`, func(f *Facts) { f.wait(time.Hour, "--at-most db: 2 run already", api.Task{}) }},
 	{"key-wait", "warning", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Hour) }},
 	{"key-wait", "note", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Minute) }},
+	{"key-wait", "waits for the key", func(f *Facts) { // one problem for all that wait
+		f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Hour)
+		f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Hour)
+	}},
+	{"", "a key whose holder waits behind a batch", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = &api.Task{} }},
 	{"", "a key that is passed on", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Second) }},
 	{"", "a batch", func(f *Facts) {
 		f.wait(time.Hour, "a has no free slot", api.Task{})
