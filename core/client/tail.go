@@ -61,11 +61,13 @@ func (t *tails) complete(task *api.Task, print func(*api.Output) error) error {
 	if last != t.attempt {
 		t.ends = nil // what was printed is an earlier attempt's
 	}
+	// A full disk sets Truncated, too, but leaves the record whole. Only an element's may be cut short.
+	cut := task.Result.Truncated && (task.Result.OutputLost == nil || strings.Contains(task.ID, "."))
 	for _, kept := range []struct{ stream, text string }{
 		{"stdout", task.Result.StdoutTail}, {"stderr", task.Result.StderrTail},
 	} {
 		rest, is := strings.CutPrefix(kept.text, string(t.ends[kept.stream]))
-		whole := !task.Result.Truncated && len(kept.text) < tailLength && !strings.Contains(kept.text, "\uFFFD") // which stands for other bytes
+		whole := !cut && len(kept.text) < tailLength && !strings.Contains(kept.text, "\uFFFD") // which stands for other bytes
 		if !is || rest == "" || !whole {
 			continue
 		}

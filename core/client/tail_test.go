@@ -102,3 +102,13 @@ func TestOutputThatWasDeletedEarlyIsCalledSo(t *testing.T) {
 		t.Errorf("it says %q, not %q", got, want)
 	}
 }
+
+func TestAShortOutputSurvivesAFullDisk(t *testing.T) {
+	for id, want := range map[string]string{"task": "hello", "task.3": ""} {
+		task := &api.Task{ID: id, Result: &api.Result{StdoutTail: "hello", Truncated: true, OutputLost: new("no space")}}
+		got := ""
+		if err := new(tails).complete(task, func(o *api.Output) error { got += string(o.Data); return nil }); err != nil || got != want {
+			t.Errorf("%s: printed %q, %v; want %q", id, got, err, want)
+		}
+	}
+}
