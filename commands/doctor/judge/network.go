@@ -175,12 +175,14 @@ func (w Firewall) let() []string {
 		}
 		var lines []string
 		for _, chain := range w.Chains {
-			lines = append(lines, fmt.Sprintf("nft insert rule %s tcp dport 7117 accept && nft insert rule %s udp dport 7117-7118 accept", chain, chain))
+			lines = append(lines, fmt.Sprintf("nft insert rule %s tcp dport 7117 accept && nft insert rule %[1]s udp dport 7117-7118 accept"+
+				" && nft insert rule %[1]s tcp sport 7117 ct state established accept", chain))
 		}
 		return append(lines, "write the same to /etc/nftables.conf, to keep it after a reboot")
 	case "iptables":
 		return []string{
-			"iptables -I INPUT -p tcp --dport 7117 -j ACCEPT && iptables -I INPUT -p udp --dport 7117:7118 -j ACCEPT",
+			"iptables -I INPUT -p tcp --dport 7117 -j ACCEPT && iptables -I INPUT -p udp --dport 7117:7118 -j ACCEPT" +
+				" && iptables -I INPUT -p tcp --sport 7117 -m conntrack --ctstate ESTABLISHED -j ACCEPT",
 			"use iptables-save to keep it after a reboot",
 		}
 	}
