@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -15,7 +14,6 @@ import (
 
 	"hb/commands/cmdline"
 	"hb/commands/console"
-	"hb/commands/follow"
 	"hb/commands/render"
 	"hb/commands/sshrelay"
 	"hb/core"
@@ -70,12 +68,7 @@ func action(max int, run func(*call) error) cli.ActionFunc {
 				return fault.WithHint("%s", hint)
 			}
 			if cmdline.TakesCommand(c.Command) {
-				own := cmdline.OwnArgs(c.Command, k.name())
-				line := append(strings.Fields(k.name()), k.words[:own]...)
-				if len(c.LocalFlagNames()) > 0 {
-					line = append(line, "FLAGS") // a placeholder, so that pasting the hint does not drop them
-				}
-				return fault.WithHint("put the command after --: %s -- %s", render.CommandLine(line), follow.AsCommand(k.words[own:]))
+				return fault.WithHint("put the command after --: %s", k.withDashes())
 			}
 			return fault.WithHint("%s -h shows its usage", k.name())
 		}

@@ -97,7 +97,7 @@ build/ also matches a file; '**/build/*' matches only what directories contain.
 --fetch copies what the task leaves in its directory, whatever the exit code is:
 out/a.mp3 to out/a.mp3 here, or to TO. TO is a directory if it ends in a slash,
 and - prints the file. PATH may be a pattern, like 'out/*.csv' or '**/*.csv'.
-The directory out exists when the task starts. With --all and --array, and with
+hb makes the parents of PATH, here out, first. With --all and --array, and with
 --each unless {} or the like is in the flag, each element gets a directory of
 its own, named after its member or number: 3/out/a.mp3, or with the directory TO
 TO/3/a.mp3. hb refuses two results for one place. If the member that has the

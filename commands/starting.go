@@ -3,8 +3,10 @@ package commands
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"hb/commands/doctor"
 	"hb/commands/render"
@@ -18,8 +20,9 @@ import (
 func (c *call) starting() string {
 	conf, own := config.New(), os.Getuid()
 	path, _ := c.configPath()
+	var findings []config.Finding
 	if path != "" {
-		conf, _ = config.Load(path)
+		conf, findings = config.Load(path)
 	}
 	if path == config.DefaultPath(own, os.Getenv) {
 		path = ""
@@ -29,7 +32,9 @@ func (c *call) starting() string {
 		data = config.DefaultData(own, os.Getenv)
 	}
 	start := "start it with "
-	if why := whyEnded(c); why != "" {
+	if i := slices.IndexFunc(findings, func(f config.Finding) bool { return !f.Private }); i >= 0 {
+		start = fmt.Sprintf("correct %v; then %s", findings[i], start)
+	} else if why := whyEnded(c); why != "" {
 		start = why + "; then " + start
 	}
 	_, noSocket := os.Stat(cmp.Or(c.String("socket"), os.Getenv("HB_SOCKET")))

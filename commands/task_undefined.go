@@ -2,6 +2,7 @@ package commands
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/cmdline"
 	"hb/commands/follow"
 	"hb/commands/render"
 	"hb/core"
@@ -36,11 +38,11 @@ func (c *call) hintAtUndefined(cl *client.Client, o *taskOptions, err error) {
 		names = append(names, d.Name)
 	}
 	words := append([]string{o.Defined}, o.Command...)
-	hint := "hb tasks defined lists them; put the command after --: " + c.retyped() + " -- " + follow.AsCommand(words)
+	hint := "hb tasks defined lists them; put the command after --: " + retyped(c.Context) + " -- " + follow.AsCommand(words)
 	_, notProgram := exec.LookPath(o.Defined)
 	switch near := core.Nearest(o.Defined, names); {
 	case hasMember(members, o.Defined) && o.On == "" && !o.All:
-		hint = o.Defined + " is a member: " + c.retyped() + " --on " + o.Defined + " -- " + cmp.Or(follow.AsCommand(o.Command), "CMD...")
+		hint = o.Defined + " is a member: " + retyped(c.Context) + " --on " + o.Defined + " -- " + cmp.Or(follow.AsCommand(o.Command), "CMD...")
 	case notProgram == nil || strings.ContainsAny(o.Defined, " /"):
 	case near != "":
 		hint = "did you mean " + near + "? hb tasks defined lists them"
@@ -68,9 +70,27 @@ func (c *call) reloadHint(task string) string {
 	return "this machine's configuration defines " + task + ", but the node has not read it yet: systemctl reload hb, or SIGHUP to hb node"
 }
 
+// withDashes returns the command line with the "--" that it lacks, and with --on if its first
+// word is a member, as with ssh.
+func (c *call) withDashes() string {
+	own := cmdline.OwnArgs(c.Command, c.name())
+	line, words := strings.TrimSpace(retyped(c.Context)+" "+render.CommandLine(c.words[:own])), c.words[own:]
+	placed := c.name() != "hb run" && c.name() != "hb submit" || c.IsSet("on") || c.IsSet("all")
+	if _, notProgram := exec.LookPath(words[0]); !placed && notProgram != nil {
+		_ = c.withNode(func(ctx context.Context, cl *client.Client) error { // without a node the plain hint remains
+			members, err := cl.Members(ctx)
+			if err == nil && hasMember(members, words[0]) {
+				line, words = line+" --on "+words[0], words[1:]
+			}
+			return err
+		})
+	}
+	return line + " -- " + follow.AsCommand(slices.Concat(words, c.behind))
+}
+
 // retyped returns the command with the flags that it was given, for a hint that can be pasted.
-func (c *call) retyped() string {
-	line := strings.Fields(c.name())
+func retyped(c *cli.Context) string {
+	line := strings.Fields(c.Command.HelpName)
 	for _, flag := range slices.Concat(c.App.Flags, c.Command.Flags) {
 		name := flag.Names()[0]
 		if !c.IsSet(name) {

@@ -74,7 +74,7 @@ func startRefusal(why string, start core.Instance) *wire.Refusal {
 	return &wire.Refusal{
 		Final: true, Start: uint32(start),
 		Reason: why + ": the directory was restored from a backup, or copied",
-		Hint:   "unless a copy runs elsewhere, hb recover --rejoin sets the old log aside",
+		Hint:   "unless a copy runs elsewhere, set the old log aside: hb recover --rejoin",
 	}
 }
 

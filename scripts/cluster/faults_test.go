@@ -285,7 +285,7 @@ func clonedDirectory(f *faulty) {
 	original := f.votes(false)
 	f.sick(original)
 	clone := f.clone(original)
-	f.stops(original, "another process runs with a copy of it")
+	f.stops(original, "restored from a backup, or copied")
 	f.c.must(clone, "wait", "ready", "members=4", "--timeout", "60s")
 	f.leave(clone)
 	f.c.start(original)
