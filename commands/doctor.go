@@ -1,12 +1,12 @@
 package commands
 
 import (
-	"slices"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"hb/core/problems"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/locks/hold"
+	"hb/core/problems"
 )
 
 const (

@@ -11,13 +11,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hb/core/problems/gather"
-	"hb/core/problems"
 	"hb/commands/live"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/problems"
+	"hb/core/problems/gather"
 	"hb/core/text/hostlist"
 )
 

@@ -15,7 +15,7 @@ type membersView struct {
 	c        *call
 	at       time.Time
 	list     *api.Members
-	notes []string
+	notes    []string
 	selected int
 	gone     error
 }

@@ -125,8 +125,6 @@ func Index(position *string) string {
 	return *position
 }
 
-
-
 // Text returns *s, or "" if s is nil.
 func Text(s *string) string {
 	if s == nil {

@@ -187,7 +187,6 @@ func (f *Facts) heard(d Door) Finding {
 	return ok(id, "%s answers%s", who, map[bool]string{true: " by TCP and UDP"}[d.UDP == "answers"])
 }
 
-
 func orSeed(d Door) string {
 	if d.Seed {
 		return ", in cluster.seeds of hb.toml"

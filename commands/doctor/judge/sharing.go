@@ -39,7 +39,6 @@ func (f *Facts) sentFiles() (found []Finding) {
 	return found
 }
 
-
 // owners recommends owners_only where several users submit, or only some members have it.
 func (f *Facts) owners() []Finding {
 	if f.Node == nil || f.Node.Members == nil {

@@ -82,7 +82,9 @@ func Fitted(o, earlier *wire.Offer) *wire.Offer {
 }
 
 // WasRefused reports whether an offer has the mark of Fitted.
-func WasRefused(o *wire.Offer) bool { return len(o.GetUnable()) == 1 && o.Unable[0].Why == tooManyTasks }
+func WasRefused(o *wire.Offer) bool {
+	return len(o.GetUnable()) == 1 && o.Unable[0].Why == tooManyTasks
+}
 
 // Offerable is what the log takes of an offer: what a member cannot run only once
 // all members know of such.

@@ -39,4 +39,3 @@ func (l *Local) Next() core.Instant {
 	}
 	return l.since.Add(settleFor)
 }
-

@@ -186,4 +186,3 @@ func TestAVoterThatCannotWorkDoesNotCountForAQuorum(t *testing.T) {
 		t.Error("a voter without a path counts")
 	}
 }
-

@@ -68,4 +68,3 @@ func (p *Part) Obstacle() string {
 	}
 	return p.local.Obstacle
 }
-
