@@ -127,6 +127,9 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		for _, m := range o.Members {
 			n.agreedChanged(m)
 		}
+		if n.leading && n.sendsRounds() {
+			n.notices.Committed(n.now, 1+len(o.Also))
+		}
 		n.work.Applied(o)
 		n.admission.Applied(o)
 		if o.Command.GetSetVoters() != nil || o.Command.GetSetHealth() != nil {
@@ -137,9 +140,6 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 		n.keys.Applied(o)
 		n.status.Applied(o)
 		n.commit.Applied(o) // last: its callbacks expect the parts to know
-	}
-	if n.leading && n.sendsRounds() {
-		n.notices.Committed(n.now)
 	}
 	n.work.EntryApplied(list)
 	n.turns.EntryApplied(list)

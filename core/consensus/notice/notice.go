@@ -2,10 +2,11 @@
 //
 // Heartbeats carry the commit index, but take four seconds to reach the last of sixty members,
 // and make each of them pull a small page about once a second. A notice is a datagram with the
-// commit index that travels down a tree: a member pulls from its parent, and then tells its
-// children. Changes to the cluster, such as a drain, are announced at once. A large cluster also
+// commit index that travels down a tree: a member pulls, usually from its parent, and then tells
+// its children. Changes to the cluster, such as a drain, are announced at once. A large cluster also
 // announces all other entries in rounds, and its members do not act on heartbeats in between.
-// When a notice is lost or a parent is down, they do so again half a second after it was due.
+// They do so again half a second after a notice was due: if it is lost, a parent is down, or the
+// leader skips the round because the log is busy.
 package notice
 
 import (
@@ -28,6 +29,9 @@ const (
 	roundDelay = 250 * time.Millisecond
 	// roundGrace is how late a round may be before its receivers stop waiting for it.
 	roundGrace = 500 * time.Millisecond
+	// maxChanges is the most changed records that a round announces. With more, pages are large
+	// anyway, and members that share a host would starve the leader if they all applied one at once.
+	maxChanges = 200
 
 	// A member sends one notice in minInterval on average. It may save up burst, because the
 	// death of a leader is several events.
@@ -40,6 +44,7 @@ type Schedule struct {
 	pending bool         // a notice waits for allowed
 	allowed core.Instant // by the rate limit
 	round   core.Instant // when the leader's next round is due, or 0
+	changes int          // records changed since the last round
 	forward uint64       // the commit index of a notice that is not passed on yet, or 0
 
 	sent   uint64 // the commit index of the last notice
@@ -49,8 +54,10 @@ type Schedule struct {
 // Event records that the log has produced an event of the given kind.
 func (s *Schedule) Event(kind string) { s.pending = s.pending || !core.IsFrequentEvent(kind) }
 
-// Committed schedules a round for an entry that this member has committed as the leader.
-func (s *Schedule) Committed(now core.Instant) {
+// Committed schedules a round for a command that this member has committed as the leader, and that
+// has changed the given number of records.
+func (s *Schedule) Committed(now core.Instant, changes int) {
+	s.changes += changes
 	if s.round == 0 {
 		s.round = max(now.Add(roundDelay), s.sentAt.Add(roundInterval))
 	}
@@ -73,7 +80,11 @@ func (s *Schedule) Step(now core.Instant, commit uint64) bool {
 	if now < s.Next() {
 		return false
 	}
-	s.pending, s.round, s.sent, s.sentAt = false, 0, commit, now
+	skip := !s.pending && s.changes > maxChanges
+	s.pending, s.round, s.changes, s.sent, s.sentAt = false, 0, 0, commit, now
+	if skip {
+		return false
+	}
 	s.allowed = max(s.allowed, now.Add(-burst)).Add(minInterval)
 	return true
 }

@@ -13,17 +13,27 @@ const start = core.Instant(time.Minute)
 func TestLeaderSendsRoundsAndUrgentNotices(t *testing.T) {
 	var s Schedule
 	s.Event("task-done")
-	s.Committed(start)
+	s.Committed(start, 1)
 	first := start.Add(roundDelay)
 	if s.Step(first-1, 1) || !s.Step(first, 1) || s.Next() != core.Never {
 		t.Fatalf("%+v: want one notice, %v after the first entry", s, roundDelay)
 	}
-	s.Committed(first)
+	s.Committed(first, maxChanges+1)
 	if got := s.Next().Sub(first); got != roundInterval {
 		t.Errorf("next round after %v, want %v", got, roundInterval)
 	}
 	if s.Event("drained"); !s.Step(first, 3) {
 		t.Error("a drain waits for the next round")
+	}
+}
+
+func TestBusyRoundIsSkipped(t *testing.T) {
+	var s Schedule
+	if s.Committed(start, maxChanges+1); s.Step(s.Next(), 1) || s.Next() != core.Never {
+		t.Error("a busy round was not skipped")
+	}
+	if s.Committed(start.Add(time.Second), 1); !s.Step(s.Next(), 2) {
+		t.Error("rounds do not resume")
 	}
 }
 

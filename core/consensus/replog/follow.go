@@ -40,7 +40,7 @@ type follow struct {
 	most  uint64      // of heard, or more: spares looking through it
 	nudge core.NodeID // a leader has just tried to talk to us
 	shy   map[core.NodeID]shy
-	// usual is the sender of the last notice, or who gave entries last and does not vote: among
+	// usual is the sender of a notice, or who gave entries last and does not vote: among
 	// many it is asked again, since another would cost another connection.
 	usual core.NodeID
 	asked asked
@@ -159,7 +159,7 @@ func (l *Log) pullMore() {
 func (f *follow) schedule(now core.Instant, ev Heard) {
 	if ev.NextNotice > 0 {
 		f.noticeDue = now.Add(ev.NextNotice)
-		if ev.Commit > f.wanted && f.shy[ev.Node].failures == 0 {
+		if f.usual == 0 && ev.Commit > f.wanted && f.shy[ev.Node].failures == 0 {
 			f.usual = ev.Node
 		}
 	}

@@ -10,8 +10,9 @@ import (
 const (
 	batchTasks  = 3000
 	singleTasks = 30
-	// deferredWork is how long members may put off applying and storing a task.
-	deferredWork = 10 * time.Second
+	// deferredWork is how long members may put off applying and storing a task. After a batch they
+	// may be overloaded, and take up to idleWatch.
+	deferredWork = 5 * time.Second
 )
 
 // A taskCost is the CPU time that all nodes together spend on one task, beyond their idle use.
@@ -71,10 +72,11 @@ func (b *bench) taskCost(ctx context.Context, program string, size int) (taskCos
 	if err := settled(ctx, nodes); err != nil {
 		return taskCost{}, err
 	}
-	if err := run(restful, "--all"); err != nil { // starts the runners
+	// This starts the runners. Nodes that were overloaded do less for a while, which would lower the baseline.
+	if err := run(restful+time.Duration(size)*150*time.Millisecond, "--all"); err != nil {
 		return taskCost{}, err
 	}
-	idle, idleSpan, err := clusterCPU(nodes, func() error { return sleep(ctx, deferredWork) })
+	idle, idleSpan, err := clusterCPU(nodes, func() error { return sleep(ctx, idleWatch) })
 	if err != nil {
 		return taskCost{}, err
 	}
@@ -92,7 +94,7 @@ func (b *bench) taskCost(ctx context.Context, program string, size int) (taskCos
 		return sleep(ctx, deferredWork)
 	})
 	if err == nil {
-		cost.batch, err = perTask(batchTasks, func() error { return run(deferredWork, "--array", fmt.Sprintf("1-%d", batchTasks)) })
+		cost.batch, err = perTask(batchTasks, func() error { return run(idleWatch, "--array", fmt.Sprintf("1-%d", batchTasks)) })
 	}
 	return cost, err
 }
