@@ -28,7 +28,9 @@ func TestMembersShowsProblemsOfAnOlderNodeEscaped(t *testing.T) {
 	go func() { _ = server.Serve(listener) }()
 	defer func() { _ = server.Close() }()
 
-	out, err := exec.Command(program(), "--socket", socket, "members", "-o", "table").CombinedOutput()
+	cmd := exec.Command(program(), "--socket", socket, "members", "-o", "table")
+	cmd.Args[0] = "hb"
+	out, err := cmd.CombinedOutput()
 	for _, want := range []string{`no answer\x1b[2J`, "the clock of b is 2m ahead"} {
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Errorf("hb members = %q, %v; want %q", out, err, want)

@@ -84,7 +84,7 @@ func machineIncidents() []incident {
 		},
 		{
 			name: "disk-full", before: ownDisk, cause: "mount -o remount,size=200m /var/lib/hb; ! cat /dev/zero >/var/lib/hb/fill",
-			sound: symptom{"member-unfit", "web3 takes no new tasks", "disk"}, affected: symptom{"disk-full", "MiB left .*takes no new tasks", ""},
+			sound: symptom{"member-unfit", "web3 takes no new tasks", "disk"}, affected: symptom{"disk-full", `\b\d MiB left`, ""},
 			repair: growDisk,
 		},
 		{
