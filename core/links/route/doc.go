@@ -24,7 +24,8 @@
 // A tunnel costs three handshakes, which must not be added to the load of a peer
 // that is only slow. So no new relays are tried while the peer's host has accepted
 // a direct connection and the kernel reports no trouble with it, and a member with
-// many searches tries fewer relays in each.
+// many searches tries fewer relays in each. Nor are they tried for a peer that is no
+// longer in use, such as a former leader.
 //
 // While a relay is in use, both it and the direct link are probed. The machine
 // returns to the direct link after two answers in a row.

@@ -254,3 +254,29 @@ func TestProbesThatWaitedForAHandshakeAreNoRoundTrips(t *testing.T) {
 		t.Errorf("the round trip is %v", r.m.RTT(peer))
 	}
 }
+
+func TestSearchSurvivesARestartOnlyIfThePeerIsInUse(t *testing.T) {
+	for _, use := range []bool{false, true} {
+		r := newRig(t)
+		r.breakLink()
+		r.pass(10*time.Second, use)
+		r.probes = 0
+		r.step(Restarted{Peer: peer})
+		if r.pass(10*time.Second, use); (r.probes > 0) != use {
+			t.Errorf("in use %v: %d probes after the restart", use, r.probes)
+		}
+	}
+}
+
+func TestRelaysAreTriedOnlyWhileThePeerIsInUse(t *testing.T) {
+	r := newRig(t)
+	r.breakLink()
+	r.pass(inUse, false)
+	r.open = []core.NodeID{1}
+	if r.pass(20*time.Second, false); r.m.Via(peer) != 0 {
+		t.Error("a relay was tried for an unused peer")
+	}
+	if r.pass(20*time.Second, true); r.m.Via(peer) != 1 {
+		t.Error("no relay was found once the peer was used again")
+	}
+}

@@ -135,8 +135,13 @@ func (m *Machine) restarted(now core.Instant, peer core.NodeID) {
 		return
 	}
 	p.expected, p.noUDP, p.dialBack = 0, false, 0
-	if p.searching != 0 {
+	switch {
+	case p.searching == 0:
+	case m.wanted(now, p, searchMost) || m.opt.Needed(peer):
 		m.beginSearch(now, p)
+	default:
+		// All members search for a leader that has died. Their tunnels would swamp its next process.
+		m.reset(p)
 	}
 	m.report(now, p)
 }
@@ -178,7 +183,7 @@ func (m *Machine) round(now core.Instant, p *path) {
 		wait = searchDead
 	}
 	m.probe(now, p, 0)
-	if alive || p.rounds > 0 {
+	if (alive || p.rounds > 0) && (m.wanted(now, p, inUse) || m.opt.Needed(p.peer)) {
 		for _, via := range m.nextRelays(now, p) {
 			p.relayRTT = max(p.relayRTT, m.RTT(via))
 			m.probe(now, p, via)
