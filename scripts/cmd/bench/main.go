@@ -152,7 +152,7 @@ func main() {
 		b.size, err = strconv.Atoi(flag.Arg(0))
 		b.sized = true
 	}
-	if err != nil || flag.NArg() > 1 || b.size < 5 || b.size > 500 {
+	if err != nil || flag.NArg() > 1 || b.size < 3 || b.size < 5 && *only != "growth" || b.size > 500 {
 		flag.Usage()
 		os.Exit(64)
 	}
@@ -170,7 +170,7 @@ func main() {
 }
 
 func tellUsage() {
-	fmt.Fprintln(flag.CommandLine.Output(), "Usage: bench [FLAGS] [N], where N, from 5 to 500, is how many members the figures crowd (default 20), growth (3, 30, then 100) and prediction (5, then 20) have")
+	fmt.Fprintln(flag.CommandLine.Output(), "Usage: bench [FLAGS] [N], where N, from 5 (for growth 3) to 500, is how many members the figures crowd (default 20), growth (3, 30, then 100) and prediction (5, then 20) have")
 	flag.PrintDefaults()
 }
 
