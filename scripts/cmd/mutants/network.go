@@ -4,8 +4,8 @@ package main
 var networkMutants = []mutant{
 	{"no relay is tried", []change{{
 		"core/links/route/path.go",
-		"	if alive || p.rounds > 0 {\n",
-		"	if alive && p.rounds < 0 {\n",
+		"(alive || p.rounds > 0)",
+		"(alive && p.rounds < 0)",
 	}}},
 	{"timeouts ignore the round trip", []change{{
 		"core/node/commit/read.go",
