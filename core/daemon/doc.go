@@ -28,8 +28,8 @@
 //
 // The loop takes one event at a time, hands it to the node with the time, and
 // carries out what the node wants, in that order. It never waits for anything
-// but the next event: sockets are written without blocking, once for all that a
-// few events have brought forth (stream.Pool.Flush); everything slower
+// but the next event: sockets are written without blocking, once for the output
+// of several events (stream.Pool.Flush); everything slower
 // goes through a mailbox to a goroutine of its own. So nothing that the node
 // owns is behind a lock, and a stuck disk, peer, client or log holds up only
 // itself.
@@ -68,6 +68,6 @@
 //
 // # Stopping
 //
-// A node that stops in order ends its tasks, and then the runner process. After ErrRestart or a
+// A graceful shutdown ends the tasks, and then the runner process. After ErrRestart or a
 // fault, both are left to the next start.
 package daemon

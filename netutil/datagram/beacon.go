@@ -239,7 +239,7 @@ func arrivalInterface(from unix.Sockaddr, oob []byte) int {
 // Close ends the socket, and a Read that waits.
 func (b *Beacon) Close() error { return b.conn.Close() }
 
-// broadcast is the last address of an IPv4 network; networks of one or two
+// broadcast returns the last address of an IPv4 network; networks of one or two
 // addresses have none (RFC 3021).
 func broadcast(p netip.Prefix) (netip.Addr, bool) {
 	if !p.Addr().Is4() || p.Bits() > 30 {

@@ -135,7 +135,7 @@ func (s *Socket) Lend(server *http.Server) {
 	_ = s.listener.setDeadline(time.Time{})
 }
 
-// lentListener's Close only interrupts Accept.
+// A lentListener is a listener whose Close interrupts Accept but leaves the socket open.
 type lentListener struct{ *recreatingListener }
 
 func (l lentListener) Close() error { return l.setDeadline(time.Unix(1, 0)) }
