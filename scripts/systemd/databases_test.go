@@ -22,7 +22,8 @@ var (
 	pairFaults  = flag.Int("faults", 0, "give the database pairs `N` faults")
 )
 
-// mayLose is for how long before a failure commits may be lost, by hb-jobs(7).
+// mayLose is for how long before a failure commits may be lost. hb-jobs(7) allows five seconds
+// more, for a slow check.
 const mayLose = 10 * time.Second
 
 // A database is one of the pairs of hb-jobs(7).
