@@ -198,6 +198,7 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 	oom := a.cgroup.oomState()
 	stays, empty := byItself && a.exec.KeepChildren, false
 	if stays {
+		a.raiseOOMScores()
 		a.family.leave(a)
 	} else {
 		var left int

@@ -25,16 +25,17 @@ func raiseOOMScore(pid int) {
 }
 
 // raiseOOMScores catches the processes that an attempt has forked before its own score was raised.
+// They still have the score of this process; one that has chosen another keeps it.
 func (a *attempt) raiseOOMScores() {
 	const maxRounds = 4
 	seen := map[int]bool{}
 	for round, before := 0, -1; round < maxRounds && len(seen) > before; round++ {
 		before = len(seen)
 		for _, pid := range a.family.of(a) {
-			if !seen[pid] {
-				seen[pid] = true
+			if !seen[pid] && slices.Equal(words("/proc/"+strconv.Itoa(pid), "oom_score_adj"), words("/proc/self", "oom_score_adj")) {
 				raiseOOMScore(pid)
 			}
+			seen[pid] = true
 		}
 	}
 }

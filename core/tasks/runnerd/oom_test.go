@@ -2,7 +2,11 @@ package runnerd
 
 import (
 	"bytes"
+	"fmt"
+	"os"
 	"path/filepath"
+	"strconv"
+	"syscall"
 	"testing"
 
 	"hb/core/wire"
@@ -14,6 +18,29 @@ func TestTheKernelKillsTasksFirst(t *testing.T) {
 	if r := w.result(); string(r.StdoutTail) != "1000\n" {
 		t.Error(r)
 	}
+}
+
+// Some of these tasks fork before their own score is raised, and end before they are watched.
+func TestTheKernelKillsKeptChildrenFirst(t *testing.T) {
+	both(t, "short, silent tasks", func(t *testing.T, w *workshop) {
+		file := filepath.Join(t.TempDir(), "pid")
+		s := shell("exec >/dev/null 2>&1; sleep 1000 & echo $! >'" + file + "'")
+		s.keep = true
+		for range 100 {
+			w.start(s)
+			r := w.result()
+			text, _ := os.ReadFile(file)
+			child, err := strconv.Atoi(string(bytes.TrimSpace(text)))
+			if err != nil || r.Exit != 0 {
+				t.Fatal(r, err)
+			}
+			score, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", child))
+			_ = syscall.Kill(child, syscall.SIGKILL)
+			if string(score) != "1000\n" {
+				t.Fatalf("score = %q, %v; want 1000", score, err)
+			}
+		}
+	})
 }
 
 func TestAResultSaysWhenMemoryWasTheCause(t *testing.T) {
