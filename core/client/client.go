@@ -231,7 +231,7 @@ func ended(ctx context.Context) error {
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return core.Faultf(core.CodeTimeout, "no answer in time").
-			WithHint("the node hangs or is overloaded; --timeout waits longer")
+			WithHint("the node waits for a leader, is overloaded or hangs; hb status shows which, and --timeout waits longer")
 	}
 	return ctx.Err()
 }
