@@ -61,7 +61,7 @@ var scriptedBugs = []bug{
 	{mutant{"a member overlooks another digest", []change{{
 		"core/node/commit/history.go",
 		" && ours != theirs.Sum\n",
-		" && false\n",
+		" && ours != theirs.Sum && false\n",
 	}}}, "TestMembersWithAnotherHistoryStop"},
 	{mutant{"a node shows values while it copies the log", []change{{
 		"core/node/cluster/view.go",
