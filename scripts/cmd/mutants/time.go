@@ -57,7 +57,7 @@ var scriptedBugs = []bug{
 		"core/consensus/replog/diverged.go",
 		"	if m.GetType() != raftpb.MsgApp || m.GetTerm() < l.Term() {\n",
 		"	if true {\n",
-	}}}, "TestMembersWithAnotherHistoryStop"},
+	}}}, "core/consensus/replog.TestAnAppendThatContradictsACommitIsReported"},
 	{mutant{"a member overlooks another digest", []change{{
 		"core/node/commit/history.go",
 		" && ours != theirs.Sum\n",
