@@ -25,7 +25,7 @@ func raiseOOMScore(pid int) {
 }
 
 // raiseOOMScores catches the processes that an attempt has forked before its own score was raised.
-// They still have the score of this process; one that has chosen another keeps it.
+// It skips processes whose score differs from the runner's, so that a deliberate setting is kept.
 func (a *attempt) raiseOOMScores() {
 	const maxRounds = 4
 	seen := map[int]bool{}
