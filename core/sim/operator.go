@@ -218,6 +218,27 @@ func (o *operator) awaitVoters(at int) {
 		if w.now > end {
 			w.fail("voters that are gone are replaced", "%s has the voters %v", w.hosts[at].name, part.Voters)
 		}
+		if !part.Joint {
+			o.forgetReinstalled(at, part.Voters)
+		}
+	}
+}
+
+// forgetReinstalled forgets the voters whose machines have joined again as new members, but only
+// if no member is left to take their votes. hb cannot know that they will not return.
+func (o *operator) forgetReinstalled(at int, voters []core.RaftID) {
+	w := o.w
+	current := map[core.NodeID]bool{}
+	for _, h := range w.hosts {
+		if h.up() && !slices.Contains(voters, w.Node(h.i).Part().Raft) {
+			return
+		}
+		current[w.referee.who[h.i]] = true
+	}
+	for _, m := range w.referee.ledger.Members() {
+		if id := core.NodeID(m.Row.Id); m.State == ledger.Down && !current[id] && slices.Contains(voters, core.RaftID(m.Row.Raft)) {
+			o.require(at, node.Forget{Node: id})
+		}
 	}
 }
 

@@ -9,6 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"hb/core/node"
+	"hb/core/node/lifecycle"
 )
 
 // requestKinds returns the types of requests that core/node and its parts declare, like "keys.Get".
@@ -51,5 +55,29 @@ func TestTheSeedsUseEveryKindOfRequest(t *testing.T) {
 	}
 	if len(unused) > 0 {
 		t.Errorf("%d seeds have made no request of the kinds %v: add them to the operator", seeds, slices.Sorted(maps.Keys(unused)))
+	}
+}
+
+func TestAReinstalledVoterWithoutASuccessorKeepsItsVoteUntilForgotten(t *testing.T) {
+	w := startCluster(t, 1413, 5)
+	o, leader := &operator{w: w}, w.Leader()
+	wiped, leaves := (leader+1)%5, (leader+2)%5
+	o.require(leader, node.SetVoters{Target: 5})
+	reach(t, w, 30*time.Second, node.Condition{Kind: "voters", N: 5})
+	old := w.Node(wiped).Part().Raft
+	w.Wipe(wiped)
+	w.Restart(wiped)
+	until(t, w, 30*time.Second, func() bool { return len(w.referee.ledger.Members()) == 6 })
+	pass(t, w, time.Second)
+	w.hosts[leaves].asked = true
+	o.require(leaves, lifecycle.Leave{})
+	pass(t, w, time.Minute)
+	if voters := w.Node(leader).Part().Voters; len(voters) != 5 || !slices.Contains(voters, old) {
+		t.Fatalf("voters = %v, want five that include %v", voters, old)
+	}
+	o.awaitVoters(leader)
+	pass(t, w, time.Second)
+	if voters := w.Node(leader).Part().Voters; len(voters) != 3 || slices.Contains(voters, old) {
+		t.Fatalf("voters = %v, want three without %v", voters, old)
 	}
 }
