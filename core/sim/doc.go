@@ -59,6 +59,7 @@
 // processes they start. After each step:
 //
 //   - one leader a term (Raft, Ongaro & Ousterhout 2014, figure 3), and that term is on its disk;
+//   - a vote lasts for its term, also across a restart;
 //   - what two nodes hold committed at one index is the same, byte for byte;
 //   - an acknowledged task or note stands in the log at the index of its answer;
 //   - a task has one final record, and it never changes;

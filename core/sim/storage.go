@@ -28,10 +28,11 @@ type storage struct {
 	cutting bool // the power goes in the middle of what it does next
 	jobs    []node.Effect
 	busy    bool
-	snapped uint64        // the index of the last snapshot of this process
-	term    uint64        // the highest Raft term that is synced
-	stalled moment        // until when no sync ends
-	delay   time.Duration // added to each sync
+	snapped uint64            // the index of the last snapshot of this process
+	term    uint64            // the highest Raft term that is synced
+	hard    *raftpb.HardState // the last one that was restored or appended
+	stalled moment            // until when no sync ends
+	delay   time.Duration     // added to each sync
 }
 
 func newStorage(h *host) *storage {
@@ -45,7 +46,7 @@ func (s *storage) open() (*store.Restored, error) {
 		return nil, err
 	}
 	s.store, s.jobs, s.busy, s.snapped = opened, nil, false, 0
-	s.term = restored.Hard.GetTerm()
+	s.term, s.hard = restored.Hard.GetTerm(), restored.Hard
 	return restored, nil
 }
 
@@ -119,6 +120,7 @@ func (s *storage) work() {
 		return
 	}
 	g := gather(group)
+	g.term = s.checkHardStates(g.log)
 	s.patiently(func() error { return g.write(s.store) }, func() {
 		s.h.ifRunning(s.latency(1), func() { s.sync(g) })
 	})
@@ -164,12 +166,24 @@ func gather(jobs []node.Effect) (g group) {
 			g.journal, g.journalSeq = append(g.journal, e.Records...), e.Seq
 		}
 	}
-	for _, r := range g.log {
-		if hard := (&raftpb.HardState{}); r.GetHardState() != nil && wire.Unmarshal(r.GetHardState(), hard) == nil {
-			g.term = hard.GetTerm()
-		}
-	}
 	return g
+}
+
+// checkHardStates fails the world if a record changes a vote within its term. Waiting for two
+// leaders would rarely show that. It returns the term of the last hard state, or 0.
+func (s *storage) checkHardStates(records []*wire.Record) (term uint64) {
+	for _, r := range records {
+		hard := &raftpb.HardState{}
+		if r.GetHardState() == nil || wire.Unmarshal(r.GetHardState(), hard) != nil {
+			continue
+		}
+		term = hard.GetTerm()
+		if vote := s.hard.GetVote(); term == s.hard.GetTerm() && vote != 0 && vote != hard.GetVote() {
+			s.h.w.fail("a vote lasts for its term", "%s changes its vote in term %d from %x to %x", s.h.name, term, vote, hard.GetVote())
+		}
+		s.hard = hard
+	}
+	return term
 }
 
 // write may be repeated after an error: what was written is not written again.
