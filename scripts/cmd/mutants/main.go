@@ -19,18 +19,19 @@ func main() {
 	only := flag.String("only", "", "plant only bugs whose name holds this")
 	seeds := flag.Int("seeds", 200, "how many seeds a bug may survive")
 	flag.Parse()
-	survived, err := run(*only, *seeds)
+	missed, err := run(*only, *seeds)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	if survived > 0 {
-		fmt.Printf("%d survived\n", survived)
+	if missed > 0 {
+		fmt.Printf("%d not caught\n", missed)
 		os.Exit(1)
 	}
 }
 
-func run(only string, seeds int) (survived int, err error) {
+// run plants each bug whose name contains only, and counts those that survive or cannot be tried.
+func run(only string, seeds int) (missed int, err error) {
 	dir, err := os.MkdirTemp("", "hb-mutants-")
 	if err != nil {
 		return 0, err
@@ -44,16 +45,17 @@ func run(only string, seeds int) (survived int, err error) {
 			continue
 		}
 		found, err := m.hunt(dir, seeds)
-		if err != nil {
-			return survived, fmt.Errorf("%s: %w", m.name, err)
-		}
-		if found == "" {
-			survived++
+		switch {
+		case err != nil:
+			missed++
+			found = "ERROR " + err.Error()
+		case found == "":
+			missed++
 			found = "SURVIVED " + cmp.Or(m.test, fmt.Sprintf("%d seeds", seeds))
 		}
 		fmt.Printf("%-45s %s\n", m.name, found)
 	}
-	return survived, nil
+	return missed, nil
 }
 
 // copyModule copies the sources of the simulator and of hb, which some tests build, to dir.
