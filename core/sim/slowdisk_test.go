@@ -116,14 +116,22 @@ func TestAPauseOfAllMachinesCostsNoLeader(t *testing.T) {
 
 func TestOneHungDiskDelaysNoWrite(t *testing.T) {
 	for k, role := range []string{"leader", "follower"} {
-		t.Run(role, func(t *testing.T) {
-			w := startVoters(t, 4, 3)
-			hung := voterHosts(w)[k]
-			_, slowest := writeFor(t, w, voterHosts(w)[2], 10*time.Second, func() { w.StallDisk(hung, time.Hour) })
-			if slowest > 200*time.Millisecond || w.Leader() == hung {
-				t.Errorf("a write took %v; the disk of n%d hangs, and n%d leads", slowest, hung+1, w.Leader()+1)
-			}
-		})
+		for _, client := range []int{k, 2} {
+			t.Run(fmt.Sprint(role, " local=", client == k), func(t *testing.T) {
+				w := startVoters(t, 4, 3)
+				hung := voterHosts(w)[k]
+				_, slowest := writeFor(t, w, voterHosts(w)[client], 10*time.Second, func() { w.StallDisk(hung, time.Hour) })
+				limit := 200 * time.Millisecond
+				if role == "leader" && client == k {
+					// It cannot acknowledge its successor's first entry, so it gets no more, and
+					// each answer waits 2s for the write to be applied locally.
+					limit += 2 * time.Second
+				}
+				if slowest > limit || w.Leader() == hung {
+					t.Errorf("a write took %v; the disk of n%d hangs, and n%d leads", slowest, hung+1, w.Leader()+1)
+				}
+			})
+		}
 	}
 }
 
