@@ -105,7 +105,9 @@ func (c *cluster) submit(n *node, argv ...string) string {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Minute)
 	defer cancel()
-	taken, err := n.client().Submit(ctx, control.Spec{Argv: argv})
+	cl := n.client()
+	defer cl.Close()
+	taken, err := cl.Submit(ctx, control.Spec{Argv: argv})
 	if err != nil {
 		c.t.Fatalf("submitting %q to %s: %v", argv, n.Name, err)
 	}
@@ -117,8 +119,10 @@ func (c *cluster) succeed(n *node, ids map[string]bool) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Minute)
 	defer cancel()
+	cl := n.client()
+	defer cl.Close()
 	for id := range ids {
-		if task, err := n.client().WaitTask(ctx, id); err != nil || task.Status != "succeeded" {
+		if task, err := cl.WaitTask(ctx, id); err != nil || task.Status != "succeeded" {
 			c.t.Fatalf("task %s on %s: %+v, %v", id, n.Name, task, err)
 		}
 	}
