@@ -225,7 +225,7 @@ func (c *crowd) timed(ctx context.Context, i *instance, args ...string) (string,
 	defer over()
 	if err := run.Wait(); err != nil {
 		text := strings.TrimSpace(said.String())
-		return out.String(), 0, fmt.Errorf("hb on %s: %w: %s", i.name, errors.Join(err, ctx.Err()), text[max(0, len(text)-300):])
+		return out.String(), 0, fmt.Errorf("hb on %s: %w: %s", i.name, errors.Join(err, ctx.Err()), text[max(0, len(text)-4000):])
 	}
 	return out.String(), run.ProcessState.UserTime() + run.ProcessState.SystemTime(), nil
 }

@@ -419,12 +419,18 @@ func (c *crowd) work(ctx context.Context) ([]row, error) {
 	if err = errors.Join(failed, err); err != nil {
 		return nil, fmt.Errorf("after %s, with %d done: %w", short(time.Since(from)), len(linesOf(done)), err)
 	}
+	for _, i := range c.nodes { // the next part must not pay for this one's backlog
+		if err := control.NewClient(i.socket()).Wait(ctx, []string{"ready"}); err != nil {
+			return nil, fmt.Errorf("%s does not catch up: %w", i.name, err)
+		}
+	}
 	lost, doubled := tally(linesOf(done), count)
 	os.Remove(done)
 	return []row{
 		{fmt.Sprintf("%d tasks with --once, the leader killed meanwhile: lost", count), strconv.Itoa(lost), "0", lost == 0},
 		{"… run twice", strconv.Itoa(doubled), "0", doubled == 0},
 		{"… all done", fmt.Sprintf("%s, %.0f/s", short(took), float64(count)/took.Seconds()), "", true},
+		{"… applied by all members", short(time.Since(from)), "", true},
 	}, c.whole(ctx)
 }
 
