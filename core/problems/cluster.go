@@ -111,6 +111,26 @@ func (j *judge) members() {
 	}
 }
 
+// fixDead adds the remedies for a dead member. A machine that returns without its data joins as
+// a new member with the same name, and hb forget then needs the ID.
+func (j *judge) fixDead(p *problem, m *api.Member) {
+	ref, replaced := m.Name, false
+	for i := range j.Members {
+		if o := &j.Members[i]; o.Name == m.Name && o.ID != m.ID {
+			ref, replaced = m.ID, replaced || o.Status == "alive"
+		}
+	}
+	quorum := j.Status.Health != "no-quorum" && j.Status.VotersToSpare(j.Members) >= 0
+	if replaced && quorum {
+		p.fix("another member named %s runs; if it replaces this one: hb forget %s", m.Name, ref)
+		return
+	}
+	p.fix("%s", j.start(m.Name)).fix("if that fails, on %s: hb doctor", m.Name)
+	if quorum {
+		p.fix("if the machine is gone for good: hb forget %s", ref)
+	}
+}
+
 // absence reports a member that does not answer, or that the log has as down.
 func (j *judge) absence(m *api.Member) {
 	blame, down := text(m.Blame), cmp.Or(m.Down, &api.Down{Since: m.Since})
@@ -119,11 +139,9 @@ func (j *judge) absence(m *api.Member) {
 		if shutDown(m) {
 			blame = "its node was shut down"
 		}
-		p := j.about(m, "member-dead", "dead: %s", m.Name).because("%s; %s", cmp.Or(blame, "it stopped answering"), j.margin(m)).
-			fix("%s", j.start(m.Name)).fix("if that fails, on %s: hb doctor", m.Name)
-		if p.Since = down.Since; j.Status.Health != "no-quorum" && j.Status.VotersToSpare(j.Members) >= 0 {
-			p.fix("if the machine is gone for good: hb forget %s", m.Name)
-		}
+		p := j.about(m, "member-dead", "dead: %s", m.Name).because("%s; %s", cmp.Or(blame, "it stopped answering"), j.margin(m))
+		p.Since = down.Since
+		j.fixDead(p, m)
 	case m.Status == "unreachable":
 		j.about(m, "member-unreachable", "unreachable: %s", m.Name).because("%s", blame)
 	case m.Status == "alive" && text(m.Agreed) != "up" && slices.ContainsFunc(j.Members, func(o api.Member) bool {

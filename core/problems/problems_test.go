@@ -67,6 +67,7 @@ var incidents = []struct {
 	}},
 	{"member-dead", "was shut down; 2 of 3 voters work", func(f *Facts) { f.down(2, "dead", "shutdown"); f.Members[2].Blame = new("refused") }},
 	{"member-dead", "hb forget c", func(f *Facts) { f.down(2, "dead", "crash"); f.breakLinks(false, "ac") }},
+	{"member-dead", "[another member named b runs; if it replaces this one: hb forget c]", func(f *Facts) { f.down(2, "dead", "crash"); f.Members[2].Name = "b" }},
 	{"member-unreachable", "c", func(f *Facts) { f.Members[2].Status = "unreachable" }},
 	{"member-cut", "no TCP passes between c and a, b, so c gets no tasks", func(f *Facts) { f.down(2, "alive", "unreachable"); f.breakLinks(false, "ac", "bc") }},
 	{"member-cut", "no UDP passes between c and a, b", func(f *Facts) { f.Members[2].Status = "dead"; f.breakLinks(true, "ac", "bc") }},
