@@ -213,8 +213,13 @@ func ableToVote(v *api.Voters) (able int) {
 
 func whyFewer(v *api.Voters) string {
 	able := ableToVote(v)
-	if able >= v.Target {
+	switch {
+	case able >= v.Target:
 		return "more follow as they catch up"
+	case able == 1:
+		return "only 1 member can vote"
+	case able%2 == 1:
+		return fmt.Sprintf("only %d members can vote", able)
 	}
 	return fmt.Sprintf("only %d members can vote, and an even number of voters is no safer than one fewer", able)
 }
