@@ -30,7 +30,8 @@ type Features uint16
 //	6	hb 0.3: the constants of that level below
 //	7	hb 0.4: likewise
 //	8	hb 0.5: likewise
-const FeaturesNow Features = 8
+//	9	hb 0.6: likewise
+const FeaturesNow Features = 9
 
 // What came with which level: what is of a higher one than the cluster's is neither
 // proposed nor applied otherwise than before.
