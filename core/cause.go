@@ -13,6 +13,15 @@ const (
 	CauseNoMember   Cause = "no-member"    // no member may run it, even with a free slot
 	CauseNotItsTurn Cause = "not-its-turn" // an earlier member or step of a rolling run is not done
 	CauseBackoff    Cause = "backoff"      // it pauses before its next attempt
+	CauseNoSlot     Cause = "no-slot"      // the members that may run it are full
+	CauseKey        Cause = "key"          // another task holds its exclusive key
+	CauseAtMost     Cause = "at-most"      // as many tasks run as its --at-most allows
+)
+
+// The causes for which a member does not get a task that it could run.
+const (
+	CauseDown    Cause = "down"
+	CauseDrained Cause = "drained"
 )
 
 // The causes for which a task has ended.

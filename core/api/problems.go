@@ -55,13 +55,17 @@ type Down struct {
 type TaskProblems struct {
 	Schema   string        `json:"schema"`
 	Problems []TaskProblem `json:"problems"`
+	// Stalled has one element, as ID.N, of the oldest lists and arrays that have waited for a minute.
+	Stalled []string `json:"stalled,omitempty"`
 }
 
-// TaskProblem is a member that fails a job that succeeds on others, or a task that is lost again
+// TaskProblem is a member that fails a job's tasks in a row, or a task that is lost again
 // and again.
 type TaskProblem struct {
 	Kind string `json:"kind"` // member-fails or task-lost
 	Task string `json:"task"` // the last one that failed, as ID or ID.N
 	Node string `json:"node"` // where that was
 	What string `json:"what"` // a sentence for people
+	// Unproven is set if the tasks may be at fault, and not the member.
+	Unproven bool `json:"unproven,omitempty"`
 }

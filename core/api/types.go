@@ -35,6 +35,8 @@ type Member struct {
 	Role    string  `json:"role"`   // leader, voter, learner, member
 	Self    bool    `json:"self"`
 	Drained bool    `json:"drained"`
+	// Flapping is how often the member was lost lately, while it gets only tasks that no other may run.
+	Flapping int `json:"flapping,omitempty"`
 	// StoppedRun is the ID of a rolling run that has stopped here, and left the member drained.
 	StoppedRun string            `json:"stopped_run,omitempty"`
 	Stress     *int              `json:"stress"` // 0 to 1000
@@ -289,6 +291,8 @@ type Candidate struct {
 	FreeMemory *int64 `json:"free_memory_bytes,omitempty"`
 	// LastRuns says how the last tasks of the same job have fared there.
 	LastRuns *string `json:"last_runs,omitempty"`
+	// Obstacle is down or drained if the member could run the task otherwise.
+	Obstacle core.Cause `json:"obstacle,omitempty"`
 }
 
 // Submitted is the shape hb.submitted/1; Node is null while it is queued.
@@ -371,9 +375,11 @@ type Task struct {
 	Fetch *FetchPlan `json:"fetch,omitempty"`
 	// ReasonCause classifies Reason: cancelled, not-started or other.
 	ReasonCause core.Cause `json:"reason_cause,omitempty"`
-	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff or other. It is
-	// missing if the leader is older than hb 0.3.
+	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff, no-slot, key, at-most
+	// or other. It is missing if the leader is older than hb 0.3.
 	WaitingCause core.Cause `json:"waiting_cause,omitempty"`
+	// KeyHolder is the task that holds the exclusive key for which this one waits.
+	KeyHolder string `json:"key_holder,omitempty"`
 }
 
 // Attempt is one attempt to run a task on a member.

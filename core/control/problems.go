@@ -41,9 +41,9 @@ func (s server) taskProblems(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := api.TaskProblems{Schema: "hb.task-problems/1", Problems: []api.TaskProblem{}}
+	out := api.TaskProblems{Schema: "hb.task-problems/1", Problems: []api.TaskProblem{}, Stalled: v.GetStalled()}
 	for _, p := range v.Problems {
-		out.Problems = append(out.Problems, api.TaskProblem{Kind: p.Kind, Task: p.Task, Node: p.Node, What: p.What})
+		out.Problems = append(out.Problems, api.TaskProblem{Kind: p.Kind, Task: p.Task, Node: p.Node, What: p.What, Unproven: p.Unproven})
 	}
 	return out, nil
 }

@@ -270,6 +270,7 @@ func addWaiting(ctx context.Context, s server, t *wire.Task, out *Task) error {
 			return err
 		}
 		out.Waiting, out.WaitingCause, out.Candidates = text(v.Waits), core.Cause(v.WaitsCause), explanationOf(v).Candidates
+		out.KeyHolder = v.Holder
 	}
 	return nil
 }

@@ -104,9 +104,9 @@ func memberOf(v *status.MemberView) Member {
 		Role:       v.Role,
 		Self:       v.Self,
 		Drained:    v.Drained,
-		StoppedRun: v.StoppedRun,
-		Stress:     known(int(v.Load.Stress), v.Loaded && (v.Status == core.Alive || v.Status == core.Suspect)),
-		RTT:        span(v.RTT),
+		StoppedRun: v.StoppedRun, Flapping: v.Flapping,
+		Stress: known(int(v.Load.Stress), v.Loaded && (v.Status == core.Alive || v.Status == core.Suspect)),
+		RTT:    span(v.RTT),
 		Tasks: Slots{
 			Running: known(int(v.Load.Running), v.Loaded),
 			Slots:   known(int(v.Load.Slots), v.Loaded),

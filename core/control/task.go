@@ -165,6 +165,7 @@ func explanationOf(v *wire.Explained) Explanation {
 			Others: known(float64(c.OthersPermille)/1000, c.Known), Slowness: c.Slowness, Stress: known(int(c.Stress), c.Known),
 			Completion: known(time.Duration(c.CompletionNanos).Seconds(), c.CompletionNanos != 0),
 			Why:        text(c.Why), LastRuns: text(c.Evidence), FreeMemory: known(int64(c.FreeMemoryMib)<<20, c.FreeMemoryMib > 0),
+			Obstacle: core.Cause(c.Obstacle),
 		})
 	}
 	return out

@@ -3357,6 +3357,8 @@ type Explained struct {
 	Once          string                 `protobuf:"bytes,152,opt,name=once,proto3" json:"once,omitempty"`                                 // why it is run at most once; empty: it may run again
 	WaitsCause    string                 `protobuf:"bytes,153,opt,name=waits_cause,json=waitsCause,proto3" json:"waits_cause,omitempty"`   // a core.Cause for waits; empty from a leader before 0.3
 	Problems      []*TaskProblem         `protobuf:"bytes,1260,rep,name=problems,proto3" json:"problems,omitempty"`                        // in answer to an Explain without a spec
+	Stalled       []string               `protobuf:"bytes,1690,rep,name=stalled,proto3" json:"stalled,omitempty"`                          // likewise: elements that have long been queued, as ID.N
+	Holder        string                 `protobuf:"bytes,1691,opt,name=holder,proto3" json:"holder,omitempty"`                            // the task that holds the exclusive key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3454,6 +3456,20 @@ func (x *Explained) GetProblems() []*TaskProblem {
 	return nil
 }
 
+func (x *Explained) GetStalled() []string {
+	if x != nil {
+		return x.Stalled
+	}
+	return nil
+}
+
+func (x *Explained) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
 // TaskProblem is a member that fails a job, or a task that is lost again and again.
 type TaskProblem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3461,6 +3477,7 @@ type TaskProblem struct {
 	Task          string                 `protobuf:"bytes,2,opt,name=task,proto3" json:"task,omitempty"`
 	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
 	What          string                 `protobuf:"bytes,4,opt,name=what,proto3" json:"what,omitempty"`
+	Unproven      bool                   `protobuf:"varint,5,opt,name=unproven,proto3" json:"unproven,omitempty"` // the tasks may be at fault, and not the member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3523,6 +3540,13 @@ func (x *TaskProblem) GetWhat() string {
 	return ""
 }
 
+func (x *TaskProblem) GetUnproven() bool {
+	if x != nil {
+		return x.Unproven
+	}
+	return false
+}
+
 // Candidate is a member as the choice sees it.
 type Candidate struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -3539,6 +3563,7 @@ type Candidate struct {
 	Stress          uint32                 `protobuf:"varint,150,opt,name=stress,proto3" json:"stress,omitempty"`
 	FreeMemoryMib   uint32                 `protobuf:"varint,1260,opt,name=free_memory_mib,json=freeMemoryMib,proto3" json:"free_memory_mib,omitempty"`
 	Evidence        string                 `protobuf:"bytes,1261,opt,name=evidence,proto3" json:"evidence,omitempty"` // how the job has lately fared there
+	Obstacle        string                 `protobuf:"bytes,1690,opt,name=obstacle,proto3" json:"obstacle,omitempty"` // a core.Cause: down or drained, if it could run the task otherwise
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -3660,6 +3685,13 @@ func (x *Candidate) GetFreeMemoryMib() uint32 {
 func (x *Candidate) GetEvidence() string {
 	if x != nil {
 		return x.Evidence
+	}
+	return ""
+}
+
+func (x *Candidate) GetObstacle() string {
+	if x != nil {
+		return x.Obstacle
 	}
 	return ""
 }
@@ -11816,6 +11848,7 @@ type Agreed struct {
 	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                      // recent ones, at feature level 7 only
 	Absence       *Absence               `protobuf:"bytes,570,opt,name=absence,proto3" json:"absence,omitempty"`                      // as of since_nanos; since feature level 8
 	Move          *AddressMove           `protobuf:"bytes,571,opt,name=move,proto3" json:"move,omitempty"`                            // its last; since feature level 8
+	Losses        *Losses                `protobuf:"bytes,1690,opt,name=losses,proto3" json:"losses,omitempty"`                       // since feature level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11948,6 +11981,66 @@ func (x *Agreed) GetMove() *AddressMove {
 	return nil
 }
 
+func (x *Agreed) GetLosses() *Losses {
+	if x != nil {
+		return x.Losses
+	}
+	return nil
+}
+
+// Losses says how often a member was lost lately while its node ran (core/consensus/ledger/flapping.go).
+type Losses struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Deferred      bool                   `protobuf:"varint,2,opt,name=deferred,proto3" json:"deferred,omitempty"` // it is down, and the schedules have not fired for that
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Losses) Reset() {
+	*x = Losses{}
+	mi := &file_hb_proto_msgTypes[129]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Losses) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Losses) ProtoMessage() {}
+
+func (x *Losses) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[129]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Losses.ProtoReflect.Descriptor instead.
+func (*Losses) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{129}
+}
+
+func (x *Losses) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Losses) GetDeferred() bool {
+	if x != nil {
+		return x.Deferred
+	}
+	return false
+}
+
 // TurnState is how far a drained member is with its turn at a rolling run.
 type TurnState struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -11961,7 +12054,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11973,7 +12066,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11986,7 +12079,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -12054,7 +12147,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12066,7 +12159,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12079,7 +12172,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Task) GetId() []byte {
@@ -12291,7 +12384,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12303,7 +12396,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12316,7 +12409,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -12367,7 +12460,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12379,7 +12472,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12392,7 +12485,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -12498,7 +12591,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12510,7 +12603,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12523,7 +12616,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -12723,7 +12816,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12735,7 +12828,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12748,7 +12841,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -12879,7 +12972,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12891,7 +12984,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12904,7 +12997,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -12947,7 +13040,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12959,7 +13052,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12972,7 +13065,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -13011,7 +13104,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13023,7 +13116,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13036,7 +13129,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -13149,7 +13242,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13161,7 +13254,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13174,7 +13267,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -13211,7 +13304,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13223,7 +13316,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13236,7 +13329,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -13277,7 +13370,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13289,7 +13382,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13302,7 +13395,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -13330,7 +13423,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13342,7 +13435,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13355,7 +13448,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -13385,7 +13478,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13397,7 +13490,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13410,7 +13503,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -13462,7 +13555,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13474,7 +13567,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13487,7 +13580,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -13542,7 +13635,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13554,7 +13647,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13567,7 +13660,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -13864,7 +13957,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aExplain\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x13\n" +
-	"\x04task\x18\x96\x01 \x01(\fR\x04task\"\x9b\x02\n" +
+	"\x04task\x18\x96\x01 \x01(\fR\x04task\"\xcf\x02\n" +
 	"\tExplained\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12-\n" +
@@ -13877,12 +13970,15 @@ const file_hb_proto_rawDesc = "" +
 	"\x04once\x18\x98\x01 \x01(\tR\x04once\x12 \n" +
 	"\vwaits_cause\x18\x99\x01 \x01(\tR\n" +
 	"waitsCause\x12,\n" +
-	"\bproblems\x18\xec\t \x03(\v2\x0f.hb.TaskProblemR\bproblems\"]\n" +
+	"\bproblems\x18\xec\t \x03(\v2\x0f.hb.TaskProblemR\bproblems\x12\x19\n" +
+	"\astalled\x18\x9a\r \x03(\tR\astalled\x12\x17\n" +
+	"\x06holder\x18\x9b\r \x01(\tR\x06holder\"y\n" +
 	"\vTaskProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\tR\x04task\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x12\n" +
-	"\x04what\x18\x04 \x01(\tR\x04what\"\xe8\x02\n" +
+	"\x04what\x18\x04 \x01(\tR\x04what\x12\x1a\n" +
+	"\bunproven\x18\x05 \x01(\bR\bunproven\"\x85\x03\n" +
 	"\tCandidate\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -13897,7 +13993,8 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\tR\x03why\x12\x17\n" +
 	"\x06stress\x18\x96\x01 \x01(\rR\x06stress\x12'\n" +
 	"\x0ffree_memory_mib\x18\xec\t \x01(\rR\rfreeMemoryMib\x12\x1b\n" +
-	"\bevidence\x18\xed\t \x01(\tR\bevidence\"`\n" +
+	"\bevidence\x18\xed\t \x01(\tR\bevidence\x12\x1b\n" +
+	"\bobstacle\x18\x9a\r \x01(\tR\bobstacle\"`\n" +
 	"\bLeaseAsk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x15\n" +
@@ -14636,7 +14733,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04raft\x18\x02 \x01(\x06R\x04raft\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12.\n" +
-	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\"\x99\x03\n" +
+	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\"\xbe\x03\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -14653,7 +14750,12 @@ const file_hb_proto_rawDesc = "" +
 	"turn_state\x18\xc0\x02 \x01(\v2\r.hb.TurnStateR\tturnState\x12\x18\n" +
 	"\aoutages\x18G \x01(\rR\aoutages\x12&\n" +
 	"\aabsence\x18\xba\x04 \x01(\v2\v.hb.AbsenceR\aabsence\x12$\n" +
-	"\x04move\x18\xbb\x04 \x01(\v2\x0f.hb.AddressMoveR\x04move\"\x9b\x01\n" +
+	"\x04move\x18\xbb\x04 \x01(\v2\x0f.hb.AddressMoveR\x04move\x12#\n" +
+	"\x06losses\x18\x9a\r \x01(\v2\n" +
+	".hb.LossesR\x06losses\":\n" +
+	"\x06Losses\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x1a\n" +
+	"\bdeferred\x18\x02 \x01(\bR\bdeferred\"\x9b\x01\n" +
 	"\tTurnState\x12!\n" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
@@ -14809,7 +14911,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 148)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -14940,25 +15042,26 @@ var file_hb_proto_goTypes = []any{
 	(*LockSession)(nil),        // 126: hb.LockSession
 	(*Tombstone)(nil),          // 127: hb.Tombstone
 	(*Agreed)(nil),             // 128: hb.Agreed
-	(*TurnState)(nil),          // 129: hb.TurnState
-	(*Task)(nil),               // 130: hb.Task
-	(*Missing)(nil),            // 131: hb.Missing
-	(*Attempt)(nil),            // 132: hb.Attempt
-	(*ToRunner)(nil),           // 133: hb.ToRunner
-	(*FromRunner)(nil),         // 134: hb.FromRunner
-	(*RunnerHello)(nil),        // 135: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 136: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 137: hb.RunnerExec
-	(*RunnerUser)(nil),         // 138: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 139: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 140: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 141: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 142: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 143: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 144: hb.RunnerNote
-	nil,                        // 145: hb.Row.TagsEntry
-	nil,                        // 146: hb.MemberSettings.TagsEntry
-	nil,                        // 147: hb.Identity.TagsEntry
+	(*Losses)(nil),             // 129: hb.Losses
+	(*TurnState)(nil),          // 130: hb.TurnState
+	(*Task)(nil),               // 131: hb.Task
+	(*Missing)(nil),            // 132: hb.Missing
+	(*Attempt)(nil),            // 133: hb.Attempt
+	(*ToRunner)(nil),           // 134: hb.ToRunner
+	(*FromRunner)(nil),         // 135: hb.FromRunner
+	(*RunnerHello)(nil),        // 136: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 137: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 138: hb.RunnerExec
+	(*RunnerUser)(nil),         // 139: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 140: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 141: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 142: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 143: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 144: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 145: hb.RunnerNote
+	nil,                        // 146: hb.Row.TagsEntry
+	nil,                        // 147: hb.MemberSettings.TagsEntry
+	nil,                        // 148: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	91,  // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
@@ -15004,7 +15107,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 40: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 41: hb.Welcome.log:type_name -> hb.Page
 	12,  // 42: hb.Rows.rows:type_name -> hb.Row
-	145, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	146, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	21,  // 44: hb.Page.digest:type_name -> hb.Digest
 	49,  // 45: hb.Propose.command:type_name -> hb.Command
 	54,  // 46: hb.Proposed.verdict:type_name -> hb.Verdict
@@ -15066,7 +15169,7 @@ var file_hb_proto_depIdxs = []int32{
 	97,  // 102: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
 	12,  // 103: hb.MemberUp.rows:type_name -> hb.Row
 	50,  // 104: hb.VoteMoves.moves:type_name -> hb.Deed
-	146, // 105: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	147, // 105: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
 	66,  // 106: hb.AcquireLock.service:type_name -> hb.LockService
 	77,  // 107: hb.SetSchedule.schedule:type_name -> hb.Schedule
 	70,  // 108: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
@@ -15107,9 +15210,9 @@ var file_hb_proto_depIdxs = []int32{
 	42,  // 143: hb.Record.ended:type_name -> hb.Done
 	118, // 144: hb.Record.mark:type_name -> hb.Mark
 	30,  // 145: hb.Intent.grant:type_name -> hb.Grant
-	147, // 146: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	148, // 146: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
 	128, // 147: hb.Ledger.members:type_name -> hb.Agreed
-	130, // 148: hb.Ledger.tasks:type_name -> hb.Task
+	131, // 148: hb.Ledger.tasks:type_name -> hb.Task
 	127, // 149: hb.Ledger.tombstones:type_name -> hb.Tombstone
 	77,  // 150: hb.Ledger.schedules:type_name -> hb.Schedule
 	89,  // 151: hb.Ledger.tokens:type_name -> hb.JoinToken
@@ -15128,34 +15231,35 @@ var file_hb_proto_depIdxs = []int32{
 	59,  // 164: hb.Tombstone.settings:type_name -> hb.MemberSettings
 	12,  // 165: hb.Agreed.row:type_name -> hb.Row
 	98,  // 166: hb.Agreed.offer:type_name -> hb.Offer
-	129, // 167: hb.Agreed.turn_state:type_name -> hb.TurnState
+	130, // 167: hb.Agreed.turn_state:type_name -> hb.TurnState
 	56,  // 168: hb.Agreed.absence:type_name -> hb.Absence
 	57,  // 169: hb.Agreed.move:type_name -> hb.AddressMove
-	102, // 170: hb.Task.spec:type_name -> hb.Spec
-	132, // 171: hb.Task.attempts:type_name -> hb.Attempt
-	116, // 172: hb.Task.result:type_name -> hb.Result
-	131, // 173: hb.Task.missing:type_name -> hb.Missing
-	116, // 174: hb.Attempt.result:type_name -> hb.Result
-	106, // 175: hb.Attempt.has:type_name -> hb.Share
-	135, // 176: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	136, // 177: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	137, // 178: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	140, // 179: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	141, // 180: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	142, // 181: hb.ToRunner.read:type_name -> hb.RunnerRead
-	135, // 182: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	120, // 183: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 184: hb.FromRunner.ended:type_name -> hb.Done
-	143, // 185: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	144, // 186: hb.FromRunner.note:type_name -> hb.RunnerNote
-	120, // 187: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	138, // 188: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	139, // 189: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	190, // [190:190] is the sub-list for method output_type
-	190, // [190:190] is the sub-list for method input_type
-	190, // [190:190] is the sub-list for extension type_name
-	190, // [190:190] is the sub-list for extension extendee
-	0,   // [0:190] is the sub-list for field type_name
+	129, // 170: hb.Agreed.losses:type_name -> hb.Losses
+	102, // 171: hb.Task.spec:type_name -> hb.Spec
+	133, // 172: hb.Task.attempts:type_name -> hb.Attempt
+	116, // 173: hb.Task.result:type_name -> hb.Result
+	132, // 174: hb.Task.missing:type_name -> hb.Missing
+	116, // 175: hb.Attempt.result:type_name -> hb.Result
+	106, // 176: hb.Attempt.has:type_name -> hb.Share
+	136, // 177: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	137, // 178: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	138, // 179: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	141, // 180: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	142, // 181: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	143, // 182: hb.ToRunner.read:type_name -> hb.RunnerRead
+	136, // 183: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	120, // 184: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 185: hb.FromRunner.ended:type_name -> hb.Done
+	144, // 186: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	145, // 187: hb.FromRunner.note:type_name -> hb.RunnerNote
+	120, // 188: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	139, // 189: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	140, // 190: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	191, // [191:191] is the sub-list for method output_type
+	191, // [191:191] is the sub-list for method input_type
+	191, // [191:191] is the sub-list for extension type_name
+	191, // [191:191] is the sub-list for extension extendee
+	0,   // [0:191] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -15257,7 +15361,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[133].OneofWrappers = []any{
+	file_hb_proto_msgTypes[134].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -15270,7 +15374,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[134].OneofWrappers = []any{
+	file_hb_proto_msgTypes[135].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -15285,7 +15389,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   148,
+			NumMessages:   149,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

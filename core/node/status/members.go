@@ -50,6 +50,7 @@ type MemberView struct {
 	Self       bool
 	Drained    bool
 	StoppedRun string // the rolling run that ended and left it drained, if any
+	Flapping   int    // see api.Member
 	Load       core.Load
 	Loaded     bool          // Load is known
 	RTT        time.Duration // negative: unknown
