@@ -21,6 +21,10 @@ func TestUnderFaultsAMixedClusterWritesOnlyWhatC8919887Reads(t *testing.T) {
 	writesOnlyWhatIsRead(t, "c8919887", 7)
 }
 
+func TestUnderFaultsAMixedClusterWritesOnlyWhat0aac8054Reads(t *testing.T) {
+	writesOnlyWhatIsRead(t, "0aac8054", 8)
+}
+
 func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {
 	for seed := uint64(1); seed <= 3; seed += 2 { // odd seeds keep their whole log
 		faults := AllFaults()
