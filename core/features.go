@@ -96,4 +96,5 @@ const (
 	FeaturesRejoin      Features = 8 // a member that has lapsed gets its settings back; one that never started lapses, too
 	FeaturesNotices     Features = 8 // a large cluster sends notices of all entries, so members may wait for the next one
 	FeaturesStarts      Features = 8 // a command that cannot start is tried elsewhere; attempts say that they were lost, or killed for memory
+	FeaturesUsage       Features = 9 // a result says whether its figures cover all processes
 )

@@ -120,7 +120,7 @@ func (c *children) finish(k *child, exit, signal int32) {
 	}
 	c.runner.step(supervise.Ended{Fence: k.Fence, Result: &wire.Result{
 		Exit: exit, Signal: signal, StartedNanos: k.wall, EndedNanos: h.unix(),
-		StdoutTail: []byte(k.out), StderrTail: []byte(k.err), CpuNanos: int64(k.end - k.begin),
+		StdoutTail: []byte(k.out), StderrTail: []byte(k.err), CpuNanos: int64(k.end - k.begin), CpuComplete: true, MemoryComplete: true,
 	}})
 }
 

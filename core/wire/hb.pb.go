@@ -10490,6 +10490,8 @@ type Result struct {
 	Truncated       bool                   `protobuf:"varint,11,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	CpuNanos        int64                  `protobuf:"varint,12,opt,name=cpu_nanos,json=cpuNanos,proto3" json:"cpu_nanos,omitempty"`
 	MaxRssBytes     int64                  `protobuf:"varint,13,opt,name=max_rss_bytes,json=maxRssBytes,proto3" json:"max_rss_bytes,omitempty"`
+	CpuComplete     bool                   `protobuf:"varint,14,opt,name=cpu_complete,json=cpuComplete,proto3" json:"cpu_complete,omitempty"`               // cpu_nanos includes processes that nobody waited for; since feature level 9
+	MemoryComplete  bool                   `protobuf:"varint,15,opt,name=memory_complete,json=memoryComplete,proto3" json:"memory_complete,omitempty"`      // max_rss_bytes is of all processes together; since feature level 9
 	OutputLost      string                 `protobuf:"bytes,145,opt,name=output_lost,json=outputLost,proto3" json:"output_lost,omitempty"`                  // why the end of its output was not kept
 	Unlimited       []string               `protobuf:"bytes,450,rep,name=unlimited,proto3" json:"unlimited,omitempty"`                                      // limits, by their keys in hb.toml, that did not bind it; since feature level 5
 	EndedChildren   uint32                 `protobuf:"varint,451,opt,name=ended_children,json=endedChildren,proto3" json:"ended_children,omitempty"`        // processes that it had left behind and that were ended with it; since feature level 5
@@ -10619,6 +10621,20 @@ func (x *Result) GetMaxRssBytes() int64 {
 		return x.MaxRssBytes
 	}
 	return 0
+}
+
+func (x *Result) GetCpuComplete() bool {
+	if x != nil {
+		return x.CpuComplete
+	}
+	return false
+}
+
+func (x *Result) GetMemoryComplete() bool {
+	if x != nil {
+		return x.MemoryComplete
+	}
+	return false
 }
 
 func (x *Result) GetOutputLost() string {
@@ -12966,6 +12982,7 @@ type RunnerHello struct {
 	Build         string                 `protobuf:"bytes,2,opt,name=build,proto3" json:"build,omitempty"`      // the program's own, for people
 	Pid           int64                  `protobuf:"varint,3,opt,name=pid,proto3" json:"pid,omitempty"`
 	Attempts      uint32                 `protobuf:"varint,4,opt,name=attempts,proto3" json:"attempts,omitempty"` // that run, or whose end was not released
+	Settings      string                 `protobuf:"bytes,5,opt,name=settings,proto3" json:"settings,omitempty"`  // a digest of what its tasks inherit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13026,6 +13043,13 @@ func (x *RunnerHello) GetAttempts() uint32 {
 		return x.Attempts
 	}
 	return 0
+}
+
+func (x *RunnerHello) GetSettings() string {
+	if x != nil {
+		return x.Settings
+	}
+	return ""
 }
 
 // RunnerAdopt names all attempts that the node believes to be there. What else is
@@ -13098,6 +13122,8 @@ type RunnerExec struct {
 	Input         string                 `protobuf:"bytes,349,opt,name=input,proto3" json:"input,omitempty"`                                    // a file to read, in the place of stdin
 	NoTruncate    bool                   `protobuf:"varint,482,opt,name=no_truncate,json=noTruncate,proto3" json:"no_truncate,omitempty"`       // as in Spec
 	AllowSetuid   bool                   `protobuf:"varint,900,opt,name=allow_setuid,json=allowSetuid,proto3" json:"allow_setuid,omitempty"`    // it runs without no_new_privs
+	RawCwd        []byte                 `protobuf:"bytes,1500,opt,name=raw_cwd,json=rawCwd,proto3" json:"raw_cwd,omitempty"`                   // replaces cwd, for a name that is not UTF-8
+	PublicName    string                 `protobuf:"bytes,1501,opt,name=public_name,json=publicName,proto3" json:"public_name,omitempty"`       // replaces argv[0] in Result.error, which all users can read
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13228,6 +13254,20 @@ func (x *RunnerExec) GetAllowSetuid() bool {
 		return x.AllowSetuid
 	}
 	return false
+}
+
+func (x *RunnerExec) GetRawCwd() []byte {
+	if x != nil {
+		return x.RawCwd
+	}
+	return nil
+}
+
+func (x *RunnerExec) GetPublicName() string {
+	if x != nil {
+		return x.PublicName
+	}
+	return ""
 }
 
 // RunnerUser is whom an attempt runs as.
@@ -14592,7 +14632,7 @@ const file_hb_proto_rawDesc = "" +
 	"doubtNanos\" \n" +
 	"\n" +
 	"DeleteTask\x12\x12\n" +
-	"\x04task\x18\x01 \x01(\fR\x04task\"\xd9\x04\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\"\xa5\x05\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04exit\x18\x01 \x01(\x05R\x04exit\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\x05R\x06signal\x12\x1b\n" +
@@ -14610,7 +14650,9 @@ const file_hb_proto_rawDesc = "" +
 	"stderrTail\x12\x1c\n" +
 	"\ttruncated\x18\v \x01(\bR\ttruncated\x12\x1b\n" +
 	"\tcpu_nanos\x18\f \x01(\x03R\bcpuNanos\x12\"\n" +
-	"\rmax_rss_bytes\x18\r \x01(\x03R\vmaxRssBytes\x12 \n" +
+	"\rmax_rss_bytes\x18\r \x01(\x03R\vmaxRssBytes\x12!\n" +
+	"\fcpu_complete\x18\x0e \x01(\bR\vcpuComplete\x12'\n" +
+	"\x0fmemory_complete\x18\x0f \x01(\bR\x0ememoryComplete\x12 \n" +
 	"\voutput_lost\x18\x91\x01 \x01(\tR\n" +
 	"outputLost\x12\x1d\n" +
 	"\tunlimited\x18\xc2\x03 \x03(\tR\tunlimited\x12&\n" +
@@ -14835,15 +14877,16 @@ const file_hb_proto_rawDesc = "" +
 	"\aunbegun\x18\xda\x02 \x01(\x04H\x00R\aunbegun\x12+\n" +
 	"\x06output\x18\x8f\x01 \x01(\v2\x10.hb.RunnerOutputH\x00R\x06output\x12%\n" +
 	"\x04note\x18\x90\x01 \x01(\v2\x0e.hb.RunnerNoteH\x00R\x04noteB\x06\n" +
-	"\x04body\"k\n" +
+	"\x04body\"\x87\x01\n" +
 	"\vRunnerHello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\x12\x10\n" +
 	"\x03pid\x18\x03 \x01(\x03R\x03pid\x12\x1a\n" +
-	"\battempts\x18\x04 \x01(\rR\battempts\"J\n" +
+	"\battempts\x18\x04 \x01(\rR\battempts\x12\x1a\n" +
+	"\bsettings\x18\x05 \x01(\tR\bsettings\"J\n" +
 	"\vRunnerAdopt\x12'\n" +
 	"\battempts\x18\x01 \x03(\v2\v.hb.StartedR\battempts\x12\x12\n" +
-	"\x04node\x18\x02 \x01(\x06R\x04node\"\x95\x03\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\"\xd1\x03\n" +
 	"\n" +
 	"RunnerExec\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
@@ -14861,7 +14904,10 @@ const file_hb_proto_rawDesc = "" +
 	"\x05input\x18\xdd\x02 \x01(\tR\x05input\x12 \n" +
 	"\vno_truncate\x18\xe2\x03 \x01(\bR\n" +
 	"noTruncate\x12\"\n" +
-	"\fallow_setuid\x18\x84\a \x01(\bR\vallowSetuid\"H\n" +
+	"\fallow_setuid\x18\x84\a \x01(\bR\vallowSetuid\x12\x18\n" +
+	"\araw_cwd\x18\xdc\v \x01(\fR\x06rawCwd\x12 \n" +
+	"\vpublic_name\x18\xdd\v \x01(\tR\n" +
+	"publicName\"H\n" +
 	"\n" +
 	"RunnerUser\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\rR\x03uid\x12\x10\n" +

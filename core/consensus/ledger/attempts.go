@@ -187,11 +187,16 @@ func cut(r *wire.Result, most int) *wire.Result {
 		StdoutTail: tail(r.StdoutTail), StderrTail: tail(r.StderrTail),
 		Truncated: truncated, CpuNanos: r.CpuNanos, MaxRssBytes: r.MaxRssBytes, OutputLost: r.OutputLost, Unlimited: r.Unlimited,
 		EndedChildren: r.EndedChildren, OutOfMemory: r.OutOfMemory, Unstarted: r.Unstarted, MemoryExhausted: r.MemoryExhausted,
+		CpuComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete,
 	}
 }
 
 // Tellable is what the log takes of a result: the rest only once all members know it.
 func (s *State) Tellable(r *wire.Result) *wire.Result {
+	if (r.GetCpuComplete() || r.GetMemoryComplete()) && s.features < core.FeaturesUsage {
+		r = proto.CloneOf(r)
+		r.CpuComplete, r.MemoryComplete = false, false
+	}
 	if (r.GetUnstarted() || r.GetMemoryExhausted()) && s.features < core.FeaturesStarts {
 		r = proto.CloneOf(r)
 		r.Unstarted, r.MemoryExhausted = false, false
