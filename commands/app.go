@@ -11,20 +11,28 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/call"
+	"hb/commands/cluster"
 	"hb/commands/cmdline"
 	"hb/commands/console"
+	"hb/commands/demo"
 	"hb/commands/doctor"
+	"hb/commands/host"
+	"hb/commands/inspect"
+	"hb/commands/locks"
 	"hb/commands/render"
+	"hb/commands/tasks"
+	"hb/commands/values"
 	"hb/core"
 	"hb/core/proc"
 	"hb/core/tasks/runnerd"
 )
 
-// App has all commands, in the order of the help.
+// App returns the application with all commands, in the order of the help.
 func App(version string) *cli.App { return appWith(version, func(string) bool { return true }) }
 
-// appWith has those commands of which a name is wanted. A run makes only what its words
-// may mean: to make them all, with all their flags, takes longer than most commands.
+// appWith returns the application with only the wanted commands. Building all of them, with their
+// flags, takes longer than most commands run.
 func appWith(version string, wanted func(name string) bool) *cli.App {
 	app := &cli.App{
 		Name:                      "hb",
@@ -51,7 +59,7 @@ func appWith(version string, wanted func(name string) bool) *cli.App {
 	return app
 }
 
-// maker makes a command that is called by any of the names; the help lists it under group.
+// maker builds the command with one of these names. The help lists it under group.
 type maker struct {
 	group, names string
 	make         func() *cli.Command
@@ -59,54 +67,54 @@ type maker struct {
 
 func makers() []maker {
 	return []maker{
-		{"Start a cluster", "demo", demoCommand},
-		{"Start a cluster", "init", initCommand},
-		{"Start a cluster", "join", joinCommand},
-		{"Start a cluster", "token", tokenCommand},
-		{"Start a cluster", "node", nodeCommand},
-		{"Run tasks", "run", runCommand},
-		{"Run tasks", "submit", submitCommand},
-		{"Run tasks", "tasks task", tasksCommand},
-		{"Run tasks", "logs", logsCommand},
-		{"Run tasks", "fetch", fetchCommand},
-		{"Run tasks", "copy", copyCommand},
-		{"Run tasks", "schedule", scheduleCommand},
-		{"See what happens", "members", membersCommand},
-		{"See what happens", "leader", leaderCommand},
-		{"See what happens", "status", statusCommand},
-		{"See what happens", "top", topCommand},
-		{"See what happens", "web", webCommand},
-		{"See what happens", "events", eventsCommand},
-		{"See what happens", "wait", waitCommand},
-		{"Coordinate programs", "lock", lockCommand},
-		{"Coordinate programs", "set", setCommand},
-		{"Coordinate programs", "get", getCommand},
-		{"Coordinate programs", "unset", unsetCommand},
-		{"Maintain members", "drain", drainCommand},
-		{"Maintain members", "resume", resumeCommand},
-		{"Maintain members", "tag", tagCommand},
-		{"Maintain members", "leave", leaveCommand},
-		{"Maintain members", "forget", forgetCommand},
-		{"Maintain members", "voters", votersCommand},
-		{"Maintain members", "keys", keysCommand},
-		{"Find and fix problems", "check", checkCommand},
-		{"Find and fix problems", "doctor", doctorCommand},
-		{"Find and fix problems", "probe", probeCommand},
-		{"Find and fix problems", "report", reportCommand},
-		{"Find and fix problems", "log", logCommand},
-		{"Find and fix problems", "snapshot", snapshotCommand},
-		{"Find and fix problems", "recover", recoverCommand},
-		{"Rarely needed", "config", configCommand},
+		{"Start a cluster", "demo", demo.Command},
+		{"Start a cluster", "init", host.InitCommand},
+		{"Start a cluster", "join", host.JoinCommand},
+		{"Start a cluster", "token", host.TokenCommand},
+		{"Start a cluster", "node", host.NodeCommand},
+		{"Run tasks", "run", tasks.RunCommand},
+		{"Run tasks", "submit", tasks.SubmitCommand},
+		{"Run tasks", "tasks task", tasks.ListCommand},
+		{"Run tasks", "logs", tasks.LogsCommand},
+		{"Run tasks", "fetch", tasks.FetchCommand},
+		{"Run tasks", "copy", tasks.CopyCommand},
+		{"Run tasks", "schedule", tasks.ScheduleCommand},
+		{"See what happens", "members", cluster.MembersCommand},
+		{"See what happens", "leader", locks.LeaderCommand},
+		{"See what happens", "status", cluster.StatusCommand},
+		{"See what happens", "top", inspect.TopCommand},
+		{"See what happens", "web", inspect.WebCommand},
+		{"See what happens", "events", values.EventsCommand},
+		{"See what happens", "wait", cluster.WaitCommand},
+		{"Coordinate programs", "lock", locks.LockCommand},
+		{"Coordinate programs", "set", values.SetCommand},
+		{"Coordinate programs", "get", values.GetCommand},
+		{"Coordinate programs", "unset", values.UnsetCommand},
+		{"Maintain members", "drain", cluster.DrainCommand},
+		{"Maintain members", "resume", cluster.ResumeCommand},
+		{"Maintain members", "tag", cluster.TagCommand},
+		{"Maintain members", "leave", cluster.LeaveCommand},
+		{"Maintain members", "forget", cluster.ForgetCommand},
+		{"Maintain members", "voters", cluster.VotersCommand},
+		{"Maintain members", "keys", host.KeysCommand},
+		{"Find and fix problems", "check", inspect.CheckCommand},
+		{"Find and fix problems", "doctor", inspect.DoctorCommand},
+		{"Find and fix problems", "probe", inspect.ProbeCommand},
+		{"Find and fix problems", "report", inspect.ReportCommand},
+		{"Find and fix problems", "log", values.LogCommand},
+		{"Find and fix problems", "snapshot", host.SnapshotCommand},
+		{"Find and fix problems", "recover", host.RecoverCommand},
+		{"Rarely needed", "config", host.ConfigCommand},
 		{"Rarely needed", "completion", completionCommand},
 		{"Rarely needed", "relay", relayCommand},
-		{"Rarely needed", "simulate", simulateCommand},
+		{"Rarely needed", "simulate", demo.SimulateCommand},
 		{"Rarely needed", "help", helpCommand},
 		{"Rarely needed", "version", versionCommand},
 	}
 }
 
-// whole is an app with all commands that is otherwise the same, for what lists them.
-func whole(app *cli.App) *cli.App {
+// withAllCommands returns a copy of app that has all commands.
+func withAllCommands(app *cli.App) *cli.App {
 	all := App(app.Version)
 	all.Reader, all.Writer, all.ErrWriter = app.Reader, app.Writer, app.ErrWriter
 	return all
@@ -125,8 +133,7 @@ func globalFlags() []cli.Flag {
 	}
 }
 
-// prepare sets on a command and those below it what the library would get
-// wrong.
+// prepare disables the library's own help and usage errors for c and its subcommands.
 func prepare(c *cli.Command) {
 	c.HideHelp = true
 	c.OnUsageError = asUsage
@@ -135,10 +142,10 @@ func prepare(c *cli.Command) {
 	}
 }
 
-// asUsage makes the library's complaint about a value one of ours.
-func asUsage(_ *cli.Context, err error, _ bool) error { return usage("%v", err) }
+// asUsage converts an error of the library into a usage error.
+func asUsage(_ *cli.Context, err error, _ bool) error { return call.Usagef("%v", err) }
 
-// Main runs a command line and gives its exit code.
+// Main runs a command line and returns its exit code.
 func Main(version string, args []string) int {
 	if len(args) > 1 && args[1] == runnerd.Word { // a node starts that, people don't
 		return runnerd.Main(args[2:])
@@ -156,11 +163,11 @@ func Main(version string, args []string) int {
 func run(app *cli.App, args []string) int {
 	line, err := cmdline.Arrange(app, args)
 	if err != nil || len(line.Path) == 0 { // what is said then may be about any command
-		app = whole(app)
+		app = withAllCommands(app)
 		line, err = cmdline.Arrange(app, args)
 	}
 	if err != nil {
-		return checkCode(line, app.Writer, err, console.Report(app.ErrWriter, err, false))
+		return inspect.CheckExitCode(line, app.Writer, err, console.Report(app.ErrWriter, err, false))
 	}
 	quiet := isQuiet(line.Args)
 	warn := func() {
@@ -187,7 +194,7 @@ func run(app *cli.App, args []string) int {
 		warn()
 		err = app.RunContext(context.Background(), line.Args)
 	}
-	code := checkCode(line, app.Writer, err, console.Report(app.ErrWriter, err, quiet))
+	code := inspect.CheckExitCode(line, app.Writer, err, console.Report(app.ErrWriter, err, quiet))
 	if errors.As(err, new(console.Interrupted)) {
 		console.RaiseInterrupt()
 	}

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"hb/commands/cmdline"
-
 	"github.com/urfave/cli/v2"
+
+	"hb/commands/cmdline"
 )
 
 func TestACommandIsMadeForEachOfItsNames(t *testing.T) {

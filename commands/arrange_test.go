@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/commands/call"
 	"hb/commands/cmdline"
 	"hb/commands/console"
 	"hb/commands/render"
@@ -146,11 +147,11 @@ func TestAnErrorIsOneLineAndAHint(t *testing.T) {
 		want  string
 	}{
 		{nil, false, 0, ""},
-		{exit(7), false, 7, ""},
+		{call.Exit(7), false, 7, ""},
 		{core.Faultf(69, "no node"), false, 69, "hb: no node\n"},
 		{core.Faultf(69, "no node").WithHint("start one"), false, 69, "hb: no node\nhint: start one\n"},
 		{core.Faultf(69, "no node").WithHint("start one"), true, 69, ""},
-		{usage("what?"), true, 64, "hb: what?\n"},
+		{call.Usagef("what?"), true, 64, "hb: what?\n"},
 		{core.Faultf(66, "no task \"\x1b[2J\nX\""), false, 66, "hb: no task \"\\x1b[2J\\nX\"\n"},
 		{errors.New("odd"), false, 70, "hb: odd\n"},
 	} {

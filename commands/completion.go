@@ -3,9 +3,12 @@ package commands
 import (
 	"fmt"
 
-	"hb/commands/cmdline"
-
 	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/cluster"
+	"hb/commands/cmdline"
+	"hb/commands/tasks"
 )
 
 func completionCommand() *cli.Command {
@@ -32,28 +35,28 @@ In ~/.config/fish/config.fish:
 To complete hb in another program, call hb completion words -- WORDS... with the
 words after hb. It completes the last one and prints a candidate per line, with
 its meaning after a tab, or :files if the names of files fit.`,
-		Action: action(1, runCompletion),
+		Action: call.Action(1, runCompletion),
 	}
 }
 
-func runCompletion(c *call) error {
-	if len(c.words) == 0 {
-		return usage("hb completion needs a shell: bash, zsh or fish")
+func runCompletion(c *call.Call) error {
+	if len(c.Words) == 0 {
+		return call.Usagef("hb completion needs a shell: bash, zsh or fish")
 	}
 	scripts := map[string]string{"bash": bashCompletion, "zsh": zshCompletion, "fish": fishCompletion}
-	if script, known := scripts[c.words[0]]; known && !c.dashed {
-		_, err := fmt.Fprint(c.stdout, script)
+	if script, known := scripts[c.Words[0]]; known && !c.HasDashes {
+		_, err := fmt.Fprint(c.Stdout, script)
 		return err
 	}
-	if c.words[0] != "words" {
-		return usage("hb completion %s: must be bash, zsh or fish", c.words[0])
+	if c.Words[0] != "words" {
+		return call.Usagef("hb completion %s: must be bash, zsh or fish", c.Words[0])
 	}
-	from := cmdline.Sources{MemberStatuses: memberStatuses(), TaskStatuses: taskStatuses(), Sockets: func() []string {
-		sockets, _ := c.sockets() // without a socket the node offers no candidates
+	from := cmdline.Sources{MemberStatuses: cluster.MemberStatuses(), TaskStatuses: tasks.TaskStatuses(), Sockets: func() []string {
+		sockets, _ := c.Sockets() // without a socket the node offers no candidates
 		return sockets
 	}}
-	for _, line := range cmdline.Complete(whole(c.App), from, c.behind) {
-		if _, err := fmt.Fprintln(c.stdout, line); err != nil {
+	for _, line := range cmdline.Complete(withAllCommands(c.App), from, c.Rest) {
+		if _, err := fmt.Fprintln(c.Stdout, line); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/cmdline"
+	"hb/commands/tasks"
 	"hb/core/control"
 )
 
@@ -125,7 +126,7 @@ func TestOnlyWordsThatAreTakenAreOffered(t *testing.T) {
 		for _, f := range flags {
 			name := f.Names()[0]
 			_, meaning := cmdline.Describe(f)
-			for _, word := range (cmdline.Sources{TaskStatuses: taskStatuses()}).FlagWords(name, command) {
+			for _, word := range (cmdline.Sources{TaskStatuses: tasks.TaskStatuses()}).FlagWords(name, command) {
 				offered[name] = true
 				if name == "status" {
 					continue // the commands check by the same list

@@ -1,25 +1,24 @@
-// Package commands is the command line of hb: one file a command.
+// Package commands is the command line of hb. It has the list of commands (app.go), the help and
+// the completion. Its tests run whole command lines, and generate the manual.
 //
-// A file declares its command, with the flags and the text for the manual. Its action turns
-// the flags into options, calls hb/core/client or a subpackage, and prints.
+// The commands are in subjects, one file a command. A file declares the flags and the text of the
+// manual. Its action turns the flags into options, calls hb/core/client, and prints.
 //
-//	app.go      the list of commands, and Main
-//	call.go     what one run of a command has: output, client, deadline
-//	stream.go   --count, --for, --no-reconnect, and watching
-//	help.go     help on the terminal; the man pages are made of the same words
+//	tasks     run, submit, tasks, logs, fetch, copy, schedule
+//	host      init, join, node, config, token, keys, snapshot, recover
+//	cluster   members, status, wait, drain, resume, tag, leave, forget, voters
+//	inspect   check, doctor, probe, report, top, web
+//	values    set, get, unset, events, log
+//	locks     lock, leader
+//	demo      demo, simulate
 //
-// Subpackages that the commands share:
+// The subjects share these packages:
 //
-//	cmdline     parses and completes command lines
-//	console     streams, progress bars, signals and exit codes
-//	render      tables, JSON, and numbers as text
-//	live        views that update themselves on a terminal
-//	follow      the output and exit codes of tasks
-//	chart       plots
-//	sshrelay    the transport of --via
-//
-// The subpackages check, doctor, probe, schedule, simulate, top and web do the work of the
-// commands with those names.
+//	call      one invocation of a command: arguments, output, client, timeouts
+//	cmdline   parses and completes command lines
+//	console   streams, progress bars, live views, signals and exit codes
+//	render    tables, JSON, and numbers as text
+//	doctor    examines this machine and its network
 //
 // # The library's traps
 //

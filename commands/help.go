@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
-
-	"hb/commands/cmdline"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
+
+	"hb/commands/call"
+	"hb/commands/cmdline"
 )
 
 func helpCommand() *cli.Command {
@@ -24,13 +26,13 @@ Without COMMAND it lists all commands.
 Examples:
 
     hb help tasks show`,
-		Action: plainWords(-1, func(c *call) error {
-			app := whole(c.App)
-			line, err := cmdline.Arrange(app, append([]string{"hb"}, c.words...))
+		Action: call.PlainAction(-1, func(c *call.Call) error {
+			app := withAllCommands(c.App)
+			line, err := cmdline.Arrange(app, append([]string{"hb"}, c.Words...))
 			if err != nil {
 				return err
 			}
-			return printHelp(c.stdout, app, line.Path)
+			return printHelp(c.Stdout, app, line.Path)
 		}),
 	}
 }
@@ -100,7 +102,7 @@ func fullName(path []*cli.Command) string {
 	return strings.Join(words, " ")
 }
 
-// synopsis is one line for each form of a call.
+// synopsis returns the usage lines of a command.
 func synopsis(path []*cli.Command) string {
 	c := path[len(path)-1]
 	if c.UsageText != "" {
@@ -132,5 +134,38 @@ func helpFlags(b *strings.Builder, flags []cli.Flag) {
 			continue
 		}
 		fmt.Fprintf(b, "  %-22s %s\n", form, meaning)
+	}
+}
+
+// eachGroup visits flags by their groups; those without one have the empty title.
+func eachGroup(flags []cli.Flag, visit func(title string, flags []cli.Flag)) {
+	for len(flags) > 0 {
+		title := groupOf(flags[0])
+		n := slices.IndexFunc(flags, func(f cli.Flag) bool { return groupOf(f) != title })
+		if n < 0 {
+			n = len(flags)
+		}
+		visit(title, flags[:n])
+		flags = flags[n:]
+	}
+}
+
+func groupOf(f cli.Flag) string {
+	if in, is := f.(cli.CategorizableFlag); is {
+		return in.GetCategory()
+	}
+	return ""
+}
+
+// eachCategory visits commands by the groups in which the help lists them.
+func eachCategory(commands []*cli.Command, visit func(title string, commands []*cli.Command)) {
+	for len(commands) > 0 {
+		title := commands[0].Category
+		n := slices.IndexFunc(commands, func(c *cli.Command) bool { return c.Category != title })
+		if n < 0 {
+			n = len(commands)
+		}
+		visit(title, commands[:n])
+		commands = commands[n:]
 	}
 }

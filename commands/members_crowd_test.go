@@ -1,14 +1,10 @@
 package commands
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-
-	"hb/commands/console"
-	"hb/core/control"
 )
 
 func crowdSocket(t *testing.T) string {
@@ -63,19 +59,4 @@ func TestTopOfACrowdFitsASmallScreen(t *testing.T) {
 	p.until("web0200  alive          member  199")
 	p.control.WriteString("q")
 	p.ended(0)
-}
-
-func TestOfVeryManyWhoAreNotWellTheWorstAreShown(t *testing.T) {
-	tired, list := 1000, control.Members{}
-	for i := range 200 {
-		m := control.Member{Name: fmt.Sprint(i), Status: "alive", Stress: &tired, Role: "member"}
-		if i > 197 {
-			m.Status = "dead"
-		}
-		list.Members = append(list.Members, m)
-	}
-	few, unwell := worst(&list)
-	if len(few) != console.ManyRows || unwell != 200 || few[0].Name != "198" || few[1].Name != "199" || few[2].Name != "0" {
-		t.Errorf("%d of %d are shown, and %s first", len(few), unwell, few[0].Name)
-	}
 }

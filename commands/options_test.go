@@ -105,7 +105,9 @@ func flatten(name string, doc any) (fields []string) {
 }
 
 // varying matches IDs, hashes, times and temporary directories.
-var varying = regexp.MustCompile(`\b[0-9a-f]{64}\b|\b\w{26}\b|\d{4}-\d\d-\d\d[T ][\d:.]+( ?[A-Z]+| ?[-+][\d:]+)?|/[^ "]*/001\b`)
+var varying = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\b[0-9a-f]{64}\b|\b\w{26}\b|\d{4}-\d\d-\d\d[T ][\d:.]+( ?[A-Z]+| ?[-+][\d:]+)?|/[^ "]*/001\b`)
+})
 
 // hb runs a command line, and returns its output. If it fails, the output is the exit code and the error.
 func (r *recorder) hb(line string) (output string, ok bool) {
@@ -145,7 +147,7 @@ func (r *recorder) shown(flags string) (task, schedule, toml []string) {
 }
 
 func stableLines(text string) (lines []string) {
-	for line := range strings.Lines(varying.ReplaceAllString(text, "_")) {
+	for line := range strings.Lines(varying().ReplaceAllString(text, "_")) {
 		lines = append(lines, strings.Join(strings.Fields(line), " "))
 	}
 	return lines
@@ -210,7 +212,7 @@ func TestOptionsAsRecorded(t *testing.T) {
 // The recording has the pairs whose request is not simply that of both options together.
 func TestOptionPairsAsRecorded(t *testing.T) {
 	if testing.Short() {
-		t.Skip("slow: it runs a thousand command lines")
+		t.Skip("SKIPPED by -short: pairs of options are NOT tested in this run")
 	}
 	checkRecording(t, "option-pairs.txt", func(r *recorder, w io.Writer) {
 		r.reset(true)

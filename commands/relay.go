@@ -3,7 +3,8 @@ package commands
 import (
 	"github.com/urfave/cli/v2"
 
-	"hb/commands/sshrelay"
+	"hb/commands/call"
+	"hb/commands/call/sshrelay"
 )
 
 func relayCommand() *cli.Command {
@@ -19,12 +20,12 @@ authorized_keys(5), to limit a key to this use:
 Examples:
 
     hb --via alice@web1 members`,
-		Action: plainWords(0, runRelay),
+		Action: call.PlainAction(0, runRelay),
 	}
 }
 
-func runRelay(c *call) error {
-	cl, err := c.client()
+func runRelay(c *call.Call) error {
+	cl, err := c.Client()
 	if err != nil {
 		return err
 	}

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
-
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client/clienttest"
@@ -99,21 +97,12 @@ func checkRunJSON(t *testing.T, stdout string, runs int) {
 			t.Fatalf("%v: %s", err, stdout)
 		}
 		for _, o := range append(doc.Elements, doc.output, output{doc.Result.StdoutTail, doc.Result.StderrTail}) {
-			found += count(o == output{"OUT\n", "ERR\n"})
+			if o == (output{"OUT\n", "ERR\n"}) {
+				found++
+			}
 		}
 	}
 	if found != runs {
 		t.Errorf("the JSON has the output of %d runs, want %d: %s", found, runs, stdout)
-	}
-}
-
-func TestEveryFlagOfATaskHasItsField(t *testing.T) {
-	fields := newScheduleOptions(nil).fields()
-	for _, command := range []*cli.Command{runCommand(), submitCommand(), scheduleAddCommand()} {
-		for _, flag := range command.Flags {
-			if name := flag.Names()[0]; fields[name] == nil {
-				t.Errorf("hb %s --%s has no row in fields", command.Name, name)
-			}
-		}
 	}
 }

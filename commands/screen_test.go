@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"hb/commands/console"
-
 	"golang.org/x/sys/unix"
+
+	"hb/commands/console"
 )
 
 // What a program writes when it takes the terminal over, and when it gives it back.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/call"
 	"hb/commands/render"
 )
 
@@ -19,9 +20,9 @@ node, which may differ after an upgrade.
 Examples:
 
     hb version`,
-		Action: plainWords(0, func(c *call) error {
-			if c.isJSON() {
-				return render.JSON(c.stdout, struct {
+		Action: call.PlainAction(0, func(c *call.Call) error {
+			if c.IsJSON() {
+				return render.JSON(c.Stdout, struct {
 					Schema  string `json:"schema"`
 					Version string `json:"version"`
 					Go      string `json:"go"`
@@ -29,8 +30,8 @@ Examples:
 					Arch    string `json:"arch"`
 				}{"hb.version/1", c.App.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH})
 			}
-			if c.form == "plain" {
-				_, err := fmt.Fprintln(c.stdout, c.App.Version)
+			if c.Format == "plain" {
+				_, err := fmt.Fprintln(c.Stdout, c.App.Version)
 				return err
 			}
 			return printVersion(c.App.Writer, c.App.Version)

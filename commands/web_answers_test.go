@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"hb/commands/doctor/judge"
-	"hb/commands/web"
+	"hb/commands/inspect/web"
 )
 
 // reader is a browser without a page: what it gets is what the page shows.

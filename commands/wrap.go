@@ -3,15 +3,16 @@ package commands
 import (
 	"strings"
 	"unicode/utf8"
+
+	"hb/commands/render"
 )
 
-// wrap breaks the lines of a help text that are wider than a terminal, at spaces: a
-// paragraph is filled anew, a list goes on in its second column. What is indented
-// otherwise is an example, and stays.
+// wrap breaks the lines of a help text that are wider than the terminal. It refills paragraphs,
+// continues lists in their second column, and leaves indented examples alone.
 func wrap(text string, width int) string {
 	var out, paragraph []string
 	flush := func() {
-		out = append(out, fill(paragraph, width)...)
+		out = append(out, render.Fill(paragraph, width)...)
 		paragraph = nil
 	}
 	for _, line := range strings.Split(text, "\n") {
@@ -31,7 +32,7 @@ func wrap(text string, width int) string {
 			out = append(out, line)
 			continue
 		}
-		out = append(out, broken(line, lead, width)...)
+		out = append(out, render.BreakLine(line, lead, width)...)
 	}
 	flush()
 	return strings.Join(out, "\n")
@@ -43,7 +44,7 @@ const (
 	commandColumn = 13
 )
 
-// secondColumn is that of a line in a list; -1: it is in none.
+// secondColumn returns where the second column of a list's line begins, or -1 for other lines.
 func secondColumn(line string) int {
 	for _, at := range []int{flagColumn, commandColumn} {
 		if len(line) > at && line[at] != ' ' && line[at-1] == ' ' && (at == commandColumn || strings.HasPrefix(line, "  -")) {
@@ -51,42 +52,4 @@ func secondColumn(line string) int {
 		}
 	}
 	return -1
-}
-
-// fill makes the lines of a paragraph anew if one is too wide.
-func fill(lines []string, width int) []string {
-	wide := false
-	for _, line := range lines {
-		wide = wide || utf8.RuneCountInString(line) > width
-		if strings.Contains(line, "  ") {
-			return lines
-		}
-	}
-	if !wide {
-		return lines
-	}
-	return broken(strings.Join(lines, " "), 0, width)
-}
-
-// broken breaks a line at spaces, and indents all but the first of what comes of it.
-// A word that does not fit stays whole.
-func broken(line string, indent, width int) (lines []string) {
-	for utf8.RuneCountInString(line) > width {
-		at := -1
-		for i, seen := indent, utf8.RuneCountInString(line[:min(indent, len(line))]); i < len(line); {
-			_, size := utf8.DecodeRuneInString(line[i:])
-			if line[i] == ' ' && i > indent && (seen <= width || at < 0) {
-				at = i
-			}
-			if i, seen = i+size, seen+1; seen > width && at >= 0 {
-				break
-			}
-		}
-		if at < 0 {
-			break
-		}
-		lines = append(lines, line[:at])
-		line = strings.Repeat(" ", indent) + line[at+1:]
-	}
-	return append(lines, line)
 }

@@ -36,7 +36,7 @@
 //
 // # The way of a task
 //
-//  1. hb submit (commands/submit.go) calls client, which speaks to control.
+//  1. hb submit (commands/tasks/submit.go) calls client, which speaks to control.
 //  2. node/tasks checks the request, and node/commit sends it to the leader.
 //  3. The leader adds the grant of tasks/dispatch, and consensus/replog commits both.
 //  4. consensus/ledger applies them on every member.

@@ -170,3 +170,11 @@ func BlobSize(b *api.Blob) string {
 	}
 	return Size(b.Size)
 }
+
+// Number formats an optional number; nil is "".
+func Number(n *int) string {
+	if n == nil {
+		return ""
+	}
+	return strconv.Itoa(*n)
+}

@@ -62,7 +62,7 @@
 //	damage                           the last damage found               core/daemon/disk
 //	strength                         the speed of a core                 core/daemon/resources
 //	ended                            why the node last failed            commands/doctor
-//	pause.lock                       held by hb join and hb init         commands/join_local.go
+//	pause.lock                       held by hb join and hb init         commands/host/join_local.go
 //	hb.sock                          the socket of a --dev node          core/daemon/access
 //	*.part                           a file that is being written
 //

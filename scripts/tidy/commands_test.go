@@ -2,13 +2,15 @@ package tidy
 
 import (
 	"go/ast"
+	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// commandsRule: every command has a page and a script. commands/x.go is `hb x`
+// commandsRule: every command has a page and a script. A subject's x.go is `hb x`
 // and has man/hb-x.1; any other command declared in that file (a subcommand, a
 // second name) stands in that page. Each is called by a script test.
 var commandsRule = rule{
@@ -16,7 +18,7 @@ var commandsRule = rule{
 	why:  "a command without a man page is not found, and one without a script test changes behind the back of those who built on it",
 	check: func(t *tree) (found []finding) {
 		scripts := t.scripts()
-		for _, f := range t.code("commands") {
+		for _, f := range t.pick(declaresCommands) {
 			base := strings.TrimSuffix(path.Base(f.path), ".go")
 			page, hasPage := t.texts["man/hb-"+base+".1"]
 			for _, c := range commandsIn(f.ast) {
@@ -82,4 +84,9 @@ func commandsIn(f *ast.File) (commands []command) {
 		return true
 	})
 	return commands
+}
+
+// declaresCommands reports whether f is product code of the command line that uses the CLI library.
+func declaresCommands(f *file) bool {
+	return !f.test && strings.HasPrefix(f.path, "commands/") && slices.Contains(slices.Collect(maps.Values(f.imported())), "github.com/urfave/cli/v2")
 }

@@ -221,7 +221,7 @@ var mapRule = rule{
 	why:  "a map that lacks a package, or shows one that is not there, sends newcomers nowhere",
 	check: func(t *tree) (found []finding) {
 		for _, dir := range []string{
-			"core", "core/membership", "core/links", "core/consensus", "core/tasks", "core/locks", "core/files", "core/trust", "core/text", "core/node", "core/daemon", netutil,
+			"core", "core/membership", "core/links", "core/consensus", "core/tasks", "core/locks", "core/files", "core/trust", "core/text", "core/node", "core/daemon", netutil, "commands",
 		} {
 			listed, doc := t.listedIn(dir)
 			if doc == nil {

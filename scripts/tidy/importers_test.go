@@ -14,11 +14,13 @@ type reserved struct {
 
 func reservedPackages() []reserved {
 	return []reserved{
-		{"hb/core/daemon", []string{"commands/node.go", "commands/demo.go", "scripts/cmd/bench/nothing.go", "core/daemon/"}, "only these commands run a node"},
+		{"hb/core/daemon", []string{"commands/host/node.go", "commands/demo/demo.go", "scripts/cmd/bench/nothing.go", "core/daemon/"}, "only these commands run a node"},
+		{"hb/core/consensus/store", []string{"core/", "scripts/", "commands/host/", "commands/doctor/", "commands/call/startup.go"}, "other commands ask a node, and leave its files alone"},
+		{"hb/core/trust/pki", []string{"core/", "scripts/", "commands/host/", "commands/doctor/", "commands/call/startup.go"}, "other commands ask a node, and leave its keys alone"},
 		{"hb/core/control", []string{"core/", "scripts/"}, "commands use core/client and core/api, like any other program"},
-		{"hb/core/sim", []string{"commands/simulate.go", "commands/simulate_balance.go", "commands/simulate/", "core/sim/", "scripts/"}, "the simulator is no part of a node"},
+		{"hb/core/sim", []string{"commands/demo/simulate.go", "commands/demo/simulate_balance.go", "commands/demo/simulate/", "core/sim/", "scripts/"}, "the simulator is no part of a node"},
 		{"github.com/olekukonko/tablewriter", []string{"commands/render/"}, "how rows look is decided in one place"},
-		{"golang.org/x/image", []string{"commands/chart/"}, "how figures look is decided in one place"},
+		{"golang.org/x/image", []string{"commands/demo/simulate/chart/"}, "how figures look is decided in one place"},
 		{"github.com/BurntSushi/toml", []string{"core/config/"}, "TOML becomes a checked Config in one place"},
 		{"github.com/hashicorp/go-sockaddr", []string{"netutil/"}, "interfaces are chosen in one place"},
 		{"go.etcd.io/raft", []string{"core/", "scripts/peers/", "scripts/cmd/bench/wal.go"}, "commands know of a leader and a log, not of raft"},
@@ -45,15 +47,15 @@ var importersRule = rule{
 		return found
 	},
 	bad: []fixture{
-		{"commands/members.go": "package commands\n\nimport _ \"hb/core/daemon\"\n"},
-		{"commands/wait.go": "package commands\n\nimport _ \"hb/core/control\"\n"},
-		{"commands/node.go": "package commands\n\nimport _ \"hb/core/sim\"\n"},
-		{"commands/members.go": "package commands\n\nimport _ \"github.com/olekukonko/tablewriter/tw\"\n"},
+		{"commands/cluster/members.go": "package commands\n\nimport _ \"hb/core/daemon\"\n"},
+		{"commands/cluster/wait.go": "package commands\n\nimport _ \"hb/core/control\"\n"},
+		{"commands/host/node.go": "package commands\n\nimport _ \"hb/core/sim\"\n"},
+		{"commands/cluster/members.go": "package commands\n\nimport _ \"github.com/olekukonko/tablewriter/tw\"\n"},
 		{"core/node/a.go": "package node\n\nimport _ \"github.com/BurntSushi/toml\"\n"},
 		{"core/node/a.go": "package node\n\nimport _ \"pgregory.net/rapid\"\n"},
 	},
 	good: fixture{
-		"commands/node.go":      "package commands\n\nimport _ \"hb/core/daemon\"\n",
+		"commands/host/node.go": "package commands\n\nimport _ \"hb/core/daemon\"\n",
 		"commands/node_test.go": "package commands\n\nimport _ \"testing\"\n",
 		"core/config/a.go":      "package config\n\nimport _ \"github.com/BurntSushi/toml\"\n",
 	},

@@ -32,6 +32,7 @@ func allowedSideways() []sideways {
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/turns node/paths node/fitness node/lifecycle node/status"
 		services  = "daemon/access daemon/disk daemon/executor daemon/identity daemon/policy daemon/results daemon/transport"
+		subjects  = "commands/tasks commands/host commands/cluster commands/inspect commands/values commands/locks commands/demo"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
@@ -75,14 +76,17 @@ func allowedSideways() []sideways {
 		{services + " daemon/service/servicetest", "daemon/service", "a service sees the base package, and no other service"},
 		{"daemon/executor", "daemon/policy", "it runs only what that allows"},
 
-		{"commands/console commands/cmdline commands/sshrelay", "commands/render", "they print tables or quote command lines"},
-		{"commands/live", output, "it prints"},
-		{"commands/follow", output + " commands/holdd", "it prints, and asks for the terminal"},
-		{"commands/schedule", output + " commands/cmdline commands/follow", "its files have the flags of tasks"},
-		{"commands/simulate", output + " commands/chart", "it prints and plots"},
-		{"commands/check", "commands/render", "it prints"},
-		{"commands/probe", output + " commands/doctor", "it samples members as hb doctor does"},
-		{"commands/top", output + " commands/live", "it is a live view"},
-		{"commands/web", "commands/render commands/probe commands/doctor/judge", "it shows their findings"},
+		{subjects, output + " commands/call", "every command has a call, and prints"},
+		{"commands/cluster", "commands/host commands/locks", "it names the tokens and locks that a member leaves behind"},
+		{"commands/inspect", "commands/host commands/cluster commands/cmdline", "it takes the flags of a node, and patterns for members"},
+		{"commands/call commands/cluster commands/host commands/inspect commands/inspect/web", "commands/doctor commands/doctor/judge commands/doctor/probe", "they examine this machine or its network"},
+		{"commands/call", output + " commands/cmdline", "it prints, and corrects command lines"},
+		{"commands/call commands/cluster commands/inspect/top", "commands/console/live", "they show live views"},
+		{"commands/console commands/cmdline commands/call/sshrelay commands/inspect/check commands/inspect/web", "commands/render", "they print tables or quote command lines"},
+		{"commands/console/live commands/demo/simulate commands/inspect/top commands/tasks/follow", output, "they print"},
+		{"commands/locks/holdd", "commands/console", "it asks for the terminal"},
+		{"commands/tasks/taskopt", output + " commands/call commands/tasks/follow", "it reads flags, also those of waiting"},
+		{"commands/tasks/schedule", output + " commands/cmdline commands/tasks/follow", "its files have the flags of tasks"},
+		{"commands/doctor/probe", output + " commands/doctor", "it samples members as hb doctor does"},
 	}
 }

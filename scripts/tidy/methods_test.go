@@ -21,7 +21,6 @@ const (
 func largeTypes() map[string]int {
 	return map[string]int{
 		"core/control.server":         125,
-		"commands.call":               250,
 		"core/node.Node":              193,
 		"core/consensus/ledger.State": 326,
 		"core/consensus/replog.Log":   140,

@@ -26,7 +26,7 @@ var wordingRule = rule{
 	},
 	bad: []fixture{
 		{"commands/a.go": "package commands\n\nfunc f() { strings.Contains(err.Error(), \"x\") }\n"},
-		{"commands/follow/a.go": "package follow\n\nfunc f() { strings.CutSuffix(f.Hint, \"x\") }\n"},
+		{"commands/tasks/follow/a.go": "package follow\n\nfunc f() { strings.CutSuffix(f.Hint, \"x\") }\n"},
 		{"core/client/a.go": "package client\n\nfunc f() { strings.HasPrefix(text(t.Waiting), \"x\") }\n"},
 	},
 	good: fixture{

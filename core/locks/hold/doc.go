@@ -1,5 +1,5 @@
 // Package hold is the client's side of a lock: it decides when the work under a
-// lock starts and stops. It is a pure state machine. commands/holdd drives it with
+// lock starts and stops. It is a pure state machine. commands/locks/holdd drives it with
 // real processes and addresses, and core/sim with simulated ones.
 //
 // # Phases

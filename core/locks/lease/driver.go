@@ -1,5 +1,5 @@
 // Package lease carries out those effects of a hold.Machine that talk to the node: it asks
-// for a lock, renews its lease and releases it. hb lock (commands/holdd) and the Go library
+// for a lock, renews its lease and releases it. hb lock (commands/locks/holdd) and the Go library
 // (core/client) share it.
 package lease
 

@@ -1,0 +1,54 @@
+package call
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/client"
+)
+
+// NoticeDelay is how long a command waits before it says what it waits for.
+const NoticeDelay = time.Second
+
+// LongWait is the time after which hb wait prints the current state. It exceeds a node's start and
+// an election.
+const LongWait = 10 * time.Second
+
+// reportWaiting prints the current state to a waiting user.
+func (c *Call) reportWaiting(ctx context.Context, cl *client.Client, conditions []string) {
+	s, err := cl.Status(ctx)
+	if err != nil {
+		return // the client says itself that the node is away
+	}
+	leader := "no leader"
+	if s.Leader.ID != nil {
+		leader = "leader " + render.Text(s.Leader.Name)
+	}
+	fmt.Fprintf(c.Stderr, "hb: waiting for %s: %d of %d members are alive, voters: %d, %s (hb members shows more)\n",
+		strings.Join(conditions, " "), s.MembersAlive, s.Members, len(s.Voters), leader)
+}
+
+// WaitFor waits until all conditions hold at once.
+func (c *Call) WaitFor(ctx context.Context, cl *client.Client, conditions []string) error {
+	if !c.Quiet {
+		late := time.AfterFunc(LongWait, func() { c.reportWaiting(ctx, cl, conditions) })
+		defer late.Stop()
+	}
+	err := cl.Wait(ctx, conditions)
+	if i := slices.Index(conditions, "healthy"); i >= 0 && errors.Is(err, core.CodeError(core.CodeUsage)) { // a node before hb 0.5
+		others := slices.Replace(slices.Clone(conditions), i, i+1, "quorum")
+		for err = cl.Wait(ctx, others); err == nil; err = cl.Wait(ctx, others) {
+			if s, err := cl.Status(ctx); err == nil && s.Health == "healthy" {
+				break
+			}
+			time.Sleep(200 * time.Millisecond)
+		}
+	}
+	return err
+}

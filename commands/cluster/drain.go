@@ -1,0 +1,83 @@
+package cluster
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/locks"
+	"hb/core"
+	"hb/core/client"
+)
+
+// DrainCommand returns the command hb drain.
+func DrainCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "drain",
+		Usage:     "give a member no new tasks, and wait until its tasks have ended",
+		ArgsUsage: "[NODE]",
+		Description: `Stops giving new tasks to a member (by default this node), makes another member
+leader if it leads, and returns when no task runs there any more. The member
+stays drained, even after a restart, until hb resume. Of the new tasks, only
+those for this one member (--on NODE) still run there; --all and a list like
+--on web1,web2 leave it out, and say so.
+
+With --kill-after, hb ends the tasks that still run there after DURATION. They
+run again on another member; those with --once end as cancelled. If it comes to
+that, tasks with --on NODE wait until hb resume, too. ^C ends the waiting, but
+the member stays drained.
+
+Examples:
+
+    hb drain web2 --kill-after 10m`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "no-wait", Usage: "return once the member gets no new tasks"},
+			&cli.DurationFlag{Name: "kill-after", Usage: "end the tasks that still run there after `DURATION`"},
+		},
+		Action: call.PlainAction(1, runDrain),
+	}
+}
+
+func runDrain(c *call.Call) error {
+	if err := c.RequireName(); err != nil {
+		return err
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	kill := time.Duration(-1)
+	if c.IsSet("kill-after") {
+		if kill = c.Duration("kill-after"); kill < 0 {
+			return call.Usagef("--kill-after %v: must be positive, like 30s", core.FormatDuration(kill))
+		}
+		if c.Bool("no-wait") {
+			return call.Usagef("--kill-after and --no-wait exclude each other: only hb drain that waits can end the tasks")
+		}
+	}
+	ctx, cancel := c.WaitContext()
+	defer cancel()
+	delay := call.LongWait // without a terminal the line ends up in a journal or a mail
+	if c.IsTerminal() {
+		delay = call.NoticeDelay
+	}
+	long := time.AfterFunc(delay, func() {
+		if !c.Bool("no-wait") {
+			c.Console().Tipf("hb: waiting for the tasks that run there; hb tasks --status running lists them")
+		}
+	})
+	defer long.Stop()
+	err = cl.Drain(ctx, call.First(c.Words), !c.Bool("no-wait"), kill)
+	if errors.Is(err, client.ErrTimeout) && !c.Bool("no-wait") {
+		return core.Faultf(core.CodeTimeout, "gave up waiting; the tasks there continue, and the member gets no new ones if the order is in the log already").
+			WithHint("%s waits again; %s gives the member new tasks again",
+				strings.TrimSpace("hb drain "+call.First(c.Words)), strings.TrimSpace("hb resume "+call.First(c.Words)))
+	}
+	if err == nil {
+		locks.NoteLocksOn(c, cl, call.First(c.Words))
+	}
+	return err
+}

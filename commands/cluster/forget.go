@@ -1,0 +1,133 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/host"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// ForgetCommand returns the command hb forget.
+func ForgetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "forget",
+		Usage:     "remove a dead member from the cluster for good",
+		ArgsUsage: "NODE",
+		Description: `Removes a member (a name or an ID) that will never come back. It loses its vote,
+its name is free for another machine, and its ID and certificate are no longer
+valid. If it does come back, its node is told so and stops; it can join again as
+a new member. hb forget also removes a machine that hb join has let in, but whose
+node has not started (hb members --status pending).
+
+hb revokes the join token that the member used, because it may still be on its
+disk. Machines that have yet to join need another token (hb token create).
+
+The member's disk still holds keys: wipe it. If someone may have read it, give
+the cluster's secrets new values (hb help keys). If the member was ever a voter,
+the disk also has the key of the cluster's certificate authority; hb recover
+--new-authority replaces that.
+
+hb forget refuses a name that several members have, a voter without which no
+majority would be alive, and a member that is alive. To remove a live member,
+run hb leave on it; with --force, forget removes it and its node stops.
+
+hb forget asks for confirmation on a terminal; elsewhere it needs --yes.
+
+Examples:
+
+    hb forget --yes web3`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "force", Usage: "forget a member even if it is alive"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
+		},
+		Action: call.PlainAction(1, runForget),
+	}
+}
+
+func runForget(c *call.Call) error {
+	if len(c.Words) == 0 {
+		return call.Usagef("hb forget needs a member's name or ID")
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	if err := c.Confirm(fmt.Sprintf("%s will be removed from the cluster for good.", c.Words[0])); err != nil {
+		return err
+	}
+	ctx, cancel, err := c.RequestContext()
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	hint, before := keyHint(ctx, cl, c.Words[0]), tokensOf(ctx, cl)
+	err = cl.Forget(ctx, c.Words[0], c.Bool("force"))
+	if err == nil && !c.Quiet {
+		if hint != "" {
+			fmt.Fprintln(c.Stderr, hint)
+		}
+		for _, t := range tokensOf(ctx, cl) {
+			i := slices.IndexFunc(before, func(b api.Token) bool { return b.ID == t.ID })
+			if i < 0 || before[i].State == "revoked" || t.State != "revoked" {
+				continue
+			}
+			if before[i].State == "good" {
+				fmt.Fprintf(c.Stderr, "the join token %s, with which it had joined, is revoked; other machines that are to join need a new one (hb token create)\n", t.ID)
+			}
+			host.WarnPending(c, t)
+		}
+	}
+	var fault *core.Fault
+	if !errors.As(err, &fault) || fault.Code != core.CodeUnheard {
+		return err
+	}
+	list, askErr := cl.Members(ctx)
+	if askErr != nil || !slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == c.Words[0] && m.Status == "left" }) {
+		return err
+	}
+	if !c.Quiet {
+		fmt.Fprintf(c.Stderr, "hb: %s had already left\n", render.Safe(c.Words[0]))
+	}
+	return nil
+}
+
+// tokensOf returns the cluster's join tokens, or nil if they cannot be read.
+func tokensOf(ctx context.Context, cl *client.Client) []api.Token {
+	all, err := cl.Tokens(ctx)
+	if err != nil {
+		return nil
+	}
+	return all.Tokens
+}
+
+// keyHint warns of keys that may remain on the disk of a removed member, or returns "". A member
+// that lost its vote while dead still has the key.
+func keyHint(ctx context.Context, cl *client.Client, who string) string {
+	status, err := cl.Status(ctx)
+	if err != nil || status.Certified == nil { // without credentials there is no authority
+		return ""
+	}
+	list, err := cl.Members(ctx)
+	if err != nil {
+		return ""
+	}
+	i := slices.IndexFunc(list.Members, func(m api.Member) bool { return m.Name == who || m.ID == who })
+	if i < 0 {
+		return ""
+	}
+	name, role := render.Safe(list.Members[i].Name), list.Members[i].Role
+	where := "if " + name + " ever was a voter, its disk"
+	if role == "voter" || role == "leader" {
+		where = name + " was a voter: its disk"
+	}
+	return "hint: " + where + " has the key that lets machines join the cluster: erase it"
+}

@@ -1,0 +1,103 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/doctor"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/client"
+)
+
+// LeaveCommand returns the command hb leave.
+func LeaveCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "leave",
+		Usage: "remove this node from its cluster for good",
+		Description: `Removes this node from its cluster. The node waits for its tasks to end, gives
+its vote and leadership to other members, tells them that it leaves, and stops.
+Its files stay in the data directory, in aside-N. If you end the command with ^C
+or --timeout before the others are told, the node stays a member.
+
+hb refuses to remove the last member that can vote. To give up the whole
+cluster, stop that node and move its data directory away.
+
+If systemd runs the node as hb.service and root runs hb leave, it also disables
+the unit, since the next boot would start a node without a cluster. hb join
+TOKEN makes the machine a new member and enables the unit again.
+
+hb leave asks for confirmation on a terminal; elsewhere it needs --yes.
+
+Examples:
+
+    hb leave --yes`,
+		Flags:  []cli.Flag{&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"}},
+		Action: call.PlainAction(-1, runLeave),
+	}
+}
+
+func runLeave(c *call.Call) error {
+	host, err := c.Via()
+	if err != nil {
+		return err
+	}
+	if host != "" {
+		if err := c.WithNode(c.TakeName); err != nil {
+			return err
+		}
+	}
+	if len(c.Words) > 0 {
+		return call.Usagef("hb leave removes the node of this machine, and takes no argument: %.80q", c.Words[0]).
+			WithHint("run it on that machine; if that is dead: hb forget %s", render.CommandLine(c.Words[:1]))
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	if err := c.Confirm("This node will leave its cluster for good."); err != nil {
+		return err
+	}
+	ours := host == "" && isSystemdNode(c)
+	// It waits for the node's tasks, however long they take.
+	ctx, cancel := c.WaitContext()
+	defer cancel()
+	switch err := cl.Leave(ctx); {
+	case errors.Is(err, client.ErrTimeout):
+		return core.Faultf(core.CodeTimeout, "gave up waiting: this node stays a member, unless the cluster already knows that it leaves").WithHint("hb members shows whether it does")
+	case err != nil || !ours:
+		return err
+	}
+	said := "disabled " + call.Unit + ": the next boot would start a node without a cluster"
+	if out, err := exec.Command("systemctl", "disable", call.Unit).CombinedOutput(); err != nil {
+		said = fmt.Sprintf("hb: the node has left, but the next boot will start it: systemctl disable %s: %v: %s", call.Unit, err, strings.TrimSpace(string(out)))
+	}
+	if !c.Quiet {
+		fmt.Fprintln(c.Stderr, said)
+	}
+	return nil
+}
+
+// isSystemdNode reports whether systemd runs the node behind the socket, and this user may control
+// that unit.
+func isSystemdNode(c *call.Call) bool {
+	if !call.HasUnit() {
+		return false
+	}
+	out, err := exec.Command("systemctl", "show", "--property=MainPID", "--value", call.Unit).Output()
+	if err != nil {
+		return false
+	}
+	sockets, err := c.Sockets()
+	if err != nil {
+		return false
+	}
+	main, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	return err == nil && main > 0 && main == doctor.ProcessAt(sockets)
+}

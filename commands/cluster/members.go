@@ -1,0 +1,354 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/console/live"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/problems"
+	"hb/core/problems/gather"
+	"hb/core/text/hostlist"
+)
+
+// MembersCommand returns the command hb members.
+func MembersCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "members",
+		Usage:     "list the members of the cluster",
+		ArgsUsage: "[NAME...]",
+		Description: `Lists the members as this node sees them, or only those that you name: by name,
+by ID or by a quoted pattern like 'web*'. On a terminal, a list of more than 50
+members shows only voters and members with a problem (including those that are
+drained or too busy for tasks). To see the others, give --all, --status or a
+NAME, or read the list through a pipe (hb members | less).
+
+    STATUS    alive; suspect (it did not answer, but may still do so); dead; left
+              (on purpose); or unreachable (this node hears nothing of it, and
+              cannot confirm that it is dead)
+    ROLE      leader, voter, learner (will vote soon) or member (hb help voters)
+    STRESS    its load, from 0 (idle) to 1000 (saturated); none if it is gone
+    RTT       how long the latest packet took from this node to the member and
+              back; none while the member does not answer directly
+    TASKS     running tasks/slots; "drained" if it gets no new tasks
+    APPLIED   the last entry of the replicated log that it has applied
+    HAS       what tasks can reserve there (hb run --need), as used/total
+    CONTACT   how long ago the last UDP packet came directly from it; this grows
+              with the size of the cluster. It is not in -o plain
+
+Members that left more than an hour ago appear only with --status left or by
+name. Below the table, on stderr, stand the problems that hb status shows, or
+those of the members that you select. JSON has "blame", which says who suspects
+a member and why, and "isolated".
+
+A machine that hb join has let in, but whose node has never reached the cluster,
+is pending. It is no member yet, but holds its name and can become one at any
+time, until hb forget removes it. hb names pending machines below the table, and
+lists them with --status pending. In JSON they are in "pending".
+
+--agreed shows what the majority agrees on: up, down or left. A quorum confirms
+that the list is current; without one the exit code is 106. With --stale hb asks
+no quorum: the list is what this node knows, and stderr says how old that may
+be.
+
+hb members exits 1 if no member matches, and 66 if there never was a member
+called NAME.
+
+Examples:
+
+    hb members --status alive --tag disk=big`,
+		Flags: call.GroupFlags([][2]string{
+			{"Which members", "status tag all"},
+			{"What the majority agrees on", "agreed stale"},
+			{"Watching", "watch count for no-reconnect"},
+		}, append([]cli.Flag{
+			&cli.StringSliceFlag{Name: "status", Usage: "only members of this `STATUS`; may be repeated, or a list"},
+			&cli.StringSliceFlag{Name: "tag", KeepSpace: true, Usage: "only members with this tag `K=V`; may be repeated"},
+			&cli.BoolFlag{Name: "all", Usage: "on a terminal: list all members, however many there are"},
+			&cli.BoolFlag{Name: "agreed", Usage: "show what the majority agrees on instead of what this node observes"},
+			&cli.BoolFlag{Name: "stale", Usage: "with --agreed: do not ask a quorum"},
+			&cli.BoolFlag{Name: "watch", Usage: "keep the list up to date on the terminal, until you press q; elsewhere, print it at each change"},
+		}, call.StreamFlags()...)),
+		Action: call.PlainAction(-1, runMembers),
+	}
+}
+
+// MemberStatuses lists the values of hb members --status.
+func MemberStatuses() []string {
+	return []string{"alive", "suspect", "dead", "left", "unreachable", "pending"}
+}
+
+func runMembers(c *call.Call) error {
+	statuses := MemberStatuses()
+	if c.Bool("agreed") {
+		statuses = []string{"up", "down", "left", "pending"}
+	}
+	if c.Bool("stale") && !c.Bool("agreed") {
+		return call.Usagef("--stale is for --agreed: the list is this node's own belief")
+	}
+	if err := call.CheckChoice(c, "status", statuses...); err != nil {
+		return err
+	}
+	if err := call.CheckTags(c, "tag"); err != nil {
+		return err
+	}
+	if c.Bool("watch") && live.InPlace(c.Console()) {
+		c.Stderr = io.Discard // it would be drawn over
+		return c.Live(&membersView{c: c}, call.WatchInterval)
+	}
+	if c.Bool("watch") {
+		return c.Watch(func(ctx context.Context, cl *client.Client) (string, func() error, error) {
+			list, err := readMembers(ctx, c, cl)
+			if err != nil {
+				return "", nil, err
+			}
+			filterMembers(c, list)
+			notes := memberNotes(ctx, c, cl, list)
+			return membersState(list), func() error { return printMembers(c, list, notes) }, nil
+		})
+	}
+	ctx, cl, done, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer done()
+	list, err := readMembers(ctx, c, cl)
+	if err != nil {
+		return err
+	}
+	for _, word := range c.Words {
+		named := func(m api.Member) bool { return matches(word, &m) }
+		switch pending := slices.ContainsFunc(list.Pending, named); {
+		case slices.ContainsFunc(list.Members, named), pending && wantsPending(c):
+		case pending:
+			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("it was let in, but has not started: hb members --status pending")
+		default:
+			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("hb members lists them")
+		}
+	}
+	filterMembers(c, list)
+	dropLeft(c, list, time.Now())
+	if err := printMembers(c, list, memberNotes(ctx, c, cl, list)); err != nil {
+		return err
+	}
+	if len(list.Members) == 0 {
+		return call.Exit(1)
+	}
+	return nil
+}
+
+// readMembers fetches the members that the flags select.
+func readMembers(ctx context.Context, c *call.Call, cl *client.Client) (*api.Members, error) {
+	switch {
+	case c.Bool("agreed") && !c.Bool("stale"):
+		return cl.Agreed(ctx)
+	case c.Bool("stale"):
+		leader, err := cl.Leader(ctx, true)
+		if err != nil {
+			return nil, err
+		}
+		age := "the node has not heard of a leader yet"
+		if leader.Age != nil {
+			age = fmt.Sprintf("the node last heard of a leader %s ago", core.FormatDuration(time.Duration(*leader.Age*float64(time.Second)).Round(time.Millisecond)))
+		}
+		fmt.Fprintln(c.Stderr, "hb: no quorum has confirmed this list: "+age)
+	}
+	return cl.Members(ctx)
+}
+
+// wantsPending reports whether the user has asked for the pending machines as rows.
+func wantsPending(c *call.Call) bool { return slices.Contains(c.List("status"), "pending") }
+
+// shownStatus returns the STATUS of a member. With --agreed it is empty if the log lacks the member.
+func shownStatus(c *call.Call, m api.Member) string {
+	if c.Bool("agreed") && m.Status != "pending" {
+		return render.Text(m.Agreed)
+	}
+	return m.Status
+}
+
+// filterMembers removes the members that the arguments do not select.
+func filterMembers(c *call.Call, list *api.Members) {
+	if wantsPending(c) {
+		list.Members = append(list.Members, list.Pending...)
+	}
+	if c.IsSet("status") || c.IsSet("tag") || len(c.Words) > 0 {
+		list.Pending = nil
+	}
+	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
+		status := shownStatus(c, m)
+		return status == "" ||
+			len(c.Words) > 0 && !slices.ContainsFunc(c.Words, func(word string) bool { return matches(word, &m) }) ||
+			c.IsSet("status") && !slices.Contains(c.List("status"), status) ||
+			!hasTags(m.Tags, c.StringSlice("tag"))
+	})
+}
+
+func hasTags(tags map[string]string, wanted []string) bool {
+	for _, w := range wanted {
+		if !slices.ContainsFunc(sortedKeys(tags), func(k string) bool { return k+"="+tags[k] == w }) {
+			return false
+		}
+	}
+	return true
+}
+
+func sortedKeys(m map[string]string) []string {
+	var out []string
+	for k := range m {
+		out = append(out, k)
+	}
+	slices.Sort(out)
+	return out
+}
+
+// membersState returns the fields that --watch compares. It omits figures that change all the time.
+func membersState(list *api.Members) string {
+	still := slices.Clone(list.Members)
+	for i := range still {
+		still[i].RTT, still[i].Stress, still[i].Applied, still[i].LastContact = nil, nil, nil, nil
+	}
+	b, err := json.Marshal(still)
+	if err != nil {
+		panic(err) // strings and numbers
+	}
+	return string(b)
+}
+
+// workText formats the number of tasks on a member and, in a table, whether it accepts more.
+func workText(c *call.Call, m api.Member) string {
+	if m.Drained && c.Format == "table" && m.Status != "left" {
+		return render.Slots(m.Tasks) + " drained"
+	}
+	return render.Slots(m.Tasks)
+}
+
+// leftShown is for how long a member that has left is in the table, unless --status or its
+// name asks for it.
+const leftShown = time.Hour
+
+// dropLeft removes from a table the members that left long ago, and says so.
+func dropLeft(c *call.Call, list *api.Members, now time.Time) {
+	if c.Format != "table" || c.IsSet("status") || len(c.Words) > 0 {
+		return
+	}
+	before := len(list.Members)
+	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
+		return m.Status == "left" && m.Since != nil && now.Sub(*m.Since) > leftShown
+	})
+	if n := before - len(list.Members); n > 0 && !c.Quiet {
+		fmt.Fprintf(c.Stderr, "%d that left earlier: hb members --status left\n", n)
+	}
+}
+
+// membersTable returns the table of hb members.
+func membersTable(c *call.Call, list *api.Members) *render.Table {
+	t := &render.Table{
+		Header: []string{"NAME", "ID", "ADDRESS", "STATUS", "ROLE", "STRESS", "RTT", "TASKS", "APPLIED", "VERSION", "TAGS"},
+		Shrink: []int{0, 9, 10},
+		Drop:   []int{9, 8, 1, 6, 5, 10, 7, 2, 4},
+		Paint:  4,
+	}
+	equipped := slices.ContainsFunc(list.Members, func(m api.Member) bool { return render.Resources(m.Has) != "" })
+	if equipped { // else all that there is to need is in use by nobody
+		t.Header, t.Shrink, t.Drop = append(t.Header, "HAS"), append(t.Shrink, 11), append(t.Drop, 11)
+	}
+	for _, m := range list.Members {
+		row := []string{
+			m.Name, m.ID, render.Text(m.Address), shownStatus(c, m), m.Role, render.Number(m.Stress), render.RTT(m.RTT),
+			workText(c, m), render.Text(m.Applied), render.Text(m.Version), render.Tags(m.Tags),
+		}
+		if equipped {
+			row = append(row, render.Resources(m.Has))
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	if c.Format != "plain" { // scripts count its columns
+		addContacts(t, list.Members, time.Now())
+	}
+	return t
+}
+
+// addContacts inserts the column CONTACT before TAGS.
+func addContacts(t *render.Table, members []api.Member, now time.Time) {
+	at := slices.Index(t.Header, "TAGS")
+	for _, columns := range [][]int{t.Shrink, t.Drop} {
+		for i, column := range columns {
+			columns[i] += count(column >= at)
+		}
+	}
+	t.Header, t.Drop = slices.Insert(t.Header, at, "CONTACT"), slices.Insert(t.Drop, 3, at)
+	for i, m := range members {
+		t.Rows[i] = slices.Insert(t.Rows[i], at, contactAge(m.LastContact, now))
+	}
+}
+
+// contactAge shows how long ago a member was heard; empty if never.
+func contactAge(at *time.Time, now time.Time) string {
+	if at == nil {
+		return ""
+	}
+	age := max(now.Sub(*at), 0)
+	if age < 10*time.Second {
+		return fmt.Sprintf("%.1fs", age.Seconds())
+	}
+	return core.FormatDuration(age.Round(time.Second))
+}
+
+func printMembers(c *call.Call, list *api.Members, notes []string) error {
+	shown, rest := summarize(c, list)
+	t := membersTable(c, shown)
+	var records []any
+	for _, m := range list.Members {
+		records = append(records, render.Record("hb.member/1", m))
+	}
+	if err := c.Print(list, records, t); err != nil || c.Format != "table" || c.Quiet {
+		return err
+	}
+	if rest != "" {
+		fmt.Fprintln(c.Stderr, rest)
+	}
+	for _, line := range notes {
+		fmt.Fprintln(c.Stderr, "hb: "+line)
+	}
+	if len(list.Pending) > 0 {
+		var names []string
+		for _, m := range list.Pending {
+			names = append(names, m.Name)
+		}
+		fmt.Fprintf(c.Stderr, "hb: let in, but not started: %s (hb members --status pending)\n", render.Safe(hostlist.Some(names)))
+	}
+	if len(notes) > 0 {
+		c.Console().Tipf("hint: hb status says what to do")
+	}
+	return nil
+}
+
+// memberNotes returns the problems to print below a table of members.
+func memberNotes(ctx context.Context, c *call.Call, cl *client.Client, list *api.Members) (lines []string) {
+	if c.Format != "table" || c.Quiet {
+		return nil
+	}
+	found, err := gather.List(ctx, cl, gather.Quick)
+	if err != nil {
+		return []string{"the node did not list its problems: " + err.Error()}
+	}
+	selected := c.IsSet("status") || c.IsSet("tag") || len(c.Words) > 0
+	for _, p := range problems.Fold(slices.DeleteFunc(found.Problems, func(p api.Problem) bool {
+		listed := slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == p.Subject })
+		return selected && !listed && p.Severity != api.Critical || problems.KindOf(p.Code).Scope == problems.Advice && p.Code != "member-suspect"
+	})) {
+		lines = append(lines, render.Safe(p.Text()+problemLabel(p)))
+	}
+	return lines
+}

@@ -1,0 +1,192 @@
+package demo
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/demo/simulate"
+	"hb/commands/demo/simulate/chart"
+	"hb/core/sim/balance"
+	"hb/core/wire"
+)
+
+func simulateBalanceCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "balance",
+		Usage: "measure how well tasks are balanced, compared with the optimum",
+		Description: `Lets the scheduler of hb's leader assign tasks to simulated members of different
+speeds, and compares the result with simpler policies and with the optimum:
+
+    MAKESPAN   the time until all tasks have ended
+    BOUND      a time that no policy can beat: all the work divided by all the
+               speed, or the largest tasks on the fastest cores, for the tasks
+               that arrive from any moment on
+    OVER       MAKESPAN divided by BOUND, on average; WORST is the worst run
+    LEARNING   with learned estimates: MAKESPAN divided by the least that any
+               policy can have on average that learns how long a task takes
+               only when it has ended
+    IMBALANCE  the member with the most work for its capacity, compared with all
+               members together
+
+A task takes ten seconds on average on a core of speed 1. Members have --slots
+cores, with speeds spread evenly over --speeds. With known estimates, tasks
+state their size, with an --error. With learned ones they have one of ten names
+instead; tasks of one name differ by a fifth, and members misjudge their own
+speed by as much. Members report their load every --stale. Other programs use a
+share of each member (--others) that changes now and then. --straggler makes one
+member slower after a third of the time; BOUND then assumes that the scheduler
+knows at once, and SPARED is the number of the member's reports after which it
+got no more tasks.
+
+Each task takes one core, or what --needs says, out of what members have
+(--has); BOUND then depends on the scarcest resource. first-fit and best-fit
+keep one queue for all members and know at once what is free: first-fit gives a
+task to the first member with room for it, best-fit gives a member the task
+whose needs are closest to what it has free. The other policies, except hb,
+assign each task when it arrives.
+
+Where a flag's value can be a list, separate values by commas, or say all.
+
+Examples:
+
+    hb simulate balance --speeds 1-8 --sizes all --estimates all
+    hb simulate balance --slots 8 --has mem=32G --needs cpus=1-4,mem=1G-16G
+    hb simulate balance --policy hb --speeds 1-1,1-2,1-4,1-8 --plot balance.svg`,
+		Flags: call.GroupFlags([][2]string{
+			{"The members", "policy members slots speeds has"},
+			{"The tasks", "tasks-per-slot sizes estimates error needs arrivals"},
+			{"Runs and output", "runs seed csv plot"},
+			{"Seldom needed", "stale others straggler hidden"},
+		}, []cli.Flag{
+			&cli.StringSliceFlag{Name: "policy", Usage: "choose members by `POLICY`: " + strings.Join(balance.Policies(), ", ") + " (default: all)"},
+			&cli.StringSliceFlag{Name: "members", Usage: "simulate `N` members (default: 10)"},
+			&cli.IntFlag{Name: "slots", Value: 4, Usage: "each member has `N` cores (default: 4)"},
+			&cli.StringSliceFlag{Name: "speeds", Usage: "the slowest and the fastest speed, as `A-B` (default: 1-8)"},
+			&cli.IntFlag{Name: "tasks-per-slot", Value: 10, Usage: "run `N` tasks per core (default: 10)"},
+			&cli.StringSliceFlag{Name: "sizes", Usage: "how the sizes of tasks are distributed: `HOW` is " + strings.Join(balance.Sizes(), ", ") + " (default: lognormal)"},
+			&cli.StringSliceFlag{Name: "estimates", Usage: "what the scheduler knows about sizes: `WHAT` is known (tasks state them, default) or learned"},
+			&cli.Float64Flag{Name: "error", Usage: "the error of known estimates: `E` is the standard deviation of its logarithm"},
+			&cli.StringSliceFlag{Name: "needs", Usage: "what each task `NEEDS`: cpus=2, or cpus=1-4 for any amount in between"},
+			&cli.StringSliceFlag{Name: "has", Usage: "what each member `HAS` besides its cores, like mem=32G"},
+			&cli.DurationFlag{Name: "stale", Value: time.Second, Usage: "each member reports its load every `DURATION` (default: 1s)"},
+			&cli.StringSliceFlag{Name: "arrivals", Usage: "how tasks arrive: `HOW` is batch (all at once, default) or poisson (at four fifths of the capacity)"},
+			&cli.Float64Flag{Name: "others", Usage: "other programs use this `SHARE` of each member on average, like 0.3"},
+			&cli.Float64Flag{Name: "straggler", Usage: "one member becomes `F` times slower during the run"},
+			&cli.BoolFlag{Name: "hidden", Usage: "with --straggler: this member does not know that it is slow"},
+			&cli.IntFlag{Name: "runs", Value: 3, Usage: "repeat each case `N` times, with consecutive seeds (default: 3)"},
+			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random seed (default: 1); the same `N` gives the same output"},
+			&cli.BoolFlag{Name: "csv", Usage: "print comma-separated values with a header"},
+			&cli.StringFlag{Name: "plot", Usage: "draw the results to `FILE`, which must end in .svg or .png"},
+		}),
+		Action: call.PlainAction(0, runSimulateBalance),
+	}
+}
+
+func runSimulateBalance(c *call.Call) error {
+	cases, err := balanceCases(c)
+	if err != nil {
+		return err
+	}
+	file, runs := c.String("plot"), c.Int("runs")
+	switch {
+	case c.IsSet("plot") && !chart.Draws(file):
+		return call.Usagef("--plot %s: the file must end in .svg or .png", file)
+	case runs < 1 || runs > 10_000:
+		return call.Usagef("--runs %d: from 1 to 10000", runs)
+	}
+	return simulate.Balance(c.Console(), cases, runs, simulate.Output{CSV: c.Bool("csv"), Plot: file, Seed: c.Uint64("seed")})
+}
+
+// balanceCases makes a case of each combination that the flags ask for.
+func balanceCases(c *call.Call) ([]balance.Case, error) {
+	base := balance.Case{
+		Slots: c.Int("slots"), TasksPerSlot: c.Int("tasks-per-slot"), Error: c.Float64("error"), Stale: c.Duration("stale"),
+		Others: c.Float64("others"), Straggler: c.Float64("straggler"), Hidden: c.Bool("hidden"), Seed: c.Uint64("seed"),
+	}
+	members, err := numbers(c, "members", "10", strconv.Atoi)
+	if err != nil {
+		return nil, err
+	}
+	if c.IsSet("has") {
+		if base.Has, err = wire.ParseAmounts(flagValues(c, "has", "")); err != nil {
+			return nil, call.Usagef("--has %v", err)
+		}
+	}
+	if c.IsSet("needs") {
+		if base.Needs, err = parseNeeds(flagValues(c, "needs", "")); err != nil {
+			return nil, call.Usagef("--needs %v", err)
+		}
+	}
+	var cases []balance.Case
+	for _, n := range members {
+		for _, speeds := range flagValues(c, "speeds", "1-8") {
+			low, high, err := parseSpeeds(speeds)
+			if err != nil {
+				return nil, err
+			}
+			for _, sizes := range valuesOrAll(c, "sizes", balance.LogNormal, balance.Sizes()) {
+				for _, estimates := range valuesOrAll(c, "estimates", balance.Known, balance.Estimates()) {
+					for _, arrivals := range valuesOrAll(c, "arrivals", balance.Batch, balance.Arrivals()) {
+						for _, policy := range valuesOrAll(c, "policy", "all", balance.Policies()) {
+							k := base
+							k.Members, k.Low, k.High, k.Sizes, k.Estimates, k.Arrivals, k.Policy = n, low, high, sizes, estimates, arrivals, policy
+							if err := k.Check(); err != nil {
+								return nil, call.Usagef("%v", err)
+							}
+							cases = append(cases, k)
+						}
+					}
+				}
+			}
+		}
+	}
+	return cases, nil
+}
+
+// valuesOrAll is like flagValues, but expands "all".
+func valuesOrAll(c *call.Call, name, fallback string, all []string) []string {
+	if list := flagValues(c, name, fallback); len(list) != 1 || list[0] != "all" {
+		return list
+	}
+	return all
+}
+
+// parseNeeds reads what tasks need, each NAME=AMOUNT or NAME=LEAST-MOST.
+func parseNeeds(words []string) (needs []balance.Range, err error) {
+	for _, word := range words {
+		from, to, isRange := strings.Cut(word, "-")
+		if name, _, _ := strings.Cut(from, "="); isRange {
+			to = name + "=" + to
+		} else {
+			to = from
+		}
+		least, err := wire.ParseAmount(from)
+		if err != nil {
+			return nil, err
+		}
+		most, err := wire.ParseAmount(to)
+		if err != nil {
+			return nil, err
+		}
+		needs = append(needs, balance.Range{Name: least.Name, Low: least.Amount, High: most.Amount})
+	}
+	return needs, nil
+}
+
+func parseSpeeds(word string) (low, high float64, err error) {
+	from, to, _ := strings.Cut(word, "-")
+	if to == "" {
+		to = from
+	}
+	if low, err = strconv.ParseFloat(from, 64); err == nil {
+		high, err = strconv.ParseFloat(to, 64)
+	}
+	if err != nil {
+		return 0, 0, call.Usagef("--speeds %s: must be two numbers, like 1-8", word)
+	}
+	return low, high, nil
+}

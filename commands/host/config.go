@@ -1,0 +1,101 @@
+package host
+
+import (
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/core"
+	"hb/core/config"
+)
+
+// ConfigCommand returns the command hb config.
+func ConfigCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "config",
+		Usage: "check or print the configuration",
+		Description: `hb.toml(5) describes the configuration. hb reads the file named by --config or
+HB_CONFIG; without them, root's is /etc/hb/hb.toml and that of other users
+$XDG_CONFIG_HOME/hb/hb.toml. If there is no file, the defaults apply.
+
+Examples:
+
+    hb config check && systemctl reload hb`,
+		Action: call.Action(-1, func(c *call.Call) error {
+			return call.Usagef("hb config needs a subcommand: check, show or default")
+		}),
+		Subcommands: []*cli.Command{
+			{Name: "check", Usage: "check the configuration for errors", ArgsUsage: "[FILE]", Action: call.PlainAction(1, runConfigCheck),
+				Description: `Prints each error on one line and exits 78. If there is none, it prints nothing
+and exits 0. The lines have this format:
+
+    FILE:LINE:COL: key: what is wrong: what would be right
+
+Settings that are valid but give more rights than they seem to, such as a file
+that everybody may write to, get a warning on stderr and do not change the exit
+code.
+
+Examples:
+
+    hb config check hb.toml`},
+			{Name: "show", Usage: "print the configuration in effect", Action: call.PlainAction(0, runConfigShow),
+				Description: `Prints the configuration in effect, including defaults, in the format of
+hb.toml, also with --json.
+
+Examples:
+
+    hb config show`},
+			{Name: "default", Usage: "print a configuration with all keys, as comments", Action: call.PlainAction(0, runConfigDefault),
+				Description: `Prints an hb.toml that explains every key and shows its default. All keys are
+commented out.
+
+Examples:
+
+    hb config default >hb.toml`},
+		},
+	}
+}
+
+func runConfigCheck(c *call.Call) error {
+	path, explicit := c.ConfigPath()
+	if len(c.Words) > 0 {
+		path, explicit = c.Words[0], true
+	}
+	if !explicit && path == "" {
+		if !c.Quiet {
+			fmt.Fprintln(c.Stderr, "hb: there is no configuration; the defaults hold")
+		}
+		return nil
+	}
+	conf, findings := config.Load(path)
+	for _, f := range findings {
+		if _, err := fmt.Fprintln(c.Stdout, f); err != nil {
+			return err
+		}
+	}
+	if len(findings) > 0 {
+		return call.Exit(core.CodeConfig)
+	}
+	for _, risk := range conf.Risks(path) {
+		fmt.Fprintf(c.Stderr, "hb: warning: %s: %s\nhint: %s\n", path, risk.What, risk.Remedy)
+	}
+	return nil
+}
+
+func runConfigShow(c *call.Call) error {
+	conf, err := c.LoadConfig()
+	if err != nil {
+		return err
+	}
+	if c.IsJSON() {
+		c.Console().Notef("hb: config show has no JSON form; this is TOML")
+	}
+	_, err = fmt.Fprint(c.Stdout, conf.TOML())
+	return err
+}
+
+func runConfigDefault(c *call.Call) error {
+	_, err := fmt.Fprint(c.Stdout, config.Default())
+	return err
+}

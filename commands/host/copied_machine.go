@@ -1,0 +1,171 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/config"
+	"hb/core/trust/machine"
+	"hb/core/trust/pki"
+)
+
+func newMachineFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "new-machine", Usage: "this machine is a copy of another: set that one's keys and data aside"}
+}
+
+// checkMachine updates the record of the machine in a data directory, and returns an error if
+// this machine is a copy.
+func checkMachine(c *call.Call, data string) *core.Fault {
+	r, warning := machine.Check(data, machine.Local())
+	if warning != nil {
+		c.Warn(warning.Error(), "hb help node says how hb tells a copy of a machine from the original")
+	}
+	if !r.IsCopy() {
+		return nil
+	}
+	return copyFault(c, data, r)
+}
+
+// copyFault returns the error for a copy. Both commands are in its message, because hb check
+// prints no hints.
+func copyFault(c *call.Call, data string, r machine.Record) *core.Fault {
+	var flags string
+	if path, explicit := c.ConfigPath(); explicit && path != config.DefaultPath(os.Getuid(), os.Getenv) {
+		if abs, err := filepath.Abs(path); err == nil {
+			path = abs
+		}
+		flags += " --config " + render.ShellWord(path)
+	}
+	if c.IsSet("data") {
+		flags += " --data " + render.ShellWord(data)
+	}
+	return core.Faultf(core.CodeBadInput, "this machine may be a copy of %s (changed: %s), and acts as no member; "+
+		"if it is a new machine, run hb join --new-machine%s TOKEN; if it is the old one on new hardware, run hb recover --same-machine%s",
+		ownerName(data), strings.Join(r.Changed, ", "), flags, flags).
+		WithHint("hb token create on a member prints a token; hb init --new-machine creates another cluster; use --same-machine only if the old machine will never run hb again")
+}
+
+// ownerName returns the name of the member whose keys are in a data directory.
+func ownerName(data string) string {
+	if own, err := pki.Load(data); err == nil {
+		return render.Safe(own.Identity.Name)
+	}
+	return "another"
+}
+
+// dropCopiedSettings takes the original's name and address out of a new machine's configuration, if
+// hb wrote hb.toml and may therefore write it anew. A new cluster needs no seeds either.
+func (s *setup) dropCopiedSettings() {
+	data, err := s.DataDir()
+	if err != nil || !s.Bool("new-machine") || !machine.Compare(data, machine.Local()).IsCopy() || !s.isGenerated() {
+		return
+	}
+	own, _ := s.conf.Own(s.path) // without hb.d
+	if own.Node.Name != "" {
+		s.conf.Node.Name = ""
+	}
+	if len(own.Node.Advertise) > 0 && !strings.Contains(own.Node.Advertise[0], "{{") {
+		s.conf.Node.Advertise = nil
+	}
+	if len(own.Cluster.Seeds) > 0 && s.Command.Name == "init" {
+		s.conf.Cluster.Seeds = nil
+	}
+}
+
+// isNewMachine reports whether hb init or hb join must give up the credentials in the data
+// directory. It returns an error for a copy, unless the user has said that it is a new machine.
+func (s *setup) isNewMachine() (bool, error) {
+	copied := checkMachine(s.Call, s.data)
+	own, err := pki.Load(s.data)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && copied != nil: // the keys of a join that failed
+		_, err := pki.SetAside(s.data)
+		return false, err
+	case err != nil: // the caller has no credentials, or fails on them
+		return false, nil
+	case !s.Bool("new-machine") && copied != nil:
+		return false, copied
+	case !s.Bool("new-machine"):
+		return false, nil
+	case copied == nil && own.Identity.Name == s.name: // the command is repeated
+		s.notef("--new-machine changes nothing: the credentials here are for this machine's name, %s; a copy needs another name", s.name)
+		return false, nil
+	}
+	if n := s.conf.Node; n.Name == own.Identity.Name || len(n.Advertise) > 0 || !slices.Equal(n.Bind, config.New().Node.Bind) {
+		s.Warn(fmt.Sprintf("%s may still have the name or address of %s", s.path, ownerName(s.data)), "check name, bind and advertise under [node]")
+	}
+	return true, nil
+}
+
+// printCopyLocation prints where the data of the original machine was moved.
+func (s *setup) printCopyLocation(aside string) {
+	s.notef("the original's keys and data are set aside in %s and aside-N beside it; delete them if the original still has its own", aside)
+}
+
+// runSameMachine is hb recover --same-machine.
+func runSameMachine(c *call.Call, data string) error {
+	if len(c.Words) > 0 || slices.ContainsFunc([]string{"rejoin", "new-authority", "paused", "force"}, c.Bool) {
+		return call.Usagef("hb recover --same-machine recovers no log: run it first, and on its own")
+	}
+	if _, err := pki.Load(data); errors.Is(err, fs.ErrNotExist) {
+		return core.Faultf(core.CodeBadInput, "%s is not the data directory of a member: it contains no credentials", data)
+	} else if err != nil {
+		return err
+	}
+	now := machine.Local()
+	copied := machine.Compare(data, now).IsCopy()
+	text := "this machine is %s already; nothing changes\n"
+	switch {
+	case copied && c.Bool("dry-run"):
+		text = "this machine would become %s\n"
+	case copied:
+		if err := machine.Claim(data, now); err != nil {
+			return err
+		}
+		text = "this machine is %s from now on; if its node runs, it goes on by itself\n"
+	}
+	if c.IsJSON() {
+		return render.JSON(c.Stdout, struct {
+			Schema  string `json:"schema"`
+			Name    string `json:"name"`
+			Changed bool   `json:"changed"`
+		}{"hb.same-machine/1", ownerName(data), copied})
+	}
+	_, err := fmt.Fprintf(c.Stdout, text, ownerName(data))
+	return err
+}
+
+// warnOfCopy warns if this machine is a copy, before a command that leaves it one.
+func warnOfCopy(c *call.Call, data string) {
+	if r := machine.Compare(data, machine.Local()); r.IsCopy() {
+		f := copyFault(c, data, r)
+		c.Warn(f.Message, f.Hint)
+	}
+}
+
+// warnOfTakeover warns if a recovery is about to make this machine the owner of another's keys.
+func warnOfTakeover(c *call.Call, data string) {
+	if machine.Compare(data, machine.Local()).IsCopy() {
+		c.Warn(fmt.Sprintf("%s comes from another machine: this one takes the place of %s", data, ownerName(data)), "the old machine must never run hb again")
+	}
+}
+
+// takeOverKeys makes this machine the owner of the keys in a recovered data directory.
+func takeOverKeys(c *call.Call, data string) {
+	if !call.IsMember(data) {
+		return
+	}
+	if err := machine.Claim(data, machine.Local()); err != nil {
+		c.Warn(err.Error(), "if the node takes this machine for a copy, run hb recover --same-machine")
+	}
+}

@@ -1,0 +1,118 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/text/hostlist"
+)
+
+// KeysCommand returns the command hb keys.
+func KeysCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "keys",
+		Usage: "list and rotate the keys that encrypt datagrams and secrets",
+		Description: keysHelp + `
+
+Members of a cluster with credentials encrypt the datagrams between them. They
+derive the keys from one shared key, which the leader creates and replaces as
+soon as a member is forgotten. The shared key is in the replicated log,
+encrypted for each member, and no command shows it.
+
+Secrets (hb set --secret) are encrypted with the shared key, too. After a
+rotation tasks get them as before; you need not set them again. But a rotation
+does not protect the secrets that exist already from somebody who has an older
+key, like a machine that was forgotten, or whoever copied a member's data
+directory. If that happens, change the passwords themselves, and set the new
+ones after the rotation.
+
+hb keys is the same as hb keys list.
+
+Examples:
+
+    hb keys`,
+		Action: call.PlainAction(0, runKeys),
+		Subcommands: []*cli.Command{
+			{Name: "list", Usage: "list the generations of the shared key", Description: keysHelp + `
+
+Examples:
+
+    hb keys list --json`, Action: call.PlainAction(0, runKeys)},
+			{Name: "rotate", Usage: "replace the shared key", Action: call.PlainAction(0, runKeysRotate),
+				Description: `Creates a new shared key, encrypts it for each member, and lists all
+generations. No datagram and no secret is lost: members accept datagrams with
+the previous key for another ten seconds, and can still decrypt earlier secrets.
+A member that is off or cut off gets the new key when it returns.
+
+Examples:
+
+    hb keys rotate`},
+		},
+	}
+}
+
+const keysHelp = `Lists the generations of the shared key, newest first:
+
+    STATE     current; accepted (for another ten seconds); retired; or unread, if
+              this node cannot read the newest one yet
+    SINCE     when it entered the replicated log, as the entry INDEX
+    MEMBERS   how many members have the newest one
+    WHY       why it was created`
+
+func runKeys(c *call.Call) error {
+	return withKeys(c, func(ctx context.Context, cl *client.Client) (*api.Keys, error) { return cl.Keys(ctx) })
+}
+
+func runKeysRotate(c *call.Call) error {
+	return withKeys(c, func(ctx context.Context, cl *client.Client) (*api.Keys, error) {
+		return cl.RotateKeys(ctx)
+	})
+}
+
+// withKeys sends a request, and prints the resulting keys.
+func withKeys(c *call.Call, ask func(context.Context, *client.Client) (*api.Keys, error)) error {
+	ctx, cl, release, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer release()
+	k, err := ask(ctx, cl)
+	if err != nil {
+		return err
+	}
+	if err := printKeys(c, k); err != nil {
+		return err
+	}
+	if len(k.Missing) > 0 && !c.Quiet {
+		fmt.Fprintf(c.Stderr, "not yet encrypted to %s\n", render.Safe(hostlist.Some(k.Missing)))
+	}
+	return nil
+}
+
+func printKeys(c *call.Call, k *api.Keys) error {
+	t := &render.Table{Header: []string{"GENERATION", "STATE", "SINCE", "INDEX", "MEMBERS", "WHY"}, Shrink: []int{5}, Drop: []int{3}}
+	var records []any
+	for _, key := range k.Keys {
+		since, members := "", ""
+		if key.Since != nil {
+			since = key.Since.Local().Format(time.DateTime)
+			if c.Format == "plain" {
+				since = key.Since.Format(time.RFC3339)
+			}
+		}
+		if key.Members != nil {
+			members = strconv.Itoa(*key.Members)
+		}
+		t.Rows = append(t.Rows, []string{strconv.FormatUint(uint64(key.Generation), 10), key.State, since, key.Index, members, key.Why})
+		records = append(records, render.Record("hb.key/1", key))
+	}
+	return c.Print(k, records, t)
+}

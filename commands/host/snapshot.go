@@ -1,0 +1,454 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	mrand "math/rand/v2"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/recovery"
+	"hb/core/consensus/store"
+	"hb/core/files/replace"
+	"hb/core/text/textfile"
+)
+
+// SnapshotCommand returns the command hb snapshot.
+func SnapshotCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "snapshot",
+		Usage: "save, inspect and restore snapshots of the cluster's state",
+		Description: `A snapshot is one file, with a checksum, that holds the state of the cluster at
+one entry of the replicated log: members, tasks, schedules, locks, values and
+settings. It also holds the files and lines of all schedules, and up to 256 MiB
+of those of open tasks, the smallest first. Nodes keep snapshots of their own;
+these commands are for backups outside the cluster.
+
+Examples:
+
+    hb snapshot save - | ssh backup.example 'cat >cluster.snapshot'`,
+		Action: call.Action(-1, func(c *call.Call) error {
+			return call.Usagef("hb snapshot needs a subcommand: save, inspect or restore")
+		}),
+		Subcommands: []*cli.Command{
+			{Name: "save", Usage: "save a snapshot of the running cluster", ArgsUsage: "FILE|-", Action: call.PlainAction(1, runSnapshotSave),
+				Flags: []cli.Flag{&cli.BoolFlag{Name: "stale", Usage: "save what this node knows, without asking a majority"}},
+				Description: `Saves to FILE (-: stdout) everything that was committed when the command
+started, and prints what the snapshot holds. An existing FILE is replaced only
+once the new one is complete. Without a majority of the voters, only --stale
+works.
+
+If this node cannot get some records of ended tasks or some files, or the files
+of open tasks exceed the limit, the snapshot is partial: it has everything else,
+and hb saves it with a warning. A snapshot in FILE that lacks less is then kept
+as FILE.before-N.
+
+Examples:
+
+    hb snapshot save cluster.snapshot`},
+			{Name: "inspect", Usage: "check a snapshot and show what it holds", ArgsUsage: "FILE", Action: call.PlainAction(1, withSnapshot(runSnapshotInspect)),
+				Description: `Checks the file of a snapshot and shows its cluster, its last log entry and what
+it holds. A partial snapshot lacks records of ended tasks, or the files of
+schedules or open tasks, and hb says which; it can be restored. hb exits 65 if
+the file is truncated or damaged, and 78 if a newer hb wrote it.
+
+Examples:
+
+    hb snapshot inspect cluster.snapshot`},
+			{Name: "restore", Usage: "start a lost cluster again from a snapshot", ArgsUsage: "FILE", Action: call.PlainAction(1, withSnapshot(runSnapshotRestore)),
+				Flags: []cli.Flag{
+					&cli.StringFlag{Name: "data", Usage: "restore into the data directory `DIR` (default: the one in hb.toml)"},
+					pausedFlag(),
+					&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
+				},
+				Description: restoreHelp + `
+
+Examples:
+
+    hb snapshot restore --yes cluster.snapshot`},
+		},
+	}
+}
+
+const restoreHelp = `Starts a lost cluster again: gives this machine a data directory with the state
+in the snapshot, as the cluster's only voter. The node here must be stopped;
+when you start it, it leads at once, and other machines can join.
+
+Use this only if the disks of all voters are lost: everything after the snapshot
+is gone. If any voter's disk survives, hb recover loses less. Restore a snapshot
+on one machine only: two restored nodes would be two clusters with the same
+identity.
+
+Tasks that had not ended in the snapshot may have run since. hb lists them on
+stderr before it asks. Those with --once end as unknown, unless their time is
+still to come; hb task retry runs one again. All others run again. Schedules
+catch up on the times since the snapshot, except those with --once.
+
+` + pausedHelp + `
+
+If the data directory holds older data of the same cluster, hb keeps that in
+before-N there; it refuses the directory of another cluster (exit code 65). The
+cluster keeps its identity and starts a new epoch. It refuses members that still
+have data of an older epoch, until hb recover --rejoin has moved that data
+aside.
+
+Set this machine's clock first. The log skips an entry for each millisecond
+since the snapshot, and more, so that fencing tokens keep rising, even if the
+snapshot was restored before.
+
+On a machine without the key of the cluster's certificate authority, such as a
+new one, hb creates a new authority. Then every other machine, including old
+members, joins with hb join and a token from hb token create here.`
+
+// saveTimeout is how long saving a snapshot may take, unless --timeout is given.
+const saveTimeout = 12 * time.Hour
+
+func runSnapshotSave(c *call.Call) error {
+	if len(c.Words) == 0 {
+		return call.Usagef("hb snapshot save needs a file, or - for the standard output")
+	}
+	// The node must answer within the usual time, but large files take longer.
+	ctx, cl, done, err := c.ConnectWithin(saveTimeout)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := c.WithNode(func(ctx context.Context, cl *client.Client) error {
+		_, err := cl.Status(ctx)
+		return err
+	}); err != nil {
+		return err
+	}
+	name := c.Words[0]
+	var s *recovery.Snapshot
+	save := func(w io.Writer) error {
+		r, pipe := io.Pipe()
+		var invalid error
+		var reading sync.WaitGroup
+		reading.Go(func() {
+			s, invalid = recovery.Read("the node's snapshot", r)
+			_, _ = io.Copy(io.Discard, r) // the writer reports errors
+		})
+		err := cl.WriteSnapshot(ctx, c.Bool("stale"), io.MultiWriter(w, pipe))
+		_ = pipe.Close()
+		reading.Wait()
+		if err != nil || invalid != nil && name == "-" { // the node may be newer than this hb
+			return err
+		} else if invalid != nil {
+			return invalid
+		}
+		warnOfPartial(c, s)
+		return nil
+	}
+	if name == "-" {
+		return save(c.Stdout)
+	}
+	err = replace.Write(name, func(w io.Writer) error {
+		if err := save(w); err != nil {
+			return err
+		}
+		return keepBetterSnapshot(c, name, s)
+	})
+	if err != nil {
+		return fileFault(name, err)
+	}
+	s.Where = name
+	return printSnapshot(c, s)
+}
+
+// warnOfPartial warns if a snapshot lacks records or files.
+func warnOfPartial(c *call.Call, s *recovery.Snapshot) {
+	hint := "everything else is in it, and it can be restored"
+	if s.Older.Fetching || len(s.Files.Schedules) > 0 {
+		hint = "save on another member, or again when all members are up; hb forget removes one that is gone for good"
+	}
+	if lacks := s.Lacks(); lacks != "" {
+		c.Warn("the snapshot is partial: it lacks "+lacks, hint)
+	}
+}
+
+// keepBetterSnapshot copies the snapshot in a file that next is about to replace, if it may have
+// records or files that next lacks.
+func keepBetterSnapshot(c *call.Call, name string, next *recovery.Snapshot) error {
+	if info, err := os.Stat(name); next.Lacks() == "" || err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return fileFault(name, err)
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	old, err := readSnapshot(name, file)
+	switch {
+	case errors.Is(err, core.CodeError(core.CodeBadInput)): // it is no backup
+		return nil
+	case err != nil || !next.LacksMoreThan(old):
+		return err
+	}
+	var kept string
+	for n := 1; err == nil; n++ { // until a name is free
+		kept = fmt.Sprintf("%s.before-%d", name, n)
+		_, err = os.Lstat(kept)
+	}
+	if err := replace.Write(kept, func(w io.Writer) error {
+		_, err := io.Copy(w, io.NewSectionReader(file, 0, old.Size))
+		return err
+	}); err != nil {
+		return fileFault(kept, err)
+	}
+	fmt.Fprintf(c.Stderr, "hb: the earlier snapshot may have records or files that the new one lacks, and is kept as %s\n", render.Safe(kept))
+	return nil
+}
+
+// fileFault converts an error about a file that the user named.
+func fileFault(name string, err error) error {
+	var path *fs.PathError
+	if errors.As(err, &path) {
+		err = path.Err
+	}
+	var big *textfile.TooBig
+	var fault *core.Fault
+	switch {
+	case errors.As(err, &fault):
+		return err
+	case errors.As(err, &big):
+		return core.Faultf(core.CodeBadInput, "%s: %v", name, err)
+	case errors.Is(err, fs.ErrNotExist):
+		return core.Faultf(core.CodeUnheard, "%s: %v", name, err)
+	case errors.Is(err, fs.ErrPermission):
+		return core.Faultf(core.CodeDenied, "%s: %v", name, err)
+	}
+	return core.Faultf(core.CodeIO, "%s: %v", name, err)
+}
+
+// readSnapshot reads and checks the snapshot in a file.
+func readSnapshot(name string, r io.Reader) (*recovery.Snapshot, error) {
+	s, err := recovery.Read(name, r)
+	if err != nil {
+		return nil, fileFault(name, err)
+	}
+	return s, nil
+}
+
+// withSnapshot returns a command that opens the file in its argument for run.
+func withSnapshot(run func(*call.Call, *os.File) error) func(*call.Call) error {
+	return func(c *call.Call) error {
+		if len(c.Words) == 0 {
+			return call.Usagef("%s needs a file", c.Name())
+		}
+		file, err := os.Open(c.Words[0])
+		if err != nil {
+			return fileFault(c.Words[0], err)
+		}
+		defer func() { _ = file.Close() }() // it was only read
+		return run(c, file)
+	}
+}
+
+// readForRestore is like readSnapshot, but lets Restore read the files of tasks a second time.
+// It holds what comes through a pipe in memory.
+func readForRestore(file *os.File) (s *recovery.Snapshot, err error) {
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+		if s, err = readSnapshot(file.Name(), file); err == nil {
+			s.Files.Source = file
+		}
+		return s, err
+	}
+	var piped bytes.Buffer
+	s, err = readSnapshot(file.Name(), io.TeeReader(io.LimitReader(file, recovery.MaxSnapshot), &piped))
+	if piped.Len() == recovery.MaxSnapshot {
+		return nil, core.Faultf(core.CodeBadInput, "%s: %v", file.Name(), &textfile.TooBig{Most: recovery.MaxSnapshot}).WithHint("save it as a file, and restore that")
+	} else if err == nil {
+		s.Files.Source = bytes.NewReader(piped.Bytes())
+	}
+	return s, err
+}
+
+func runSnapshotInspect(c *call.Call, file *os.File) error {
+	s, err := readSnapshot(file.Name(), file)
+	if err != nil {
+		return err
+	}
+	if c.Format == "plain" { // it has no column for that
+		warnOfPartial(c, s)
+	}
+	return printSnapshot(c, s)
+}
+
+// snapshotDoc is the JSON description of a snapshot (schema hb.snapshot/1).
+type snapshotDoc struct {
+	Schema      string     `json:"schema"`
+	File        string     `json:"file"`
+	Size        int64      `json:"size_bytes"`
+	Cluster     string     `json:"cluster"`
+	ClusterName string     `json:"cluster_name"`
+	Epoch       string     `json:"epoch"`
+	Index       string     `json:"index"`
+	Term        string     `json:"term"`
+	Written     *time.Time `json:"written"` // when the last entry with commands was
+	Lacks       *string    `json:"lacks"`   // null: the snapshot is whole
+	Voters      []string   `json:"voters"`
+	Members     int        `json:"members"`
+	Tasks       int        `json:"tasks"`
+	Open        int        `json:"open_tasks"`
+	FileBytes   int64      `json:"files_bytes,omitempty"`
+	// The schedules and open tasks whose files or lines the snapshot lacks.
+	SchedulesLacking []string `json:"schedules_lacking_files,omitempty"`
+	TasksLacking     []string `json:"tasks_lacking_files,omitempty"`
+	Secrets          []string `json:"secrets,omitempty"` // their keys
+
+	StateMachines []api.StateMachine `json:"state_machines,omitempty"`
+}
+
+func docOf(s *recovery.Snapshot) snapshotDoc {
+	doc := snapshotDoc{
+		Schema: "hb.snapshot/1", File: s.Where, Size: s.Size, Cluster: s.Ledger.Cluster().String(), ClusterName: s.Ledger.Name(),
+		Epoch: s.Ledger.Epoch().String(), Index: strconv.FormatUint(s.Index, 10), Term: strconv.FormatUint(s.Term, 10),
+		Tasks: s.Records(), Open: s.Ledger.Open(), Voters: []string{}, Lacks: knownText(s.Lacks()),
+		FileBytes: s.Files.Bytes, SchedulesLacking: s.Files.Schedules, TasksLacking: s.Files.Tasks, Secrets: s.Ledger.Secrets(),
+	}
+	for _, m := range ledger.StateMachines(s.Ledger).Statuses(s.Ledger.Wall()) {
+		doc.StateMachines = append(doc.StateMachines, api.StateMachine{
+			Name: m.Name, By: knownText(m.By), History: m.History, Position: m.Position, Checkpoint: m.Checkpoint,
+			CommandBytes: m.CommandBytes, CheckpointBytes: m.CheckpointBytes, Version: m.Version,
+			CheckpointFailed: m.CheckpointFailed, ReplicaStopped: m.ReplicaStopped, Warning: m.Warning,
+		})
+	}
+	if wall := s.Ledger.Wall(); wall != 0 {
+		at := time.Unix(0, wall).UTC()
+		doc.Written = &at
+	}
+	for _, v := range s.Voters {
+		doc.Voters = append(doc.Voters, v.Name)
+	}
+	for _, m := range s.Ledger.Members() {
+		if m.State != ledger.Left {
+			doc.Members++
+		}
+	}
+	return doc
+}
+
+func printSnapshot(c *call.Call, s *recovery.Snapshot) error {
+	doc := docOf(s)
+	written := ""
+	if doc.Written != nil {
+		written = doc.Written.Format(time.RFC3339)
+	}
+	if c.Format == "table" {
+		state := "whole"
+		if doc.Lacks != nil {
+			state = "partial: it lacks " + *doc.Lacks
+		}
+		rows := [][2]string{
+			{"file", fmt.Sprintf("%s, %d bytes, %s", doc.File, doc.Size, state)},
+			{"cluster", fmt.Sprintf("%s (%s), epoch %s", doc.ClusterName, doc.Cluster, doc.Epoch)},
+			{"log", fmt.Sprintf("up to entry %s of term %s, written %s", doc.Index, doc.Term, written)},
+			{"voters", strings.Join(doc.Voters, ", ")},
+			{"members", strconv.Itoa(doc.Members)},
+			{"tasks", fmt.Sprintf("%d, of which %d have not ended", doc.Tasks, doc.Open)},
+		}
+		if doc.FileBytes > 0 {
+			rows = append(rows, [2]string{"files", fmt.Sprintf("%d bytes of files and lines of schedules and open tasks", doc.FileBytes)})
+		}
+		rows = append(rows, render.StateMachines(doc.StateMachines)...)
+		if len(doc.Secrets) > 0 {
+			rows = append(rows, [2]string{"secrets", "lost in a restore without the disk of a member: " + strings.Join(doc.Secrets, ", ")})
+		}
+		return render.Pairs(c.Stdout, rows, c.Width(), c.Color())
+	}
+	return c.Print(doc, []any{doc}, &render.Table{Rows: [][]string{{
+		doc.File, doc.Cluster, doc.ClusterName, doc.Epoch, doc.Index, doc.Term, written, strings.Join(doc.Voters, ","),
+		strconv.Itoa(doc.Members), strconv.Itoa(doc.Tasks), strconv.Itoa(doc.Open),
+	}}})
+}
+
+func runSnapshotRestore(c *call.Call, file *os.File) error {
+	s, err := readForRestore(file)
+	if err != nil {
+		return err
+	}
+	dir, err := c.DataDir()
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	review := s.Review(now)
+	if err := printParagraphs(c.Stderr, append(s.Words(now), pausedParagraph(c)...)); err != nil {
+		return err
+	}
+	warnOfTakeover(c, dir)
+	what := fmt.Sprintf("%s becomes the only voter's directory of cluster %s, as of entry %d: everything after it is gone.", dir, s.Ledger.Name(), s.Index)
+	if err := c.Confirm(what); err != nil {
+		return err
+	}
+	files, err := store.OS(dir)
+	if err != nil {
+		return err
+	}
+	began := false
+	s.Authority = successionOf(c, dir, &began)
+	if c.Bool("paused") {
+		s.Ledger.Pause()
+	}
+	done, err := s.Restore(files, now, newRand())
+	if err != nil {
+		return err
+	}
+	return finishRecovery(c, dir, done.Kept, done.Epoch, done.Index, began, review)
+}
+
+// finishRecovery makes this machine the owner of a recovered data directory, and prints the result.
+func finishRecovery(c *call.Call, dir, kept string, epoch core.Epoch, index uint64, began bool, review recovery.Review) error {
+	takeOverKeys(c, dir)
+	if c.IsJSON() {
+		return render.JSON(c.Stdout, struct {
+			Schema       string  `json:"schema"`
+			Data         string  `json:"data"`
+			Kept         *string `json:"kept"`
+			Epoch        string  `json:"epoch"`
+			Index        string  `json:"index"`
+			NewAuthority bool    `json:"new_authority"`
+			reviewDoc
+		}{"hb.recovered/1", dir, knownText(kept), epoch.String(), strconv.FormatUint(index, 10), began, reviewDocOf(review)})
+	}
+	_, err := fmt.Fprintf(c.Stdout, "%s is of epoch %s, which begins at entry %d; start its node\n", render.Safe(dir), epoch, index)
+	if err == nil && kept != "" {
+		_, err = fmt.Fprintf(c.Stdout, "what it held is in %s\n", render.Safe(kept))
+	}
+	if err == nil && began {
+		_, err = fmt.Fprint(c.Stdout, "the cluster has a new authority: every other machine joins again (hb token create here, hb join TOKEN there, with --replace on a new machine that gets the name of an old one)\n")
+	}
+	return err
+}
+
+func knownText(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+// newRand returns a generator with a secret seed.
+func newRand() *mrand.Rand {
+	var seed [16]byte
+	rand.Read(seed[:])
+	return mrand.New(mrand.NewPCG(binary.LittleEndian.Uint64(seed[:8]), binary.LittleEndian.Uint64(seed[8:])))
+}

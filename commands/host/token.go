@@ -1,0 +1,227 @@
+package host
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/consensus/ledger"
+	"hb/core/enroll"
+	"hb/core/text/hostlist"
+	"hb/core/trust/pki"
+)
+
+// TokenCommand returns the command hb token.
+func TokenCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "token",
+		Usage: "create, list and revoke the tokens by which machines join",
+		Description: tokenHelp + `
+
+hb token is the same as hb token list.
+
+Examples:
+
+    hb token`,
+		Action: call.PlainAction(0, runTokenList),
+		Subcommands: []*cli.Command{
+			{Name: "create", Usage: "create a join token", Action: call.PlainAction(0, runTokenCreate),
+				Description: `Prints a new join token on stdout, and nothing else. Give it to hb join on other
+machines. Anyone who has it can join: protect it like a password. The cluster
+stores no copy, so it cannot show the token again.
+
+--forget-after is for machines that come and go, like those that a cloud starts
+and stops with the load. The cluster forgets a member that joined with such a
+token once it has been down for that long, as hb forget does, but the token
+stays good for the next machine. Choose more time than a machine needs for a
+restart.
+
+A member that votes is never forgotten; the cluster gives its vote to another
+member first, if there is one. A forgotten machine that comes back joins again
+by itself, as a new member, if the token is still good: it keeps the token with
+its credentials.
+
+Examples:
+
+    hb token create --ttl 1h --uses 3 >token
+    hb token create --ttl 365d --forget-after 24h >token`,
+				Flags: []cli.Flag{
+					&cli.DurationFlag{Name: "ttl", Value: enroll.FirstToken, Usage: "the token expires after `DURATION` (default: 1d)"},
+					&cli.DurationFlag{Name: "forget-after", Usage: "forget members that joined with it once they are down for `DURATION` (default: never)"},
+					&cli.UintFlag{Name: "uses", Usage: "at most `N` machines can join with it (default: any number)"},
+				}},
+			{Name: "list", Usage: "list the join tokens", Action: call.PlainAction(0, runTokenList), Description: tokenHelp + `
+
+Examples:
+
+    hb token list -o plain`},
+			{Name: "revoke", Usage: "revoke a join token before it expires", ArgsUsage: "ID|TOKEN", Action: call.PlainAction(1, runTokenRevoke),
+				Description: `Revokes a token, named by its ID or by the token itself: no more machines can
+join with it. Those that have joined stay members; hb forget removes a member.
+
+A machine that has joined with it, but has not started its node, can also still
+become a member. hb names such machines on stderr; hb forget keeps them out.
+
+Examples:
+
+    hb token revoke "$(cat token)"`},
+		},
+	}
+}
+
+const tokenHelp = `Lists the join tokens:
+
+    EXPIRES   when machines can no longer join with it
+    USED      how many machines have joined with it, of how many may
+    STATE     good, expired, revoked or "used up"
+    FORGETS   how long a member that joined with it can be down before the cluster
+              forgets it (only shown if a token has --forget-after)
+
+The cluster stores only hashes of the tokens, so it cannot show them again.`
+
+func runTokenCreate(c *call.Call) error {
+	uses, ttl := c.Uint("uses"), c.Duration("ttl").Truncate(time.Second)
+	switch {
+	case c.IsSet("uses") && uses == 0:
+		return call.Usagef("--uses 0: no machine could join with such a token").WithHint("without --uses any number of machines can join")
+	case uses > math.MaxUint32:
+		return call.Usagef("--uses %d: must be at most %d", uses, uint32(math.MaxUint32)).WithHint("without --uses any number of machines can join")
+	case ttl <= 0 || ttl > ledger.MaxTokenLife:
+		return call.Usagef("--ttl must be from 1s to %dd", ledger.MaxTokenLife/(24*time.Hour))
+	}
+	ctx, cl, done, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer done()
+	now := time.Now()
+	token, err := pki.MintToken(rand.Reader, pki.Fingerprint{}, now)
+	if err != nil {
+		return err
+	}
+	all, err := cl.AddToken(ctx, api.NewToken{
+		ID: token.ID(), Hash: hex.EncodeToString(token.Hash()), TTL: ttl.Seconds(), Uses: uint32(uses),
+		ForgetAfter: c.Duration("forget-after").Seconds(),
+	})
+	if err != nil {
+		return err
+	}
+	for _, t := range all.Tokens {
+		if t.ID != token.ID() {
+			continue
+		}
+		token.CA, token.Expiry = pki.FingerprintOf(all.Authority), t.Expires
+		if c.IsJSON() {
+			return render.JSON(c.Stdout, createdToken{"hb.new-token/1", token.Reveal(), t.ID, t.Expires, t.Uses})
+		}
+		_, err := fmt.Fprintln(c.Stdout, token.Reveal())
+		return err
+	}
+	return core.Faultf(core.CodeInternal, "the cluster took the token %s, and does not list it", token.ID())
+}
+
+// createdToken is a new token, including its secret.
+type createdToken struct {
+	Schema  string    `json:"schema"`
+	Token   string    `json:"token"`
+	ID      string    `json:"id"`
+	Expires time.Time `json:"expires"`
+	Uses    *uint32   `json:"uses"`
+}
+
+func runTokenList(c *call.Call) error {
+	ctx, cl, done, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer done()
+	all, err := cl.Tokens(ctx)
+	if err != nil {
+		return err
+	}
+	return printTokens(c, all)
+}
+
+func printTokens(c *call.Call, all *api.Tokens) error {
+	t := &render.Table{Header: []string{"ID", "EXPIRES", "USED", "STATE"}}
+	forgets := slices.ContainsFunc(all.Tokens, func(t api.Token) bool { return t.ForgetAfter != nil })
+	if forgets {
+		t.Header = append(t.Header, "FORGETS")
+	}
+	var records []any
+	for _, token := range all.Tokens {
+		expires := token.Expires.Local().Format(time.DateTime)
+		if c.Format == "plain" {
+			expires = token.Expires.Format(time.RFC3339)
+		}
+		used := strconv.Itoa(int(token.Used))
+		if token.Uses != nil {
+			used += "/" + strconv.Itoa(int(*token.Uses))
+		}
+		row := []string{token.ID, expires, used, token.State}
+		if forgets {
+			row = append(row, formatForgetAfter(token.ForgetAfter))
+		}
+		t.Rows = append(t.Rows, row)
+		records = append(records, render.Record("hb.token/1", token))
+	}
+	return c.Print(all, records, t)
+}
+
+// formatForgetAfter formats the time after which a token's members are forgotten.
+func formatForgetAfter(seconds *float64) string {
+	if seconds == nil {
+		return "never"
+	}
+	return "after " + core.FormatDuration(time.Duration(*seconds*float64(time.Second)))
+}
+
+func runTokenRevoke(c *call.Call) error {
+	if len(c.Words) == 0 {
+		return call.Usagef("hb token revoke needs a token's ID, or the token").WithHint("hb token list shows the tokens")
+	}
+	id := c.Words[0]
+	if token, err := pki.ParseToken(id); err == nil {
+		id = token.ID()
+	} else if _, err := hex.DecodeString(id); err != nil {
+		return call.Usagef("%.20q is neither a token nor the ID of one", id).WithHint("hb token list shows the tokens")
+	}
+	return c.WithNode(func(ctx context.Context, cl *client.Client) error {
+		all, err := cl.RevokeToken(ctx, id)
+		if err != nil {
+			return err
+		}
+		for _, t := range all.Tokens {
+			if strings.EqualFold(t.ID, id) {
+				WarnPending(c, t)
+			}
+		}
+		return nil
+	})
+}
+
+// WarnPending names the machines that can become members although their token is revoked.
+func WarnPending(c *call.Call, t api.Token) {
+	if len(t.Pending) == 0 || c.Quiet {
+		return
+	}
+	var names []string
+	for _, m := range t.Pending {
+		names = append(names, render.Text(m.Name))
+	}
+	fmt.Fprintf(c.Stderr, "hb: let in by token %s, but not started: %s\n", t.ID, render.Safe(hostlist.Some(names)))
+	fmt.Fprintln(c.Stderr, "hint: such a machine can still become a member; hb forget NODE keeps it out, and hb members --status pending lists all")
+}

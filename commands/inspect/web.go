@@ -1,0 +1,142 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/inspect/web"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/client"
+)
+
+// webIdleTimeout is how long hb web runs without an open page. It allows for a phone that suspends
+// its browser.
+const webIdleTimeout = time.Hour
+
+// WebCommand returns the command hb web.
+func WebCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "web",
+		Usage: "show the cluster on a page in your browser",
+		Description: `Opens a page in your browser that shows the cluster: what is wrong and what to do
+about it, a timeline of up to 24 hours, events, schedules with their last runs,
+locks, tasks by job and their output, members with their load over the last hour,
+and which members reach each other. The page changes nothing.
+Without a browser (xdg-open and a display) hb web only prints the link.
+
+hb web serves the page on 127.0.0.1 until ^C, or until the page has been closed for
+an hour. The link works once, in one browser. If it is used again, hb web prints a
+new one. The page shows what this user may see of the node.
+
+To open the page on a phone, or on another machine without hb, forward a port with
+ssh, as in the last example, and open the link there.
+
+Examples:
+
+    hb web
+
+    hb --via alice@web1 web
+
+    ssh -t -L 8080:127.0.0.1:8080 alice@web1 hb web --port 8080`,
+		Flags: []cli.Flag{
+			&cli.IntFlag{Name: "port", Usage: "serve the page on `PORT` (default: a free one)"},
+			&cli.BoolFlag{Name: "no-browser", Usage: "only print the link"},
+		},
+		Action: call.PlainAction(0, runWeb),
+	}
+}
+
+func runWeb(c *call.Call) error {
+	port := c.Int("port")
+	if port < 0 || port > 65535 {
+		return call.Usagef("--port %d: must be from 1 to 65535", port)
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	if err := c.WithNode(func(ctx context.Context, _ *client.Client) error { _, err := cl.Status(ctx); return err }); err != nil {
+		return err
+	}
+	limit := call.RequestTimeout
+	if !c.IsSet("timeout") { // which says how long the page is served
+		if limit, err = c.Timeout(call.RequestTimeout); err != nil {
+			return err
+		}
+	}
+	listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+	if err != nil {
+		return core.Faultf(core.CodeNo, "%v", err).WithHint("without --port a free one is taken")
+	}
+	ctx, cancel := c.WaitContext()
+	defer cancel()
+	site := web.New(cl, cmp.Or(limit, time.Hour))
+	site.Patience, site.Closed = webIdleTimeout, cancel
+	site.Again = func(link string) {
+		fmt.Fprintf(c.Stderr, "hb: the link was used twice, so it no longer works; use this new one:\n%s\n", link)
+	}
+	if err := offerPage(c, site.Open(listener.Addr().String()), listener.Addr()); err != nil {
+		return err
+	}
+	server := &http.Server{Handler: site, ReadHeaderTimeout: 10 * time.Second}
+	defer context.AfterFunc(ctx, func() { server.Close() })()
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return core.Faultf(core.CodeIO, "%v", err)
+	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return core.Faultf(core.CodeTimeout, "the page was served for as long as --timeout says")
+	}
+	return nil
+}
+
+// offerPage prints the link to the page, and opens it where that is possible.
+func offerPage(c *call.Call, link string, at net.Addr) error {
+	var err error
+	if c.IsJSON() {
+		err = render.JSON(c.Stdout, struct {
+			Schema string `json:"schema"`
+			Link   string `json:"link"`
+		}{"hb.web/1", link})
+	} else {
+		_, err = fmt.Fprintln(c.Stdout, link)
+	}
+	if err != nil {
+		return err
+	}
+	say := func(format string, args ...any) {
+		if !c.Quiet {
+			fmt.Fprintf(c.Stderr, format, args...)
+		}
+	}
+	browser, err := exec.LookPath("xdg-open")
+	display := os.Getenv("DISPLAY") != "" || os.Getenv("WAYLAND_DISPLAY") != ""
+	switch {
+	case err == nil && display && !c.Bool("no-browser"):
+		open := exec.Command(browser, link)
+		open.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // ^C is for hb, not for a browser that was not open yet
+		if open.Start() == nil {
+			go open.Wait()
+			say("hb: the page opens in your browser; ^C here ends it\n")
+			return nil
+		}
+	case os.Getenv("SSH_CONNECTION") != "":
+		_, port, _ := net.SplitHostPort(at.String())
+		say("hb: open this link in a browser; ^C here ends the page\nhint: to open it where you sit, run there: ssh -N -L %s:%s THIS-MACHINE\n", port, at)
+		return nil
+	}
+	say("hb: open this link in a browser; ^C here ends the page\n")
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package locks implements hb lock and hb leader. Its subpackage holdd runs a program under a lock.
+package locks

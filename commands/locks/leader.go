@@ -1,0 +1,177 @@
+package locks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// LeaderCommand returns the command hb leader.
+func LeaderCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "leader",
+		Usage: "show which member leads, confirmed by a quorum",
+		Description: `Prints the leader: the member that orders all changes to the cluster and assigns
+its tasks. A majority of the voters confirms the answer while the command runs,
+so it is never out of date. Without a majority hb leader prints "unknown" after
+two seconds and exits 106.
+
+With -q or --is-self only the exit code answers: 0 if this node leads, 1 if not.
+To run a job on one machine only, hb leader run is safer: it also ends the job
+when another member becomes leader.
+
+--stale asks nobody else. It prints the leader that this node last knew, and how
+old that is.
+
+Examples:
+
+    hb leader
+    hb leader --is-self || echo "another member leads"`,
+		Flags: append([]cli.Flag{
+			&cli.BoolFlag{Name: "is-self", Usage: "print nothing (without -o); exit 0 if this node leads, else 1"},
+			&cli.BoolFlag{Name: "stale", Usage: "print the leader that this node last knew, without asking others"},
+			&cli.BoolFlag{Name: "wait", Usage: "wait until there is a leader"},
+			&cli.BoolFlag{Name: "watch", Usage: "print the time and the leader at each change"},
+		}, call.StreamFlags()...),
+		Action: call.PlainAction(0, runLeader),
+		Subcommands: []*cli.Command{leaderRunCommand(), {
+			Name:      "transfer",
+			Usage:     "make another voter the leader",
+			ArgsUsage: "[NODE]",
+			Description: `Makes NODE, a voter's name or ID, the leader and prints it; without NODE the
+leader chooses the best voter. Other hb commands do not fail meanwhile.
+
+Examples:
+
+    hb leader transfer web2`,
+			Action: call.PlainAction(1, runTransfer),
+		}},
+	}
+}
+
+func runLeader(c *call.Call) error {
+	if c.Bool("watch") {
+		return c.Watch(lookAtLeader(c))
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	ctx, cancel, err := c.RequestContext()
+	if c.Bool("wait") {
+		ctx, cancel = c.WaitContext()
+		if err = c.WaitFor(ctx, cl, []string{"leader"}); errors.Is(err, client.ErrTimeout) {
+			err = core.Faultf(core.CodeTimeout, "no leader within %v", core.FormatDuration(c.Duration("timeout"))).WithHint("hb status says why there is none")
+		}
+	}
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	asked := c.Bool("is-self") || c.Quiet
+	l, err := cl.Leader(ctx, c.Bool("stale"))
+	switch {
+	case errors.Is(err, client.ErrNoQuorum):
+		l = &api.Leader{Schema: "hb.leader/1"}
+	case err != nil:
+		return err
+	case l.ID == nil:
+		err = core.Faultf(core.CodeNoQuorum, "this node knows no leader")
+	}
+	if !asked || c.Format != "table" {
+		if printErr := printLeader(c, l); printErr != nil {
+			return printErr
+		}
+	}
+	if err == nil && asked && !l.Self {
+		return call.Exit(1)
+	}
+	return err
+}
+
+func lookAtLeader(c *call.Call) func(context.Context, *client.Client) (string, func() error, error) {
+	first := true
+	return func(ctx context.Context, cl *client.Client) (string, func() error, error) {
+		l, err := cl.Leader(ctx, c.Bool("stale"))
+		if errors.Is(err, client.ErrNoQuorum) {
+			l, err = &api.Leader{Schema: "hb.leader/1"}, nil
+		}
+		if err != nil {
+			return "", nil, err
+		}
+		state := render.Text(l.ID) + " " + render.Text(l.Term)
+		return state, func() error {
+			if c.Format != "table" {
+				return printLeader(c, l)
+			}
+			defer func() { first = false }()
+			return printLeaderChange(c, l, first)
+		}, nil
+	}
+}
+
+func runTransfer(c *call.Call) error {
+	ctx, cl, done, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer done()
+	to := ""
+	if len(c.Words) > 0 {
+		to = c.Words[0]
+	}
+	l, err := cl.Transfer(ctx, to)
+	if err != nil {
+		return err
+	}
+	// The transfer has succeeded even if no majority confirms it in time.
+	if confirmed, err := cl.Leader(ctx, false); err == nil && render.Text(confirmed.ID) == render.Text(l.ID) {
+		l = confirmed
+	}
+	return printLeader(c, l)
+}
+
+func printLeader(c *call.Call, l *api.Leader) error {
+	if l.ID == nil && !c.IsJSON() {
+		_, err := fmt.Fprintln(c.Stdout, "unknown")
+		return err
+	}
+	return c.Print(l, []any{l}, leaderTable(l))
+}
+
+func leaderTable(l *api.Leader) *render.Table {
+	confirmed, age := "no", ""
+	if l.Confirmed {
+		confirmed = "yes"
+	}
+	if l.Age != nil && !l.Confirmed {
+		age = time.Duration(*l.Age * float64(time.Second)).Round(time.Millisecond).String()
+	}
+	return &render.Table{
+		Header: []string{"NAME", "ID", "ADDRESS", "TERM", "CONFIRMED", "AGE"},
+		Rows:   [][]string{{render.Text(l.Name), render.Text(l.ID), render.Text(l.Address), render.Text(l.Term), confirmed, age}},
+		Drop:   []int{5, 2},
+		Paint:  5,
+	}
+}
+
+// printLeaderChange appends a new leader, with the time, to the list on the terminal.
+func printLeaderChange(c *call.Call, l *api.Leader, first bool) error {
+	t := leaderTable(l)
+	t.Header = append([]string{"TIME"}, t.Header...)
+	t.Rows[0] = append([]string{time.Now().Format(time.TimeOnly)}, t.Rows[0]...)
+	t.Drop, t.Paint, t.Bare = []int{6, 3, 5, 2}, 6, !first
+	if l.ID == nil {
+		t.Rows[0][1] = "unknown"
+	}
+	return t.Write(c.Stdout, c.Width(), c.Color())
+}

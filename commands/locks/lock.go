@@ -1,0 +1,188 @@
+package locks
+
+import (
+	"cmp"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/core"
+	"hb/core/api"
+)
+
+// LockCommand returns the command hb lock.
+func LockCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "lock",
+		Usage:       "run a command while holding a cluster-wide lock",
+		UsageText:   "hb lock NAME [-n] [-w DURATION] [-E CODE] -- CMD...\nhb lock NAME [--address ADDRESS/BITS@INTERFACE]... [--check COMMAND] [--standby COMMAND] [--ready COMMAND] [--prefer NODE] [-- CMD...]\nhb lock NAME --move NODE [--force]\nhb lock NAME --forget\nhb lock --list",
+		ArgsUsage:   "NAME",
+		Description: lockHelp,
+		Flags: call.GroupFlags([][2]string{
+			{"The lock", "nonblock wait conflict-exit-code lease"},
+			{"A service", "address check standby standby-timeout ready check-interval check-timeout prefer"},
+			{"Administration", "list move force forget"},
+		}, []cli.Flag{
+			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait for the lock"},
+			&cli.StringFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait at most `DURATION` for the lock (a plain number means seconds)"},
+			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: 1, Usage: "exit with `CODE` if another has the lock (default: 1)"},
+			&cli.DurationFlag{Name: "lease", Usage: "if this machine fails, keep the lock for `DURATION`: 2s to 10s (default: 10s, with --address 2.5s)"},
+			&cli.StringFlag{Name: "standby", Usage: "run `COMMAND`, split at spaces, until this machine has the lock"},
+			&cli.DurationFlag{Name: "standby-timeout", Usage: "kill the standby if it still runs `DURATION` after SIGTERM (default: 30s)"},
+			&cli.BoolFlag{Name: "list", Usage: "list the locks that are held, and who waits for them"},
+			&cli.StringSliceFlag{Name: "address", Usage: "while this machine holds the lock, give it `ADDRESS/BITS@INTERFACE`; can be repeated"},
+			&cli.StringFlag{Name: "check", Usage: "release the lock when `COMMAND` fails twice in a row"},
+			&cli.StringFlag{Name: "ready", Usage: "take the lock over only if `COMMAND` succeeded here while the last holder had it"},
+			&cli.StringFlag{Name: "move", Usage: "have the holder hand the lock over to the waiter on the member `NODE`"},
+			&cli.BoolFlag{Name: "force", Usage: "with --move: even if NODE is not ready, and may lack data"},
+			&cli.BoolFlag{Name: "forget", Usage: "forget the last holder of a lock with --ready that is not in use"},
+			&cli.DurationFlag{Name: "check-interval", Usage: "pause for `DURATION` between two runs of a check (default: 1s)"},
+			&cli.DurationFlag{Name: "check-timeout", Usage: "kill a check after `DURATION`, and count it as failed (default: 5s)"},
+			&cli.StringFlag{Name: "prefer", Usage: "hand the lock over to the member `NODE` when NODE asks for it"},
+		}),
+		Action: call.Action(1, runLock),
+	}
+}
+
+func runLock(c *call.Call) error {
+	if c.Bool("list") {
+		return listLocks(c)
+	}
+	switch {
+	case len(c.Words) == 0:
+		return call.Usagef("a lock needs a name").WithHint("hb lock NAME -- CMD...")
+	case c.IsSet("move") || c.IsSet("forget") || c.IsSet("force"):
+		return moveLock(c)
+	case len(c.Rest) == 0 && !c.IsSet("address"):
+		return call.Usagef("nothing to run under lock %q", c.Words[0]).WithHint("%s", cmp.Or(call.LockVerbs[c.Words[0]], "hb lock "+c.Words[0]+" -- CMD..."))
+	case c.IsSet("standby") && len(c.Rest) == 0:
+		return call.Usagef("--standby COMMAND makes way for a CMD, and there is none").WithHint("hb lock %s --standby COMMAND -- CMD...", c.Words[0])
+	case c.Bool("nonblock") && c.IsSet("wait"):
+		return call.Usagef("-n does not wait, -w does")
+	}
+	code, err := conflictCode(c)
+	if err != nil {
+		return err
+	}
+	limit, err := waitLimit(c.String("wait"))
+	if err != nil {
+		return err
+	}
+	lease, err := leaseDuration(c)
+	if err != nil {
+		return err
+	}
+	want := api.NewLock{Lease: lease.Seconds(), Name: c.Words[0], Wait: !c.Bool("nonblock") && (limit > 0 || !c.IsSet("wait"))}
+	cfg, err := holdConfig(c, want)
+	if err != nil {
+		return err
+	}
+	cfg.Env, cfg.Options.WaitLimit = []string{"HB_LOCK=" + want.Name}, limit
+	if err := addService(c, &cfg); err != nil {
+		return err
+	}
+	return holdLock(c, cfg, code)
+}
+
+// addressLease is the default lease of a lock with an address. The address is unassigned for that
+// long after a machine fails.
+const addressLease = 2500 * time.Millisecond
+
+// leaseDuration returns how long the lock outlives a failure of this machine, or 0 for the default.
+func leaseDuration(c *call.Call) (time.Duration, error) {
+	switch d := c.Duration("lease"); {
+	case !c.IsSet("lease") && c.IsSet("address"):
+		return addressLease, nil
+	case c.IsSet("lease") && (d < core.LeaseShortest || d > core.Lease):
+		return 0, call.Usagef("--lease must be between %v and %v", core.LeaseShortest, core.Lease)
+	default:
+		return d, nil
+	}
+}
+
+// waitLimit parses a timeout in the syntax of flock(1) or of hb. Zero means no limit.
+func waitLimit(word string) (time.Duration, error) {
+	if word == "" {
+		return 0, nil
+	}
+	if seconds, err := strconv.ParseFloat(word, 64); err == nil && seconds >= 0 && seconds < 1e9 {
+		return time.Duration(seconds * float64(time.Second)), nil
+	}
+	d, err := core.ParseDuration(word)
+	if err != nil || d < 0 {
+		return 0, call.Usagef("-w %s: must be a duration like 10s, or a number of seconds", word)
+	}
+	return d, nil
+}
+
+// conflictCode returns the exit code for a lock that was not acquired.
+func conflictCode(c *call.Call) (call.Exit, error) {
+	code := c.Int("conflict-exit-code")
+	if code < 0 || code > 255 {
+		return 0, call.Usagef("-E %d: an exit code is between 0 and 255", code)
+	}
+	return call.Exit(code), nil
+}
+
+func leaderRunCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "run",
+		Usage:     "run CMD only while this node leads",
+		UsageText: "hb leader run [-E CODE] [--wait] -- CMD...",
+		ArgsUsage: "-- CMD...",
+		Description: `Runs CMD if this node leads, and exits with CMD's exit code. Otherwise it prints
+nothing and exits 1, or CODE. In the crontab of every machine, this line runs a
+job on one of them:
+
+    */5 * * * *  hb leader run -- /usr/local/bin/rotate
+
+If the node stops leading while CMD runs, hb ends CMD and all it started,
+with SIGTERM and, if they do not end in time, SIGKILL, and exits 125. On the new
+leader, hb leader run waits until CMD has ended here, for at most twelve
+seconds, before it starts CMD there. The lease and HB_FENCE work as in hb help
+lock.
+
+With --wait it waits until this node leads, and then runs CMD. If the node stops
+leading, it ends CMD and waits again; if CMD ends by itself, it ends, too. It
+also waits for the node to start. A service that must run on the leader only is
+therefore this unit on every machine:
+
+    [Unit]
+    After=hb.service
+    [Service]
+    ExecStart=/usr/bin/hb leader run --wait -- /usr/local/bin/service
+    KillMode=mixed
+    Restart=always
+    RestartSec=3s
+    [Install]
+    WantedBy=multi-user.target
+
+Examples:
+
+    hb leader run -- echo "this node leads"`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "wait", Usage: "wait until this node leads, each time"},
+			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: 1, Usage: "exit with `CODE` if this node does not lead (default: 1)"},
+		},
+		Action: call.Action(0, runLeaderRun),
+	}
+}
+
+func runLeaderRun(c *call.Call) error {
+	if len(c.Rest) == 0 {
+		return call.Usagef("nothing to run").WithHint("hb leader run -- CMD...")
+	}
+	code, err := conflictCode(c)
+	if err != nil {
+		return err
+	}
+	wait := c.Bool("wait")
+	cfg, err := holdConfig(c, api.NewLock{Wait: wait, Patient: wait})
+	if err != nil {
+		return err
+	}
+	cfg.Options.Service = wait
+	return holdLock(c, cfg, code)
+}

@@ -1,0 +1,115 @@
+package tasks
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/tasks/follow"
+	"hb/core/api"
+	"hb/core/bundle"
+	"hb/core/client"
+)
+
+// CopyCommand returns the command hb copy.
+func CopyCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "copy",
+		Usage:     "copy files to all members, or to some",
+		UsageText: "hb copy [FLAGS] --to PATH FILE...",
+		ArgsUsage: "FILE",
+		Description: `Copies files to PATH, a file or an existing directory, on every member that is
+up, or only on those that you select with --on or --where.
+
+hb writes each file next to its target and then renames it, so no program sees
+half of it. A file that is identical already stays as it is ("kept" instead of
+"wrote"). A replaced file keeps its ACL, its extended attributes and, unless you
+give --owner, its owner. It gets the mode of FILE or --mode, and hb says if that
+is a change. hb does not replace links or mount points. Each member gets the
+data once, from any member that has it.
+
+Users who may submit tasks can copy to the directories that a member's
+hb.toml(5) lists under [copy]. Administrators can copy anywhere on a member that
+has allow_exec = true.
+
+hb copy exits 0 only if every member has the files. A member that is down does
+not get them later, and counts as a failure unless you give --skip-down.
+
+Examples:
+
+    hb copy --to /etc/ssh/sshd_config --mode 600 --backup sshd_config
+    hb copy --to /srv/www/ --where web=yes index.html logo.png`,
+		Flags: call.GroupFlags([][2]string{
+			{"The files on the members", "to owner mode backup"},
+			{"The members", "on where skip-down parallel fold"},
+		}, []cli.Flag{
+			&cli.StringFlag{Name: "to", Usage: "the absolute `PATH` of a file or of an existing directory"},
+			&cli.StringFlag{Name: "owner", Usage: "make `USER[:GROUP]` the owner"},
+			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of FILE here)"},
+			&cli.BoolFlag{Name: "backup", Usage: "keep the file that is replaced, as NAME~"},
+			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader)"},
+			&cli.StringSliceFlag{Name: "where", Usage: "copy only to members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
+			&cli.BoolFlag{Name: "skip-down", Usage: "do not fail because of members that are down or drained"},
+			&cli.UintFlag{Name: "parallel", Usage: "copy to at most `N` members at once"},
+			&cli.BoolFlag{Name: "fold", Usage: "print equal output once, as web[1-9] (9): ..."},
+		}),
+		Action: call.Action(-1, runCopy),
+	}
+}
+
+func runCopy(c *call.Call) error {
+	job, err := copySpec(c)
+	if err != nil {
+		return err
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	warnOfUnknownTags(c, cl, job.Spec.Where)
+	if err := upload(c, cl, job, true); err != nil {
+		return err
+	}
+	job.Spec.Task = new(api.MintTask().String())
+	return runJob(c, cl, job, follow.Options{Fold: c.Bool("fold")})
+}
+
+// copySpec returns the spec of the task that installs the files.
+func copySpec(c *call.Call) (*client.Job, error) {
+	to := c.String("to")
+	switch {
+	case c.NArg() == 0:
+		return nil, call.Usagef("no files to copy").WithHint("hb copy --to PATH FILE...")
+	case to == "":
+		return nil, call.Usagef("--to is missing: it says where the members store the files").WithHint("hb copy --to PATH FILE...")
+	case !filepath.IsAbs(to):
+		return nil, call.Usagef("--to %s: must be an absolute path, like /etc/motd", to)
+	}
+	mode := uint64(0)
+	if word := c.String("mode"); word != "" {
+		var err error
+		if mode, err = strconv.ParseUint(word, 8, 32); err != nil || mode == 0 || mode > 0o777 {
+			return nil, call.Usagef("--mode %s: must be octal digits, like 600", word)
+		}
+	}
+	job := &client.Job{}
+	for _, file := range c.Args().Slice() {
+		if info, err := os.Stat(file); err == nil && info.IsDir() { // before all that is in it is sent
+			return nil, call.Usagef("%s is a directory, but hb copy copies only files", file).WithHint("name the files in it, like %s/*, or send the directory to a command with hb run --send", strings.TrimSuffix(file, "/"))
+		}
+		job.Send = append(job.Send, bundle.Item{Path: file, Name: filepath.Base(file)})
+	}
+	if len(job.Send) > 1 && !strings.HasSuffix(to, "/") {
+		to += "/" // it must be a directory
+	}
+	job.Spec = api.Spec{
+		On: c.String("on"), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
+		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true,
+		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
+	}
+	return job, nil
+}

@@ -1,0 +1,190 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hb/commands/call"
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// maxNamed is how many missing results, or incomplete ones, are named one by one.
+const maxNamed = 20
+
+// fetchReporter tells the user what a download has done.
+type fetchReporter struct {
+	console *console.Console
+	id      string   // of the task
+	words   []string // with which hb fetch does the same
+	// later says that the user has not seen the task end, and so may not know that it has failed.
+	later bool
+	// noDirectory says that the task keeps no files, and so neither would a retry.
+	noDirectory bool
+}
+
+func (r *fetchReporter) note(text string) { r.console.Notef("hb: %s", render.Safe(text)) }
+
+// download fetches the results of a task with a progress bar, and reports on them.
+func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *api.Task, o client.DownloadOptions) error {
+	bar := r.console.NewTransfer("fetched", 0)
+	o.Progress = bar.Reader
+	o.Notify = func(text string) {
+		bar.End()
+		r.note(text)
+	}
+	report, err := cl.Download(ctx, task, o)
+	if bar.End(); err != nil {
+		return err
+	}
+	r.id, r.noDirectory = task.ID, task.Files == nil
+	return r.conclude(ctx, report, len(task.Elements) > 0)
+}
+
+// conclude prints what is missing or may be incomplete. It returns an error if something is
+// missing that should be there.
+func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadReport, elements bool) error {
+	if err := ctx.Err(); err != nil && len(report.Missing) > 0 {
+		return report.Missing[len(report.Missing)-1].Err
+	}
+	if r.later && !elements && len(report.Partial) > 0 {
+		r.note(fmt.Sprintf("the status of task %s is %s, so its files may be incomplete", r.id, report.Partial[0].Status))
+	}
+	faults, open, failed := r.faults(report)
+	if report.Total == 1 && len(faults) == 1 && !elements {
+		return faults[0]
+	}
+	for _, fault := range faults[:min(len(faults), maxNamed)] {
+		console.Report(r.console.Stderr, fault, r.console.Quiet)
+	}
+	summary := fmt.Sprintf("fetched %d of %d results", report.Fetched, report.Total)
+	if len(faults) > maxNamed {
+		summary += fmt.Sprintf("; %d more errors are not shown", len(faults)-maxNamed)
+	}
+	if open > 0 {
+		summary += fmt.Sprintf("; %d missing from lines that have not ended", open)
+	}
+	if failed > 0 {
+		summary += fmt.Sprintf("; %d missing from lines that failed", failed)
+	}
+	if elements && len(report.Partial) > 0 {
+		summary += "; those of " + labelsOf(report.Partial) + " may be incomplete: their tasks have not succeeded"
+	}
+	if len(faults) > 0 {
+		return &core.Fault{Code: faults[0].Code, Message: summary, Hint: r.retryLost(report)}
+	}
+	if elements && (r.later || report.Fetched < report.Total || len(report.Partial) > 0) {
+		r.note(summary)
+	}
+	return nil
+}
+
+// faults returns the errors of a report that make the command fail, and how many other results
+// are missing because their lines have not ended, or have failed.
+func (r *fetchReporter) faults(report client.DownloadReport) (faults []*core.Fault, open, failed int) {
+	hints := map[string]bool{}
+	for _, m := range report.Missing {
+		fault := core.Faultf(core.CodeIO, "%v", m.Err)
+		if f, is := errors.AsType[*core.Fault](m.Err); is {
+			*fault = *f
+		}
+		switch isLine := m.Part.Element.Item.Line != nil; {
+		case isLine && !api.IsFinal(m.Part.Status) && (fault.Code == core.CodeBusy || m.Absent()):
+			open++
+			continue
+		case isLine && m.Part.Status != api.Succeeded && fault.Code == core.CodeUnheard:
+			failed++
+			continue
+		case m.Away():
+			fault.Hint = "when that member is up: " + fetchLine(r.id, r.words)
+		case m.Lost() && !r.noDirectory && m.Part.N == 0 && !strings.Contains(r.id, "."):
+			fault.Hint = retryAndFetch("hb task retry "+r.id, r.words)
+		}
+		if fault.Hint = strings.Replace(fault.Hint, "hb fetch ID ", "hb fetch "+r.id+" ", 1); hints[fault.Hint] {
+			fault.Hint = ""
+		}
+		hints[fault.Hint] = true
+		if label := m.Part.Label(); label != "" {
+			fault.Message = render.ValidUTF8([]byte(label)) + ": " + fault.Message
+		}
+		faults = append(faults, fault)
+	}
+	return faults, open, failed
+}
+
+// retryLost returns the command that runs again the elements whose files are lost, if there are any.
+func (r *fetchReporter) retryLost(report client.DownloadReport) string {
+	var lost []uint32
+	for _, m := range report.Missing {
+		if m.Lost() && !r.noDirectory && m.Part.N > 0 {
+			lost = append(lost, m.Part.N)
+		}
+	}
+	if len(lost) == 0 {
+		return ""
+	}
+	id, _, _ := strings.Cut(r.id, ".")
+	return retryAndFetch("hb task retry --only "+formatNumbers(slices.Compact(lost))+" "+id, r.words)
+}
+
+// retryAndFetch returns a shell line that runs a retry, and fetches its results.
+func retryAndFetch(retry string, words []string) string {
+	return fmt.Sprintf("id=$(%s); hb task wait $id; %s", retry, fetchLine("$id", words))
+}
+
+func labelsOf(parts []client.Part) string {
+	var labels []string
+	for _, p := range parts[:min(len(parts), maxNamed)] {
+		labels = append(labels, render.ValidUTF8([]byte(p.Label())))
+	}
+	if len(parts) > maxNamed {
+		labels = append(labels, fmt.Sprintf("and %d more", len(parts)-maxNamed))
+	}
+	return strings.Join(labels, ", ")
+}
+
+// formatNumbers writes ascending numbers as parseNumbers reads them: 1-3,7.
+func formatNumbers(numbers []uint32) string {
+	var words []string
+	for len(numbers) > 0 {
+		n := 1
+		for n < len(numbers) && numbers[n] == numbers[n-1]+1 {
+			n++
+		}
+		word := fmt.Sprint(numbers[0])
+		if n > 1 {
+			word += fmt.Sprint("-", numbers[n-1])
+		}
+		words, numbers = append(words, word), numbers[n:]
+	}
+	return strings.Join(words, ",")
+}
+
+// maxNumbers exceeds the number of elements of any task.
+const maxNumbers = 1 << 17
+
+// parseNumbers reads the value of --only.
+func parseNumbers(list string) (numbers []uint32, err error) {
+	for word := range strings.SplitSeq(list, ",") {
+		first, last, isRange := strings.Cut(word, "-")
+		if !isRange {
+			last = first
+		}
+		from, err := strconv.ParseUint(first, 10, 31)
+		to, bad := strconv.ParseUint(last, 10, 31)
+		if err != nil || bad != nil || from == 0 || to < from || uint64(len(numbers))+to-from >= maxNumbers {
+			return nil, call.Usagef("--only %s: must be numbers of elements, like 3,7-9", list)
+		}
+		for n := from; n <= to; n++ {
+			numbers = append(numbers, uint32(n))
+		}
+	}
+	return numbers, nil
+}

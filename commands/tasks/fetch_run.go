@@ -1,0 +1,145 @@
+package tasks
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"sync"
+	"time"
+
+	"hb/commands/call"
+	"hb/commands/console"
+	"hb/commands/tasks/follow"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/fetch"
+)
+
+// restartWait is how long hb run waits for the files on a member that is down. A restart takes
+// less.
+const restartWait = 30 * time.Second
+
+// runFetcher fetches what hb run --fetch names: the files of lines as they end, and those of other
+// tasks afterwards. It implements follow.Fetcher.
+type runFetcher struct {
+	fetchReporter
+	client  *client.Client
+	job     *client.Job
+	options client.DownloadOptions
+	lines   *client.Download
+
+	mu    sync.Mutex
+	notes []string // that wait for the progress bar to make way
+}
+
+func newRunFetcher(c *console.Console, cl *client.Client, job *client.Job) *runFetcher {
+	return &runFetcher{
+		fetchReporter: fetchReporter{console: c, words: planFlags(job.Fetch)}, client: cl, job: job,
+		options: client.DownloadOptions{Plan: job.Fetch, Sent: *job.Spec.Fetch.Sent, Stdout: c.Verbatim()},
+	}
+}
+
+// Submitted implements follow.Fetcher.
+func (f *runFetcher) Submitted(id string) {
+	f.id = id
+	if earlier, err := core.ParseTaskID(id); err == nil && id != *f.job.Spec.Task { // by --key; an ID begins with its time
+		f.options.Sent = time.UnixMilli(int64(binary.BigEndian.Uint64(earlier[:]) >> 16))
+	}
+	o := f.options
+	o.Patience = restartWait
+	o.Notify = func(text string) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.notes = append(f.notes, text)
+	}
+	f.lines = f.client.NewDownload(o)
+}
+
+// Ended implements follow.Fetcher.
+func (f *runFetcher) Ended(ctx context.Context, line *api.EndedElement, clearBar func()) {
+	part := client.Part{
+		ID: fmt.Sprint(f.id, ".", line.N), N: line.N, Status: line.Status, Started: f.options.Sent,
+		HasInputs: f.job.Spec.Files.ID != "", Element: fetch.Element{Item: f.job.Line(line.N)},
+	}
+	if line.Started != nil {
+		part.Started = *line.Started
+	}
+	if line.Attempt > 0 {
+		f.lines.Add(ctx, part)
+		f.lines.Print(ctx, part, clearBar)
+	}
+	f.printNotes(clearBar)
+}
+
+func (f *runFetcher) printNotes(clearBar func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, text := range f.notes {
+		clearBar()
+		f.note(text)
+	}
+	f.notes = nil
+}
+
+// Finish implements follow.Fetcher.
+func (f *runFetcher) Finish(ctx context.Context) error {
+	report := f.lines.Wait(ctx)
+	f.printNotes(func() {})
+	if ctx.Err() != nil {
+		f.note("not all files were fetched; when the task has ended: " + fetchLine(f.id, f.words))
+		return nil
+	}
+	report.Total = len(f.job.Lines) * len(f.job.Fetch.Rules) // some may never have started
+	return f.conclude(ctx, report, true)
+}
+
+// Hint implements follow.Fetcher.
+func (f *runFetcher) Hint(retry string) string { return retryAndFetch(retry, f.words) }
+
+// after fetches the results of a task without lines, which has ended with end. That stays the
+// result of the command, unless the task has succeeded and its files cannot be had.
+func (f *runFetcher) after(c *call.Call, end error) error {
+	if f.id == "" || f.job.Lines != nil {
+		return end
+	}
+	failed := c.Interruptible(func(ctx context.Context) error {
+		ask := f.client.Task
+		if end == nil { // its files are worth waiting for a leader, and their member
+			ask, f.options.Patience = f.client.TakenTask, restartWait
+		}
+		task, err := ask(ctx, f.id)
+		switch {
+		case err != nil && end == nil:
+			return err
+		case err != nil || task.Ended == nil:
+			f.note("nothing was fetched; when the task has ended: " + fetchLine(f.id, f.words))
+			return nil
+		}
+		return f.download(ctx, f.client, task, f.options)
+	})
+	switch {
+	case failed == nil:
+		return end
+	case end == nil:
+		return follow.OwnFailure(failed)
+	}
+	console.Report(c.Stderr, failed, c.Quiet)
+	return end
+}
+
+// warnOfUnstoredPlan says so if the cluster will not remember the --fetch of a task that nobody
+// waits for.
+func warnOfUnstoredPlan(c *call.Call, cl *client.Client, job *client.Job) {
+	why := "it is not UTF-8"
+	if len(job.Spec.Fetch.Paths) > 0 {
+		ctx, cancel := c.WithTimeout(call.RequestTimeout)
+		defer cancel()
+		status, err := cl.Status(ctx)
+		if err != nil || status.Features.Cluster >= int(core.FeaturesFetchPlan) { // the submit will report the error
+			return
+		}
+		why = "some members run an older hb"
+	}
+	c.Console().Notef("hb: the cluster does not remember --fetch, because %s\nhint: %s", why, fetchLine("ID", planFlags(job.Fetch)))
+}

@@ -1,0 +1,60 @@
+package follow
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"hb/commands/render"
+	"hb/core/api"
+)
+
+// LocalFileHint says how to send a command that is a local file, as users of sbatch and at
+// expect. Otherwise it returns "".
+func LocalFileHint(argv []string) string {
+	if len(argv) == 0 || slices.Contains(argv, api.ScriptPath) { // the shell of --script is not the user's
+		return ""
+	}
+	if info, err := os.Stat(argv[0]); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	file := render.CommandLine(argv[:1])
+	if isScript(argv[0]) {
+		args := ""
+		if len(argv) > 1 {
+			args = " -- " + render.CommandLine(argv[1:])
+		}
+		return "to run this machine's " + file + " there: --script " + file + args
+	}
+	return "to run this machine's " + file + " there: --send " + file + " -- ./" + render.CommandLine(append([]string{SentName(argv[0])}, argv[1:]...))
+}
+
+// SentName returns the name that a sent file has in the task's directory: its relative path if
+// it is below the current directory, and otherwise its last element.
+func SentName(file string) string {
+	if last := BaseName(file); last == "." || !filepath.IsLocal(file) {
+		return last
+	}
+	return filepath.Clean(file)
+}
+
+// BaseName returns the last element of a path. It returns ".", which stands for the contents
+// of a directory, for "." and "..".
+func BaseName(file string) string {
+	if last := filepath.Base(file); last != ".." {
+		return last
+	}
+	return "."
+}
+
+// isScript reports whether a file is readable and not a compiled program.
+func isScript(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	magic, err := io.ReadAll(io.LimitReader(f, 4))
+	return err == nil && string(magic) != "\x7fELF"
+}

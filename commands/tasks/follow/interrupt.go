@@ -1,0 +1,111 @@
+package follow
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"hb/commands/console"
+	"hb/core/client"
+)
+
+// requestTimeout limits the requests that are made beside the wait, such as a cancellation.
+const requestTimeout = 10 * time.Second
+
+// submitGrace is how long hb still waits for a submission after ^C, so that it can cancel the
+// task.
+const submitGrace = 2 * time.Second
+
+// followSignals closes interrupt at the first ^C, and calls detach at the second and at any
+// other signal, until end is called. Shells make background jobs ignore SIGINT because of the
+// key; without a terminal the signal is meant for the job, so it is handled anyway.
+func followSignals(ctx context.Context, interrupt chan<- struct{}, detach context.CancelCauseFunc) (end func()) {
+	signals := make(chan os.Signal, 4)
+	console.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	if !console.HasTerminal() {
+		signal.Notify(signals, syscall.SIGINT)
+	}
+	go func() {
+		for first := true; ; first = false {
+			select {
+			case sig := <-signals:
+				if sig != syscall.SIGINT || !first {
+					detach(detached{sig, !first})
+					return
+				}
+				close(interrupt)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return func() { signal.Stop(signals) }
+}
+
+// cancelOn calls cancel when interrupt is closed, unless ctx ends first.
+func cancelOn(ctx context.Context, interrupt <-chan struct{}, cancel func()) {
+	select {
+	case <-interrupt:
+		cancel()
+	case <-ctx.Done():
+	}
+}
+
+// cancelOnInterrupt cancels the task at ^C, until end is called. end waits for a cancellation
+// in progress, unless ctx has ended.
+func cancelOnInterrupt(ctx context.Context, c *console.Console, task *client.TaskHandle, interrupt <-chan struct{}) (end func()) {
+	runs, ended := context.WithCancel(ctx)
+	said := make(chan struct{})
+	go func() {
+		defer close(said)
+		cancelOn(runs, interrupt, func() { cancelTask(c, task) })
+	}()
+	return func() {
+		ended()
+		select {
+		case <-said:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// cancelTask cancels a task. It sends the request before it prints, because the reader of the
+// message may be stopped.
+func cancelTask(c *console.Console, task *client.TaskHandle) {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	id, answer := task.Current(), make(chan error, 1)
+	go func() { answer <- task.Cancel(ctx) }()
+	if !c.Quiet && id != "" {
+		fmt.Fprintf(c.Stderr, "hb: cancelling task %s; ^C again leaves it alone\n", id)
+	}
+	if err := <-answer; err != nil {
+		console.Report(c.Stderr, err, c.Quiet)
+	}
+}
+
+// interruptDelay is how much later than its reader hb may get the same ^C, as in hb run --
+// make 2>&1 | tee log.
+const interruptDelay = 200 * time.Millisecond
+
+// leaveUnread leaves a task running whose output has no reader any more, unless ^C has ended
+// that reader.
+func leaveUnread(ctx context.Context, c *console.Console, cl *client.Client, id string, interrupt <-chan struct{}) error {
+	select {
+	case <-interrupt:
+		if _, err := cl.WaitTaken(ctx, id); err != nil {
+			return waitError(ctx, id, err)
+		}
+		return console.ErrUnread
+	case <-time.After(interruptDelay):
+	}
+	asked, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if task, err := cl.Task(asked, id); err == nil && task.Ended == nil && !c.Quiet {
+		fmt.Fprintf(c.Stderr, "hb: the program that read the output has ended, but task %s continues\nhint: hb task cancel %s\n", id, id)
+	}
+	return console.ErrUnread
+}

@@ -1,0 +1,219 @@
+package follow
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// linePrinter prints the output of each line of --each in one piece, and a progress bar.
+type linePrinter struct {
+	c        *console.Console
+	id       string
+	job      *client.Job   // nil if the lines are not known
+	elements []api.Element // of the task's record, which tell the lines if job is nil
+	fetcher  Fetcher
+	kept     keptOutput // of the current line, for JSON
+
+	done, failed, started int
+	orphans               int  // processes that the lines had left running
+	repeated              bool // some line had more than one attempt
+	cannotRun             bool // the command of some line could not be executed
+
+	begun, running time.Time  // when hb began to wait, and the first line that has ended to run
+	mutex          sync.Mutex // guards bar and the counters against the ticker
+	bar            *console.Bar
+}
+
+func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
+	c := r.console
+	p := &linePrinter{c: c, id: task.ID, job: r.job, fetcher: r.Fetcher, bar: c.NewBar(), begun: time.Now()}
+	stop := p.startTicker()
+	beside, notes := *r, *c
+	notes.Stderr, beside.console = p, &notes
+	end, err := beside.print(ctx, task, p)
+	stop()
+	var unfetched error
+	if r.Fetcher != nil {
+		unfetched = r.Fetcher.Finish(ctx)
+	}
+	if err != nil {
+		return waitError(ctx, task.ID, err)
+	}
+	noteOrphans(c, p.orphans)
+	if p.failed > 0 || p.repeated {
+		r.noteProblems(ctx, task.ID)
+	}
+	p.summarize(end.Task)
+	result := r.exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
+	if result == nil {
+		return OwnFailure(unfetched)
+	}
+	if unfetched != nil {
+		console.Report(c.Stderr, unfetched, c.Quiet)
+	}
+	return result
+}
+
+// LineLabel returns the line of element n for use in a message, or n if it is not known.
+func LineLabel(job *client.Job, n uint32) string {
+	const most = 200
+	if job != nil {
+		if line := bytes.TrimSpace(job.Line(n).Line); len(line) > 0 {
+			return render.ValidUTF8(line[:min(len(line), most)])
+		}
+	}
+	return fmt.Sprint(n)
+}
+
+func (p *linePrinter) label(n uint32) string { return LineLabel(p.job, n) }
+func (p *linePrinter) flush() error          { return nil }
+
+// Write writes to the standard error in the place of the bar.
+func (p *linePrinter) Write(b []byte) (int, error) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.bar.Clear()
+	return p.c.Stderr.Write(b)
+}
+
+func (p *linePrinter) event(ctx context.Context, e client.TaskEvent) error {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	switch {
+	case e.Kind == client.CaughtUp:
+		p.showProgress()
+	case e.Kind == client.ElementEnded:
+		return p.ended(ctx, e.Line)
+	case e.Kind == client.Printed && p.c.IsJSON():
+		p.kept.add(e.Output)
+	case e.Kind == client.Printed:
+		p.bar.Clear()
+		return plainPrinter{p.c}.event(ctx, e)
+	}
+	return nil
+}
+
+// lineRecord is the shape hb.line/1: the result of one line.
+type lineRecord struct {
+	Schema  string     `json:"schema"`
+	Task    string     `json:"task"` // ID.N
+	N       uint32     `json:"n"`
+	Item    string     `json:"item"`
+	Status  string     `json:"status"`
+	Exit    *int       `json:"exit"`
+	Error   *string    `json:"error"`
+	Node    *string    `json:"node"`
+	Started *time.Time `json:"started"`
+	Ended   *time.Time `json:"ended"`
+	outputFields
+}
+
+// ended counts a line, and prints its record, or how it has failed.
+func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
+	if p.done++; e.Status != api.Succeeded {
+		p.failed++
+	}
+	if e.Attempt > 0 {
+		p.started++
+	}
+	p.orphans += int(e.EndedChildren)
+	p.repeated = p.repeated || e.Attempt > 1
+	p.cannotRun = p.cannotRun || e.Error != nil
+	if p.running.IsZero() && e.Started != nil && e.Ended != nil {
+		p.running = time.Now().Add(-e.Ended.Sub(*e.Started))
+	}
+	if p.fetcher != nil {
+		p.fetcher.Ended(ctx, e, p.bar.Clear)
+	}
+	if p.c.IsJSON() {
+		record := lineRecord{
+			Schema: "hb.line/1", Task: fmt.Sprintf("%s.%d", p.id, e.N), N: e.N, Status: e.Status, Exit: e.Exit,
+			Error: e.Error, Node: e.Node, Started: e.Started, Ended: e.Ended, outputFields: p.kept.fields(),
+		}
+		if p.kept = (keptOutput{}); p.job != nil {
+			record.Item = render.ValidUTF8(p.job.Line(e.N).Line)
+		} else if i := int(e.N) - 1; i >= 0 && i < len(p.elements) && p.elements[i].Item != nil {
+			record.Item = *p.elements[i].Item
+		}
+		return render.JSON(p.c.Stdout, record)
+	}
+	if p.job == nil || e.Status == api.Succeeded || e.Attempt == 0 { // summarize counts those that never started
+		return nil
+	}
+	failure := statusText(e.Status, e.Exit)
+	if e.Error != nil {
+		failure = "cannot run: " + *e.Error
+	}
+	p.bar.Clear()
+	p.c.Notef("%s: %s", render.Safe(p.label(e.N)), render.Safe(failure))
+	return nil
+}
+
+// startTicker updates the bar every second, also while no line ends. stop erases the bar.
+func (p *linePrinter) startTicker() (stop func()) {
+	if !p.bar.Visible() {
+		return func() {}
+	}
+	quit := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-time.After(time.Second):
+				p.mutex.Lock()
+				p.showProgress()
+				p.mutex.Unlock()
+			case <-quit:
+				return
+			}
+		}
+	}()
+	return func() {
+		quit <- struct{}{}
+		p.bar.Clear()
+	}
+}
+
+// showProgress draws the bar, with an estimate of the remaining time.
+func (p *linePrinter) showProgress() {
+	if !p.bar.Visible() || time.Since(p.begun) < console.BarDelay {
+		return
+	}
+	all := len(p.job.Lines)
+	text := fmt.Sprintf("%d of %d", p.done, all)
+	if p.failed > 0 {
+		text += fmt.Sprintf(", %d failed", p.failed)
+	}
+	if !p.running.IsZero() {
+		left := time.Duration(float64(time.Since(p.running)) / float64(p.done) * float64(all-p.done))
+		text += ", " + render.Duration(left) + " left"
+	}
+	p.bar.Show(float64(p.done)/float64(all), text)
+}
+
+// summarize says what has failed, and how to run that again.
+func (p *linePrinter) summarize(task *api.Task) {
+	if p.c.IsJSON() || task.Status == api.Succeeded || p.started == 0 { // the exit code's message says why
+		return
+	}
+	unstarted := ""
+	if n := len(p.job.Lines) - p.started; n > 0 {
+		unstarted = fmt.Sprintf(", and %d never started", n)
+	}
+	hint := "hb task retry --failed " + p.id
+	if p.cannotRun && render.IsShellLine(task.Argv) { // GNU parallel would have started a shell
+		line := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(task.Argv[0])
+		hint = "a line for a shell needs one: sh -c " + render.CommandLine([]string{line, "sh", "{}"})
+	} else if p.fetcher != nil {
+		hint = p.fetcher.Hint(hint)
+	}
+	p.c.Notef("hb: %s%s\nhint: %s", render.Safe(render.Text(task.Reason)), unstarted, render.Safe(hint))
+}

@@ -1,0 +1,136 @@
+package tasks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/commands/tasks/follow"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// LogsCommand returns the command hb logs.
+func LogsCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "logs",
+		Usage:     "print the output of a task",
+		ArgsUsage: "ID|SCHEDULE",
+		Description: `Prints what a task has written so far, whichever member runs it: its stdout on
+stdout and its stderr on stderr, for all its attempts. Given the name of a
+schedule, it prints the output of the schedule's last task, and says on stderr if
+that failed. With -f it goes on until the task ends; ^C ends hb logs, never
+the task.
+
+A task on many members (--all) or with many elements (--array) prints the output
+of all, with the same labels as in hb run; ID.N selects element N. With --each,
+the output of the lines that have ended appears in their order.
+
+The member that ran the task keeps its output until the task expires: after two
+weeks, or as --keep or [output] in its hb.toml(5) says. If all output takes more
+than a tenth of the disk, or leaves less than 15 % and 12 GiB free, the job that takes
+the most loses its oldest output sooner; hb-operations(7) has the rules. A single
+attempt may use a quarter of this space; of a longer output hb keeps the
+beginning and the end. If some output is missing, hb logs exits 125.
+
+hb logs and hb tasks logs are the same.
+
+Examples:
+
+    id=$(hb submit -- uname -a)
+    hb logs -f $id`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing until the task has ended"},
+			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr, for each element; not with --follow"},
+			&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
+		},
+		Action: call.PlainAction(1, runLogs),
+	}
+}
+
+func runLogs(c *call.Call) error {
+	if c.IsSet("tail") && c.Bool("follow") {
+		return call.Usagef("--tail and --follow exclude each other")
+	}
+	id, err := taskArg(c)
+	if err != nil {
+		return err
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	cl.NoReconnect = c.Bool("no-reconnect")
+	ctx, cancel := c.WaitContext()
+	defer cancel()
+	var run *api.Task // of a schedule
+	resolve := func(ctx context.Context, cl *client.Client, name string, unheard error) (_ *api.Task, err error) {
+		run, err = lastRun(ctx, cl, name, unheard)
+		return run, err
+	}
+	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: resolve}
+	if c.IsSet("tail") {
+		o.Tail = new(int(min(c.Uint("tail"), math.MaxInt32)))
+	}
+	if !o.Follow {
+		if o.Timeout, err = c.Timeout(call.RequestTimeout); err != nil {
+			return err
+		}
+		ctx = c.Context.Context
+	}
+	ctx = c.WhileStdoutOpen(ctx)
+	err = follow.Logs(ctx, c.Console(), cl, id, o)
+	if errors.Is(context.Cause(ctx), console.ErrUnread) {
+		return console.ErrUnread
+	}
+	if run != nil && !c.Quiet {
+		if o.Follow && run.Ended == nil {
+			if ended, err := cl.Task(ctx, run.ID); err == nil {
+				run = ended
+			}
+		}
+		warnOfRun(c, id, run)
+	}
+	return err
+}
+
+// warnOfRun says if the output of a schedule's last run may be incomplete.
+func warnOfRun(c *call.Call, schedule string, run *api.Task) {
+	what := "has not ended"
+	switch {
+	case run.Status == api.Succeeded:
+		return
+	case run.Ended != nil && run.Status == api.Cancelled:
+		what = "was cancelled"
+	case run.Ended != nil:
+		what = "failed (" + cmp.Or(render.Text(run.Reason), run.Status) + ")"
+	}
+	fmt.Fprintf(c.Stderr, "hb: the last run of %s, task %s, %s\n", render.Safe(schedule), run.ID, render.Safe(what))
+}
+
+// lastRun returns the last task of a schedule, if an argument that is no task's ID names one.
+func lastRun(ctx context.Context, cl *client.Client, name string, unheard error) (*api.Task, error) {
+	var fault *core.Fault
+	if !errors.As(unheard, &fault) || fault.Code != core.CodeUnheard {
+		return nil, unheard
+	}
+	schedule, err := cl.Schedule(ctx, name)
+	switch {
+	case err != nil && fault.Hint == "hb tasks lists them":
+		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
+			WithHint("%s shows the IDs of tasks with that name", render.CommandLine([]string{"hb", "tasks", "--name", name}))
+	case err != nil:
+		return nil, unheard
+	case schedule.Task == nil:
+		return nil, core.Faultf(core.CodeUnheard, "the schedule %s has made no task yet", name)
+	}
+	return cl.Task(ctx, *schedule.Task)
+}

@@ -1,0 +1,272 @@
+package tasks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/commands/tasks/schedule"
+	"hb/commands/tasks/taskopt"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/text/cron"
+)
+
+// ScheduleCommand returns the command hb schedule.
+func ScheduleCommand() *cli.Command {
+	name := func(word, usage, description string, run func(*call.Call, *schedule.Command) error) *cli.Command {
+		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: call.PlainAction(1, withNamedSchedule(run))}
+	}
+	show := name("show", "show a schedule, its last runs, and when it is due next",
+		"Shows everything that the cluster knows about a schedule, confirmed by a majority, and\nits last 20 runs; hb tasks --schedule lists older ones, and those that ended while\na member ran hb 0.2. It exits 66 if there is no schedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+	show.Flags = tomlFlag()
+	return &cli.Command{
+		Name:  "schedule",
+		Usage: "run tasks at certain times or on events, like cron",
+		Description: scheduleHelp + `
+
+hb schedule is the same as hb schedule list.
+
+Examples:
+
+    hb schedule add disks '0 7 * * 1-5' -- df -h /`,
+		Action: call.PlainAction(0, withSchedules(runScheduleList)),
+		Subcommands: []*cli.Command{
+			scheduleAddCommand(),
+			scheduleApplyCommand(),
+			scheduleImportCommand(),
+			{Name: "list", Usage: "list the schedules, and when each is due next", Description: scheduleHelp + `
+
+Examples:
+
+    hb schedule list`, Flags: tomlFlag(), Action: call.PlainAction(0, withSchedules(runScheduleList))},
+			show,
+			name("run", "submit the task of a schedule now",
+				"Submits the task of a schedule now, even if the schedule is paused, and prints the\ntask's ID. If the last task still runs and the schedule has --overlap skip, it exits 1.\n\nExamples:\n\n    hb schedule run disks", runScheduleRun),
+			name("pause", "stop submitting tasks until resumed",
+				"Makes a schedule submit no more tasks. Tasks that it has submitted continue.\n\nExamples:\n\n    hb schedule pause disks", changeSchedule("pause")),
+			name("resume", "end a pause",
+				"Makes a paused schedule submit tasks again. It does not make up for times in the pause.\n\nExamples:\n\n    hb schedule resume disks", changeSchedule("resume")),
+			name("remove", "remove a schedule",
+				"Removes a schedule. Tasks that it has submitted continue.\n\nExamples:\n\n    hb schedule remove disks", changeSchedule("remove")),
+		},
+	}
+}
+
+const scheduleHelp = `A schedule submits a task each time it is due. The leader does this, and the
+replicated log records it, so a change of leader neither repeats nor loses a
+task. Without a majority no schedule runs; afterwards --catch-up and --within
+decide about the missed times, and one that is too late counts as a failure.
+Tasks that are more than a minute late start a few seconds apart; those that
+are due every minute start together, as always.
+
+The columns of the list:
+
+    WHEN      the cron line, or the event
+    NEXT      when the schedule is due next
+    LAST      when it submitted its last task, and TASK, the ID of that task
+    ENDED     the result of the last task that has ended, with its exit code,
+              and whether the schedule is overdue
+    FIRED     how often it has submitted a task
+    SKIPPED   how often it was due and submitted none`
+
+func scheduleAddCommand() *cli.Command {
+	flags := call.GroupFlags([][2]string{{"The schedule", "tz event overlap catch-up within overdue-after replace"}}, []cli.Flag{
+		&cli.StringFlag{Name: "tz", Usage: "read the cron line in the time zone `ZONE`, like Europe/Berlin (default: UTC)"},
+		&cli.StringFlag{Name: "event", Usage: "instead of a cron line: submit the task at each event of this `KIND`: succeeded:NAME, failed:NAME, overdue:NAME, recovered:NAME, set:KEY, agreed-up, agreed-down, drained or resumed"},
+		&cli.StringFlag{Name: "overlap", Usage: "what to do if the last task still runs: `WORD` is skip (default), queue, or allow (default with --event)"},
+		&cli.StringFlag{Name: "catch-up", Usage: "how many tasks make up for times missed in an interruption: `WORD` is skip (none), once (one for all, default) or all (one for each)"},
+		&cli.DurationFlag{Name: "within", Usage: "make up only for times missed in the last `DURATION`, at least 1m (default: no limit)"},
+		&cli.DurationFlag{Name: "overdue-after", Usage: "report the schedule as overdue when it has not succeeded for `DURATION`, whatever the reason"},
+		&cli.BoolFlag{Name: "replace", Usage: "replace a schedule of this name that has another definition"},
+	})
+	// What one who waits for a task asks for, and a key, make no sense here.
+	without := []string{"key", "block", "dry-run", "explain", "fold", "keep-order", "drain", "reboot", "check"}
+	for _, f := range taskopt.Grouped(slices.Concat(taskopt.TaskFlags(), taskopt.EachFlags(), taskopt.NeedFlags())) {
+		if !slices.Contains(without, f.Names()[0]) {
+			flags = append(flags, f)
+		}
+	}
+	return &cli.Command{
+		Name:      "add",
+		Usage:     "add a schedule",
+		UsageText: "hb schedule add SCHEDULE 'CRON' [FLAGS] -- CMD...\nhb schedule add SCHEDULE 'CRON' [FLAGS] NAME [-- ARG...]\nhb schedule add SCHEDULE --event KIND [FLAGS] -- CMD...",
+		ArgsUsage: "SCHEDULE",
+		Description: `Adds the schedule SCHEDULE, and on a terminal says when it is due next. CRON is
+a cron line with five fields (minute, hour, day of the month, month, weekday), or
+@hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
+
+    hb schedule add rotate '*/5 * * * *' --on @leader -- /usr/local/bin/rotate
+    hb schedule add backup '30 2 * * *' --exclusive backup --prefer idle \
+        --where disk=big --time-limit 4h --on-failure /usr/local/bin/page \
+        -- /usr/local/bin/backup
+    hb schedule add report '0 7 * * 1-5' --within 2h -- /usr/local/bin/report
+
+As in a crontab, a day must match one of the two day fields if both are
+restricted, but both fields if either begins with *: '0 5 */100,1-7 * tue' is
+the first Tuesday of the month.
+
+Time zones: cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names
+another zone. When the clocks change, a line with * as minute or hour keeps its
+interval. Any other line runs once for each of its times: a time that is skipped
+runs right after the change, and a time that occurs twice runs the first time.
+
+Events: with --event the schedule submits a task at each event instead:
+
+    hb schedule add vanish --event agreed-down -- /usr/local/bin/page
+    hb schedule add verify --event succeeded:backup -- /usr/local/bin/verify
+    hb schedule add alarm --event failed:backup,report -- /usr/local/bin/page
+    hb schedule add late --event 'overdue:*' -- /usr/local/bin/page
+
+These events are in the replicated log, so without a majority there are none.
+succeeded:NAME and failed:NAME stand for the end of any task called NAME or made
+by the schedule NAME. A task has also failed if it timed out, its result is
+unknown or a shutdown ended it, but not if a person cancelled it. So has a run
+that cannot start: see hb-jobs(7). hb warns if nothing has that NAME yet.
+overdue:NAME comes once when the schedule NAME has not succeeded within its
+--overdue-after, also if it is paused; recovered:NAME at its first success after
+that or after a failure. The NAME * stands for all other schedules, and all tasks
+that an hb.toml defines. With owners_only = true in hb.toml, a schedule gets
+these events only for the jobs of its own owner, even an administrator's.
+hb-jobs(7) has recipes for mail and webhooks.
+agreed-down means that a member is down for any reason except a restart from
+which it returns in time. agreed-down:crash,overdue selects reasons; hb help
+events lists them.
+
+Lines: with --each every task runs once for each line of FILE, as in hb help run.
+hb reads FILE when you add the schedule, and the cluster keeps its lines. For
+lines that are new each time, have the task itself make them. The user it runs
+as needs the right to submit: in hb.toml, submit = ["*", "hb"] under [socket].
+
+    hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}
+    hb schedule add music @hourly -- sh -c 'cd /srv/in && ls *.wav |
+        hb submit --each - -- lame /srv/in/{} /srv/out/{.}.mp3'
+
+A schedule that has caused a task, even through others, skips the end of that
+task, so that schedules cannot trigger each other forever; hb events reports
+this.
+
+Files: with --send each task runs in a new directory. hb fetch SCHEDULE copies
+what the last task has left there:
+
+    hb schedule add sales @daily --send sales.sh -- sh sales.sh
+    hb fetch sales sales.csv
+
+The task gets HB_SCHEDULE and HB_SCHEDULED_TIME (in Unix seconds), or with
+--event HB_EVENT_KIND, HB_EVENT_SUBJECT (for tasks: the ID) and HB_EVENT_DETAIL.
+For events of tasks and schedules HB_EVENT_NAME is the name of the job.
+
+If the schedule exists already, the same definition changes nothing and exits 0;
+hb refuses another one (exit code 65) unless you give --replace.`,
+		Flags:  flags,
+		Action: call.Action(-1, runScheduleAdd),
+	}
+}
+
+// checkNameFirst returns an error if the cron line is in the place of the name, as in a crontab.
+func checkNameFirst(want *api.NewSchedule, c *call.Call) error {
+	if _, err := cron.Parse(want.Name, "", cron.Cronie); want.Event != "" || err != nil {
+		return nil
+	}
+	name, command := "NAME", append([]string{want.Cron}, c.Words...)
+	if len(c.Rest) > 0 {
+		name, command = want.Cron, c.Rest
+	}
+	return call.Usagef("a schedule has a name, which stands before its cron line").
+		WithHint("%s -- %s", render.CommandLine([]string{"hb", "schedule", "add", name, want.Name}), render.AsCommand(command))
+}
+
+// checkCronQuoted returns an error if the fields of the cron line are separate arguments. The shell
+// may have expanded a * to file names.
+func checkCronQuoted(want *api.NewSchedule, c *call.Call) error {
+	_, line := cron.CutZone(want.Cron)
+	if want.Event != "" || len(c.Words) == 0 || len(strings.Fields(line)) != 1 || line[0] == '@' {
+		return nil
+	}
+	fault := call.Usagef("the cron line is not in quotes: %s", want.Cron)
+	words := append([]string{want.Cron}, c.Words...)
+	if len(words) >= 5 {
+		whole := strings.Join(words[:5], " ")
+		if _, err := cron.Parse(whole, "", cron.Cronie); err == nil {
+			command := append(words[5:], c.Rest...)
+			return fault.WithHint("%s", render.CommandLine([]string{"hb", "schedule", "add", want.Name, whole})+" -- "+render.CommandLine(command))
+		}
+	}
+	return fault.WithHint("hb schedule add %s '*/5 * * * *' -- CMD", want.Name)
+}
+
+// scheduleHint shows where the command of a schedule stands.
+func scheduleHint(want *api.NewSchedule, command []string) string {
+	when := []string{want.Name, want.Cron}
+	if want.Event != "" {
+		when = []string{want.Name, "--event", want.Event}
+	}
+	return fmt.Sprintf("put the command after --: hb schedule add %s -- %s", render.CommandLine(when), render.AsCommand(command))
+}
+
+// withSchedules makes an action that works on the cluster's schedules.
+func withSchedules(run func(*call.Call, *schedule.Command) error) func(*call.Call) error {
+	return func(c *call.Call) error {
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		return run(c, &schedule.Command{
+			Console: c.Console(), Client: cl, Deadline: c.RequestContext, Flags: scheduleAddCommand().Flags,
+			Upload: func(job *client.Job) error { return upload(c, cl, job, false) },
+			Define: func(e *schedule.Entry) (*schedule.Definition, error) { return defineEntry(c.Console(), e) },
+		})
+	}
+}
+
+// withNamedSchedule is withSchedules for a command whose argument names a schedule.
+func withNamedSchedule(run func(*call.Call, *schedule.Command) error) func(*call.Call) error {
+	return func(c *call.Call) error {
+		if len(c.Words) == 0 {
+			return call.Usagef("%s needs the name of a schedule", c.Name()).WithHint("hb schedule list lists them")
+		}
+		return withSchedules(run)(c)
+	}
+}
+
+func runScheduleAdd(c *call.Call) error {
+	d, err := scheduleFromFlags(c)
+	if err != nil {
+		return err
+	}
+	return withSchedules(func(c *call.Call, s *schedule.Command) error {
+		warnOfUnrunnableHook(c, s.Client, d.Spec.OnFailure)
+		warnOfUnknownTags(c, s.Client, d.Spec.Where)
+		return s.Add(d, cmp.Or(reloadHint(c, call.First(c.Words)), "hb tasks defined lists them; "+scheduleHint(d.NewSchedule, c.Words)))
+	})(c)
+}
+
+func runScheduleList(c *call.Call, s *schedule.Command) error { return s.List(c.Bool("toml")) }
+
+func runScheduleShow(c *call.Call, s *schedule.Command) error {
+	return s.Show(c.Words[0], c.Bool("toml"))
+}
+
+func runScheduleRun(c *call.Call, s *schedule.Command) error {
+	made, err := call.Ask(c, func(ctx context.Context) (*api.Submitted, error) { return s.Client.RunSchedule(ctx, c.Words[0]) })
+	if err != nil {
+		return err
+	}
+	return printSubmitted(c, made)
+}
+
+// changeSchedule returns the action of pause, resume or remove.
+func changeSchedule(word string) func(*call.Call, *schedule.Command) error {
+	return func(c *call.Call, s *schedule.Command) error { return s.Change(c.Words[0], word) }
+}
+
+// tomlFlag is on the commands that show schedules.
+func tomlFlag() []cli.Flag {
+	return []cli.Flag{&cli.BoolFlag{Name: "toml", Usage: "print a file for hb schedule apply"}}
+}

@@ -1,0 +1,183 @@
+package tasks
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/commands/tasks/follow"
+	"hb/commands/tasks/taskopt"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// SubmitCommand returns the command hb submit.
+func SubmitCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "submit",
+		Usage:     "run a command on the best member, without waiting for it",
+		UsageText: "hb submit [FLAGS] -- CMD...\nhb submit [FLAGS] --script FILE [-- ARG...]\nhb submit [FLAGS] NAME [-- ARG...]",
+		ArgsUsage: "NAME",
+		Description: `Stores a task in the replicated log, and prints the task's ID once a majority of
+the voters has the task on disk. From then on the cluster takes care of it: the
+member that should finish it first runs it, and if that member fails, another
+one runs it again (unless you give --once). hb logs prints its output, hb tasks
+wait waits for it, and hb run does all this in one command.
+
+--fold, --keep-order, --last-attempt and --no-truncate work only with --wait.
+Without it the task remembers --fetch, and hb fetch ID copies those files later.
+hb help run explains tasks by name, order, resources, --each and files.
+
+If hb refuses the task, the exit code says why: 1 if a task that it must follow
+has failed already; 65 if its --key belongs to a task with other content; 66 for
+an unknown task, name or member; 75 if the cluster has no room for more tasks
+now, or with --no-queue if all members that may run it are down; 77 if no member
+may run it. With --wait the exit codes are those of hb run.
+
+Examples:
+
+    hb submit --key report-$(date +%F) --retries 3 -- df -h /`,
+		Flags: taskopt.Grouped(append(taskopt.WaitingFlags(),
+			&cli.BoolFlag{Name: "wait", Usage: "wait for the task, print its output, and exit with its exit code, like hb run"})),
+		Action: call.Action(1, func(c *call.Call) error { return runSubmit(c, c.Bool("wait")) }),
+	}
+}
+
+func runSubmit(c *call.Call, wait bool) (err error) {
+	o := &taskopt.Options{Command: c.Rest, CommandName: c.Name(), Reader: c.App.Reader, Wait: wait}
+	if o.Given, err = taskopt.ReadFlags(c, o.Fields()); err != nil {
+		return err
+	}
+	if len(c.Words) > 0 {
+		o.Defined = c.Words[0]
+	}
+	job, err := o.Job(c.Console())
+	if err != nil {
+		return err
+	}
+	if o.Each != "" && len(job.Lines) == 0 { // not an error: ls may find nothing
+		c.Console().Notef("hb: the input has no lines, so there is nothing to run")
+		return nil
+	}
+	if err := resolveIDs(c, job.Spec.After, job.Spec.AfterEnded); err != nil {
+		return err
+	}
+	if o.Drain {
+		o.Follow.Turns = &api.Turns{Spec: job.Spec, Reboot: o.Reboot, Check: strings.Fields(o.Check)}
+		c.WarnOfQuotes("check", o.Follow.Turns.Check)
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	defer func() { hintAtUndefined(c, cl, o, err) }()
+	warnOfUnrunnableHook(c, cl, o.OnFailure)
+	warnOfUnknownTags(c, cl, o.Where)
+	if o.Wait || o.DryRun {
+		o.ReportStart(c.Console())
+	}
+	if o.DryRun {
+		printFilled(c, job)
+		return dryRun(c, cl, job.Spec, o.Follow.Turns)
+	}
+	if o.Explain {
+		if err := explain(c, cl, job.Spec, o.Follow.Turns); err != nil {
+			return err
+		}
+	}
+	if err := checkFailureLine(c, cl, o.OnFailure); err != nil {
+		return err
+	}
+	if err := upload(c, cl, job, o.Wait); err != nil {
+		return err
+	}
+	defer warnOfUnreadInput(c, o) // by then a slow writer has written
+	id := api.MintTask().String()
+	job.Spec.Task = &id
+	if !o.Drain {
+		if job.Spec.Fetch = job.FetchPlan(); job.Spec.Fetch != nil {
+			job.Spec.Fetch.Waited = o.Wait
+		}
+	}
+	switch {
+	case !o.Wait && len(o.Fetch) > 0:
+		warnOfUnstoredPlan(c, cl, job)
+		fallthrough
+	case !o.Wait:
+		return submitOnly(c, cl, job.Spec, o)
+	case len(o.Fetch) == 0:
+		return runJob(c, cl, job, o.Follow)
+	}
+	fetcher := newRunFetcher(c.Console(), cl, job)
+	o.Follow.Fetcher = fetcher
+	return fetcher.after(c, runJob(c, cl, job, o.Follow))
+}
+
+// submitOnly submits a task, and prints its ID.
+func submitOnly(c *call.Call, cl *client.Client, spec api.Spec, o *taskopt.Options) error {
+	block := o.Follow.Block
+	limit, err := c.Timeout(call.RequestTimeout)
+	if block {
+		limit = 0
+	} else if err != nil {
+		return err
+	}
+	ctx, cancel := c.WithTimeout(limit)
+	defer cancel()
+	made, err := follow.Submit(ctx, c.Console(), cl, spec, block)
+	if err != nil {
+		return err
+	}
+	if spec.At != nil && made.Task != *spec.Task {
+		reportExistingStart(ctx, c, cl, made.Task)
+	} else {
+		o.ReportStart(c.Console())
+	}
+	if c.IsSet("timeout") && o.TimeLimit == 0 && !block && !c.IsJSON() {
+		c.Console().Tipf("hb: --timeout limits only how long hb waits for the node; --time-limit limits how long the task runs")
+	}
+	return printSubmitted(c, made)
+}
+
+// checkFailureLine refuses a command line for --on-failure while the cluster has members
+// that would take it for the name of one program.
+func checkFailureLine(c *call.Call, cl *client.Client, command string) error {
+	if !strings.Contains(command, " ") {
+		return nil
+	}
+	ctx, cancel, err := c.RequestContext()
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	status, err := cl.Status(ctx)
+	if err != nil || status.Features.Cluster >= int(core.FeaturesFailureLine) {
+		return err
+	}
+	return call.Usagef("--on-failure %q: must be one program or a task's name, while there are members of an older hb (%s)",
+		command, strings.Join(status.Features.HeldBackBy, ", ")).WithHint("put the command line into a script, and name that")
+}
+
+// printSubmitted prints the ID of a task that was just submitted.
+func printSubmitted(c *call.Call, made *api.Submitted) error {
+	if made.AtRisk != "" {
+		c.Warn("the task's files have too few copies: "+made.AtRisk, "hb makes more when members are up and have room; until then the loss of a disk can fail the task")
+	}
+	if c.IsJSON() {
+		return render.JSON(c.Stdout, made)
+	}
+	_, err := fmt.Fprintln(c.Stdout, made.Task)
+	return err
+}
+
+// reportExistingStart prints the start time of the existing task that had the same --key.
+func reportExistingStart(ctx context.Context, c *call.Call, cl *client.Client, id string) {
+	if first, err := cl.Task(ctx, id); err == nil && first.At != nil && !c.Quiet {
+		fmt.Fprintf(c.Stderr, "hb: this is task %s, which had the same --key and starts at %s\n", id, first.At.Local().Format(render.TimeLayout))
+	}
+}

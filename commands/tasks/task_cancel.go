@@ -1,0 +1,120 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"hb/commands/call"
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// cancelsAtOnce is how many cancellations are under way at a time, so that they share entries of
+// the log.
+const cancelsAtOnce = 32
+
+// cancelByUser cancels the open tasks of a user, and prints those that it has cancelled.
+func cancelByUser(c *call.Call, user string) error {
+	if user == "" || len(c.Words) > 0 {
+		return call.Usagef("hb tasks cancel takes either IDs or --by with the name of a user")
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	open, err := openTasksOf(c, cl, user)
+	if err != nil {
+		return err
+	}
+	if len(open) == 0 && !c.Quiet {
+		fmt.Fprintf(c.Stderr, "hb: %s has no open tasks\n", render.Safe(user))
+	}
+	slices.Reverse(open) // the newest first, or each would start as the one before it ends
+	for batch := range slices.Chunk(open, cancelsAtOnce) {
+		if err := cancelBatch(c, cl, batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openTasksOf returns the IDs of a user's tasks that have not ended, oldest first.
+func openTasksOf(c *call.Call, cl *client.Client, user string) (ids []string, err error) {
+	q := client.TaskQuery{By: user, Status: []string{api.Held, api.Queued, api.Assigned, api.Running}}
+	for {
+		page, err := call.Ask(c, func(ctx context.Context) (*api.Tasks, error) { return cl.TaskPage(ctx, q) })
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range page.Tasks {
+			ids = append(ids, t.ID)
+		}
+		if page.Next == nil {
+			return ids, nil
+		}
+		q.After = *page.Next
+	}
+}
+
+// cancelBatch cancels tasks concurrently. One that has ended meanwhile is no error.
+func cancelBatch(c *call.Call, cl *client.Client, ids []string) error {
+	ctx, done, err := c.RequestContext()
+	if err != nil {
+		return err
+	}
+	defer done()
+	tasks, errs := make([]*api.Task, len(ids)), make([]error, len(ids))
+	var all sync.WaitGroup
+	for i, id := range ids {
+		all.Go(func() { tasks[i], errs[i] = cl.Cancel(ctx, id) })
+	}
+	all.Wait()
+	var failed error
+	for i, err := range errs {
+		var fault *core.Fault
+		switch {
+		case errors.As(err, &fault) && (fault.Code == core.CodeNo || fault.Code == core.CodeUnheard):
+			continue
+		case err == nil && c.IsJSON():
+			err = render.JSON(c.Stdout, tasks[i])
+		case err == nil:
+			_, err = fmt.Fprintln(c.Stdout, tasks[i].ID)
+		}
+		if err != nil {
+			failed = err
+		}
+	}
+	return failed
+}
+
+// runTaskCancel cancels each task, and continues after an error.
+func runTaskCancel(c *call.Call) error {
+	if c.IsSet("by") {
+		return cancelByUser(c, c.String("by"))
+	}
+	var failed error
+	if len(c.Words) == 0 {
+		_, failed = taskArg(c)
+	}
+	for i, word := range c.Words {
+		id, err := resolveID(c, word)
+		if err == nil {
+			err = showTask(c, id, func(ctx context.Context, cl *client.Client, id string) (*api.Task, error) {
+				return cl.Cancel(ctx, id)
+			})
+		}
+		if err == nil {
+			continue
+		}
+		if failed = err; i < len(c.Words)-1 {
+			console.Report(c.Stderr, err, c.Quiet)
+		}
+	}
+	return failed
+}

@@ -1,0 +1,71 @@
+package tasks
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core/text/hostlist"
+)
+
+// definedCommand is a subcommand of tasks.
+func definedCommand() *cli.Command {
+	return &cli.Command{
+		Name: "defined", Usage: "list the tasks that can be run by name, and where", Action: call.PlainAction(0, runTaskDefined),
+		Description: `Lists the tasks that members define in hb.toml under [tasks.NAME]; hb run NAME
+runs one. If members define a name differently, each definition has its own
+line, with its digest and its members. On stderr hb names the members that run
+any command (allow_exec), and the tasks that a member defines but cannot run,
+with the reason: usually their user does not exist there.
+
+Examples:
+
+    hb tasks defined`,
+	}
+}
+
+func runTaskDefined(c *call.Call) error {
+	ctx, cl, done, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer done()
+	list, err := cl.Defined(ctx)
+	if err != nil {
+		return err
+	}
+	t := &render.Table{Header: []string{"NAME", "ARGS", "ONCE", "DIGEST", "MEMBERS"}, Shrink: []int{4}, Drop: []int{2, 1}}
+	var records []any
+	for _, d := range list.Tasks {
+		digest := d.Digest
+		if d.Differs {
+			digest += " differs"
+		}
+		members := strings.Join(d.Members, " ")
+		if c.Console().Crowded(len(d.Members)) {
+			members = fmt.Sprintf("%d: %s", len(d.Members), hostlist.Fold(d.Members))
+		}
+		t.Rows = append(t.Rows, []string{d.Name, yesOrNo(d.Args), yesOrNo(d.Once), digest, members})
+		records = append(records, render.Record("hb.definition/1", d))
+	}
+	if err := c.Print(list, records, t); err != nil || c.Format != "table" || c.Quiet {
+		return err
+	}
+	if len(list.Free) > 0 {
+		fmt.Fprintf(c.Stderr, "any command: %s\n", render.Safe(strings.Join(list.Free, " ")))
+	}
+	for _, u := range list.Unable {
+		fmt.Fprintln(c.Stderr, render.Safe(u.Text()))
+	}
+	return nil
+}
+
+func yesOrNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}

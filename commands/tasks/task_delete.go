@@ -1,0 +1,42 @@
+package tasks
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+)
+
+func deleteCommand() *cli.Command {
+	return &cli.Command{
+		Name: "delete", Usage: "delete an ended task with its output and files", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskDelete),
+		Description: `Lets a task that has ended expire now. Every member deletes its record, its
+output and the files that it left. The files that were sent with it go a day
+later, unless another task has them too. Its --key stays taken for its usual
+time. Only the submitter or an administrator may delete a task.
+
+A member that is down deletes its part when it is back. If it stays away so
+long that it needs a snapshot, it keeps that part until the usual expiry.
+
+Examples:
+
+    hb tasks delete $id`,
+	}
+}
+
+func runTaskDelete(c *call.Call) error {
+	id, err := taskArg(c)
+	if err != nil {
+		return err
+	}
+	ctx, cl, done, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer done()
+	task, err := cl.DeleteTask(ctx, id)
+	if err != nil || !c.IsJSON() {
+		return err
+	}
+	return render.JSON(c.Stdout, task)
+}

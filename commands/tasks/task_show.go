@@ -1,0 +1,267 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/commands/tasks/follow"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/tasks/runnerd"
+)
+
+func runTaskShow(c *call.Call) error {
+	id, err := taskArg(c)
+	if err != nil {
+		return err
+	}
+	return showTask(c, id, func(ctx context.Context, cl *client.Client, id string) (*api.Task, error) {
+		return cl.Task(ctx, id)
+	})
+}
+
+// showTask asks for a task and shows it.
+func showTask(c *call.Call, id string, ask func(context.Context, *client.Client, string) (*api.Task, error)) error {
+	ctx, cl, done, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer done()
+	task, err := ask(ctx, cl, id)
+	if err != nil {
+		return err
+	}
+	switch {
+	case c.IsJSON():
+		return render.JSON(c.Stdout, task)
+	case c.Format == "plain":
+		return (&render.Table{Rows: [][]string{{task.ID, task.Name, task.Status, render.Text(task.Reason),
+			strconv.Itoa(len(task.Attempts)), render.Number(task.Exit), render.Command(task.Name, task.Argv, task.Args)}}}).Plain(c.Stdout)
+	}
+	if e := cl.WaitingElement(ctx, task); task.Waiting == nil && e != nil {
+		task.Waiting, task.WaitingCause = e.Waiting, e.WaitingCause
+	}
+	return printTask(c, task)
+}
+
+// printTask prints a task's properties, its attempts and the tail of its output.
+func printTask(c *call.Call, t *api.Task) error {
+	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", render.Command(t.Name, t.Argv, t.Args)}, {"status", t.Status}}
+	add := func(name, value string) {
+		if value != "" {
+			facts = append(facts, [2]string{name, value})
+		}
+	}
+	add("item", render.Text(t.Item))
+	if t.ItemLost != nil {
+		add("item", "unknown: "+*t.ItemLost)
+	}
+	add("reason", render.Text(t.Reason))
+	add("waiting", render.LocalTimes(render.Text(t.Waiting), time.Local))
+	add("after", strings.Join(t.After, " "))
+	add("after end", strings.Join(t.AfterEnded, " "))
+	add("at", c.FormatTime(t.At))
+	add("led to by", strings.Join(t.Chain, ", "))
+	add("exit", render.Number(t.Exit))
+	add("key", render.Text(t.Key))
+	add("on", render.Text(t.On))
+	add("where", strings.Join(t.Where, " "))
+	if t.Once {
+		add("once", "yes")
+	}
+	if t.Retries > 0 {
+		add("retries", strconv.Itoa(int(t.Retries)))
+	}
+	if t.Priority != "normal" {
+		add("priority", t.Priority)
+	}
+	if t.Weight != nil {
+		add("weight", fmt.Sprintf("%gs", *t.Weight))
+	}
+	if t.Keep != nil {
+		add("keep", fmt.Sprintf("%gs", *t.Keep))
+	}
+	add("prefer", render.Text(t.Prefer))
+	add("exclusive", render.Text(t.Exclusive))
+	add("needs", strings.Join(t.Need, " "))
+	add("at most", strings.Join(t.AtMost, " "))
+	add("on failure", render.Text(t.OnFailure))
+	if t.TimeLimit != nil {
+		add("time limit", fmt.Sprintf("%gs", *t.TimeLimit))
+	}
+	add("environment", strings.Join(t.Env, " "))
+	add("directory", render.Text(t.Cwd))
+	add("files", render.BlobSize(t.Files))
+	add("input", render.BlobSize(t.Input))
+	add("index", t.Index)
+	add("submitted", c.FormatTime(t.Submitted))
+	add("by", render.Text(t.By))
+	add("ended", c.FormatTime(t.Ended))
+	if n := len(t.Attempts); n > 0 {
+		add("chosen as", render.Text(t.Attempts[n-1].Why))
+	}
+	if t.Result != nil {
+		add("error", render.Text(t.Result.Error))
+		if len(t.Elements) == 0 { // each element has its own
+			add("cpu", fmt.Sprintf("%.3fs", t.Result.CPU))
+			add("memory", formatMemory(t.Result))
+		}
+		if n := t.Result.EndedChildren; n > 0 {
+			add("left running", render.Processes(int(n))+", which ended with it")
+		}
+		if len(t.Result.Unlimited) > 0 {
+			add("no limits", runnerd.NoLimits(t.Result.Unlimited))
+		}
+	}
+	errs := []error{render.Pairs(c.Stdout, facts, c.Width(), c.Color()), printAttempts(c, t), printElements(c, t), printCandidates(c, t)}
+	if t.Result != nil {
+		errs = append(errs, printTail(c, t.ID, "stdout", t.Result.StdoutTail), printTail(c, t.ID, "stderr", t.Result.StderrTail))
+	}
+	return errors.Join(errs...)
+}
+
+// formatMemory formats a task's peak resident memory.
+func formatMemory(r *api.Result) string {
+	if r.MaxRSS == nil {
+		return "-"
+	}
+	return fmt.Sprintf("%.1f MiB", float64(*r.MaxRSS)/(1<<20))
+}
+
+func printAttempts(c *call.Call, t *api.Task) error {
+	if len(t.Attempts) == 0 {
+		return nil
+	}
+	table := &render.Table{Header: []string{"TRY", "NODE", "STARTED", "ENDED", "EXIT", "SIGNAL", "OUTCOME", "FENCE"}, Shrink: []int{1}, Drop: []int{2, 7, 3}}
+	for _, a := range t.Attempts {
+		table.Rows = append(table.Rows, []string{
+			strconv.Itoa(int(a.N)), a.Node, c.FormatTime(a.Started), c.FormatTime(a.Ended),
+			render.Number(a.Exit), render.Number(a.Signal), render.Text(a.Outcome), a.Fence,
+		})
+	}
+	if _, err := fmt.Fprintln(c.Stdout); err != nil {
+		return err
+	}
+	return table.Write(c.Stdout, c.Width(), c.Color())
+}
+
+// printCandidates prints the members that could run a waiting task.
+func printCandidates(c *call.Call, t *api.Task) error {
+	if len(t.Candidates) == 0 {
+		return nil
+	}
+	if _, err := fmt.Fprintln(c.Stdout); err != nil {
+		return err
+	}
+	few, rest := bestCandidates(c, &api.Explanation{Candidates: t.Candidates})
+	if err := candidateTable(few).Write(c.Stdout, c.Width(), c.Color()); err != nil {
+		return err
+	}
+	_, err := io.WriteString(c.Stdout, rest)
+	return err
+}
+
+// printElements prints the status of each element, and the members that were not reached.
+func printElements(c *call.Call, t *api.Task) error {
+	table := &render.Table{Header: []string{"ELEMENT", "NODE", "STATUS", "EXIT"}, Shrink: []int{1}, Paint: 3}
+	lines := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Item != nil })
+	steps := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Step != nil })
+	elements := t.Elements
+	switch {
+	case lines:
+		table.Header, table.Shrink = append(table.Header, "ITEM"), []int{4, 1}
+	case steps:
+		table.Header, table.Drop = append(table.Header, "STEP", "STARTED", "ENDED"), []int{6, 5}
+		elements = slices.SortedStableFunc(slices.Values(elements), compareStarts)
+	}
+	well, crowd := 0, c.Console().Crowded(len(t.Elements))
+	for _, e := range elements {
+		if crowd && e.Status == "succeeded" {
+			well++
+			continue
+		}
+		row := []string{strconv.Itoa(int(e.N)), render.Text(e.Node), e.Status, render.Number(e.Exit)}
+		switch {
+		case lines:
+			row = append(row, render.Text(e.Item))
+		case steps:
+			row = append(row, render.Text(e.Step), c.FormatTime(e.Started), c.FormatTime(e.Ended))
+		}
+		table.Rows = append(table.Rows, row)
+	}
+	for _, m := range t.Missing {
+		if c.Format == "table" {
+			m.Why = follow.MissingReason(m.Why)
+		}
+		table.Rows = append(table.Rows, []string{"", m.Node, "not reached: " + m.Why, ""})
+	}
+	if crowd {
+		if _, err := fmt.Fprintf(c.Stdout, "\n%d of %d elements succeeded\n", well, len(t.Elements)); err != nil {
+			return err
+		}
+	}
+	if len(table.Rows) == 0 {
+		return nil
+	}
+	if _, err := fmt.Fprintln(c.Stdout); err != nil {
+		return err
+	}
+	return table.Write(c.Stdout, c.Width(), c.Color())
+}
+
+// compareStarts orders steps by when they started, and puts those last that have not.
+func compareStarts(a, b api.Element) int {
+	switch {
+	case a.Started != nil && b.Started != nil:
+		return a.Started.Compare(*b.Started)
+	case a.Started != nil:
+		return -1
+	case b.Started != nil:
+		return 1
+	}
+	return 0
+}
+
+// shownLines and shownBytes limit how much of each stream hb task show prints.
+const shownLines, shownBytes = 20, 2 << 10
+
+// printTail shows the end of a stream, line by line, each made safe.
+func printTail(c *call.Call, id, name, tail string) error {
+	if tail == "" {
+		return nil
+	}
+	lines, more := lastLines(tail)
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n%s:\n", name)
+	for _, line := range lines {
+		b.WriteString("  " + render.Safe(line) + "\n")
+	}
+	if more {
+		fmt.Fprintf(&b, "  … hb logs %s shows all\n", id)
+	}
+	_, err := fmt.Fprint(c.Stdout, b.String())
+	return err
+}
+
+// lastLines returns the lines of text that are shown, and whether any were cut before them.
+func lastLines(text string) (lines []string, more bool) {
+	if over := len(text) - shownBytes; over > 0 {
+		text, more = strings.ToValidUTF8(text[over:], ""), true
+		if _, whole, is := strings.Cut(text, "\n"); is && whole != "" { // the first may be half of one
+			text = whole
+		}
+	}
+	lines = strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	if over := len(lines) - shownLines; over > 0 {
+		lines, more = lines[over:], true
+	}
+	return lines, more
+}

@@ -1,0 +1,59 @@
+package tasks
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hb/commands/render"
+	"hb/core/api"
+)
+
+func TestAgesAreSaidAsPeopleSayThem(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		-time.Second: "0 s", 59 * time.Second: "59 s", 4 * time.Minute: "4 min", 3 * time.Hour: "3 h", 72 * time.Hour: "3 days",
+	} {
+		if got := render.Duration(d); got != want {
+			t.Errorf("%v is said as %q, not %q", d, got, want)
+		}
+	}
+}
+
+func TestOfALongOutputTheLastLinesAreShown(t *testing.T) {
+	long := ""
+	for i := range 100 {
+		long += fmt.Sprintf("line %d\n", i)
+	}
+	for name, c := range map[string]struct {
+		text        string
+		lines       int
+		first, last string
+		more        bool
+	}{
+		"one":             {"one\n", 1, "one", "one", false},
+		"without its end": {"one\ntwo", 2, "one", "two", false},
+		"a hundred":       {long, shownLines, "line 80", "line 99", true},
+		"wide lines":      {strings.Repeat(strings.Repeat("x", 999)+"\n", 4), 2, strings.Repeat("x", 999), strings.Repeat("x", 999), true},
+		"one wide line":   {strings.Repeat("ü", shownBytes), 1, strings.Repeat("ü", shownBytes/2), strings.Repeat("ü", shownBytes/2), true},
+	} {
+		lines, more := lastLines(c.text)
+		if len(lines) != c.lines || lines[0] != c.first || lines[len(lines)-1] != c.last || more != c.more {
+			t.Errorf("%s: %d lines from %.20q to %.20q, more: %v", name, len(lines), lines[0], lines[len(lines)-1], more)
+		}
+	}
+}
+
+func TestStepsAreShownInTheOrderOfTheirStarts(t *testing.T) {
+	early, late := time.Unix(1, 0), time.Unix(2, 0)
+	steps := []api.Element{{N: 1}, {N: 2, Started: &late}, {N: 3}, {N: 4, Started: &early}}
+	slices.SortStableFunc(steps, compareStarts)
+	var got []uint32
+	for _, e := range steps {
+		got = append(got, e.N)
+	}
+	if want := []uint32{4, 2, 1, 3}; !slices.Equal(got, want) {
+		t.Errorf("the order is %v, not %v", got, want)
+	}
+}

@@ -1,0 +1,272 @@
+package taskopt
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/commands/tasks/follow"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/bundle"
+	"hb/core/client"
+	"hb/core/items"
+	"hb/core/text/hostlist"
+)
+
+// Options describe a task as hb run, hb submit and hb schedule add get it from flags, and
+// hb schedule apply from a file. Each field is the flag of that name.
+type Options struct {
+	// Spec has the fields that need no conversion.
+	api.Spec
+
+	TimeLimit, Keep, In    time.Duration
+	Array, MaxFailures, At string
+	Need, AtMost           []string
+	Script, Each, Label    string // Label is --name
+	Send, Fetch, Exclude   []string
+	Stdin, Null            bool
+	Drain, Reboot          bool
+	Check                  string
+	Follow                 follow.Options
+	Wait, DryRun, Explain  bool
+
+	Defined string   // the argument in front of "--": a task of hb.toml
+	Command []string // the words after "--"
+
+	CommandName string // like "hb run", for hints
+	start       string // the time of --at or --in, for people
+	Schedule    bool
+	Reader      io.Reader
+	Given       map[string]bool
+}
+
+// Fields returns a pointer to the field of each flag.
+func (o *Options) Fields() map[string]any {
+	return map[string]any{
+		"on": &o.On, "where": &o.Where, "once": &o.Once, "retries": &o.Retries, "time-limit": &o.TimeLimit, "key": &o.Key,
+		"env": &o.Env, "cwd": &o.Cwd, "priority": &o.Priority, "weight": &o.Weight, "exclusive": &o.Exclusive,
+		"prefer": &o.Prefer, "keep": &o.Keep, "no-queue": &o.NoQueue, "no-truncate": &o.NoTruncate, "on-failure": &o.OnFailure,
+		"all": &o.All, "array": &o.Array, "parallel": &o.Parallel, "max-failures": &o.MaxFailures, "skip-down": &o.SkipDown,
+		"rerun": &o.Rerun, "drain": &o.Drain, "reboot": &o.Reboot, "check": &o.Check, "each": &o.Each, "null": &o.Null,
+		"after": &o.After, "after-ended": &o.AfterEnded, "at": &o.At, "in": &o.In, "need": &o.Need, "at-most": &o.AtMost,
+		"send": &o.Send, "fetch": &o.Fetch, "exclude": &o.Exclude, "stdin": &o.Stdin, "script": &o.Script, "name": &o.Label,
+		"wait": &o.Wait, "dry-run": &o.DryRun, "explain": &o.Explain, "block": &o.Follow.Block, "fold": &o.Follow.Fold,
+		"keep-order": &o.Follow.KeepOrder, "last-attempt": &o.Follow.LastAttempt,
+	}
+}
+
+// maxCount bounds --retries and --parallel, so that they fit their fields.
+const maxCount = 1 << 20
+
+// SetField stores the value of a flag, which cmdline.CheckValue has accepted. A list grows.
+func SetField(field any, value string) (err error) {
+	switch f := field.(type) {
+	case *string:
+		*f = value
+	case *[]string:
+		*f = append(*f, value)
+	case *bool:
+		*f, err = strconv.ParseBool(value)
+	case *time.Duration:
+		*f, err = core.ParseDuration(value)
+	case *float64:
+		*f, err = strconv.ParseFloat(value, 64)
+	case *uint32:
+		var n uint64
+		n, err = strconv.ParseUint(value, 10, 64)
+		*f = uint32(min(n, maxCount))
+	default:
+		err = fmt.Errorf("a flag has no field for its value %q", value)
+	}
+	return err
+}
+
+// ReadFlags stores the flags of the call in their fields, and returns the names of those that
+// were given. A flag without a field is an error, so that none can be ignored.
+func ReadFlags(c *call.Call, fields map[string]any) (given map[string]bool, err error) {
+	given = map[string]bool{}
+	for _, flag := range c.Command.Flags {
+		name := flag.Names()[0]
+		if !c.IsSet(name) {
+			continue
+		}
+		given[name] = true
+		values := c.StringSlice(name)
+		if _, list := flag.(*cli.StringSliceFlag); !list {
+			values = []string{c.String(name)}
+		}
+		for _, value := range values {
+			if err := SetField(fields[name], value); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return given, nil
+}
+
+// Job checks the options, and reads the local files and input that they name. A job with an
+// empty list of lines is returned unprepared.
+func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
+	job := &client.Job{Spec: o.Spec, Script: o.Script, OwnDirectory: len(o.Send)+len(o.Fetch) > 0}
+	spec := &job.Spec
+	spec.TimeLimit, spec.Keep = o.TimeLimit.Seconds(), o.Keep.Seconds()
+	if err := cmp.Or(o.readElements(spec), o.readNeeds(spec), o.readOrder(spec)); err != nil {
+		return nil, err
+	}
+	if spec.At, err = o.startTime(time.Now()); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(o.readFiles(job), o.readCommand(job)); err != nil {
+		return nil, err
+	}
+	if o.Each != "" {
+		if err := o.addLines(c, job); err != nil || len(job.Lines) == 0 {
+			return job, err
+		}
+	}
+	if err := job.Prepare(); err != nil {
+		return job, err
+	}
+	for _, files := range append([][]client.File{job.Send}, job.LineFiles...) {
+		if warning := bundle.SlashWarning(files); warning != "" {
+			c.Notef("hb: %s", render.Safe(warning))
+			break
+		}
+	}
+	return job, nil
+}
+
+// readOrder splits the lists of tasks that spec waits for.
+func (o *Options) readOrder(spec *api.Spec) error {
+	spec.After, spec.AfterEnded = call.SplitLists(o.After), call.SplitLists(o.AfterEnded)
+	switch {
+	case o.Given["after"] && len(spec.After) == 0:
+		return call.Usagef("--after has no ID").WithHint("leave the flag out, or name a task")
+	case o.Given["after-ended"] && len(spec.AfterEnded) == 0:
+		return call.Usagef("--after-ended has no ID").WithHint("leave the flag out, or name a task")
+	}
+	return nil
+}
+
+// readFiles parses --send and --fetch.
+func (o *Options) readFiles(job *client.Job) (err error) {
+	for _, word := range o.Send {
+		if o.Each != "" && items.Marked(word) {
+			continue // addLines finds a file for each line
+		}
+		file, err := parseSend(word)
+		if err != nil {
+			return err
+		}
+		job.Send = append(job.Send, file)
+	}
+	if len(o.Exclude) > 0 && !job.OwnDirectory {
+		return call.Usagef("--exclude is for --send and --fetch")
+	}
+	job.Fetch, err = ParsePlan(o.Fetch, o.Exclude)
+	return err
+}
+
+// readCommand sets what the job runs, and its input.
+func (o *Options) readCommand(job *client.Job) error {
+	spec := &job.Spec
+	switch {
+	case spec.Cwd != "" && !filepath.IsAbs(spec.Cwd):
+		return call.Usagef("--cwd %s: must be an absolute path on the member that runs the task", spec.Cwd)
+	case spec.Cwd != "" && job.OwnDirectory:
+		return call.Usagef("--cwd %s: a task with --send or --fetch runs in a directory of its own", spec.Cwd)
+	case spec.Once && spec.Retries > 0:
+		return call.Usagef("--once and --retries contradict each other")
+	case (spec.On != "" || spec.All) && spec.Retries > 0 && !spec.Rerun:
+		return call.Usagef("--on and --all imply --once, which --retries contradicts").WithHint("--rerun lifts that")
+	case o.Script == "-" && o.Stdin:
+		return call.Usagef("--stdin is for the task, and --script - takes the same input")
+	case o.Script != "" && o.Defined != "":
+		return call.Usagef("--script and a NAME exclude each other: %q", o.Defined).WithHint("put the arguments of the script after --: --script %s -- %s", render.CommandLine([]string{o.Script}), render.CommandLine(append([]string{o.Defined}, o.Command...)))
+	case o.Defined == "" && o.Script == "" && len(o.Command) == 0 && !o.Reboot:
+		return call.Usagef("nothing to run").WithHint("put the command after --: %s -- CMD...", o.CommandName)
+	case o.Label != "" && (o.Defined != "" || o.Script == "" && len(o.Command) == 0):
+		return call.Usagef("--name is for a command or a script: a task that hb.toml defines has its name")
+	case o.Defined != "":
+		spec.Name, spec.Args = o.Defined, o.Command
+	default:
+		spec.Name, job.Argv = o.Label, o.Command
+	}
+	if o.Script == "-" {
+		job.Script = "/dev/stdin"
+	}
+	if o.Stdin {
+		job.Stdin = o.Reader
+	}
+	return nil
+}
+
+// checkEach refuses flags that make no sense with --each, or without it.
+func (o *Options) checkEach() error {
+	switch {
+	case o.Each == "" && (o.Null || o.Follow.KeepOrder):
+		return call.Usagef("--null and --keep-order are for --each")
+	case o.Each == "":
+	case o.All || o.Array != "":
+		return call.Usagef("--each, --all and --array exclude each other")
+	case o.Each == "-" && (o.Stdin || o.Script == "-"):
+		return call.Usagef("--each - reads the standard input, which --stdin and --script - would also read").WithHint("write the lines to a file, and give its name to --each")
+	case o.Follow.Fold:
+		return call.Usagef("--fold is for --all and --array")
+	}
+	return nil
+}
+
+// readElements checks the flags of tasks with elements, and those that need a wait.
+func (o *Options) readElements(spec *api.Spec) (err error) {
+	if spec.Array, err = parseArray(o.Array); err != nil {
+		return err
+	}
+	if spec.MaxFailures, err = parseMaxFailures(o.MaxFailures); err != nil {
+		return err
+	}
+	if err := o.checkEach(); err != nil {
+		return err
+	}
+	listed := hostlist.IsList(spec.On) || o.Drain && spec.On != "" && spec.On != "@leader" && !spec.All
+	if _, err := hostlist.Expand(spec.On); listed && err != nil {
+		return call.Usagef("--on %s: %v", spec.On, err)
+	}
+	if listed && (o.Each != "" || spec.Array > 0 || o.Schedule) {
+		return call.Usagef("--on %s: a list is not for --each, --array or a schedule", spec.On).WithHint("tag those members with hb tag, and use --where")
+	}
+	spec.All = spec.All || listed
+	many := spec.All || spec.Array > 0 || o.Each != ""
+	switch {
+	case spec.All && spec.Array > 0, spec.All && spec.On != "" && !listed:
+		return call.Usagef("--all, --array and --on: --all goes with neither")
+	case !many && (o.Given["parallel"] || o.Given["max-failures"]):
+		return call.Usagef("--parallel and --max-failures are for --each, --all and --array")
+	case !spec.All && (spec.SkipDown || o.Drain):
+		return call.Usagef("--skip-down and --drain are for --all")
+	case spec.Rerun && spec.Once:
+		return call.Usagef("--rerun and --once contradict each other")
+	case o.Follow.Fold && (!many || !o.Wait):
+		return call.Usagef("--fold is for hb run with --all or --array")
+	case o.Follow.LastAttempt && !o.Wait:
+		return call.Usagef("--last-attempt is for hb run, and --wait")
+	case o.NoTruncate && !o.Wait:
+		return call.Usagef("--no-truncate is for hb run, and --wait: nobody else reads what the task prints meanwhile")
+	case o.Given["fetch"] && o.Drain:
+		return call.Usagef("--fetch does not work with --drain").WithHint("hb fetch gets it later, if the task has a directory of its own, as --send gives it one")
+	case o.Drain && !o.Wait:
+		return call.Usagef("--drain is for hb run")
+	case (o.Given["check"] || o.Reboot) && !o.Drain:
+		return call.Usagef("--check and --reboot are for --drain")
+	}
+	return nil
+}

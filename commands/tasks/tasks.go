@@ -1,0 +1,246 @@
+package tasks
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// ListCommand returns the command hb tasks.
+func ListCommand() *cli.Command {
+	list := listFlags()
+	return &cli.Command{
+		Name:    "tasks",
+		Aliases: []string{"task"},
+		Usage:   "list, inspect and cancel tasks",
+		Description: listHelp + `
+
+hb tasks is the same as hb tasks list; hb task works too. Where a subcommand
+takes an ID, six or more of its first characters do, if no other ID has them.
+
+Examples:
+
+    hb tasks --status running --node web1`,
+		Flags:  list,
+		Action: call.PlainAction(0, runTaskList),
+		Subcommands: []*cli.Command{
+			{Name: "list", Usage: "list the tasks, oldest first", Description: listHelp + `
+
+Examples:
+
+    hb tasks list --status failed --since 1d`, Flags: listFlags(), Action: call.PlainAction(0, runTaskList)},
+			{Name: "show", Usage: "show a task: its command, members, attempts and result", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskShow),
+				Description: `Shows everything that the cluster knows about a task, confirmed by a majority:
+its command, why it waits, which members ran it, and its result. It exits 66 if
+no member knows the ID.
+
+Examples:
+
+    hb tasks show $id`},
+			LogsCommand(),
+			{Name: "wait", Usage: "wait for tasks, and exit with their exit code", ArgsUsage: "ID...", Action: call.PlainAction(-1, runTaskWait),
+				Description: `Waits until the task has ended, and exits with the same code as hb run would. It
+exits 125 if hb does not know the result, or if --timeout ends first. While the
+cluster has no leader, it waits for one. ^C ends the waiting, never the task.
+Of several tasks it waits for all, and exits with the code of the first that did
+not succeed.
+
+Examples:
+
+    hb tasks wait $id`},
+			{Name: "cancel", Usage: "cancel tasks", ArgsUsage: "ID... | --by USER", Action: call.PlainAction(-1, runTaskCancel),
+				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "all open tasks that `USER`, or USER@MEMBER, submitted, and those of USER that another retried or started"}},
+				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
+running task and its child processes get SIGTERM, and SIGKILL if they have not
+ended after five seconds; hb tasks wait waits for that. If a task has already
+ended in another way, hb exits 1.
+
+--by cancels every task of a user that has not ended, and prints their IDs. The
+user's schedules go on: hb schedule pause stops those.
+
+Examples:
+
+    hb tasks cancel $id
+    hb tasks cancel --by alice`},
+			definedCommand(),
+			deleteCommand(),
+			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskRetry),
+				Flags: []cli.Flag{
+					&cli.BoolFlag{Name: "failed", Usage: "only the elements that did not succeed, and the members where it failed or that it did not reach"},
+					&cli.StringFlag{Name: "only", Usage: "only the elements ID.N whose N is in `LIST`, like 3,7-9, whatever their result; with --failed, those too"},
+				},
+				Description: retryHelp + `
+
+Examples:
+
+    hb tasks retry $id`},
+		},
+	}
+}
+
+const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is one of:
+
+    queued       waits for a member with a free slot
+    held         waits for other tasks (--after), or for the time that the column
+                 NODE shows
+    assigned     the leader has assigned it to a member
+    running      the member has started it and told the leader, which takes up to
+                 a second, and longer without a leader
+    cancelling, succeeded, failed, timed-out, cancelled
+    unknown      its member failed, and hb may not run it again (--once)
+
+A task with several elements (--all, --array, --each) is running until all have
+ended.
+
+If a schedule has submitted some of the tasks, a column SCHEDULE names it; -o plain
+has no such column.
+
+` + call.TimeHelp
+
+func listFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "status", Usage: "only tasks of this `STATUS`; may be repeated, or a list"},
+		&cli.StringFlag{Name: "name", Usage: "only tasks called `NAME`"},
+		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`"},
+		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted or owns, on any member, or USER@MEMBER on that one; also prints who it was"},
+		&cli.StringFlag{Name: "schedule", Usage: "only tasks that the schedule `NAME` submitted"},
+		&cli.StringFlag{Name: "since", Usage: "only tasks submitted at `TIME` or later"},
+		&cli.StringFlag{Name: "until", Usage: "only tasks submitted before `TIME`"},
+		&cli.IntFlag{Name: "limit", Usage: "only the `N` newest of them"},
+	}
+}
+
+// TaskStatuses lists the values of hb tasks --status.
+func TaskStatuses() []string {
+	return []string{"queued", "held", "assigned", "running", "cancelling", "succeeded", "failed", "timed-out", "cancelled", "unknown"}
+}
+
+func runTaskList(c *call.Call) error {
+	err := call.CheckChoice(c, "status", TaskStatuses()...)
+	if err != nil {
+		return err
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	q := client.TaskQuery{Status: c.List("status"), Name: c.String("name"), Node: c.String("node"), By: c.String("by"), Newest: c.Int("limit")}
+	if c.IsSet("limit") && q.Newest < 1 {
+		return call.Usagef("--limit %d: must be 1 or more", q.Newest)
+	}
+	span, err := c.SelectedSpan(c.String("since"))
+	q.Since, q.Until, q.Schedule = span.Since, span.Until, c.String("schedule")
+	if err != nil {
+		return err
+	}
+	whole := &api.Tasks{Schema: "hb.tasks/1", Tasks: []api.TaskRow{}}
+	for more := true; more; {
+		page, err := taskPage(c, cl, q)
+		if err != nil {
+			return err
+		}
+		if page.Incomplete && !whole.Incomplete {
+			whole.Incomplete = true
+			c.Console().Notef("hb: older tasks may be missing: this node is still fetching their records from other members")
+		}
+		if page.Lacks != "" && whole.Lacks == "" {
+			whole.Lacks = page.Lacks
+			c.Console().Notef("hb: older tasks may be missing: %s", render.Safe(page.Lacks))
+		}
+		// A node before hb 0.3 ignores --until and --schedule.
+		page.Tasks = slices.DeleteFunc(page.Tasks, func(t api.TaskRow) bool { return !q.Until.IsZero() && t.Submitted != nil && t.Submitted.After(q.Until) })
+		if q.Schedule != "" && slices.ContainsFunc(page.Tasks, func(t api.TaskRow) bool { return t.Schedule == nil }) {
+			return core.Faultf(core.CodeUsage, "the node runs an older hb, which cannot list the tasks of a schedule")
+		}
+		if c.Format == "json" { // one document
+			whole.Tasks = append(whole.Tasks, page.Tasks...)
+		} else if err := printTasks(c, page, q.After != ""); err != nil {
+			return err
+		}
+		if more = page.Next != nil; more {
+			q.After = *page.Next
+		}
+	}
+	if c.Format == "json" {
+		return render.JSON(c.Stdout, whole)
+	}
+	return nil
+}
+
+// taskPage fetches one page of the list, with the timeout of one request.
+func taskPage(c *call.Call, cl *client.Client, q client.TaskQuery) (*api.Tasks, error) {
+	ctx, cancel, err := c.RequestContext()
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	return cl.TaskPage(ctx, q)
+}
+
+// printTasks prints a page of the list. Only the first page has a header.
+func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
+	t := &render.Table{
+		Header: []string{"ID", "NAME", "STATUS", "NODE", "TRY", "SUBMITTED", "ENDED", "EXIT", "COMMAND"},
+		Shrink: []int{1, 3, 8},
+		Drop:   []int{6, 4, 1, 7, 5},
+		Paint:  3,
+		Bare:   goesOn,
+	}
+	by := c.String("by") != ""
+	if by {
+		t.Header = append(t.Header, "BY")
+	}
+	// A list of several pages has the column whatever its first page holds.
+	scheduled := c.Format == "table" && (goesOn || list.Next != nil || slices.ContainsFunc(list.Tasks, func(t api.TaskRow) bool { return t.Schedule != nil }))
+	if scheduled {
+		t.Header, t.Shrink, t.Drop, t.Paint = slices.Insert(t.Header, 2, "SCHEDULE"), []int{1, 2, 4, 9}, []int{7, 5, 1, 8, 9, 6}, 4
+	}
+	labelled := func(t api.TaskRow) bool { return len(t.Argv) > 0 && t.Name != path.Base(t.Argv[0]) }
+	if slices.ContainsFunc(list.Tasks, labelled) { // the name says more than the start of the command
+		t.Drop[slices.Index(t.Drop, 1)] = slices.Index(t.Header, "COMMAND")
+	}
+	when := c.Console().ListTime
+	var records []any
+	for _, task := range list.Tasks {
+		try := ""
+		if task.Attempt != nil {
+			try = strconv.Itoa(int(*task.Attempt))
+		}
+		t.Rows = append(t.Rows, []string{
+			task.ID, task.Name, task.Status, nodeColumn(c, &task), try, when(task.Submitted), when(task.Ended),
+			render.Number(task.Exit), render.Command(task.Name, task.Argv, task.Args),
+		})
+		if by {
+			t.Rows[len(t.Rows)-1] = append(t.Rows[len(t.Rows)-1], render.Text(task.By))
+		}
+		if scheduled {
+			t.Rows[len(t.Rows)-1] = slices.Insert(t.Rows[len(t.Rows)-1], 2, render.Text(task.Schedule))
+		}
+		records = append(records, render.Record("hb.taskrow/1", task))
+	}
+	return c.Print(list, records, t)
+}
+
+// nodeColumn returns the member of a task or, in a table, what a held task waits for.
+func nodeColumn(c *call.Call, t *api.TaskRow) string {
+	before := len(t.After) + len(t.AfterEnded)
+	switch {
+	case t.Status != api.Held || c.Format != "table":
+		return render.Text(t.Node)
+	case t.At != nil && t.At.After(time.Now()):
+		return "until " + c.FormatTime(t.At)
+	case before == 1:
+		return "after " + slices.Concat(t.After, t.AfterEnded)[0]
+	}
+	return fmt.Sprintf("after %d tasks", before)
+}

@@ -1,0 +1,100 @@
+package tasks
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/commands/tasks/taskopt"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// warnOfUnreadInput warns if data waits in a pipe on stdin that the task did not get.
+func warnOfUnreadInput(c *call.Call, o *taskopt.Options) {
+	in, ok := c.App.Reader.(*os.File)
+	if !ok || o.Stdin || o.Each == "-" || o.Script == "-" || !call.IsPipe(in) {
+		return
+	}
+	if waiting, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCINQ); err == nil && waiting > 0 {
+		c.Warn("the task did not get the data on hb's standard input", "--stdin gives it to the task; </dev/null says that it is not meant for it")
+	}
+}
+
+// warnOfUnrunnableHook warns if no member may run an --on-failure command now.
+func warnOfUnrunnableHook(c *call.Call, cl *client.Client, command string) {
+	if command == "" || c.Quiet {
+		return
+	}
+	ctx, cancel, err := c.RequestContext()
+	if err != nil {
+		return // the request that follows reports it
+	}
+	defer cancel()
+	list, err := cl.Defined(ctx)
+	takesArgs := func(d api.Definition) bool { return d.Name == command && d.Args }
+	switch {
+	case err != nil:
+	case list.Has(command) && !slices.ContainsFunc(list.Tasks, takesArgs):
+		c.Warn(fmt.Sprintf("no member may run --on-failure %s, so it would wait for ever: it gets three arguments", command),
+			fmt.Sprintf("set args = true under [tasks.%s] in hb.toml", command))
+	case !list.Has(command) && len(list.Free) == 0:
+		c.Warn(fmt.Sprintf("no member may run --on-failure %s, so it would wait for ever: none defines it, or runs any command", command),
+			"define it under [tasks.NAME] in hb.toml, with args = true, or set allow_exec = true under [node]")
+	}
+}
+
+// warnOfUnknownTags warns of each TAG!=VALUE that excludes nobody because no member has the tag.
+func warnOfUnknownTags(c *call.Call, cl *client.Client, where []string) {
+	if len(where) == 0 || c.Quiet {
+		return
+	}
+	for _, m := range regexp.MustCompile(`([^\s,=!]+)\s*!=\s*([^\s,]+)`).FindAllStringSubmatch(strings.Join(where, ","), -1) {
+		tag, value := m[1], m[2]
+		list, err := call.Ask(c, cl.Members)
+		if err != nil {
+			return // the request that follows reports it
+		}
+		if slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Tags[tag] != "" }) {
+			continue
+		}
+		hint := "hb members shows the tags"
+		if call.HasMember(list, value) {
+			hint = "--where compares tags, not names; on " + value + ", type " + render.CommandLine([]string{"hb", "tag", tag + "=" + value})
+		}
+		c.Warn(fmt.Sprintf("--where %s excludes no member, because none has the tag %s", m[0], tag), hint)
+	}
+}
+
+// warnOfDroppedOrder warns that a retry will not wait for the dependencies that the original
+// task was waiting for when it was cancelled.
+func warnOfDroppedOrder(ctx context.Context, c *call.Call, cl *client.Client, id string) {
+	old, err := cl.Task(ctx, id)
+	if err == nil && old.Status == api.Cancelled && len(old.After) > 0 && len(old.Attempts)+len(old.Elements) == 0 {
+		c.Warn("the new task starts at once: it does not wait for "+strings.Join(old.After, ", "), "to keep the order, use hb submit --after instead")
+	}
+}
+
+// printFilled prints on stderr the command that each line would run.
+func printFilled(c *call.Call, job *client.Job) {
+	spec := &job.Spec
+	for n := range job.Lines {
+		if c.Quiet {
+			return
+		}
+		item, argv, args := job.Line(uint32(n+1)), slices.Clone(spec.Argv), slices.Clone(spec.Args)
+		for _, words := range [][]string{argv, args} {
+			for i := range words {
+				words[i] = item.Fill(words[i])
+			}
+		}
+		fmt.Fprintln(c.Stderr, render.Safe(render.Command(spec.Name, argv, args)))
+	}
+}

@@ -1,0 +1,112 @@
+package values
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/files/replace"
+	"hb/core/text/textfile"
+)
+
+// firstRetry is after how long a command is run again that failed for an event;
+// each further pause is twice as long, up to lastRetry.
+const firstRetry, lastRetry = time.Second, time.Minute
+
+// execForEvent runs the user's command for an event until it succeeds.
+func execForEvent(ctx context.Context, c *call.Call, command string, e *api.Event) error {
+	var event strings.Builder
+	if err := render.JSON(&event, e); err != nil {
+		return err
+	}
+	// A name from elsewhere may hold a zero byte, which an environment cannot.
+	env := []string{"HB_EVENT_KIND=" + e.Kind, "HB_EVENT_SUBJECT=" + strings.ReplaceAll(e.Subject, "\x00", "")}
+	return execUntilDone(ctx, c, command, e.Kind+" "+e.Subject, event.String(), env, func() bool { return false })
+}
+
+// execUntilDone runs a command again and again until it succeeds, or until outdated
+// reports that it need not any more.
+func execUntilDone(ctx context.Context, c *call.Call, command, what, stdin string, env []string, outdated func() bool) error {
+	for pause := firstRetry; !outdated(); pause = min(2*pause, lastRetry) {
+		err := execOnce(ctx, c, command, stdin, env)
+		if err == nil || ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if !c.Quiet {
+			fmt.Fprintf(c.Stderr, "hb: %s, for %s: trying again in %v\n", render.Safe(err.Error()), render.Safe(what), pause)
+		}
+		for left := pause; left > 0 && !outdated(); left -= firstRetry {
+			select {
+			case <-time.After(min(left, firstRetry)):
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+	}
+	return nil
+}
+
+func execOnce(ctx context.Context, c *call.Call, command, stdin string, env []string) error {
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), c.App.Writer, c.App.ErrWriter
+	cmd.Env = append(os.Environ(), env...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = 10 * time.Second
+	err := cmd.Run()
+	var ended *exec.ExitError
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &ended):
+		return fmt.Errorf("the command ended with %v", ended)
+	}
+	return fmt.Errorf("the command cannot be run: %w", err)
+}
+
+// readCursor resumes at the cursor that is saved in a file. Without the file, the flags decide
+// where to begin.
+func readCursor(file string, q *client.EventQuery) error {
+	if file == "" {
+		return nil
+	}
+	text, err := textfile.Read(file, 1000)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return core.Faultf(core.CodeIO, "cannot read the cursor: %v", err)
+	}
+	var cursor uint64
+	if n, err := fmt.Sscanf(string(text), "%d %d %d\n", &cursor, &q.After.Index, &q.After.Seen); n != 3 || err != nil {
+		return core.Faultf(core.CodeBadInput, "%s holds no cursor", file).WithHint("delete the file to start again from the newest event")
+	}
+	q.Since = fmt.Sprint(cursor)
+	return nil
+}
+
+// writeCursor replaces the cursor file atomically. Losing the last write in a crash has the same
+// effect as hb exiting just before it.
+func writeCursor(file, cursor string, at client.Place) error {
+	if file == "" {
+		return nil
+	}
+	err := replace.Swap(file, func(f *os.File) error {
+		_, err := fmt.Fprintf(f, "%s %d %d\n", cursor, at.Index, at.Seen)
+		return err
+	})
+	if err != nil {
+		return core.Faultf(core.CodeIO, "cannot store the cursor: %v", err)
+	}
+	return nil
+}

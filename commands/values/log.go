@@ -1,0 +1,149 @@
+package values
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// maxEntry limits the size of an entry that a user appends.
+const maxEntry = 64 << 10
+
+// LogCommand returns the command hb log.
+func LogCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "log",
+		Usage: "print the replicated log",
+		Description: `Prints the entries of the replicated log: all changes to members, tasks,
+schedules, locks, values and notes, in the order on which the members agree.
+(The output of tasks is in hb logs, that of the node in the system journal.)
+Each line has the index, the term, the time and the change. It starts at the
+oldest entry that this node still has, or at --from, and ends at the last one
+that the node has applied. A terminal shows at most three lines of an entry.
+
+A node deletes old entries. If one that is due is gone, hb log says so on the
+standard error and goes on; with --json the next entry has missing_from. A note
+that is not UTF-8 has its bytes in base64 there.
+
+The log also holds requests that the cluster refused. They end with (refused),
+or with (outcome unknown) if they are too old; --json has it in outcome.
+
+Examples:
+
+    hb log --from 5 --count 10`,
+		Flags: append([]cli.Flag{
+			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing new entries"},
+			&cli.Uint64Flag{Name: "from", Usage: "start at index `N`"},
+		}, call.StreamFlags()...),
+		Action: call.PlainAction(0, runLog),
+		Subcommands: []*cli.Command{{
+			Name:      "append",
+			Usage:     "write a note to the replicated log",
+			ArgsUsage: "TEXT|-",
+			Description: `Writes TEXT (-: stdin), at most 64 KiB, as a note to the replicated log, and
+prints its index once a majority of the voters has it on disk.
+
+Examples:
+
+    hb log append "web1 gets a new disk"`,
+			Action: call.PlainAction(1, runAppend),
+		}, {
+			Name:  "status",
+			Usage: "show how far the log of each member is",
+			Description: `Asks each living member how far its log is. COMMITTED is the last entry that it
+knows to be committed, APPLIED the last one that it has applied, and LAG the
+difference. LOG is the range of entries that it stores, SNAPSHOT the last entry
+in its newest snapshot. If a member does not answer within a second, its row
+shows what its last heartbeats said. Of more than 50 members a terminal shows
+those that vote, are not alive or are furthest behind.
+
+Examples:
+
+    hb log status`,
+			Action: call.PlainAction(0, runLogStatus),
+		}},
+	}
+}
+
+func runLog(c *call.Call) error {
+	s, err := c.NewStream()
+	if err != nil {
+		return err
+	}
+	return c.RunStream(s, func(ctx context.Context) error {
+		warn := func(gap *client.GapError) {
+			if !c.Quiet {
+				fmt.Fprintf(c.Stderr, "hb: this node's log begins at entry %d: it has deleted the earlier ones and keeps only their result\n", gap.Next)
+			}
+		}
+		return call.ReadLog(ctx, s.Client, c.Uint64("from"), c.Bool("follow"), warn, func(e *api.Entry) error {
+			if err := printEntry(c, e); err != nil {
+				return err
+			}
+			return s.Count()
+		})
+	})
+}
+
+// entryLines is how many lines of a terminal an entry may take: one may be about thousands of
+// members.
+const entryLines = 3
+
+func printEntry(c *call.Call, e *api.Entry) error {
+	switch {
+	case c.IsJSON():
+		return render.JSON(c.Stdout, e)
+	case c.Format == "plain":
+		at := ""
+		if e.Time != nil {
+			at = e.Time.Format(time.RFC3339Nano)
+		}
+		return (&render.Table{Rows: [][]string{{e.Index, e.Term, at, e.Kind, e.Text}}}).Plain(c.Stdout)
+	}
+	at := "-"
+	if e.Time != nil {
+		at = call.Timestamp(*e.Time)
+	}
+	line := fmt.Sprintf("%8s  term %-3s  %-12s  %s", render.Safe(e.Index), render.Safe(e.Term), at, render.Safe(render.EntryText(e)))
+	_, err := fmt.Fprintln(c.Stdout, render.Clip(line, entryLines*c.Width()))
+	return err
+}
+
+func runAppend(c *call.Call) error {
+	if len(c.Words) == 0 {
+		return call.Usagef("hb log append needs a text, or - for the standard input")
+	}
+	entry := []byte(c.Words[0])
+	if c.Words[0] == "-" {
+		var err error
+		if entry, err = io.ReadAll(io.LimitReader(c.App.Reader, maxEntry+1)); err != nil {
+			return core.Faultf(core.CodeIO, "cannot read the standard input: %v", err)
+		}
+	}
+	if len(entry) > maxEntry {
+		return core.Faultf(core.CodeBadInput, "the entry is too big: at most %d bytes fit", maxEntry)
+	}
+	ctx, cl, done, err := c.Connect()
+	if err != nil {
+		return err
+	}
+	defer done()
+	got, err := cl.Append(ctx, entry)
+	if err != nil {
+		return err
+	}
+	if c.IsJSON() {
+		return render.JSON(c.Stdout, render.Record("hb.appended/1", *got))
+	}
+	_, err = fmt.Fprintln(c.Stdout, got.Index)
+	return err
+}

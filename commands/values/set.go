@@ -1,0 +1,146 @@
+package values
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/consensus/ledger"
+)
+
+// SetCommand returns the command hb set.
+func SetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "set",
+		Usage:     "share a small value with all members",
+		ArgsUsage: "KEY VALUE|-|@FILE",
+		Description: `Sets KEY to VALUE for the whole cluster, like a setting or the version of a
+program to run. VALUE is used as it is, unless it is - (read from stdin) or
+@FILE (read from a file). A value has at most 64 KiB, all values together 16
+MiB. Every user who may use a node can read it. hb get prints it, hb unset
+deletes it.
+
+    hb schedule add deploy --event set:app/version --all -- /usr/local/bin/deploy
+    hb set app/version 1.4.2
+
+--secret is for passwords and keys. No command shows a secret, not even to
+administrators. Only tasks that list it under secrets in hb.toml(5) get it, in
+the file $CREDENTIALS_DIRECTORY/KEY. Pass it on stdin or in a file, because
+other users can see the arguments of a command:
+
+    hb set --secret db-password @password
+
+An empty pipe, as from a command that has failed, replaces no secret: hb exits 65.
+
+On disk secrets are encrypted with a key that every member has (hb-keys(1)). A
+snapshot alone does not reveal them, but the data directory of a member does. If
+you restore a snapshot on a machine that never was a member, set the secrets
+again.
+
+To avoid overwriting what somebody else has just set, use --if-absent, or
+--if-index with the index that hb get --json shows. If the value has changed
+since then, hb leaves it as it is and exits 1.`,
+		Flags: []cli.Flag{
+			ifIndexFlag(),
+			&cli.BoolFlag{Name: "if-absent", Usage: "set it only if KEY is not set"},
+			&cli.BoolFlag{Name: "secret", Usage: "keep it secret: only tasks that list it in hb.toml get it; VALUE must be - or @FILE"},
+		},
+		Action: call.PlainAction(2, runSet),
+	}
+}
+
+func ifIndexFlag() cli.Flag {
+	return &cli.StringFlag{Name: "if-index", Usage: "only if the value still has the index `N`"}
+}
+
+func runSet(c *call.Call) error {
+	if len(c.Words) < 2 {
+		return call.Usagef("hb set takes a key and a value").WithHint("hb set KEY VALUE, or hb get KEY")
+	}
+	if c.Bool("if-absent") && c.IsSet("if-index") {
+		return call.Usagef("--if-absent and --if-index exclude each other")
+	}
+	secret := c.Bool("secret")
+	if from := c.Words[1]; secret && from != "-" && !strings.HasPrefix(from, "@") {
+		return call.Usagef("a secret must come from the standard input or a file, because other users and the shell's history can see the words of a command").
+			WithHint("hb set --secret %s -", c.Words[0])
+	}
+	value, err := readValue(c, c.Words[1])
+	if err != nil {
+		return err
+	}
+	if len(value) > ledger.MaxValueBytes {
+		return core.Faultf(core.CodeBadInput, "%s: more than %d bytes, the most that a value can have", c.Words[0], ledger.MaxValueBytes)
+	}
+	want := api.NewValue{Key: c.Words[0], Value: string(value), IfIndex: c.String("if-index"), IfAbsent: c.Bool("if-absent"), Secret: secret}
+	// Text of many characters that JSON escapes would be too long for a request.
+	if quoted, err := json.Marshal(want.Value); err != nil || !utf8.Valid(value) || len(quoted) > 2*len(value)+2 {
+		want.Value, want.Base64 = "", base64.StdEncoding.EncodeToString(value)
+	}
+	if len(value) == 0 && c.Words[1] == "-" && call.IsPipe(c.App.Reader) {
+		return setFromEmptyPipe(c, want)
+	}
+	return changeValue(c, want, false)
+}
+
+// setFromEmptyPipe sets an empty value, which usually comes from a failed command. It refuses to
+// replace a secret, because the old one cannot be read back.
+func setFromEmptyPipe(c *call.Call, want api.NewValue) error {
+	hint := "if the value is meant to be empty, use </dev/null"
+	guarded := want.Secret && !want.IfAbsent && want.IfIndex == ""
+	want.IfAbsent = want.IfAbsent || guarded
+	err := changeValue(c, want, false)
+	if fault, ok := errors.AsType[*core.Fault](err); ok && guarded && fault.Code == core.CodeNo {
+		return core.Faultf(core.CodeBadInput, "nothing came through the pipe, so %s stays as it is", want.Key).WithHint("%s", hint)
+	}
+	if err == nil {
+		c.Warn("nothing came through the pipe: "+want.Key+" is now empty", hint)
+	}
+	return err
+}
+
+// readValue reads a value from the source that an argument names.
+func readValue(c *call.Call, word string) ([]byte, error) {
+	var from io.Reader
+	file, is := strings.CutPrefix(word, "@")
+	switch {
+	case word == "-":
+		from = c.App.Reader
+	case is:
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, core.Faultf(core.CodeBadInput, "%v", err).WithHint("if the value itself begins with @, give it on the standard input: printf %%s '%s' | hb set KEY -", word)
+		}
+		defer f.Close()
+		from = f
+	default:
+		return []byte(word), nil
+	}
+	b, err := io.ReadAll(io.LimitReader(from, ledger.MaxValueBytes+1))
+	if err != nil {
+		return nil, core.Faultf(core.CodeIO, "%v", err)
+	}
+	return b, nil
+}
+
+// changeValue sets or unsets a value. With --json it prints the result.
+func changeValue(c *call.Call, want api.NewValue, unset bool) error {
+	return c.WithNode(func(ctx context.Context, cl *client.Client) error {
+		values, err := cl.SetValue(ctx, want, unset)
+		if err != nil || !c.IsJSON() {
+			return err
+		}
+		return printValues(c, values)
+	})
+}

@@ -1,0 +1,52 @@
+package values
+
+import (
+	"context"
+
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// UnsetCommand returns the command hb unset.
+func UnsetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "unset",
+		Usage:     "delete a shared value, or the state machine of a program",
+		ArgsUsage: "KEY",
+		Description: `Deletes a value that hb set has set. It exits 66 if the value is not set, and 1
+if --if-index names an older version of it.
+
+With --state-machine it deletes all commands and the checkpoint of the state
+machine with that name, which hb status lists. Its running replicas return to
+their initial state. Only a backup brings it back. hb events says who deleted it.
+
+Examples:
+
+    hb unset app/version`,
+		Flags:  []cli.Flag{ifIndexFlag(), &cli.BoolFlag{Name: "state-machine", Usage: "delete the state machine of this name, not a value"}},
+		Action: call.PlainAction(1, runUnset),
+	}
+}
+
+func deleteStateMachine(c *call.Call) error {
+	switch {
+	case len(c.Words) == 0 || c.Words[0] == "":
+		return call.Usagef("hb unset --state-machine takes a name").WithHint("hb status lists them")
+	case c.IsSet("if-index"):
+		return call.Usagef("--if-index is for values, not for a state machine")
+	}
+	return c.WithNode(func(ctx context.Context, cl *client.Client) error { return cl.DeleteStateMachine(ctx, c.Words[0]) })
+}
+
+func runUnset(c *call.Call) error {
+	if c.Bool("state-machine") {
+		return deleteStateMachine(c)
+	}
+	if len(c.Words) == 0 {
+		return call.Usagef("hb unset takes a key").WithHint("hb get lists them")
+	}
+	return changeValue(c, api.NewValue{Key: c.Words[0], IfIndex: c.String("if-index")}, true)
+}
