@@ -33,6 +33,9 @@ type Features uint16
 //	9	hb 0.6: likewise
 const FeaturesNow Features = 9
 
+// FeaturesWorkers is the level from which tokens admit workers, and tasks name their pools.
+const FeaturesWorkers Features = 9
+
 // What came with which level: what is of a higher one than the cluster's is neither
 // proposed nor applied otherwise than before.
 const (

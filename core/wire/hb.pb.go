@@ -37,6 +37,7 @@ type Envelope struct {
 	Epoch        uint64                 `protobuf:"fixed64,72,opt,name=epoch,proto3" json:"epoch,omitempty"`                 // of the cluster, as the sender has it
 	To           uint64                 `protobuf:"fixed64,180,opt,name=to,proto3" json:"to,omitempty"`                      // NodeID for whom it is; 0: for whoever hears at the address
 	Endorsements []*Endorsement         `protobuf:"bytes,1500,rep,name=endorsements,proto3" json:"endorsements,omitempty"`   // the sender's, with a pre-vote
+	Secrets      []*TaskSecret          `protobuf:"bytes,1410,rep,name=secrets,proto3" json:"secrets,omitempty"`             // with a grant to a worker, which does not store them
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Envelope_Join
@@ -74,6 +75,12 @@ type Envelope struct {
 	//	*Envelope_KeyAsk
 	//	*Envelope_KeyGiven
 	//	*Envelope_PathProbe
+	//	*Envelope_WorkerHello
+	//	*Envelope_WorkerStatus
+	//	*Envelope_WorkerAsk
+	//	*Envelope_WorkerAnswer
+	//	*Envelope_WorkerCall
+	//	*Envelope_WorkerLoads
 	Body          isEnvelope_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -161,6 +168,13 @@ func (x *Envelope) GetTo() uint64 {
 func (x *Envelope) GetEndorsements() []*Endorsement {
 	if x != nil {
 		return x.Endorsements
+	}
+	return nil
+}
+
+func (x *Envelope) GetSecrets() []*TaskSecret {
+	if x != nil {
+		return x.Secrets
 	}
 	return nil
 }
@@ -487,6 +501,60 @@ func (x *Envelope) GetPathProbe() *PathProbe {
 	return nil
 }
 
+func (x *Envelope) GetWorkerHello() *WorkerHello {
+	if x != nil {
+		if x, ok := x.Body.(*Envelope_WorkerHello); ok {
+			return x.WorkerHello
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetWorkerStatus() *WorkerStatus {
+	if x != nil {
+		if x, ok := x.Body.(*Envelope_WorkerStatus); ok {
+			return x.WorkerStatus
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetWorkerAsk() *WorkerAsk {
+	if x != nil {
+		if x, ok := x.Body.(*Envelope_WorkerAsk); ok {
+			return x.WorkerAsk
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetWorkerAnswer() *WorkerAnswer {
+	if x != nil {
+		if x, ok := x.Body.(*Envelope_WorkerAnswer); ok {
+			return x.WorkerAnswer
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetWorkerCall() *WorkerCall {
+	if x != nil {
+		if x, ok := x.Body.(*Envelope_WorkerCall); ok {
+			return x.WorkerCall
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetWorkerLoads() *WorkerLoads {
+	if x != nil {
+		if x, ok := x.Body.(*Envelope_WorkerLoads); ok {
+			return x.WorkerLoads
+		}
+	}
+	return nil
+}
+
 type isEnvelope_Body interface {
 	isEnvelope_Body()
 }
@@ -631,6 +699,30 @@ type Envelope_PathProbe struct {
 	PathProbe *PathProbe `protobuf:"bytes,700,opt,name=path_probe,json=pathProbe,proto3,oneof"`
 }
 
+type Envelope_WorkerHello struct {
+	WorkerHello *WorkerHello `protobuf:"bytes,1400,opt,name=worker_hello,json=workerHello,proto3,oneof"`
+}
+
+type Envelope_WorkerStatus struct {
+	WorkerStatus *WorkerStatus `protobuf:"bytes,1401,opt,name=worker_status,json=workerStatus,proto3,oneof"`
+}
+
+type Envelope_WorkerAsk struct {
+	WorkerAsk *WorkerAsk `protobuf:"bytes,1402,opt,name=worker_ask,json=workerAsk,proto3,oneof"`
+}
+
+type Envelope_WorkerAnswer struct {
+	WorkerAnswer *WorkerAnswer `protobuf:"bytes,1403,opt,name=worker_answer,json=workerAnswer,proto3,oneof"`
+}
+
+type Envelope_WorkerCall struct {
+	WorkerCall *WorkerCall `protobuf:"bytes,1404,opt,name=worker_call,json=workerCall,proto3,oneof"`
+}
+
+type Envelope_WorkerLoads struct {
+	WorkerLoads *WorkerLoads `protobuf:"bytes,1405,opt,name=worker_loads,json=workerLoads,proto3,oneof"`
+}
+
 func (*Envelope_Join) isEnvelope_Body() {}
 
 func (*Envelope_Welcome) isEnvelope_Body() {}
@@ -700,6 +792,18 @@ func (*Envelope_KeyAsk) isEnvelope_Body() {}
 func (*Envelope_KeyGiven) isEnvelope_Body() {}
 
 func (*Envelope_PathProbe) isEnvelope_Body() {}
+
+func (*Envelope_WorkerHello) isEnvelope_Body() {}
+
+func (*Envelope_WorkerStatus) isEnvelope_Body() {}
+
+func (*Envelope_WorkerAsk) isEnvelope_Body() {}
+
+func (*Envelope_WorkerAnswer) isEnvelope_Body() {}
+
+func (*Envelope_WorkerCall) isEnvelope_Body() {}
+
+func (*Envelope_WorkerLoads) isEnvelope_Body() {}
 
 // KeyAsk asks a member for the key that datagrams are sealed with, because this
 // node hears of a later one than it has.
@@ -1491,6 +1595,8 @@ type Row struct {
 	Accuser       uint64                 `protobuf:"fixed64,11,opt,name=accuser,proto3" json:"accuser,omitempty"`                        // of a suspect or dead row: who says so
 	Why           uint32                 `protobuf:"varint,12,opt,name=why,proto3" json:"why,omitempty"`                                 // and the accuser's Reason
 	Features      uint32                 `protobuf:"varint,190,opt,name=features,proto3" json:"features,omitempty"`                      // core.Features of its program
+	Pool          string                 `protobuf:"bytes,1400,opt,name=pool,proto3" json:"pool,omitempty"`                              // of a worker; the ledger sets it from the credential
+	AnyTask       bool                   `protobuf:"varint,1401,opt,name=any_task,json=anyTask,proto3" json:"any_task,omitempty"`        // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1614,6 +1720,20 @@ func (x *Row) GetFeatures() uint32 {
 		return x.Features
 	}
 	return 0
+}
+
+func (x *Row) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *Row) GetAnyTask() bool {
+	if x != nil {
+		return x.AnyTask
+	}
+	return false
 }
 
 // Echo is a probe over a stream, answered with the same nonce.
@@ -4197,6 +4317,939 @@ func (x *OutputChunk) GetAt() uint64 {
 	return 0
 }
 
+// WorkerRights is what a join token allows the workers that join with it.
+type WorkerRights struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pool          string                 `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	AnyTask       bool                   `protobuf:"varint,2,opt,name=any_task,json=anyTask,proto3" json:"any_task,omitempty"` // they also get tasks that name no pool
+	Secrets       []string               `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`                 // keys of the secrets that their tasks may get
+	Values        []string               `protobuf:"bytes,4,rep,name=values,proto3" json:"values,omitempty"`                   // prefixes of the keys that they may read
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerRights) Reset() {
+	*x = WorkerRights{}
+	mi := &file_hb_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerRights) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerRights) ProtoMessage() {}
+
+func (x *WorkerRights) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerRights.ProtoReflect.Descriptor instead.
+func (*WorkerRights) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *WorkerRights) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *WorkerRights) GetAnyTask() bool {
+	if x != nil {
+		return x.AnyTask
+	}
+	return false
+}
+
+func (x *WorkerRights) GetSecrets() []string {
+	if x != nil {
+		return x.Secrets
+	}
+	return nil
+}
+
+func (x *WorkerRights) GetValues() []string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+// WorkerHello is a worker's heartbeat. Every member answers it with a WorkerStatus.
+type WorkerHello struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Load          *WorkerLoad            `protobuf:"bytes,1,opt,name=load,proto3" json:"load,omitempty"`
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // of its profile; rises within an instance
+	Profile       *WorkerProfile         `protobuf:"bytes,3,opt,name=profile,proto3" json:"profile,omitempty"`    // until the leader has that revision
+	Roster        uint64                 `protobuf:"fixed64,4,opt,name=roster,proto3" json:"roster,omitempty"`    // as in the last WorkerStatus
+	Goodbye       string                 `protobuf:"bytes,5,opt,name=goodbye,proto3" json:"goodbye,omitempty"`    // shutdown, restart or left
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerHello) Reset() {
+	*x = WorkerHello{}
+	mi := &file_hb_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerHello) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerHello) ProtoMessage() {}
+
+func (x *WorkerHello) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerHello.ProtoReflect.Descriptor instead.
+func (*WorkerHello) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *WorkerHello) GetLoad() *WorkerLoad {
+	if x != nil {
+		return x.Load
+	}
+	return nil
+}
+
+func (x *WorkerHello) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *WorkerHello) GetProfile() *WorkerProfile {
+	if x != nil {
+		return x.Profile
+	}
+	return nil
+}
+
+func (x *WorkerHello) GetRoster() uint64 {
+	if x != nil {
+		return x.Roster
+	}
+	return 0
+}
+
+func (x *WorkerHello) GetGoodbye() string {
+	if x != nil {
+		return x.Goodbye
+	}
+	return ""
+}
+
+// WorkerProfile is what a worker says about itself.
+type WorkerProfile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       string                 `protobuf:"bytes,1,opt,name=version,proto3" json:"version,omitempty"`
+	Features      uint32                 `protobuf:"varint,2,opt,name=features,proto3" json:"features,omitempty"`
+	Tags          map[string]string      `protobuf:"bytes,3,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Offer         *Offer                 `protobuf:"bytes,4,opt,name=offer,proto3" json:"offer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerProfile) Reset() {
+	*x = WorkerProfile{}
+	mi := &file_hb_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerProfile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerProfile) ProtoMessage() {}
+
+func (x *WorkerProfile) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerProfile.ProtoReflect.Descriptor instead.
+func (*WorkerProfile) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *WorkerProfile) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *WorkerProfile) GetFeatures() uint32 {
+	if x != nil {
+		return x.Features
+	}
+	return 0
+}
+
+func (x *WorkerProfile) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+func (x *WorkerProfile) GetOffer() *Offer {
+	if x != nil {
+		return x.Offer
+	}
+	return nil
+}
+
+// WorkerLoad is a core.Load.
+type WorkerLoad struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"` // only in WorkerLoads
+	Stress        uint32                 `protobuf:"varint,2,opt,name=stress,proto3" json:"stress,omitempty"`
+	BusyPermille  uint32                 `protobuf:"varint,3,opt,name=busy_permille,json=busyPermille,proto3" json:"busy_permille,omitempty"`
+	FreeMemoryMib uint32                 `protobuf:"varint,4,opt,name=free_memory_mib,json=freeMemoryMib,proto3" json:"free_memory_mib,omitempty"`
+	Slots         uint32                 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
+	Running       uint32                 `protobuf:"varint,6,opt,name=running,proto3" json:"running,omitempty"`
+	Strength      uint32                 `protobuf:"varint,7,opt,name=strength,proto3" json:"strength,omitempty"`
+	Slowdown      uint32                 `protobuf:"varint,8,opt,name=slowdown,proto3" json:"slowdown,omitempty"`
+	Granted       uint64                 `protobuf:"varint,9,opt,name=granted,proto3" json:"granted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerLoad) Reset() {
+	*x = WorkerLoad{}
+	mi := &file_hb_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerLoad) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerLoad) ProtoMessage() {}
+
+func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerLoad.ProtoReflect.Descriptor instead.
+func (*WorkerLoad) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *WorkerLoad) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *WorkerLoad) GetStress() uint32 {
+	if x != nil {
+		return x.Stress
+	}
+	return 0
+}
+
+func (x *WorkerLoad) GetBusyPermille() uint32 {
+	if x != nil {
+		return x.BusyPermille
+	}
+	return 0
+}
+
+func (x *WorkerLoad) GetFreeMemoryMib() uint32 {
+	if x != nil {
+		return x.FreeMemoryMib
+	}
+	return 0
+}
+
+func (x *WorkerLoad) GetSlots() uint32 {
+	if x != nil {
+		return x.Slots
+	}
+	return 0
+}
+
+func (x *WorkerLoad) GetRunning() uint32 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *WorkerLoad) GetStrength() uint32 {
+	if x != nil {
+		return x.Strength
+	}
+	return 0
+}
+
+func (x *WorkerLoad) GetSlowdown() uint32 {
+	if x != nil {
+		return x.Slowdown
+	}
+	return 0
+}
+
+func (x *WorkerLoad) GetGranted() uint64 {
+	if x != nil {
+		return x.Granted
+	}
+	return 0
+}
+
+// WorkerStatus answers a WorkerHello. A member that does not lead sets only leader.
+type WorkerStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Leader        *Contact               `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"`
+	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`         // in which the sender leads; 0: it does not
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the profile that the leader has
+	Up            bool                   `protobuf:"varint,4,opt,name=up,proto3" json:"up,omitempty"`             // the log has this instance as up
+	Recorded      bool                   `protobuf:"varint,5,opt,name=recorded,proto3" json:"recorded,omitempty"` // the log has that profile
+	Drained       bool                   `protobuf:"varint,6,opt,name=drained,proto3" json:"drained,omitempty"`
+	Open          uint32                 `protobuf:"varint,7,opt,name=open,proto3" json:"open,omitempty"`        // the worker's open grants
+	Rejected      string                 `protobuf:"bytes,8,opt,name=rejected,proto3" json:"rejected,omitempty"` // why the log does not get the profile
+	Roster        uint64                 `protobuf:"fixed64,9,opt,name=roster,proto3" json:"roster,omitempty"`   // a digest of the following, which are sent only if the worker has another
+	Members       []*Contact             `protobuf:"bytes,10,rep,name=members,proto3" json:"members,omitempty"`
+	ClusterName   string                 `protobuf:"bytes,11,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Pool          string                 `protobuf:"bytes,12,opt,name=pool,proto3" json:"pool,omitempty"`
+	Features      uint32                 `protobuf:"varint,13,opt,name=features,proto3" json:"features,omitempty"` // of the cluster
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerStatus) Reset() {
+	*x = WorkerStatus{}
+	mi := &file_hb_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerStatus) ProtoMessage() {}
+
+func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
+func (*WorkerStatus) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *WorkerStatus) GetLeader() *Contact {
+	if x != nil {
+		return x.Leader
+	}
+	return nil
+}
+
+func (x *WorkerStatus) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *WorkerStatus) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *WorkerStatus) GetUp() bool {
+	if x != nil {
+		return x.Up
+	}
+	return false
+}
+
+func (x *WorkerStatus) GetRecorded() bool {
+	if x != nil {
+		return x.Recorded
+	}
+	return false
+}
+
+func (x *WorkerStatus) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
+}
+
+func (x *WorkerStatus) GetOpen() uint32 {
+	if x != nil {
+		return x.Open
+	}
+	return 0
+}
+
+func (x *WorkerStatus) GetRejected() string {
+	if x != nil {
+		return x.Rejected
+	}
+	return ""
+}
+
+func (x *WorkerStatus) GetRoster() uint64 {
+	if x != nil {
+		return x.Roster
+	}
+	return 0
+}
+
+func (x *WorkerStatus) GetMembers() []*Contact {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *WorkerStatus) GetClusterName() string {
+	if x != nil {
+		return x.ClusterName
+	}
+	return ""
+}
+
+func (x *WorkerStatus) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *WorkerStatus) GetFeatures() uint32 {
+	if x != nil {
+		return x.Features
+	}
+	return 0
+}
+
+// Contact tells a worker how to reach and recognize a member.
+type Contact struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Addr          string                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
+	SignKey       []byte                 `protobuf:"bytes,4,opt,name=sign_key,json=signKey,proto3" json:"sign_key,omitempty"`
+	Voter         bool                   `protobuf:"varint,5,opt,name=voter,proto3" json:"voter,omitempty"`
+	Up            bool                   `protobuf:"varint,6,opt,name=up,proto3" json:"up,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Contact) Reset() {
+	*x = Contact{}
+	mi := &file_hb_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Contact) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Contact) ProtoMessage() {}
+
+func (x *Contact) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Contact.ProtoReflect.Descriptor instead.
+func (*Contact) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *Contact) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *Contact) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Contact) GetAddr() string {
+	if x != nil {
+		return x.Addr
+	}
+	return ""
+}
+
+func (x *Contact) GetSignKey() []byte {
+	if x != nil {
+		return x.SignKey
+	}
+	return nil
+}
+
+func (x *Contact) GetVoter() bool {
+	if x != nil {
+		return x.Voter
+	}
+	return false
+}
+
+func (x *Contact) GetUp() bool {
+	if x != nil {
+		return x.Up
+	}
+	return false
+}
+
+// WorkerAsk is a request of a worker's local client: a drain, or else a read of values.
+type WorkerAsk struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Drain         *Drain                 `protobuf:"bytes,2,opt,name=drain,proto3" json:"drain,omitempty"` // only on and evict count
+	Keys          []string               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`   // none: all that it may read
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerAsk) Reset() {
+	*x = WorkerAsk{}
+	mi := &file_hb_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerAsk) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerAsk) ProtoMessage() {}
+
+func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerAsk.ProtoReflect.Descriptor instead.
+func (*WorkerAsk) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *WorkerAsk) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *WorkerAsk) GetDrain() *Drain {
+	if x != nil {
+		return x.Drain
+	}
+	return nil
+}
+
+func (x *WorkerAsk) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// WorkerAnswer answers it.
+type WorkerAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Refused       *Verdict               `protobuf:"bytes,2,opt,name=refused,proto3" json:"refused,omitempty"`
+	Values        []*Value               `protobuf:"bytes,3,rep,name=values,proto3" json:"values,omitempty"`
+	Applied       uint64                 `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerAnswer) Reset() {
+	*x = WorkerAnswer{}
+	mi := &file_hb_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerAnswer) ProtoMessage() {}
+
+func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerAnswer.ProtoReflect.Descriptor instead.
+func (*WorkerAnswer) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *WorkerAnswer) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *WorkerAnswer) GetRefused() *Verdict {
+	if x != nil {
+		return x.Refused
+	}
+	return nil
+}
+
+func (x *WorkerAnswer) GetValues() []*Value {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *WorkerAnswer) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+// WorkerCall makes a worker connect to a member. That member sends it to the leader, which
+// passes it on.
+type WorkerCall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Worker        uint64                 `protobuf:"fixed64,1,opt,name=worker,proto3" json:"worker,omitempty"`
+	Member        *Contact               `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"` // set by the leader
+	Pull          *OutputPull            `protobuf:"bytes,3,opt,name=pull,proto3" json:"pull,omitempty"`     // to be answered there
+	Call          uint64                 `protobuf:"fixed64,4,opt,name=call,proto3" json:"call,omitempty"`   // or: the number of a call for the files of a task
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerCall) Reset() {
+	*x = WorkerCall{}
+	mi := &file_hb_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerCall) ProtoMessage() {}
+
+func (x *WorkerCall) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerCall.ProtoReflect.Descriptor instead.
+func (*WorkerCall) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *WorkerCall) GetWorker() uint64 {
+	if x != nil {
+		return x.Worker
+	}
+	return 0
+}
+
+func (x *WorkerCall) GetMember() *Contact {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
+func (x *WorkerCall) GetPull() *OutputPull {
+	if x != nil {
+		return x.Pull
+	}
+	return nil
+}
+
+func (x *WorkerCall) GetCall() uint64 {
+	if x != nil {
+		return x.Call
+	}
+	return 0
+}
+
+// WorkerLoads asks the leader for the loads of all workers, or answers that.
+type WorkerLoads struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Reply         bool                   `protobuf:"varint,2,opt,name=reply,proto3" json:"reply,omitempty"`
+	Loads         []*WorkerLoad          `protobuf:"bytes,3,rep,name=loads,proto3" json:"loads,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerLoads) Reset() {
+	*x = WorkerLoads{}
+	mi := &file_hb_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerLoads) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerLoads) ProtoMessage() {}
+
+func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerLoads.ProtoReflect.Descriptor instead.
+func (*WorkerLoads) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *WorkerLoads) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *WorkerLoads) GetReply() bool {
+	if x != nil {
+		return x.Reply
+	}
+	return false
+}
+
+func (x *WorkerLoads) GetLoads() []*WorkerLoad {
+	if x != nil {
+		return x.Loads
+	}
+	return nil
+}
+
+// TaskSecret is the plain text of a secret, or why there is none.
+type TaskSecret struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Refused       *Verdict               `protobuf:"bytes,3,opt,name=refused,proto3" json:"refused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaskSecret) Reset() {
+	*x = TaskSecret{}
+	mi := &file_hb_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskSecret) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskSecret) ProtoMessage() {}
+
+func (x *TaskSecret) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskSecret.ProtoReflect.Descriptor instead.
+func (*TaskSecret) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *TaskSecret) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *TaskSecret) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *TaskSecret) GetRefused() *Verdict {
+	if x != nil {
+		return x.Refused
+	}
+	return nil
+}
+
+// WorkerState is what a worker keeps in its identity file.
+type WorkerState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Voters        []*Contact             `protobuf:"bytes,1,rep,name=voters,proto3" json:"voters,omitempty"`
+	Stopped       uint32                 `protobuf:"varint,2,opt,name=stopped,proto3" json:"stopped,omitempty"` // the last instance that ended in order
+	Void          uint64                 `protobuf:"varint,3,opt,name=void,proto3" json:"void,omitempty"`       // the journal's attempts up to this fence belong to an earlier epoch
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerState) Reset() {
+	*x = WorkerState{}
+	mi := &file_hb_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerState) ProtoMessage() {}
+
+func (x *WorkerState) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerState.ProtoReflect.Descriptor instead.
+func (*WorkerState) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *WorkerState) GetVoters() []*Contact {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
+}
+
+func (x *WorkerState) GetStopped() uint32 {
+	if x != nil {
+		return x.Stopped
+	}
+	return 0
+}
+
+func (x *WorkerState) GetVoid() uint64 {
+	if x != nil {
+		return x.Void
+	}
+	return 0
+}
+
 // Enroll is the only frame that a machine without certificate may send: on a
 // connection of its own, that of pki.ProtoJoin. Enrolled is the answer.
 type Enroll struct {
@@ -4221,7 +5274,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4233,7 +5286,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4246,7 +5299,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{46}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -4368,7 +5421,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4380,7 +5433,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4393,7 +5446,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{47}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -4491,7 +5544,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4503,7 +5556,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4516,7 +5569,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{48}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -4591,7 +5644,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4603,7 +5656,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4616,7 +5669,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -5277,7 +6330,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5289,7 +6342,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5302,7 +6355,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Deed) GetSubject() string {
@@ -5335,7 +6388,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5347,7 +6400,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5360,7 +6413,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -5427,7 +6480,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5439,7 +6492,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5452,7 +6505,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Value) GetKey() string {
@@ -5513,7 +6566,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5525,7 +6578,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5538,7 +6591,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SetValue) GetKey() string {
@@ -5602,7 +6655,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5614,7 +6667,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5627,7 +6680,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -5662,7 +6715,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5674,7 +6727,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5687,7 +6740,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -5715,7 +6768,7 @@ type Absence struct {
 
 func (x *Absence) Reset() {
 	*x = Absence{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5727,7 +6780,7 @@ func (x *Absence) String() string {
 func (*Absence) ProtoMessage() {}
 
 func (x *Absence) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5740,7 +6793,7 @@ func (x *Absence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absence.ProtoReflect.Descriptor instead.
 func (*Absence) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Absence) GetOutages() uint32 {
@@ -5772,7 +6825,7 @@ type AddressMove struct {
 
 func (x *AddressMove) Reset() {
 	*x = AddressMove{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5784,7 +6837,7 @@ func (x *AddressMove) String() string {
 func (*AddressMove) ProtoMessage() {}
 
 func (x *AddressMove) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5797,7 +6850,7 @@ func (x *AddressMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddressMove.ProtoReflect.Descriptor instead.
 func (*AddressMove) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AddressMove) GetId() int64 {
@@ -5853,7 +6906,7 @@ type VoteMoves struct {
 
 func (x *VoteMoves) Reset() {
 	*x = VoteMoves{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5865,7 +6918,7 @@ func (x *VoteMoves) String() string {
 func (*VoteMoves) ProtoMessage() {}
 
 func (x *VoteMoves) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5878,7 +6931,7 @@ func (x *VoteMoves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoteMoves.ProtoReflect.Descriptor instead.
 func (*VoteMoves) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *VoteMoves) GetWallNanos() int64 {
@@ -5907,7 +6960,7 @@ type MemberSettings struct {
 
 func (x *MemberSettings) Reset() {
 	*x = MemberSettings{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5919,7 +6972,7 @@ func (x *MemberSettings) String() string {
 func (*MemberSettings) ProtoMessage() {}
 
 func (x *MemberSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5932,7 +6985,7 @@ func (x *MemberSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSettings.ProtoReflect.Descriptor instead.
 func (*MemberSettings) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *MemberSettings) GetDrained() bool {
@@ -5968,7 +7021,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5980,7 +7033,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5993,7 +7046,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -6027,7 +7080,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6039,7 +7092,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6052,7 +7105,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -6073,7 +7126,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6085,7 +7138,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6098,7 +7151,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -6126,7 +7179,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6138,7 +7191,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6151,7 +7204,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -6174,7 +7227,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6186,7 +7239,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6199,7 +7252,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -6246,7 +7299,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6258,7 +7311,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6271,7 +7324,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -6334,7 +7387,7 @@ type LockService struct {
 
 func (x *LockService) Reset() {
 	*x = LockService{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6346,7 +7399,7 @@ func (x *LockService) String() string {
 func (*LockService) ProtoMessage() {}
 
 func (x *LockService) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6359,7 +7412,7 @@ func (x *LockService) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockService.ProtoReflect.Descriptor instead.
 func (*LockService) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *LockService) GetAddresses() []string {
@@ -6390,7 +7443,7 @@ type SetLockReady struct {
 
 func (x *SetLockReady) Reset() {
 	*x = SetLockReady{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6402,7 +7455,7 @@ func (x *SetLockReady) String() string {
 func (*SetLockReady) ProtoMessage() {}
 
 func (x *SetLockReady) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6415,7 +7468,7 @@ func (x *SetLockReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
 func (*SetLockReady) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SetLockReady) GetName() string {
@@ -6459,7 +7512,7 @@ type MoveLock struct {
 
 func (x *MoveLock) Reset() {
 	*x = MoveLock{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6471,7 +7524,7 @@ func (x *MoveLock) String() string {
 func (*MoveLock) ProtoMessage() {}
 
 func (x *MoveLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6484,7 +7537,7 @@ func (x *MoveLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
 func (*MoveLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MoveLock) GetName() string {
@@ -6528,7 +7581,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6540,7 +7593,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6553,7 +7606,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -6595,7 +7648,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +7660,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +7673,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -6647,7 +7700,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6659,7 +7712,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6672,7 +7725,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -6693,7 +7746,7 @@ type ChangeSchedules struct {
 
 func (x *ChangeSchedules) Reset() {
 	*x = ChangeSchedules{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6705,7 +7758,7 @@ func (x *ChangeSchedules) String() string {
 func (*ChangeSchedules) ProtoMessage() {}
 
 func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6718,7 +7771,7 @@ func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSchedules.ProtoReflect.Descriptor instead.
 func (*ChangeSchedules) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ChangeSchedules) GetDrop() []string {
@@ -6746,7 +7799,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6758,7 +7811,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6771,7 +7824,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -6805,7 +7858,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6817,7 +7870,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6830,7 +7883,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Fire) GetName() string {
@@ -6898,7 +7951,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6910,7 +7963,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6923,7 +7976,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -6935,7 +7988,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6947,7 +8000,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6960,7 +8013,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -7003,7 +8056,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7015,7 +8068,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7028,7 +8081,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Schedule) GetName() string {
@@ -7249,7 +8302,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7261,7 +8314,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7274,7 +8327,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -7327,13 +8380,14 @@ type CreateToken struct {
 	TtlNanos         int64                  `protobuf:"varint,3,opt,name=ttl_nanos,json=ttlNanos,proto3" json:"ttl_nanos,omitempty"`                           // from when the entry was proposed
 	Uses             uint32                 `protobuf:"varint,4,opt,name=uses,proto3" json:"uses,omitempty"`                                                   // machines; 0: any number
 	ForgetAfterNanos int64                  `protobuf:"varint,5,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"` // whoever joins by it is forgotten after being down for so long; 0: never; since feature level 5
+	Worker           *WorkerRights          `protobuf:"bytes,1400,opt,name=worker,proto3" json:"worker,omitempty"`                                             // absent for members; since feature level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7345,7 +8399,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7358,7 +8412,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -7396,6 +8450,13 @@ func (x *CreateToken) GetForgetAfterNanos() int64 {
 	return 0
 }
 
+func (x *CreateToken) GetWorker() *WorkerRights {
+	if x != nil {
+		return x.Worker
+	}
+	return nil
+}
+
 // RevokeToken ends a token before its time.
 type RevokeToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7406,7 +8467,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7418,7 +8479,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7431,7 +8492,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -7459,7 +8520,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7471,7 +8532,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7484,7 +8545,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -7556,7 +8617,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7568,7 +8629,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7581,7 +8642,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -7624,7 +8685,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7636,7 +8697,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7649,7 +8710,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -7679,7 +8740,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7691,7 +8752,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7704,7 +8765,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -7749,7 +8810,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7761,7 +8822,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7774,7 +8835,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -7816,7 +8877,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7828,7 +8889,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7841,7 +8902,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -7870,7 +8931,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7882,7 +8943,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7895,7 +8956,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -7934,7 +8995,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7946,7 +9007,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7959,7 +9020,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -8015,13 +9076,14 @@ type JoinToken struct {
 	Used             uint32                 `protobuf:"varint,6,opt,name=used,proto3" json:"used,omitempty"` // machines that did
 	Revoked          bool                   `protobuf:"varint,7,opt,name=revoked,proto3" json:"revoked,omitempty"`
 	ForgetAfterNanos int64                  `protobuf:"varint,8,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"` // as in CreateToken
+	Worker           *WorkerRights          `protobuf:"bytes,1400,opt,name=worker,proto3" json:"worker,omitempty"`                                             // absent for members; since feature level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8033,7 +9095,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8046,7 +9108,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -8105,6 +9167,13 @@ func (x *JoinToken) GetForgetAfterNanos() int64 {
 	return 0
 }
 
+func (x *JoinToken) GetWorker() *WorkerRights {
+	if x != nil {
+		return x.Worker
+	}
+	return nil
+}
+
 // Credential is what the ledger keeps of a member that was let in.
 type Credential struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -8121,13 +9190,14 @@ type Credential struct {
 	AdmittedNanos    int64                  `protobuf:"varint,570,opt,name=admitted_nanos,json=admittedNanos,proto3" json:"admitted_nanos,omitempty"`           // Unix time, if forget_after_nanos is set; since feature level 8
 	Inherited        *MemberSettings        `protobuf:"bytes,571,opt,name=inherited,proto3" json:"inherited,omitempty"`                                         // from Admit.previous, for its first start; since feature level 8
 	Endorsements     []*Endorsement         `protobuf:"bytes,11,rep,name=endorsements,proto3" json:"endorsements,omitempty"`                                    // of a voter; since feature level 8
+	Worker           *WorkerRights          `protobuf:"bytes,1400,opt,name=worker,proto3" json:"worker,omitempty"`                                              // absent for members; since feature level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8139,7 +9209,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8152,7 +9222,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -8246,6 +9316,13 @@ func (x *Credential) GetEndorsements() []*Endorsement {
 	return nil
 }
 
+func (x *Credential) GetWorker() *WorkerRights {
+	if x != nil {
+		return x.Worker
+	}
+	return nil
+}
+
 // Endorsement is a voter's signed statement that the log has admitted a node. In a list, each
 // is by the node that the one before it names.
 type Endorsement struct {
@@ -8261,7 +9338,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8273,7 +9350,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8286,7 +9363,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -8334,7 +9411,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8346,7 +9423,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8359,7 +9436,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Note) GetText() []byte {
@@ -8392,7 +9469,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8404,7 +9481,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8417,7 +9494,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *StateMachine) GetName() string {
@@ -8524,7 +9601,7 @@ type ReplicaFailure struct {
 
 func (x *ReplicaFailure) Reset() {
 	*x = ReplicaFailure{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8536,7 +9613,7 @@ func (x *ReplicaFailure) String() string {
 func (*ReplicaFailure) ProtoMessage() {}
 
 func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8549,7 +9626,7 @@ func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
 func (*ReplicaFailure) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ReplicaFailure) GetText() string {
@@ -8594,7 +9671,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8606,7 +9683,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8619,7 +9696,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -8674,7 +9751,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8686,7 +9763,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8699,7 +9776,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -8775,7 +9852,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8787,7 +9864,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8800,7 +9877,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -8901,7 +9978,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8913,7 +9990,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8926,7 +10003,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -9011,7 +10088,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9023,7 +10100,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9036,7 +10113,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Unable) GetWhy() string {
@@ -9080,7 +10157,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9092,7 +10169,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9105,7 +10182,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Definition) GetName() string {
@@ -9193,7 +10270,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9205,7 +10282,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9218,7 +10295,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -9308,13 +10385,14 @@ type Spec struct {
 	Groups        []string   `protobuf:"bytes,621,rep,name=groups,proto3" json:"groups,omitempty"`                            // those of the submitter's groups that a Definition.who names
 	OwnersOnly    bool       `protobuf:"varint,622,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // its key and its end mean nothing to other users' tasks and schedules
 	Fetch         *FetchPlan `protobuf:"bytes,970,opt,name=fetch,proto3" json:"fetch,omitempty"`                              // no part of what is run; since feature level 6
+	Pool          string     `protobuf:"bytes,1400,opt,name=pool,proto3" json:"pool,omitempty"`                               // it runs on the workers of this pool; since feature level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9326,7 +10404,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9339,7 +10417,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Spec) GetName() string {
@@ -9643,6 +10721,13 @@ func (x *Spec) GetFetch() *FetchPlan {
 	return nil
 }
 
+func (x *Spec) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
 // FetchPlan is where the submitter wants a task's results (core/fetch).
 type FetchPlan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9656,7 +10741,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9668,7 +10753,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9681,7 +10766,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -9726,7 +10811,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9738,7 +10823,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9751,7 +10836,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Turns) GetBare() bool {
@@ -9794,7 +10879,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9806,7 +10891,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9819,7 +10904,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Amount) GetName() string {
@@ -9849,7 +10934,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9861,7 +10946,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9874,7 +10959,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Share) GetName() string {
@@ -9912,7 +10997,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9924,7 +11009,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9937,7 +11022,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Place) GetTo() string {
@@ -9987,7 +11072,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9999,7 +11084,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10012,7 +11097,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Blob) GetId() []byte {
@@ -10044,7 +11129,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10056,7 +11141,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10069,7 +11154,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -10126,7 +11211,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10138,7 +11223,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10151,7 +11236,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -10190,7 +11275,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10202,7 +11287,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10215,7 +11300,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -10260,13 +11345,14 @@ type Drain struct {
 	On            bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
 	Evict         bool                   `protobuf:"varint,3,opt,name=evict,proto3" json:"evict,omitempty"` // end what runs there, too
 	Turn          []byte                 `protobuf:"bytes,4,opt,name=turn,proto3" json:"turn,omitempty"`    // the task that it is the turn of; since feature level 5
+	Own           bool                   `protobuf:"varint,1400,opt,name=own,proto3" json:"own,omitempty"`  // a worker asks for itself; since feature level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10278,7 +11364,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10291,7 +11377,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -10322,6 +11408,13 @@ func (x *Drain) GetTurn() []byte {
 	return nil
 }
 
+func (x *Drain) GetOwn() bool {
+	if x != nil {
+		return x.Own
+	}
+	return false
+}
+
 // Cancel asks for the end of a task.
 type Cancel struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10333,7 +11426,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10345,7 +11438,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10358,7 +11451,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -10387,7 +11480,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10399,7 +11492,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10412,7 +11505,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -10439,7 +11532,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10451,7 +11544,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10464,7 +11557,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -10504,7 +11597,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10516,7 +11609,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10529,7 +11622,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Result) GetExit() int32 {
@@ -10699,7 +11792,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10711,7 +11804,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10724,7 +11817,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -10854,7 +11947,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10866,7 +11959,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10879,7 +11972,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -10907,7 +12000,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10919,7 +12012,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10932,7 +12025,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -10963,7 +12056,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10975,7 +12068,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10988,7 +12081,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -11039,13 +12132,14 @@ type Identity struct {
 	JournalSince  uint32                 `protobuf:"varint,181,opt,name=journal_since,json=journalSince,proto3" json:"journal_since,omitempty"`                                      // instance; grants to earlier ones may be missing in the journal
 	Tags          map[string]string      `protobuf:"bytes,365,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // that were set since, over those of hb.toml
 	DroppedTags   []string               `protobuf:"bytes,366,rep,name=dropped_tags,json=droppedTags,proto3" json:"dropped_tags,omitempty"`                                          // of hb.toml that do not count any more
+	Worker        *WorkerState           `protobuf:"bytes,1400,opt,name=worker,proto3" json:"worker,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11057,7 +12151,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11070,7 +12164,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -11143,6 +12237,13 @@ func (x *Identity) GetDroppedTags() []string {
 	return nil
 }
 
+func (x *Identity) GetWorker() *WorkerState {
+	if x != nil {
+		return x.Worker
+	}
+	return nil
+}
+
 // Ledger is the body of a snapshot.
 type Ledger struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11185,7 +12286,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11197,7 +12298,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11210,7 +12311,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -11446,7 +12547,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11458,7 +12559,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11471,7 +12572,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -11538,7 +12639,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11550,7 +12651,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11563,7 +12664,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Lock) GetName() string {
@@ -11619,7 +12720,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11631,7 +12732,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11644,7 +12745,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -11679,7 +12780,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11691,7 +12792,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11704,7 +12805,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -11778,13 +12879,14 @@ type Tombstone struct {
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`      // of the entry that forgot it
 	Settings      *MemberSettings        `protobuf:"bytes,5,opt,name=settings,proto3" json:"settings,omitempty"` // of a member that has lapsed; since feature level 8
+	Pool          string                 `protobuf:"bytes,1400,opt,name=pool,proto3" json:"pool,omitempty"`      // of a worker; since feature level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11796,7 +12898,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11809,7 +12911,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -11847,6 +12949,13 @@ func (x *Tombstone) GetSettings() *MemberSettings {
 	return nil
 }
 
+func (x *Tombstone) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
 // Agreed is a row of the directory in the log.
 type Agreed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11864,6 +12973,7 @@ type Agreed struct {
 	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                      // recent ones, at feature level 7 only
 	Absence       *Absence               `protobuf:"bytes,570,opt,name=absence,proto3" json:"absence,omitempty"`                      // as of since_nanos; since feature level 8
 	Move          *AddressMove           `protobuf:"bytes,571,opt,name=move,proto3" json:"move,omitempty"`                            // its last; since feature level 8
+	OwnDrain      bool                   `protobuf:"varint,1400,opt,name=own_drain,json=ownDrain,proto3" json:"own_drain,omitempty"`  // only the worker itself has asked for its drain; since feature level 9
 	Losses        *Losses                `protobuf:"bytes,1690,opt,name=losses,proto3" json:"losses,omitempty"`                       // since feature level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11871,7 +12981,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11883,7 +12993,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11896,7 +13006,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -11997,6 +13107,13 @@ func (x *Agreed) GetMove() *AddressMove {
 	return nil
 }
 
+func (x *Agreed) GetOwnDrain() bool {
+	if x != nil {
+		return x.OwnDrain
+	}
+	return false
+}
+
 func (x *Agreed) GetLosses() *Losses {
 	if x != nil {
 		return x.Losses
@@ -12015,7 +13132,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12027,7 +13144,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12040,7 +13157,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -12070,7 +13187,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12082,7 +13199,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12095,7 +13212,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -12163,7 +13280,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12175,7 +13292,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12188,7 +13305,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Task) GetId() []byte {
@@ -12400,7 +13517,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12412,7 +13529,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12425,7 +13542,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -12476,7 +13593,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12488,7 +13605,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12501,7 +13618,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -12607,7 +13724,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12619,7 +13736,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12632,7 +13749,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -12832,7 +13949,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12844,7 +13961,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12857,7 +13974,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -12989,7 +14106,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13001,7 +14118,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13014,7 +14131,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -13064,7 +14181,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13076,7 +14193,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13089,7 +14206,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -13130,7 +14247,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13142,7 +14259,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13155,7 +14272,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -13282,7 +14399,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13294,7 +14411,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13307,7 +14424,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -13344,7 +14461,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13356,7 +14473,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13369,7 +14486,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -13410,7 +14527,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13422,7 +14539,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13435,7 +14552,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -13463,7 +14580,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13475,7 +14592,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13488,7 +14605,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -13518,7 +14635,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13530,7 +14647,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13543,7 +14660,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -13595,7 +14712,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13607,7 +14724,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13620,7 +14737,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -13675,7 +14792,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13687,7 +14804,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13700,7 +14817,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -13721,7 +14838,7 @@ var File_hb_proto protoreflect.FileDescriptor
 
 const file_hb_proto_rawDesc = "" +
 	"\n" +
-	"\bhb.proto\x12\x02hb\"\xff\f\n" +
+	"\bhb.proto\x12\x02hb\"\xf1\x0f\n" +
 	"\bEnvelope\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x12\n" +
@@ -13730,7 +14847,8 @@ const file_hb_proto_rawDesc = "" +
 	"\breply_to\x18\x05 \x01(\tR\areplyTo\x12\x14\n" +
 	"\x05epoch\x18H \x01(\x06R\x05epoch\x12\x0f\n" +
 	"\x02to\x18\xb4\x01 \x01(\x06R\x02to\x124\n" +
-	"\fendorsements\x18\xdc\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\x12\x1e\n" +
+	"\fendorsements\x18\xdc\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\x12)\n" +
+	"\asecrets\x18\x82\v \x03(\v2\x0e.hb.TaskSecretR\asecrets\x12\x1e\n" +
 	"\x04join\x18\n" +
 	" \x01(\v2\b.hb.JoinH\x00R\x04join\x12'\n" +
 	"\awelcome\x18\v \x01(\v2\v.hb.WelcomeH\x00R\awelcome\x12'\n" +
@@ -13771,7 +14889,21 @@ const file_hb_proto_rawDesc = "" +
 	".hb.KeyAskH\x00R\x06keyAsk\x12,\n" +
 	"\tkey_given\x18\xf3\x01 \x01(\v2\f.hb.KeyGivenH\x00R\bkeyGiven\x12/\n" +
 	"\n" +
-	"path_probe\x18\xbc\x05 \x01(\v2\r.hb.PathProbeH\x00R\tpathProbeB\x06\n" +
+	"path_probe\x18\xbc\x05 \x01(\v2\r.hb.PathProbeH\x00R\tpathProbe\x125\n" +
+	"\fworker_hello\x18\xf8\n" +
+	" \x01(\v2\x0f.hb.WorkerHelloH\x00R\vworkerHello\x128\n" +
+	"\rworker_status\x18\xf9\n" +
+	" \x01(\v2\x10.hb.WorkerStatusH\x00R\fworkerStatus\x12/\n" +
+	"\n" +
+	"worker_ask\x18\xfa\n" +
+	" \x01(\v2\r.hb.WorkerAskH\x00R\tworkerAsk\x128\n" +
+	"\rworker_answer\x18\xfb\n" +
+	" \x01(\v2\x10.hb.WorkerAnswerH\x00R\fworkerAnswer\x122\n" +
+	"\vworker_call\x18\xfc\n" +
+	" \x01(\v2\x0e.hb.WorkerCallH\x00R\n" +
+	"workerCall\x125\n" +
+	"\fworker_loads\x18\xfd\n" +
+	" \x01(\v2\x0f.hb.WorkerLoadsH\x00R\vworkerLoadsB\x06\n" +
 	"\x04body\"(\n" +
 	"\x06KeyAsk\x12\x1e\n" +
 	"\n" +
@@ -13833,7 +14965,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05reply\x18\x02 \x01(\bR\x05reply\x12\x17\n" +
 	"\x06digest\x18\xb6\x02 \x03(\x06R\x06digest\x12\x15\n" +
 	"\x05parts\x18\xb7\x02 \x03(\rR\x05parts\x12\x0f\n" +
-	"\x02of\x18\xb8\x02 \x01(\rR\x02of\"\x8b\x03\n" +
+	"\x02of\x18\xb8\x02 \x01(\rR\x02of\"\xbc\x03\n" +
 	"\x03Row\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -13849,7 +14981,11 @@ const file_hb_proto_rawDesc = "" +
 	"ageSeconds\x12\x18\n" +
 	"\aaccuser\x18\v \x01(\x06R\aaccuser\x12\x10\n" +
 	"\x03why\x18\f \x01(\rR\x03why\x12\x1b\n" +
-	"\bfeatures\x18\xbe\x01 \x01(\rR\bfeatures\x1a7\n" +
+	"\bfeatures\x18\xbe\x01 \x01(\rR\bfeatures\x12\x13\n" +
+	"\x04pool\x18\xf8\n" +
+	" \x01(\tR\x04pool\x12\x1a\n" +
+	"\bany_task\x18\xf9\n" +
+	" \x01(\bR\aanyTask\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"2\n" +
@@ -14075,7 +15211,87 @@ const file_hb_proto_rawDesc = "" +
 	"\x03eof\x18\x05 \x01(\bR\x03eof\x12\x14\n" +
 	"\x05error\x18\x06 \x01(\tR\x05error\x12\x19\n" +
 	"\askipped\x18\x91\x01 \x01(\x04R\askipped\x12\x0f\n" +
-	"\x02at\x18\x92\x01 \x01(\x04R\x02at\"\xe7\x02\n" +
+	"\x02at\x18\x92\x01 \x01(\x04R\x02at\"o\n" +
+	"\fWorkerRights\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x19\n" +
+	"\bany_task\x18\x02 \x01(\bR\aanyTask\x12\x18\n" +
+	"\asecrets\x18\x03 \x03(\tR\asecrets\x12\x16\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\"\xac\x01\n" +
+	"\vWorkerHello\x12\"\n" +
+	"\x04load\x18\x01 \x01(\v2\x0e.hb.WorkerLoadR\x04load\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12+\n" +
+	"\aprofile\x18\x03 \x01(\v2\x11.hb.WorkerProfileR\aprofile\x12\x16\n" +
+	"\x06roster\x18\x04 \x01(\x06R\x06roster\x12\x18\n" +
+	"\agoodbye\x18\x05 \x01(\tR\agoodbye\"\xd0\x01\n" +
+	"\rWorkerProfile\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1a\n" +
+	"\bfeatures\x18\x02 \x01(\rR\bfeatures\x12/\n" +
+	"\x04tags\x18\x03 \x03(\v2\x1b.hb.WorkerProfile.TagsEntryR\x04tags\x12\x1f\n" +
+	"\x05offer\x18\x04 \x01(\v2\t.hb.OfferR\x05offer\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x87\x02\n" +
+	"\n" +
+	"WorkerLoad\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x16\n" +
+	"\x06stress\x18\x02 \x01(\rR\x06stress\x12#\n" +
+	"\rbusy_permille\x18\x03 \x01(\rR\fbusyPermille\x12&\n" +
+	"\x0ffree_memory_mib\x18\x04 \x01(\rR\rfreeMemoryMib\x12\x14\n" +
+	"\x05slots\x18\x05 \x01(\rR\x05slots\x12\x18\n" +
+	"\arunning\x18\x06 \x01(\rR\arunning\x12\x1a\n" +
+	"\bstrength\x18\a \x01(\rR\bstrength\x12\x1a\n" +
+	"\bslowdown\x18\b \x01(\rR\bslowdown\x12\x18\n" +
+	"\agranted\x18\t \x01(\x04R\agranted\"\xeb\x02\n" +
+	"\fWorkerStatus\x12#\n" +
+	"\x06leader\x18\x01 \x01(\v2\v.hb.ContactR\x06leader\x12\x12\n" +
+	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x0e\n" +
+	"\x02up\x18\x04 \x01(\bR\x02up\x12\x1a\n" +
+	"\brecorded\x18\x05 \x01(\bR\brecorded\x12\x18\n" +
+	"\adrained\x18\x06 \x01(\bR\adrained\x12\x12\n" +
+	"\x04open\x18\a \x01(\rR\x04open\x12\x1a\n" +
+	"\brejected\x18\b \x01(\tR\brejected\x12\x16\n" +
+	"\x06roster\x18\t \x01(\x06R\x06roster\x12%\n" +
+	"\amembers\x18\n" +
+	" \x03(\v2\v.hb.ContactR\amembers\x12!\n" +
+	"\fcluster_name\x18\v \x01(\tR\vclusterName\x12\x12\n" +
+	"\x04pool\x18\f \x01(\tR\x04pool\x12\x1a\n" +
+	"\bfeatures\x18\r \x01(\rR\bfeatures\"\x86\x01\n" +
+	"\aContact\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04addr\x18\x03 \x01(\tR\x04addr\x12\x19\n" +
+	"\bsign_key\x18\x04 \x01(\fR\asignKey\x12\x14\n" +
+	"\x05voter\x18\x05 \x01(\bR\x05voter\x12\x0e\n" +
+	"\x02up\x18\x06 \x01(\bR\x02up\"P\n" +
+	"\tWorkerAsk\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1f\n" +
+	"\x05drain\x18\x02 \x01(\v2\t.hb.DrainR\x05drain\x12\x12\n" +
+	"\x04keys\x18\x03 \x03(\tR\x04keys\"\x82\x01\n" +
+	"\fWorkerAnswer\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
+	"\arefused\x18\x02 \x01(\v2\v.hb.VerdictR\arefused\x12!\n" +
+	"\x06values\x18\x03 \x03(\v2\t.hb.ValueR\x06values\x12\x18\n" +
+	"\aapplied\x18\x04 \x01(\x04R\aapplied\"\x81\x01\n" +
+	"\n" +
+	"WorkerCall\x12\x16\n" +
+	"\x06worker\x18\x01 \x01(\x06R\x06worker\x12#\n" +
+	"\x06member\x18\x02 \x01(\v2\v.hb.ContactR\x06member\x12\"\n" +
+	"\x04pull\x18\x03 \x01(\v2\x0e.hb.OutputPullR\x04pull\x12\x12\n" +
+	"\x04call\x18\x04 \x01(\x06R\x04call\"Y\n" +
+	"\vWorkerLoads\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
+	"\x05reply\x18\x02 \x01(\bR\x05reply\x12$\n" +
+	"\x05loads\x18\x03 \x03(\v2\x0e.hb.WorkerLoadR\x05loads\"[\n" +
+	"\n" +
+	"TaskSecret\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12%\n" +
+	"\arefused\x18\x03 \x01(\v2\v.hb.VerdictR\arefused\"`\n" +
+	"\vWorkerState\x12#\n" +
+	"\x06voters\x18\x01 \x03(\v2\v.hb.ContactR\x06voters\x12\x18\n" +
+	"\astopped\x18\x02 \x01(\rR\astopped\x12\x12\n" +
+	"\x04void\x18\x03 \x01(\x04R\x04void\"\xe7\x02\n" +
 	"\x06Enroll\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\aprogram\x18\x02 \x01(\tR\aprogram\x12\x14\n" +
@@ -14339,13 +15555,15 @@ const file_hb_proto_rawDesc = "" +
 	"\x05nanos\x18\x04 \x01(\x03R\x05nanos\x12\x17\n" +
 	"\x06member\x18\x84\a \x01(\tR\x06member\x12\x1e\n" +
 	"\n" +
-	"took_nanos\x18\x85\a \x01(\x03R\ttookNanos\"\x90\x01\n" +
+	"took_nanos\x18\x85\a \x01(\x03R\ttookNanos\"\xbb\x01\n" +
 	"\vCreateToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x1b\n" +
 	"\tttl_nanos\x18\x03 \x01(\x03R\bttlNanos\x12\x12\n" +
 	"\x04uses\x18\x04 \x01(\rR\x04uses\x12,\n" +
-	"\x12forget_after_nanos\x18\x05 \x01(\x03R\x10forgetAfterNanos\"\x1d\n" +
+	"\x12forget_after_nanos\x18\x05 \x01(\x03R\x10forgetAfterNanos\x12)\n" +
+	"\x06worker\x18\xf8\n" +
+	" \x01(\v2\x10.hb.WorkerRightsR\x06worker\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\"\xc5\x01\n" +
 	"\x05Admit\x12\x14\n" +
@@ -14398,7 +15616,7 @@ const file_hb_proto_rawDesc = "" +
 	"sinceNanos\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x10\n" +
 	"\x03why\x18\x05 \x01(\tR\x03why\x12\x18\n" +
-	"\aearlier\x18\x06 \x01(\fR\aearlier\"\xe9\x01\n" +
+	"\aearlier\x18\x06 \x01(\fR\aearlier\"\x94\x02\n" +
 	"\tJoinToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12#\n" +
@@ -14407,7 +15625,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x04uses\x18\x05 \x01(\rR\x04uses\x12\x12\n" +
 	"\x04used\x18\x06 \x01(\rR\x04used\x12\x18\n" +
 	"\arevoked\x18\a \x01(\bR\arevoked\x12,\n" +
-	"\x12forget_after_nanos\x18\b \x01(\x03R\x10forgetAfterNanos\"\xb5\x03\n" +
+	"\x12forget_after_nanos\x18\b \x01(\x03R\x10forgetAfterNanos\x12)\n" +
+	"\x06worker\x18\xf8\n" +
+	" \x01(\v2\x10.hb.WorkerRightsR\x06worker\"\xe0\x03\n" +
 	"\n" +
 	"Credential\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
@@ -14424,7 +15644,9 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\x03R\x10forgetAfterNanos\x12&\n" +
 	"\x0eadmitted_nanos\x18\xba\x04 \x01(\x03R\radmittedNanos\x121\n" +
 	"\tinherited\x18\xbb\x04 \x01(\v2\x12.hb.MemberSettingsR\tinherited\x123\n" +
-	"\fendorsements\x18\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\"\x80\x01\n" +
+	"\fendorsements\x18\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\x12)\n" +
+	"\x06worker\x18\xf8\n" +
+	" \x01(\v2\x10.hb.WorkerRightsR\x06worker\"\x80\x01\n" +
 	"\vEndorsement\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\x06R\x02by\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x19\n" +
@@ -14520,7 +15742,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\x97\t\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xac\t\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -14572,7 +15794,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x06groups\x18\xed\x04 \x03(\tR\x06groups\x12 \n" +
 	"\vowners_only\x18\xee\x04 \x01(\bR\n" +
 	"ownersOnly\x12$\n" +
-	"\x05fetch\x18\xca\a \x01(\v2\r.hb.FetchPlanR\x05fetchJ\x04\b4\x105J\x04\b5\x106\"r\n" +
+	"\x05fetch\x18\xca\a \x01(\v2\r.hb.FetchPlanR\x05fetch\x12\x13\n" +
+	"\x04pool\x18\xf8\n" +
+	" \x01(\tR\x04poolJ\x04\b4\x105J\x04\b5\x106\"r\n" +
 	"\tFetchPlan\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x18\n" +
 	"\aexclude\x18\x02 \x03(\tR\aexclude\x12\x1d\n" +
@@ -14617,12 +15841,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1c\n" +
 	"\tunstarted\x18\x04 \x01(\bR\tunstarted\x12\x1d\n" +
-	"\tabandoned\x18\xbc\x05 \x01(\bR\tabandoned\"U\n" +
+	"\tabandoned\x18\xbc\x05 \x01(\bR\tabandoned\"h\n" +
 	"\x05Drain\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x14\n" +
 	"\x05evict\x18\x03 \x01(\bR\x05evict\x12\x12\n" +
-	"\x04turn\x18\x04 \x01(\fR\x04turn\",\n" +
+	"\x04turn\x18\x04 \x01(\fR\x04turn\x12\x11\n" +
+	"\x03own\x18\xf8\n" +
+	" \x01(\bR\x03own\",\n" +
 	"\x06Cancel\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\"?\n" +
@@ -14683,7 +15909,7 @@ const file_hb_proto_rawDesc = "" +
 	"\vstart_ticks\x18\x03 \x01(\x04R\n" +
 	"startTicks\x12\x12\n" +
 	"\x04boot\x18\x04 \x01(\tR\x04boot\x12#\n" +
-	"\rstarted_nanos\x18\x05 \x01(\x03R\fstartedNanos\"\xe9\x02\n" +
+	"\rstarted_nanos\x18\x05 \x01(\x03R\fstartedNanos\"\x93\x03\n" +
 	"\bIdentity\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -14694,7 +15920,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x05epoch\x18F \x01(\x06R\x05epoch\x12$\n" +
 	"\rjournal_since\x18\xb5\x01 \x01(\rR\fjournalSince\x12+\n" +
 	"\x04tags\x18\xed\x02 \x03(\v2\x16.hb.Identity.TagsEntryR\x04tags\x12\"\n" +
-	"\fdropped_tags\x18\xee\x02 \x03(\tR\vdroppedTags\x1a7\n" +
+	"\fdropped_tags\x18\xee\x02 \x03(\tR\vdroppedTags\x12(\n" +
+	"\x06worker\x18\xf8\n" +
+	" \x01(\v2\x0f.hb.WorkerStateR\x06worker\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\b\n" +
@@ -14769,13 +15997,15 @@ const file_hb_proto_rawDesc = "" +
 	"leaseNanos\x12*\n" +
 	"\aservice\x18\xc0\x02 \x01(\v2\x0f.hb.LockServiceR\aservice\x12\x15\n" +
 	"\x05moved\x18\xc1\x02 \x01(\bR\x05moved\x12\x13\n" +
-	"\x04user\x18\xec\x04 \x01(\tR\x04user\"\x8d\x01\n" +
+	"\x04user\x18\xec\x04 \x01(\tR\x04user\"\xa2\x01\n" +
 	"\tTombstone\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04raft\x18\x02 \x01(\x06R\x04raft\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12.\n" +
-	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\"\xbe\x03\n" +
+	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\x12\x13\n" +
+	"\x04pool\x18\xf8\n" +
+	" \x01(\tR\x04pool\"\xdc\x03\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -14792,7 +16022,9 @@ const file_hb_proto_rawDesc = "" +
 	"turn_state\x18\xc0\x02 \x01(\v2\r.hb.TurnStateR\tturnState\x12\x18\n" +
 	"\aoutages\x18G \x01(\rR\aoutages\x12&\n" +
 	"\aabsence\x18\xba\x04 \x01(\v2\v.hb.AbsenceR\aabsence\x12$\n" +
-	"\x04move\x18\xbb\x04 \x01(\v2\x0f.hb.AddressMoveR\x04move\x12#\n" +
+	"\x04move\x18\xbb\x04 \x01(\v2\x0f.hb.AddressMoveR\x04move\x12\x1c\n" +
+	"\town_drain\x18\xf8\n" +
+	" \x01(\bR\bownDrain\x12#\n" +
 	"\x06losses\x18\x9a\r \x01(\v2\n" +
 	".hb.LossesR\x06losses\":\n" +
 	"\x06Losses\x12\x14\n" +
@@ -14957,7 +16189,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 162)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -15005,307 +16237,345 @@ var file_hb_proto_goTypes = []any{
 	(*DoneAck)(nil),            // 43: hb.DoneAck
 	(*OutputPull)(nil),         // 44: hb.OutputPull
 	(*OutputChunk)(nil),        // 45: hb.OutputChunk
-	(*Enroll)(nil),             // 46: hb.Enroll
-	(*Enrolled)(nil),           // 47: hb.Enrolled
-	(*Entry)(nil),              // 48: hb.Entry
-	(*Command)(nil),            // 49: hb.Command
-	(*Deed)(nil),               // 50: hb.Deed
-	(*Act)(nil),                // 51: hb.Act
-	(*Value)(nil),              // 52: hb.Value
-	(*SetValue)(nil),           // 53: hb.SetValue
-	(*Verdict)(nil),            // 54: hb.Verdict
-	(*MemberUp)(nil),           // 55: hb.MemberUp
-	(*Absence)(nil),            // 56: hb.Absence
-	(*AddressMove)(nil),        // 57: hb.AddressMove
-	(*VoteMoves)(nil),          // 58: hb.VoteMoves
-	(*MemberSettings)(nil),     // 59: hb.MemberSettings
-	(*MemberDown)(nil),         // 60: hb.MemberDown
-	(*SetVoters)(nil),          // 61: hb.SetVoters
-	(*SetVote)(nil),            // 62: hb.SetVote
-	(*RaiseFeatures)(nil),      // 63: hb.RaiseFeatures
-	(*Forget)(nil),             // 64: hb.Forget
-	(*AcquireLock)(nil),        // 65: hb.AcquireLock
-	(*LockService)(nil),        // 66: hb.LockService
-	(*SetLockReady)(nil),       // 67: hb.SetLockReady
-	(*MoveLock)(nil),           // 68: hb.MoveLock
-	(*ReleaseLock)(nil),        // 69: hb.ReleaseLock
-	(*SetSchedule)(nil),        // 70: hb.SetSchedule
-	(*DropSchedule)(nil),       // 71: hb.DropSchedule
-	(*ChangeSchedules)(nil),    // 72: hb.ChangeSchedules
-	(*PauseSchedule)(nil),      // 73: hb.PauseSchedule
-	(*Fire)(nil),               // 74: hb.Fire
-	(*Unpause)(nil),            // 75: hb.Unpause
-	(*Release)(nil),            // 76: hb.Release
-	(*Schedule)(nil),           // 77: hb.Schedule
-	(*LastEnd)(nil),            // 78: hb.LastEnd
-	(*CreateToken)(nil),        // 79: hb.CreateToken
-	(*RevokeToken)(nil),        // 80: hb.RevokeToken
-	(*Admit)(nil),              // 81: hb.Admit
-	(*Certify)(nil),            // 82: hb.Certify
-	(*Recertify)(nil),          // 83: hb.Recertify
-	(*Entrust)(nil),            // 84: hb.Entrust
-	(*RotateKey)(nil),          // 85: hb.RotateKey
-	(*WrapKey)(nil),            // 86: hb.WrapKey
-	(*WrappedKey)(nil),         // 87: hb.WrappedKey
-	(*DatagramKey)(nil),        // 88: hb.DatagramKey
-	(*JoinToken)(nil),          // 89: hb.JoinToken
-	(*Credential)(nil),         // 90: hb.Credential
-	(*Endorsement)(nil),        // 91: hb.Endorsement
-	(*Note)(nil),               // 92: hb.Note
-	(*StateMachine)(nil),       // 93: hb.StateMachine
-	(*ReplicaFailure)(nil),     // 94: hb.ReplicaFailure
-	(*Batch)(nil),              // 95: hb.Batch
-	(*Checkpoint)(nil),         // 96: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 97: hb.ChangeStateMachine
-	(*Offer)(nil),              // 98: hb.Offer
-	(*Unable)(nil),             // 99: hb.Unable
-	(*Definition)(nil),         // 100: hb.Definition
-	(*Submit)(nil),             // 101: hb.Submit
-	(*Spec)(nil),               // 102: hb.Spec
-	(*FetchPlan)(nil),          // 103: hb.FetchPlan
-	(*Turns)(nil),              // 104: hb.Turns
-	(*Amount)(nil),             // 105: hb.Amount
-	(*Share)(nil),              // 106: hb.Share
-	(*Place)(nil),              // 107: hb.Place
-	(*Blob)(nil),               // 108: hb.Blob
-	(*Assign)(nil),             // 109: hb.Assign
-	(*Finish)(nil),             // 110: hb.Finish
-	(*Requeue)(nil),            // 111: hb.Requeue
-	(*Drain)(nil),              // 112: hb.Drain
-	(*Cancel)(nil),             // 113: hb.Cancel
-	(*Expire)(nil),             // 114: hb.Expire
-	(*DeleteTask)(nil),         // 115: hb.DeleteTask
-	(*Result)(nil),             // 116: hb.Result
-	(*Record)(nil),             // 117: hb.Record
-	(*Mark)(nil),               // 118: hb.Mark
-	(*Intent)(nil),             // 119: hb.Intent
-	(*Started)(nil),            // 120: hb.Started
-	(*Identity)(nil),           // 121: hb.Identity
-	(*Ledger)(nil),             // 122: hb.Ledger
-	(*HeldKey)(nil),            // 123: hb.HeldKey
-	(*Lock)(nil),               // 124: hb.Lock
-	(*Succession)(nil),         // 125: hb.Succession
-	(*LockSession)(nil),        // 126: hb.LockSession
-	(*Tombstone)(nil),          // 127: hb.Tombstone
-	(*Agreed)(nil),             // 128: hb.Agreed
-	(*Losses)(nil),             // 129: hb.Losses
-	(*TurnState)(nil),          // 130: hb.TurnState
-	(*Task)(nil),               // 131: hb.Task
-	(*Missing)(nil),            // 132: hb.Missing
-	(*Attempt)(nil),            // 133: hb.Attempt
-	(*ToRunner)(nil),           // 134: hb.ToRunner
-	(*FromRunner)(nil),         // 135: hb.FromRunner
-	(*RunnerHello)(nil),        // 136: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 137: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 138: hb.RunnerExec
-	(*RunnerUser)(nil),         // 139: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 140: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 141: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 142: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 143: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 144: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 145: hb.RunnerNote
-	nil,                        // 146: hb.Row.TagsEntry
-	nil,                        // 147: hb.MemberSettings.TagsEntry
-	nil,                        // 148: hb.Identity.TagsEntry
+	(*WorkerRights)(nil),       // 46: hb.WorkerRights
+	(*WorkerHello)(nil),        // 47: hb.WorkerHello
+	(*WorkerProfile)(nil),      // 48: hb.WorkerProfile
+	(*WorkerLoad)(nil),         // 49: hb.WorkerLoad
+	(*WorkerStatus)(nil),       // 50: hb.WorkerStatus
+	(*Contact)(nil),            // 51: hb.Contact
+	(*WorkerAsk)(nil),          // 52: hb.WorkerAsk
+	(*WorkerAnswer)(nil),       // 53: hb.WorkerAnswer
+	(*WorkerCall)(nil),         // 54: hb.WorkerCall
+	(*WorkerLoads)(nil),        // 55: hb.WorkerLoads
+	(*TaskSecret)(nil),         // 56: hb.TaskSecret
+	(*WorkerState)(nil),        // 57: hb.WorkerState
+	(*Enroll)(nil),             // 58: hb.Enroll
+	(*Enrolled)(nil),           // 59: hb.Enrolled
+	(*Entry)(nil),              // 60: hb.Entry
+	(*Command)(nil),            // 61: hb.Command
+	(*Deed)(nil),               // 62: hb.Deed
+	(*Act)(nil),                // 63: hb.Act
+	(*Value)(nil),              // 64: hb.Value
+	(*SetValue)(nil),           // 65: hb.SetValue
+	(*Verdict)(nil),            // 66: hb.Verdict
+	(*MemberUp)(nil),           // 67: hb.MemberUp
+	(*Absence)(nil),            // 68: hb.Absence
+	(*AddressMove)(nil),        // 69: hb.AddressMove
+	(*VoteMoves)(nil),          // 70: hb.VoteMoves
+	(*MemberSettings)(nil),     // 71: hb.MemberSettings
+	(*MemberDown)(nil),         // 72: hb.MemberDown
+	(*SetVoters)(nil),          // 73: hb.SetVoters
+	(*SetVote)(nil),            // 74: hb.SetVote
+	(*RaiseFeatures)(nil),      // 75: hb.RaiseFeatures
+	(*Forget)(nil),             // 76: hb.Forget
+	(*AcquireLock)(nil),        // 77: hb.AcquireLock
+	(*LockService)(nil),        // 78: hb.LockService
+	(*SetLockReady)(nil),       // 79: hb.SetLockReady
+	(*MoveLock)(nil),           // 80: hb.MoveLock
+	(*ReleaseLock)(nil),        // 81: hb.ReleaseLock
+	(*SetSchedule)(nil),        // 82: hb.SetSchedule
+	(*DropSchedule)(nil),       // 83: hb.DropSchedule
+	(*ChangeSchedules)(nil),    // 84: hb.ChangeSchedules
+	(*PauseSchedule)(nil),      // 85: hb.PauseSchedule
+	(*Fire)(nil),               // 86: hb.Fire
+	(*Unpause)(nil),            // 87: hb.Unpause
+	(*Release)(nil),            // 88: hb.Release
+	(*Schedule)(nil),           // 89: hb.Schedule
+	(*LastEnd)(nil),            // 90: hb.LastEnd
+	(*CreateToken)(nil),        // 91: hb.CreateToken
+	(*RevokeToken)(nil),        // 92: hb.RevokeToken
+	(*Admit)(nil),              // 93: hb.Admit
+	(*Certify)(nil),            // 94: hb.Certify
+	(*Recertify)(nil),          // 95: hb.Recertify
+	(*Entrust)(nil),            // 96: hb.Entrust
+	(*RotateKey)(nil),          // 97: hb.RotateKey
+	(*WrapKey)(nil),            // 98: hb.WrapKey
+	(*WrappedKey)(nil),         // 99: hb.WrappedKey
+	(*DatagramKey)(nil),        // 100: hb.DatagramKey
+	(*JoinToken)(nil),          // 101: hb.JoinToken
+	(*Credential)(nil),         // 102: hb.Credential
+	(*Endorsement)(nil),        // 103: hb.Endorsement
+	(*Note)(nil),               // 104: hb.Note
+	(*StateMachine)(nil),       // 105: hb.StateMachine
+	(*ReplicaFailure)(nil),     // 106: hb.ReplicaFailure
+	(*Batch)(nil),              // 107: hb.Batch
+	(*Checkpoint)(nil),         // 108: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 109: hb.ChangeStateMachine
+	(*Offer)(nil),              // 110: hb.Offer
+	(*Unable)(nil),             // 111: hb.Unable
+	(*Definition)(nil),         // 112: hb.Definition
+	(*Submit)(nil),             // 113: hb.Submit
+	(*Spec)(nil),               // 114: hb.Spec
+	(*FetchPlan)(nil),          // 115: hb.FetchPlan
+	(*Turns)(nil),              // 116: hb.Turns
+	(*Amount)(nil),             // 117: hb.Amount
+	(*Share)(nil),              // 118: hb.Share
+	(*Place)(nil),              // 119: hb.Place
+	(*Blob)(nil),               // 120: hb.Blob
+	(*Assign)(nil),             // 121: hb.Assign
+	(*Finish)(nil),             // 122: hb.Finish
+	(*Requeue)(nil),            // 123: hb.Requeue
+	(*Drain)(nil),              // 124: hb.Drain
+	(*Cancel)(nil),             // 125: hb.Cancel
+	(*Expire)(nil),             // 126: hb.Expire
+	(*DeleteTask)(nil),         // 127: hb.DeleteTask
+	(*Result)(nil),             // 128: hb.Result
+	(*Record)(nil),             // 129: hb.Record
+	(*Mark)(nil),               // 130: hb.Mark
+	(*Intent)(nil),             // 131: hb.Intent
+	(*Started)(nil),            // 132: hb.Started
+	(*Identity)(nil),           // 133: hb.Identity
+	(*Ledger)(nil),             // 134: hb.Ledger
+	(*HeldKey)(nil),            // 135: hb.HeldKey
+	(*Lock)(nil),               // 136: hb.Lock
+	(*Succession)(nil),         // 137: hb.Succession
+	(*LockSession)(nil),        // 138: hb.LockSession
+	(*Tombstone)(nil),          // 139: hb.Tombstone
+	(*Agreed)(nil),             // 140: hb.Agreed
+	(*Losses)(nil),             // 141: hb.Losses
+	(*TurnState)(nil),          // 142: hb.TurnState
+	(*Task)(nil),               // 143: hb.Task
+	(*Missing)(nil),            // 144: hb.Missing
+	(*Attempt)(nil),            // 145: hb.Attempt
+	(*ToRunner)(nil),           // 146: hb.ToRunner
+	(*FromRunner)(nil),         // 147: hb.FromRunner
+	(*RunnerHello)(nil),        // 148: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 149: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 150: hb.RunnerExec
+	(*RunnerUser)(nil),         // 151: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 152: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 153: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 154: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 155: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 156: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 157: hb.RunnerNote
+	nil,                        // 158: hb.Row.TagsEntry
+	nil,                        // 159: hb.WorkerProfile.TagsEntry
+	nil,                        // 160: hb.MemberSettings.TagsEntry
+	nil,                        // 161: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	91,  // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
-	8,   // 1: hb.Envelope.join:type_name -> hb.Join
-	9,   // 2: hb.Envelope.welcome:type_name -> hb.Welcome
-	10,  // 3: hb.Envelope.refusal:type_name -> hb.Refusal
-	14,  // 4: hb.Envelope.pull:type_name -> hb.Pull
-	15,  // 5: hb.Envelope.page:type_name -> hb.Page
-	16,  // 6: hb.Envelope.propose:type_name -> hb.Propose
-	17,  // 7: hb.Envelope.proposed:type_name -> hb.Proposed
-	18,  // 8: hb.Envelope.read_index:type_name -> hb.ReadIndex
-	19,  // 9: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
-	30,  // 10: hb.Envelope.grant:type_name -> hb.Grant
-	31,  // 11: hb.Envelope.kill:type_name -> hb.Kill
-	42,  // 12: hb.Envelope.done:type_name -> hb.Done
-	43,  // 13: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	44,  // 14: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	45,  // 15: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
-	13,  // 16: hb.Envelope.echo:type_name -> hb.Echo
-	11,  // 17: hb.Envelope.rows:type_name -> hb.Rows
-	29,  // 18: hb.Envelope.transfer:type_name -> hb.Transfer
-	41,  // 19: hb.Envelope.refused:type_name -> hb.Refused
-	32,  // 20: hb.Envelope.running:type_name -> hb.Running
-	35,  // 21: hb.Envelope.explain:type_name -> hb.Explain
-	36,  // 22: hb.Envelope.explained:type_name -> hb.Explained
-	33,  // 23: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
-	34,  // 24: hb.Envelope.runs:type_name -> hb.Runs
-	39,  // 25: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	40,  // 26: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
-	20,  // 27: hb.Envelope.position_ask:type_name -> hb.PositionAsk
-	22,  // 28: hb.Envelope.position:type_name -> hb.Position
-	24,  // 29: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
-	25,  // 30: hb.Envelope.mesh:type_name -> hb.Mesh
-	3,   // 31: hb.Envelope.watch:type_name -> hb.Watch
-	1,   // 32: hb.Envelope.key_ask:type_name -> hb.KeyAsk
-	2,   // 33: hb.Envelope.key_given:type_name -> hb.KeyGiven
-	4,   // 34: hb.Envelope.path_probe:type_name -> hb.PathProbe
-	5,   // 35: hb.PathProbe.links:type_name -> hb.BrokenLink
-	5,   // 36: hb.Health.links:type_name -> hb.BrokenLink
-	6,   // 37: hb.Health.members:type_name -> hb.Impaired
-	12,  // 38: hb.Join.rows:type_name -> hb.Row
-	12,  // 39: hb.Welcome.rows:type_name -> hb.Row
-	2,   // 40: hb.Welcome.key:type_name -> hb.KeyGiven
-	15,  // 41: hb.Welcome.log:type_name -> hb.Page
-	12,  // 42: hb.Rows.rows:type_name -> hb.Row
-	146, // 43: hb.Row.tags:type_name -> hb.Row.TagsEntry
-	21,  // 44: hb.Page.digest:type_name -> hb.Digest
-	49,  // 45: hb.Propose.command:type_name -> hb.Command
-	54,  // 46: hb.Proposed.verdict:type_name -> hb.Verdict
-	21,  // 47: hb.ReadIndexed.digest:type_name -> hb.Digest
-	23,  // 48: hb.Position.standings:type_name -> hb.Standing
-	21,  // 49: hb.Position.digest:type_name -> hb.Digest
-	26,  // 50: hb.Mesh.views:type_name -> hb.MeshView
-	27,  // 51: hb.MeshView.counts:type_name -> hb.LinkCounts
-	28,  // 52: hb.LinkCounts.out:type_name -> hb.LinkDirection
-	28,  // 53: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	102, // 54: hb.Grant.spec:type_name -> hb.Spec
-	106, // 55: hb.Grant.has:type_name -> hb.Share
-	102, // 56: hb.Explain.spec:type_name -> hb.Spec
-	38,  // 57: hb.Explained.candidates:type_name -> hb.Candidate
-	37,  // 58: hb.Explained.problems:type_name -> hb.TaskProblem
-	116, // 59: hb.Done.result:type_name -> hb.Result
-	54,  // 60: hb.Enrolled.refused:type_name -> hb.Verdict
-	59,  // 61: hb.Enrolled.replaced:type_name -> hb.MemberSettings
-	49,  // 62: hb.Entry.commands:type_name -> hb.Command
-	55,  // 63: hb.Command.member_up:type_name -> hb.MemberUp
-	60,  // 64: hb.Command.member_down:type_name -> hb.MemberDown
-	101, // 65: hb.Command.submit:type_name -> hb.Submit
-	109, // 66: hb.Command.assign:type_name -> hb.Assign
-	110, // 67: hb.Command.finish:type_name -> hb.Finish
-	113, // 68: hb.Command.cancel:type_name -> hb.Cancel
-	92,  // 69: hb.Command.note:type_name -> hb.Note
-	111, // 70: hb.Command.requeue:type_name -> hb.Requeue
-	114, // 71: hb.Command.expire:type_name -> hb.Expire
-	112, // 72: hb.Command.drain:type_name -> hb.Drain
-	61,  // 73: hb.Command.set_voters:type_name -> hb.SetVoters
-	62,  // 74: hb.Command.set_vote:type_name -> hb.SetVote
-	64,  // 75: hb.Command.forget:type_name -> hb.Forget
-	63,  // 76: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	70,  // 77: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	71,  // 78: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	73,  // 79: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	74,  // 80: hb.Command.fire:type_name -> hb.Fire
-	76,  // 81: hb.Command.release:type_name -> hb.Release
-	98,  // 82: hb.Command.offer:type_name -> hb.Offer
-	79,  // 83: hb.Command.create_token:type_name -> hb.CreateToken
-	80,  // 84: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	81,  // 85: hb.Command.admit:type_name -> hb.Admit
-	82,  // 86: hb.Command.certify:type_name -> hb.Certify
-	83,  // 87: hb.Command.recertify:type_name -> hb.Recertify
-	84,  // 88: hb.Command.entrust:type_name -> hb.Entrust
-	85,  // 89: hb.Command.rotate_key:type_name -> hb.RotateKey
-	86,  // 90: hb.Command.wrap_key:type_name -> hb.WrapKey
-	65,  // 91: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	69,  // 92: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	67,  // 93: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	68,  // 94: hb.Command.move_lock:type_name -> hb.MoveLock
-	53,  // 95: hb.Command.set_value:type_name -> hb.SetValue
-	50,  // 96: hb.Command.deed:type_name -> hb.Deed
-	57,  // 97: hb.Command.move_address:type_name -> hb.AddressMove
-	75,  // 98: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 99: hb.Command.set_health:type_name -> hb.Health
-	115, // 100: hb.Command.delete_task:type_name -> hb.DeleteTask
-	72,  // 101: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	97,  // 102: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	12,  // 103: hb.MemberUp.rows:type_name -> hb.Row
-	50,  // 104: hb.VoteMoves.moves:type_name -> hb.Deed
-	147, // 105: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
-	66,  // 106: hb.AcquireLock.service:type_name -> hb.LockService
-	77,  // 107: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	70,  // 108: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	102, // 109: hb.Schedule.spec:type_name -> hb.Spec
-	78,  // 110: hb.Schedule.ended:type_name -> hb.LastEnd
-	78,  // 111: hb.Schedule.runs:type_name -> hb.LastEnd
-	91,  // 112: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	87,  // 113: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	87,  // 114: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	87,  // 115: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	59,  // 116: hb.Credential.inherited:type_name -> hb.MemberSettings
-	91,  // 117: hb.Credential.endorsements:type_name -> hb.Endorsement
-	96,  // 118: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	95,  // 119: hb.StateMachine.batches:type_name -> hb.Batch
-	95,  // 120: hb.StateMachine.writers:type_name -> hb.Batch
-	96,  // 121: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	94,  // 122: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	94,  // 123: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	95,  // 124: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	96,  // 125: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	94,  // 126: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	100, // 127: hb.Offer.tasks:type_name -> hb.Definition
-	99,  // 128: hb.Offer.unable:type_name -> hb.Unable
-	105, // 129: hb.Offer.has:type_name -> hb.Amount
-	105, // 130: hb.Definition.need:type_name -> hb.Amount
-	102, // 131: hb.Submit.spec:type_name -> hb.Spec
-	108, // 132: hb.Spec.files:type_name -> hb.Blob
-	108, // 133: hb.Spec.input:type_name -> hb.Blob
-	107, // 134: hb.Spec.place:type_name -> hb.Place
-	105, // 135: hb.Spec.need:type_name -> hb.Amount
-	105, // 136: hb.Spec.at_most:type_name -> hb.Amount
-	108, // 137: hb.Spec.items:type_name -> hb.Blob
-	104, // 138: hb.Spec.turns:type_name -> hb.Turns
-	103, // 139: hb.Spec.fetch:type_name -> hb.FetchPlan
-	116, // 140: hb.Finish.result:type_name -> hb.Result
-	119, // 141: hb.Record.intent:type_name -> hb.Intent
-	120, // 142: hb.Record.started:type_name -> hb.Started
-	42,  // 143: hb.Record.ended:type_name -> hb.Done
-	118, // 144: hb.Record.mark:type_name -> hb.Mark
-	30,  // 145: hb.Intent.grant:type_name -> hb.Grant
-	148, // 146: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	128, // 147: hb.Ledger.members:type_name -> hb.Agreed
-	131, // 148: hb.Ledger.tasks:type_name -> hb.Task
-	127, // 149: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	77,  // 150: hb.Ledger.schedules:type_name -> hb.Schedule
-	89,  // 151: hb.Ledger.tokens:type_name -> hb.JoinToken
-	90,  // 152: hb.Ledger.credentials:type_name -> hb.Credential
-	88,  // 153: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	124, // 154: hb.Ledger.locks:type_name -> hb.Lock
-	52,  // 155: hb.Ledger.values:type_name -> hb.Value
-	51,  // 156: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 157: hb.Ledger.health:type_name -> hb.Health
-	123, // 158: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	93,  // 159: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	126, // 160: hb.Lock.sessions:type_name -> hb.LockSession
-	125, // 161: hb.Lock.succession:type_name -> hb.Succession
-	68,  // 162: hb.Lock.move:type_name -> hb.MoveLock
-	66,  // 163: hb.LockSession.service:type_name -> hb.LockService
-	59,  // 164: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 165: hb.Agreed.row:type_name -> hb.Row
-	98,  // 166: hb.Agreed.offer:type_name -> hb.Offer
-	130, // 167: hb.Agreed.turn_state:type_name -> hb.TurnState
-	56,  // 168: hb.Agreed.absence:type_name -> hb.Absence
-	57,  // 169: hb.Agreed.move:type_name -> hb.AddressMove
-	129, // 170: hb.Agreed.losses:type_name -> hb.Losses
-	102, // 171: hb.Task.spec:type_name -> hb.Spec
-	133, // 172: hb.Task.attempts:type_name -> hb.Attempt
-	116, // 173: hb.Task.result:type_name -> hb.Result
-	132, // 174: hb.Task.missing:type_name -> hb.Missing
-	116, // 175: hb.Attempt.result:type_name -> hb.Result
-	106, // 176: hb.Attempt.has:type_name -> hb.Share
-	136, // 177: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	137, // 178: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	138, // 179: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	141, // 180: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	142, // 181: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	143, // 182: hb.ToRunner.read:type_name -> hb.RunnerRead
-	136, // 183: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	120, // 184: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 185: hb.FromRunner.ended:type_name -> hb.Done
-	144, // 186: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	145, // 187: hb.FromRunner.note:type_name -> hb.RunnerNote
-	120, // 188: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	139, // 189: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	140, // 190: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	191, // [191:191] is the sub-list for method output_type
-	191, // [191:191] is the sub-list for method input_type
-	191, // [191:191] is the sub-list for extension type_name
-	191, // [191:191] is the sub-list for extension extendee
-	0,   // [0:191] is the sub-list for field type_name
+	103, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	56,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
+	8,   // 2: hb.Envelope.join:type_name -> hb.Join
+	9,   // 3: hb.Envelope.welcome:type_name -> hb.Welcome
+	10,  // 4: hb.Envelope.refusal:type_name -> hb.Refusal
+	14,  // 5: hb.Envelope.pull:type_name -> hb.Pull
+	15,  // 6: hb.Envelope.page:type_name -> hb.Page
+	16,  // 7: hb.Envelope.propose:type_name -> hb.Propose
+	17,  // 8: hb.Envelope.proposed:type_name -> hb.Proposed
+	18,  // 9: hb.Envelope.read_index:type_name -> hb.ReadIndex
+	19,  // 10: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
+	30,  // 11: hb.Envelope.grant:type_name -> hb.Grant
+	31,  // 12: hb.Envelope.kill:type_name -> hb.Kill
+	42,  // 13: hb.Envelope.done:type_name -> hb.Done
+	43,  // 14: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	44,  // 15: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	45,  // 16: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	13,  // 17: hb.Envelope.echo:type_name -> hb.Echo
+	11,  // 18: hb.Envelope.rows:type_name -> hb.Rows
+	29,  // 19: hb.Envelope.transfer:type_name -> hb.Transfer
+	41,  // 20: hb.Envelope.refused:type_name -> hb.Refused
+	32,  // 21: hb.Envelope.running:type_name -> hb.Running
+	35,  // 22: hb.Envelope.explain:type_name -> hb.Explain
+	36,  // 23: hb.Envelope.explained:type_name -> hb.Explained
+	33,  // 24: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
+	34,  // 25: hb.Envelope.runs:type_name -> hb.Runs
+	39,  // 26: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	40,  // 27: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	20,  // 28: hb.Envelope.position_ask:type_name -> hb.PositionAsk
+	22,  // 29: hb.Envelope.position:type_name -> hb.Position
+	24,  // 30: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
+	25,  // 31: hb.Envelope.mesh:type_name -> hb.Mesh
+	3,   // 32: hb.Envelope.watch:type_name -> hb.Watch
+	1,   // 33: hb.Envelope.key_ask:type_name -> hb.KeyAsk
+	2,   // 34: hb.Envelope.key_given:type_name -> hb.KeyGiven
+	4,   // 35: hb.Envelope.path_probe:type_name -> hb.PathProbe
+	47,  // 36: hb.Envelope.worker_hello:type_name -> hb.WorkerHello
+	50,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
+	52,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
+	53,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
+	54,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
+	55,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
+	5,   // 42: hb.PathProbe.links:type_name -> hb.BrokenLink
+	5,   // 43: hb.Health.links:type_name -> hb.BrokenLink
+	6,   // 44: hb.Health.members:type_name -> hb.Impaired
+	12,  // 45: hb.Join.rows:type_name -> hb.Row
+	12,  // 46: hb.Welcome.rows:type_name -> hb.Row
+	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
+	15,  // 48: hb.Welcome.log:type_name -> hb.Page
+	12,  // 49: hb.Rows.rows:type_name -> hb.Row
+	158, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	21,  // 51: hb.Page.digest:type_name -> hb.Digest
+	61,  // 52: hb.Propose.command:type_name -> hb.Command
+	66,  // 53: hb.Proposed.verdict:type_name -> hb.Verdict
+	21,  // 54: hb.ReadIndexed.digest:type_name -> hb.Digest
+	23,  // 55: hb.Position.standings:type_name -> hb.Standing
+	21,  // 56: hb.Position.digest:type_name -> hb.Digest
+	26,  // 57: hb.Mesh.views:type_name -> hb.MeshView
+	27,  // 58: hb.MeshView.counts:type_name -> hb.LinkCounts
+	28,  // 59: hb.LinkCounts.out:type_name -> hb.LinkDirection
+	28,  // 60: hb.LinkCounts.back:type_name -> hb.LinkDirection
+	114, // 61: hb.Grant.spec:type_name -> hb.Spec
+	118, // 62: hb.Grant.has:type_name -> hb.Share
+	114, // 63: hb.Explain.spec:type_name -> hb.Spec
+	38,  // 64: hb.Explained.candidates:type_name -> hb.Candidate
+	37,  // 65: hb.Explained.problems:type_name -> hb.TaskProblem
+	128, // 66: hb.Done.result:type_name -> hb.Result
+	49,  // 67: hb.WorkerHello.load:type_name -> hb.WorkerLoad
+	48,  // 68: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
+	159, // 69: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	110, // 70: hb.WorkerProfile.offer:type_name -> hb.Offer
+	51,  // 71: hb.WorkerStatus.leader:type_name -> hb.Contact
+	51,  // 72: hb.WorkerStatus.members:type_name -> hb.Contact
+	124, // 73: hb.WorkerAsk.drain:type_name -> hb.Drain
+	66,  // 74: hb.WorkerAnswer.refused:type_name -> hb.Verdict
+	64,  // 75: hb.WorkerAnswer.values:type_name -> hb.Value
+	51,  // 76: hb.WorkerCall.member:type_name -> hb.Contact
+	44,  // 77: hb.WorkerCall.pull:type_name -> hb.OutputPull
+	49,  // 78: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
+	66,  // 79: hb.TaskSecret.refused:type_name -> hb.Verdict
+	51,  // 80: hb.WorkerState.voters:type_name -> hb.Contact
+	66,  // 81: hb.Enrolled.refused:type_name -> hb.Verdict
+	71,  // 82: hb.Enrolled.replaced:type_name -> hb.MemberSettings
+	61,  // 83: hb.Entry.commands:type_name -> hb.Command
+	67,  // 84: hb.Command.member_up:type_name -> hb.MemberUp
+	72,  // 85: hb.Command.member_down:type_name -> hb.MemberDown
+	113, // 86: hb.Command.submit:type_name -> hb.Submit
+	121, // 87: hb.Command.assign:type_name -> hb.Assign
+	122, // 88: hb.Command.finish:type_name -> hb.Finish
+	125, // 89: hb.Command.cancel:type_name -> hb.Cancel
+	104, // 90: hb.Command.note:type_name -> hb.Note
+	123, // 91: hb.Command.requeue:type_name -> hb.Requeue
+	126, // 92: hb.Command.expire:type_name -> hb.Expire
+	124, // 93: hb.Command.drain:type_name -> hb.Drain
+	73,  // 94: hb.Command.set_voters:type_name -> hb.SetVoters
+	74,  // 95: hb.Command.set_vote:type_name -> hb.SetVote
+	76,  // 96: hb.Command.forget:type_name -> hb.Forget
+	75,  // 97: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	82,  // 98: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	83,  // 99: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	85,  // 100: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	86,  // 101: hb.Command.fire:type_name -> hb.Fire
+	88,  // 102: hb.Command.release:type_name -> hb.Release
+	110, // 103: hb.Command.offer:type_name -> hb.Offer
+	91,  // 104: hb.Command.create_token:type_name -> hb.CreateToken
+	92,  // 105: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	93,  // 106: hb.Command.admit:type_name -> hb.Admit
+	94,  // 107: hb.Command.certify:type_name -> hb.Certify
+	95,  // 108: hb.Command.recertify:type_name -> hb.Recertify
+	96,  // 109: hb.Command.entrust:type_name -> hb.Entrust
+	97,  // 110: hb.Command.rotate_key:type_name -> hb.RotateKey
+	98,  // 111: hb.Command.wrap_key:type_name -> hb.WrapKey
+	77,  // 112: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	81,  // 113: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	79,  // 114: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	80,  // 115: hb.Command.move_lock:type_name -> hb.MoveLock
+	65,  // 116: hb.Command.set_value:type_name -> hb.SetValue
+	62,  // 117: hb.Command.deed:type_name -> hb.Deed
+	69,  // 118: hb.Command.move_address:type_name -> hb.AddressMove
+	87,  // 119: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 120: hb.Command.set_health:type_name -> hb.Health
+	127, // 121: hb.Command.delete_task:type_name -> hb.DeleteTask
+	84,  // 122: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	109, // 123: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	12,  // 124: hb.MemberUp.rows:type_name -> hb.Row
+	62,  // 125: hb.VoteMoves.moves:type_name -> hb.Deed
+	160, // 126: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	78,  // 127: hb.AcquireLock.service:type_name -> hb.LockService
+	89,  // 128: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	82,  // 129: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	114, // 130: hb.Schedule.spec:type_name -> hb.Spec
+	90,  // 131: hb.Schedule.ended:type_name -> hb.LastEnd
+	90,  // 132: hb.Schedule.runs:type_name -> hb.LastEnd
+	46,  // 133: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	103, // 134: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	99,  // 135: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	99,  // 136: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	99,  // 137: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	46,  // 138: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	71,  // 139: hb.Credential.inherited:type_name -> hb.MemberSettings
+	103, // 140: hb.Credential.endorsements:type_name -> hb.Endorsement
+	46,  // 141: hb.Credential.worker:type_name -> hb.WorkerRights
+	108, // 142: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	107, // 143: hb.StateMachine.batches:type_name -> hb.Batch
+	107, // 144: hb.StateMachine.writers:type_name -> hb.Batch
+	108, // 145: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	106, // 146: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	106, // 147: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	107, // 148: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	108, // 149: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	106, // 150: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	112, // 151: hb.Offer.tasks:type_name -> hb.Definition
+	111, // 152: hb.Offer.unable:type_name -> hb.Unable
+	117, // 153: hb.Offer.has:type_name -> hb.Amount
+	117, // 154: hb.Definition.need:type_name -> hb.Amount
+	114, // 155: hb.Submit.spec:type_name -> hb.Spec
+	120, // 156: hb.Spec.files:type_name -> hb.Blob
+	120, // 157: hb.Spec.input:type_name -> hb.Blob
+	119, // 158: hb.Spec.place:type_name -> hb.Place
+	117, // 159: hb.Spec.need:type_name -> hb.Amount
+	117, // 160: hb.Spec.at_most:type_name -> hb.Amount
+	120, // 161: hb.Spec.items:type_name -> hb.Blob
+	116, // 162: hb.Spec.turns:type_name -> hb.Turns
+	115, // 163: hb.Spec.fetch:type_name -> hb.FetchPlan
+	128, // 164: hb.Finish.result:type_name -> hb.Result
+	131, // 165: hb.Record.intent:type_name -> hb.Intent
+	132, // 166: hb.Record.started:type_name -> hb.Started
+	42,  // 167: hb.Record.ended:type_name -> hb.Done
+	130, // 168: hb.Record.mark:type_name -> hb.Mark
+	30,  // 169: hb.Intent.grant:type_name -> hb.Grant
+	161, // 170: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	57,  // 171: hb.Identity.worker:type_name -> hb.WorkerState
+	140, // 172: hb.Ledger.members:type_name -> hb.Agreed
+	143, // 173: hb.Ledger.tasks:type_name -> hb.Task
+	139, // 174: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	89,  // 175: hb.Ledger.schedules:type_name -> hb.Schedule
+	101, // 176: hb.Ledger.tokens:type_name -> hb.JoinToken
+	102, // 177: hb.Ledger.credentials:type_name -> hb.Credential
+	100, // 178: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	136, // 179: hb.Ledger.locks:type_name -> hb.Lock
+	64,  // 180: hb.Ledger.values:type_name -> hb.Value
+	63,  // 181: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 182: hb.Ledger.health:type_name -> hb.Health
+	135, // 183: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	105, // 184: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	138, // 185: hb.Lock.sessions:type_name -> hb.LockSession
+	137, // 186: hb.Lock.succession:type_name -> hb.Succession
+	80,  // 187: hb.Lock.move:type_name -> hb.MoveLock
+	78,  // 188: hb.LockSession.service:type_name -> hb.LockService
+	71,  // 189: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 190: hb.Agreed.row:type_name -> hb.Row
+	110, // 191: hb.Agreed.offer:type_name -> hb.Offer
+	142, // 192: hb.Agreed.turn_state:type_name -> hb.TurnState
+	68,  // 193: hb.Agreed.absence:type_name -> hb.Absence
+	69,  // 194: hb.Agreed.move:type_name -> hb.AddressMove
+	141, // 195: hb.Agreed.losses:type_name -> hb.Losses
+	114, // 196: hb.Task.spec:type_name -> hb.Spec
+	145, // 197: hb.Task.attempts:type_name -> hb.Attempt
+	128, // 198: hb.Task.result:type_name -> hb.Result
+	144, // 199: hb.Task.missing:type_name -> hb.Missing
+	128, // 200: hb.Attempt.result:type_name -> hb.Result
+	118, // 201: hb.Attempt.has:type_name -> hb.Share
+	148, // 202: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	149, // 203: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	150, // 204: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	153, // 205: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	154, // 206: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	155, // 207: hb.ToRunner.read:type_name -> hb.RunnerRead
+	148, // 208: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	132, // 209: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 210: hb.FromRunner.ended:type_name -> hb.Done
+	156, // 211: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	157, // 212: hb.FromRunner.note:type_name -> hb.RunnerNote
+	132, // 213: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	151, // 214: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	152, // 215: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	216, // [216:216] is the sub-list for method output_type
+	216, // [216:216] is the sub-list for method input_type
+	216, // [216:216] is the sub-list for extension type_name
+	216, // [216:216] is the sub-list for extension extendee
+	0,   // [0:216] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -15349,8 +16619,14 @@ func file_hb_proto_init() {
 		(*Envelope_KeyAsk)(nil),
 		(*Envelope_KeyGiven)(nil),
 		(*Envelope_PathProbe)(nil),
+		(*Envelope_WorkerHello)(nil),
+		(*Envelope_WorkerStatus)(nil),
+		(*Envelope_WorkerAsk)(nil),
+		(*Envelope_WorkerAnswer)(nil),
+		(*Envelope_WorkerCall)(nil),
+		(*Envelope_WorkerLoads)(nil),
 	}
-	file_hb_proto_msgTypes[49].OneofWrappers = []any{
+	file_hb_proto_msgTypes[61].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -15392,13 +16668,13 @@ func file_hb_proto_init() {
 		(*Command_ChangeSchedules)(nil),
 		(*Command_ChangeStateMachine)(nil),
 	}
-	file_hb_proto_msgTypes[97].OneofWrappers = []any{
+	file_hb_proto_msgTypes[109].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[117].OneofWrappers = []any{
+	file_hb_proto_msgTypes[129].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -15407,7 +16683,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[134].OneofWrappers = []any{
+	file_hb_proto_msgTypes[146].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -15420,7 +16696,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[135].OneofWrappers = []any{
+	file_hb_proto_msgTypes[147].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -15435,7 +16711,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   149,
+			NumMessages:   162,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -59,7 +59,7 @@ func (s *State) Succeed(authority []byte, holder *wire.Credential, first *wire.J
 	if old, _ := s.holderOf(holder.Name, core.NodeID(holder.Node)); old != 0 {
 		s.displace(&Outcome{}, old, holder.Name)
 	}
-	for _, c := range s.Credentials() {
+	for _, c := range (Workers{s}).AllAdmitted() {
 		s.change(c, func(n *wire.Credential) { n.Certificate, n.UntilNanos, n.Authority = nil, 0, nil })
 	}
 	holder.Token, holder.Index = first.Id, s.applied
@@ -81,17 +81,25 @@ func (s *State) Tokens() []*wire.JoinToken { return s.admission.tokens }
 // MaxEndorsements bounds the endorsements of a voter.
 const MaxEndorsements = 8
 
-// Credential finds what is kept of a member that was let in.
+// Credential finds what is kept of a member that was let in. It finds no worker.
 func (s *State) Credential(id core.NodeID) (*wire.Credential, bool) {
-	c, ok := s.admission.credentials[id]
-	return c, ok
+	if c, ok := s.admission.credentials[id]; ok && c.Worker == nil {
+		return c, true
+	}
+	return nil, false
 }
 
-// Credentials are those of all who were let in, sorted by ID.
+// Credentials returns those of the members, without workers, sorted by ID.
 func (s *State) Credentials() []*wire.Credential {
-	list := make([]*wire.Credential, 0, len(s.admission.credentials))
-	for _, c := range s.admission.credentials { // sorted below
-		list = append(list, c)
+	return s.admission.sorted(func(c *wire.Credential) bool { return c.Worker == nil })
+}
+
+// sorted returns the credentials that satisfy keep, sorted by ID.
+func (a *admission) sorted(keep func(*wire.Credential) bool) (list []*wire.Credential) {
+	for _, c := range a.credentials { // sorted below
+		if keep(c) {
+			list = append(list, c)
+		}
 	}
 	slices.SortFunc(list, func(a, b *wire.Credential) int { return cmp.Compare(a.Node, b.Node) })
 	return list
@@ -141,7 +149,7 @@ func (s *State) createToken(c *wire.CreateToken) *wire.Verdict {
 	case c.TtlNanos <= 0 || c.TtlNanos > int64(MaxTokenLife):
 		return refuse(core.CodeBadInput, "a token for %v: must be for more than 0 and at most %v", core.FormatDuration(time.Duration(c.TtlNanos)), core.FormatDuration(MaxTokenLife))
 	}
-	if v := s.judgeForgetAfter(c); v != nil {
+	if v := cmp.Or(s.judgeForgetAfter(c), Workers{s}.checkToken(c.Worker)); v != nil {
 		return v
 	}
 	if t := s.token(c.Id); t != nil {
@@ -155,7 +163,7 @@ func (s *State) createToken(c *wire.CreateToken) *wire.Verdict {
 	}
 	s.admission.tokens = append(slices.Clip(s.admission.tokens), &wire.JoinToken{
 		Id: c.Id, Hash: c.Hash, CreatedNanos: s.wall, ExpiresNanos: s.wall + c.TtlNanos, Uses: c.Uses,
-		ForgetAfterNanos: c.ForgetAfterNanos,
+		ForgetAfterNanos: c.ForgetAfterNanos, Worker: c.Worker,
 	})
 	return nil
 }
@@ -246,7 +254,7 @@ func (s *State) admit(o *Outcome, c *wire.Admit) *wire.Verdict {
 	}
 	fresh := &wire.Credential{
 		Node: c.Node, Name: c.Name, SignKey: c.SignKey, WrapKey: c.WrapKey, Token: t.Id, Index: s.applied,
-		ForgetAfterNanos: t.ForgetAfterNanos,
+		ForgetAfterNanos: t.ForgetAfterNanos, Worker: t.Worker,
 	}
 	inherit(s, fresh, old, c)
 	if old != nil {
@@ -286,7 +294,7 @@ func (s *State) knock(c *wire.Admit, wall int64) (k knock, v *wire.Verdict) {
 		v.Hint = "hb token create, on a member, creates another"
 		return k, v
 	}
-	return k, nil
+	return k, Workers{s}.checkAdmit(c, k.token)
 }
 
 // WouldAdmit says why a machine would not be let in at a time, and changes nothing;
@@ -341,7 +349,7 @@ func (s *State) displace(o *Outcome, holder core.NodeID, name string) {
 		s.forgetMember(o, &wire.Forget{Node: uint64(holder), Instance: m.Row.Instance, Force: true})
 		return
 	}
-	s.bury(&wire.Tombstone{Node: uint64(holder), Name: name, Index: s.applied})
+	s.bury(&wire.Tombstone{Node: uint64(holder), Name: name, Index: s.applied, Pool: s.admission.credentials[holder].GetWorker().GetPool()})
 	delete(s.admission.credentials, holder)
 }
 
@@ -369,14 +377,14 @@ func (s *State) whyNotName(c *wire.Admit) *wire.Verdict {
 // holderOf finds who else has a name: somebody in the directory who has not left,
 // or was let in and has not come yet.
 func (s *State) holderOf(name string, not core.NodeID) (core.NodeID, string) {
-	for _, id := range s.ids {
+	for _, id := range slices.Concat(s.ids, s.workerIDs) {
 		if m := s.members[id]; m.Row.Name == name && m.State != Left && id != not {
 			return id, m.State
 		}
 	}
 	var first core.NodeID
 	for id, c := range s.admission.credentials { // in any order: the lowest ID counts
-		if _, there := s.members[id]; c.Name == name && id != not && !there && (first == 0 || id < first) {
+		if c.Name == name && id != not && (s.members[id] == nil || c.Worker != nil) && (first == 0 || id < first) {
 			first = id
 		}
 	}
@@ -425,7 +433,7 @@ func (s *State) recertify(by core.NodeID, c *wire.Recertify) *wire.Verdict {
 }
 
 func (s *State) entrust(c *wire.Entrust) *wire.Verdict {
-	old, known := s.admission.credentials[core.NodeID(c.GetNode())]
+	old, known := s.Credential(core.NodeID(c.GetNode()))
 	switch {
 	case !known || !bytes.Equal(old.WrapKey, c.WrapKey):
 		return refuse(core.CodeUnheard, "nobody with this key was let in as %v", core.NodeID(c.GetNode()))
@@ -477,7 +485,7 @@ func (s *State) checkAdmission() error {
 	if len(s.admission.tokens) > KeepTokens {
 		return fmt.Errorf("%d tokens", len(s.admission.tokens))
 	}
-	for _, c := range s.Credentials() {
+	for _, c := range (Workers{s}).AllAdmitted() {
 		_, buried := s.graves[core.NodeID(c.Node)]
 		if c.Node == 0 || buried || len(c.SignKey) != keyBytes || len(c.WrapKey) != keyBytes || c.Name == "" {
 			return fmt.Errorf("the credential of %v (%q) has keys of %d and %d bytes, or it was forgotten", core.NodeID(c.Node), c.Name, len(c.SignKey), len(c.WrapKey))

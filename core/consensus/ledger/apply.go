@@ -78,7 +78,7 @@ func (s *State) apply(o *Outcome) {
 	case *wire.Command_DeleteTask:
 		s.deleteTask(o, b.DeleteTask)
 	case *wire.Command_Drain:
-		s.drain(o, b.Drain)
+		Workers{s}.drain(o, b.Drain)
 	case *wire.Command_SetVoters:
 		s.setVoters(o, b.SetVoters)
 	case *wire.Command_SetVote:

@@ -13,7 +13,7 @@ import (
 // far, and the indexes agree with the records. It is linear in the ledger: for
 // tests, the simulator, and what comes from outside.
 func Check(s *State) error {
-	for _, m := range s.Members() {
+	for _, m := range (Workers{s}).AndMembers() {
 		if err := checkMember(m); err != nil {
 			return err
 		}

@@ -45,10 +45,10 @@ type kept struct {
 func (s *State) Version() *Version {
 	v := &Version{
 		ledger: &wire.Ledger{
-			Format: Format, Cluster: s.cluster[:], ClusterName: s.name, Members: s.Members(),
+			Format: Format, Cluster: s.cluster[:], ClusterName: s.name, Members: Workers{s}.AndMembers(),
 			Applied: s.applied, WallNanos: s.wall, ExpiredMillis: s.expired, Voters: s.voters,
 			Tombstones: slices.Clone(s.tombstones), Epoch: uint64(s.epoch), Features: uint32(s.features),
-			Schedules: s.Schedules(), Authority: s.Authority(), Tokens: s.Tokens(), Credentials: s.Credentials(),
+			Schedules: s.Schedules(), Authority: s.Authority(), Tokens: s.Tokens(), Credentials: Workers{s}.AllAdmitted(),
 			DatagramKeys: s.keys,
 			Locks:        s.Locks(),
 			Values:       s.Values(), ValuesIndex: s.values.changed, Carried: s.lastCarried(),

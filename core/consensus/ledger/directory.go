@@ -39,7 +39,9 @@ func (s *State) CheckRow(row *wire.Row) *wire.Verdict {
 	if v := s.admitted(row); v != nil {
 		return v
 	}
-	if core.Features(row.Features) < s.features {
+	if c := s.admission.credentials[core.NodeID(row.Id)]; c.GetWorker() != nil {
+		row = WorkerRow(c, row) // it applies no log, so its level does not matter
+	} else if core.Features(row.Features) < s.features {
 		return refuse(core.CodeBadInput, "member %s knows feature level %d, the log is at %d", row.Name, row.Features, s.features)
 	}
 	if holder, taken := s.names[row.Name]; taken && holder != core.NodeID(row.Id) {
@@ -50,7 +52,10 @@ func (s *State) CheckRow(row *wire.Row) *wire.Verdict {
 
 func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 	id := core.NodeID(row.Id)
-	lasting := lastingRow(row)
+	lasting, where := lastingRow(row), "at "+row.Addr
+	if c := s.admission.credentials[id]; c.GetWorker() != nil {
+		lasting, where = WorkerRow(c, row), "in pool "+c.Worker.Pool
+	}
 	old, known := s.members[id]
 	switch {
 	case !known:
@@ -69,6 +74,9 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 			m.TurnState.Rebooting = false
 		}
 	}
+	if m.OwnDrain = old.GetOwnDrain(); IsWorker(m) && m.Offer == nil {
+		m.Offer = &wire.Offer{} // nil would offer every command
+	}
 	if known && old.State == Up && old.Row.Instance == row.Instance {
 		m.SinceNanos, m.Outages, m.Absence = old.SinceNanos, old.Outages, old.Absence // a new address or tag: it was up all the time
 		s.setMember(m)
@@ -77,7 +85,7 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 	}
 	s.setMember(m)
 	o.Members = append(o.Members, m)
-	o.Events = append(o.Events, Event{"agreed-up", row.Name, fmt.Sprintf("instance %d at %s", row.Instance, row.Addr)})
+	o.Events = append(o.Events, Event{"agreed-up", lasting.Name, fmt.Sprintf("instance %d %s", row.Instance, where)})
 }
 
 // lastingRow is what the log keeps of a row. The rest is the detector's: it
@@ -113,7 +121,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		if state != Left {
 			m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
 			m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
-			m.Absence, m.Move = absenceAt(old, s.wall), old.Move
+			m.Absence, m.Move, m.OwnDrain = absenceAt(old, s.wall), old.Move, old.OwnDrain
 		}
 		s.setMember(m)
 		o.Members = append(o.Members, m)
@@ -191,8 +199,12 @@ func (s *State) setMember(m *wire.Agreed) {
 	id := core.NodeID(m.Row.Id)
 	old, known := s.members[id]
 	if !known {
-		at, _ := slices.BinarySearch(s.ids, id)
-		s.ids = slices.Insert(s.ids, at, id)
+		ids := &s.ids
+		if IsWorker(m) {
+			ids = &s.workerIDs
+		}
+		at, _ := slices.BinarySearch(*ids, id)
+		*ids = slices.Insert(*ids, at, id)
 	} else if old.State == Up {
 		delete(s.names, old.Row.Name)
 	}
@@ -204,21 +216,23 @@ func (s *State) setMember(m *wire.Agreed) {
 
 // forgetLeft drops the rows of members that left longest ago, above the bound.
 func (s *State) forgetLeft() {
-	var left []*wire.Agreed
-	for _, id := range s.ids {
-		if m := s.members[id]; m.State == Left {
-			left = append(left, m)
+	for _, ids := range []*[]core.NodeID{&s.ids, &s.workerIDs} {
+		var left []*wire.Agreed
+		for _, id := range *ids {
+			if m := s.members[id]; m.State == Left {
+				left = append(left, m)
+			}
 		}
-	}
-	if len(left) <= s.bounds.left {
-		return
-	}
-	slices.SortStableFunc(left, func(a, b *wire.Agreed) int { return int(int64(a.Index - b.Index)) })
-	for _, m := range left[:len(left)-s.bounds.left] {
-		id := core.NodeID(m.Row.Id)
-		at, _ := slices.BinarySearch(s.ids, id)
-		s.ids = slices.Delete(s.ids, at, at+1)
-		delete(s.members, id)
+		if len(left) <= s.bounds.left {
+			continue
+		}
+		slices.SortStableFunc(left, func(a, b *wire.Agreed) int { return int(int64(a.Index - b.Index)) })
+		for _, m := range left[:len(left)-s.bounds.left] {
+			id := core.NodeID(m.Row.Id)
+			at, _ := slices.BinarySearch(*ids, id)
+			*ids = slices.Delete(*ids, at, at+1)
+			delete(s.members, id)
+		}
 	}
 }
 

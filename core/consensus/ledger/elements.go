@@ -65,8 +65,7 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 	if !spec.All {
 		return make([]core.NodeID, s.opens(spec)), nil
 	}
-	for _, id := range s.ids {
-		m := s.members[id]
+	for id, m := range (Workers{s}).serving(spec) {
 		if m.State == Left || !MeantFor(spec, m.Row) || len(spec.Among) > 0 && !slices.Contains(spec.Among, uint64(id)) {
 			continue
 		}

@@ -59,7 +59,11 @@ func (s *State) KeyIsStale() bool { return s.KeyStaleReason() != "" }
 func (s *State) KeyStaleReason() string {
 	key := s.DatagramKey()
 	hasLeft := func(w *wire.WrappedKey) bool { return s.members[core.NodeID(w.Node)].GetState() == Left }
-	switch n := len(s.tombstones); {
+	n := len(s.tombstones)
+	for n > 0 && s.tombstones[n-1].Pool != "" { // workers never had a key
+		n--
+	}
+	switch {
 	case key == nil:
 	case n > 0 && s.tombstones[n-1].Index >= key.Index:
 		return "a member was forgotten"

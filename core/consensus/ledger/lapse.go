@@ -71,7 +71,7 @@ func Ephemeral(s *State, id core.NodeID) bool {
 // Unstarted returns a row for each ephemeral machine that was let in and has never started. It
 // counts as down since its admission.
 func Unstarted(s *State) (rows []*wire.Agreed) {
-	for _, c := range s.Credentials() {
+	for _, c := range (Workers{s}).AllAdmitted() {
 		if m, ok := unstartedRow(s, c); ok {
 			rows = append(rows, m)
 		}
@@ -101,7 +101,7 @@ func inherit(s *State, fresh, old *wire.Credential, c *wire.Admit) {
 		fresh.AdmittedNanos = s.wall
 	}
 	fresh.Inherited = old.GetInherited()
-	if t := s.graves[core.NodeID(c.Previous)]; t.GetName() == c.Name {
+	if t := s.graves[core.NodeID(c.Previous)]; t.GetName() == c.Name && t.Pool == fresh.Worker.GetPool() {
 		fresh.Inherited = t.Settings
 	}
 }
@@ -110,7 +110,7 @@ func inherit(s *State, fresh, old *wire.Credential, c *wire.Admit) {
 func Replaced(s *State, c *wire.Admit) *wire.MemberSettings {
 	holder, _ := s.holderOf(c.Name, core.NodeID(c.Node))
 	m, known := s.members[holder]
-	if !known {
+	if !known || m.Row.Pool != s.token(c.Token).GetWorker().GetPool() {
 		return nil
 	}
 	settings := settingsOf(m)

@@ -150,7 +150,7 @@ func shortage(spec *wire.Spec, o *wire.Offer) (sum float64) {
 
 // things are the names of all that members have, sorted, those that every member has last.
 func (s *State) things() (names []string) {
-	for _, id := range s.ids {
+	for _, id := range slices.Concat(s.ids, s.workerIDs) {
 		for _, a := range s.Has(id) {
 			if s.members[id].State != Left && !slices.Contains(names, a.Name) {
 				names = append(names, a.Name)

@@ -21,7 +21,7 @@ func (s *State) offer(o *Outcome, c *wire.Offer) {
 	case !known || old.State == Left:
 		o.Verdict = refuse(core.CodeUnheard, "no member %v is in the directory", core.NodeID(c.GetNode()))
 		return
-	case o.Command.Proposer != c.Node:
+	case o.Command.Proposer != c.Node && !IsWorker(old): // the leader speaks for workers
 		o.Verdict = refuse(core.CodeDenied, "what %s runs, only %s can say", old.Row.Name, old.Row.Name)
 		return
 	case oversized(c):

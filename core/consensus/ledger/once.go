@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	"hb/core/wire"
@@ -24,12 +26,12 @@ func (s *State) OnceBy(spec *wire.Spec) string {
 			by = m.Row.Name
 		}
 		for _, d := range m.Offer.GetTasks() {
-			if d.Idempotent && len(spec.GetArgv()) == 0 && d.Name == spec.GetName() {
+			if d.Idempotent && spec.GetPool() == "" && len(spec.GetArgv()) == 0 && d.Name == spec.GetName() {
 				return ""
 			}
 		}
 	}
-	return by
+	return cmp.Or(by, Workers{s}.onceBy(spec))
 }
 
 // AtMostOnce is a spec as it is run: without a second time, where a member says so.

@@ -25,6 +25,8 @@ const OnLeader = "@leader"
 func Objection(spec *wire.Spec, m *wire.Agreed) string {
 	named := isCalled(spec.GetOn(), m.Row)
 	switch {
+	case !Serves(spec, m.Row):
+		return poolObjection(spec, m.Row)
 	case !named && spec.GetOn() != "" && spec.GetOn() != OnLeader:
 		return "is not " + spec.On
 	case !named && m.Drained:
@@ -36,10 +38,10 @@ func Objection(spec *wire.Spec, m *wire.Agreed) string {
 	return Unfit(spec, m.Offer)
 }
 
-// MeantFor reports whether --on and --where let a task run on a member, be it up or
+// MeantFor reports whether --pool, --on and --where let a task run on a member, be it up or
 // not.
 func MeantFor(spec *wire.Spec, row *wire.Row) bool {
-	return (spec.On == "" || spec.On == OnLeader || isCalled(spec.On, row)) && unmet(spec.Where, row) == ""
+	return Serves(spec, row) && (spec.On == "" || spec.On == OnLeader || isCalled(spec.On, row)) && unmet(spec.Where, row) == ""
 }
 
 // isCalled reports whether --on names a member: by its name or its ID.
@@ -71,8 +73,8 @@ func (s *State) reachable(spec *wire.Spec) bool {
 	if spec.On == OnLeader && len(spec.Where) == 0 {
 		return true // it wrote this entry
 	}
-	for _, id := range s.ids {
-		if m := s.members[id]; m.State == Up && Objection(spec, m) == "" {
+	for _, m := range (Workers{s}).serving(spec) {
+		if m.State == Up && Objection(spec, m) == "" {
 			return true
 		}
 	}
@@ -166,9 +168,13 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 // Whatever tags it asks for is looked at elsewhere, unless members that have them
 // are there.
 func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
+	workers := Workers{s}
+	if v := workers.checkPool(spec); v != nil {
+		return v
+	}
 	named := len(spec.GetArgv()) == 0
 	switch {
-	case !named:
+	case !named, workers.EmptyPool(spec), workers.offers(spec, func(o *wire.Offer) bool { return mentions(o, spec.Name) }):
 	case s.features < core.FeaturesNamedTasks:
 		v := refuse(core.CodeBusy, "not all members know tasks by name yet")
 		v.Hint = "hb status names those that run an older hb"
@@ -183,8 +189,7 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 	}
 	objection, nearest, refused := "", -1, spec
 	var tight []*wire.Agreed
-	for _, id := range s.ids {
-		m := s.members[id]
+	for _, m := range workers.serving(spec) {
 		if m.State == Left || !MeantFor(spec, m.Row) {
 			continue
 		}
@@ -251,7 +256,7 @@ func remedy(spec *wire.Spec, near int) string {
 }
 
 // RunsOnce says whether a member defines a task as one that must not be run a
-// second time.
+// second time. Workers count only for a task that no member could get.
 func (s *State) RunsOnce(spec *wire.Spec) bool {
 	for _, id := range s.ids {
 		for _, d := range s.members[id].Offer.GetTasks() {
@@ -260,17 +265,23 @@ func (s *State) RunsOnce(spec *wire.Spec) bool {
 			}
 		}
 	}
-	return false
+	once := func(o *wire.Offer) bool { return DefinitionOf(spec, o).GetOnce() }
+	return len(spec.GetArgv()) == 0 && Workers{s}.offers(spec, once) && (spec.GetPool() != "" || !s.defines(spec.GetName()))
 }
 
 // defines says whether any member that may come back defines a task.
 func (s *State) defines(name string) bool {
 	for _, id := range s.ids {
 		m := s.members[id]
-		if m.State != Left && (slices.ContainsFunc(m.Offer.GetTasks(), func(d *wire.Definition) bool { return d.Name == name }) ||
-			slices.ContainsFunc(m.Offer.GetUnable(), func(u *wire.Unable) bool { return slices.Contains(u.Tasks, name) })) {
+		if m.State != Left && mentions(m.Offer, name) {
 			return true
 		}
 	}
 	return false
+}
+
+// mentions reports whether an offer defines a task, even if it cannot run it.
+func mentions(o *wire.Offer, name string) bool {
+	return slices.ContainsFunc(o.GetTasks(), func(d *wire.Definition) bool { return d.Name == name }) ||
+		slices.ContainsFunc(o.GetUnable(), func(u *wire.Unable) bool { return slices.Contains(u.Tasks, name) })
 }

@@ -86,9 +86,10 @@ type State struct {
 	// whose record was dropped; see Expired.
 	expired int64
 
-	members map[core.NodeID]*wire.Agreed
-	ids     []core.NodeID          // the keys of members, sorted
-	names   map[string]core.NodeID // of members that are up
+	members   map[core.NodeID]*wire.Agreed
+	ids       []core.NodeID          // the keys of members, sorted, without workers
+	workerIDs []core.NodeID          // the other keys, sorted; see Workers
+	names     map[string]core.NodeID // of members that are up
 
 	features   core.Features     // what every member can carry out
 	voters     uint32            // how many shall vote; 0: DefaultVoters
@@ -168,7 +169,7 @@ func (s *State) Begin(epoch core.Epoch, index uint64, leader core.NodeID, raft c
 		panic(fmt.Sprintf("ledger: epoch %v at %d after epoch %v at %d", epoch, index, s.epoch, s.applied))
 	}
 	s.epoch, s.applied = epoch, index
-	for _, id := range slices.Clone(s.ids) {
+	for _, id := range slices.Concat(s.ids, s.workerIDs) {
 		old := s.members[id]
 		if old.State == Left {
 			continue
@@ -202,7 +203,7 @@ func (s *State) Member(id core.NodeID) (*wire.Agreed, bool) {
 	return m, ok
 }
 
-// Members are all rows of the directory, sorted by ID.
+// Members returns the rows of the directory, without workers, sorted by ID.
 func (s *State) Members() []*wire.Agreed {
 	rows := make([]*wire.Agreed, len(s.ids))
 	for i, id := range s.ids {

@@ -124,6 +124,9 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	case !ok || m.State != Up || m.Row.Instance != c.Instance:
 		o.Verdict = refuse(core.CodeBusy, "member %s is not up as instance %d", s.nameOf(node), c.Instance)
 		return
+	case !Serves(old.Spec, m.Row):
+		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, poolObjection(old.Spec, m.Row))
+		return
 	}
 	if holder, held := s.Holder(old.Spec.Exclusive); held {
 		o.Verdict = refuse(core.CodeBusy, "task %v: %q is held by task %v", core.TaskID(c.Task), old.Spec.Exclusive, core.TaskID(holder.Id))

@@ -65,7 +65,7 @@ func mayStartElsewhere(s *State, t *wire.Task) bool {
 	if slices.Contains(tried, here) || len(tried)+1 >= maxStarts { // in the first case, no other came free
 		return false
 	}
-	return slices.ContainsFunc(s.Members(), func(m *wire.Agreed) bool {
+	return slices.ContainsFunc(Workers{s}.AndMembers(), func(m *wire.Agreed) bool {
 		return m.State == Up && m.Row.Id != here && !slices.Contains(tried, m.Row.Id) && Objection(t.Spec, m) == ""
 	})
 }

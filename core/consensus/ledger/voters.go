@@ -93,6 +93,9 @@ func (s *State) setVote(o *Outcome, c *wire.SetVote) {
 	case !known || old.State == Left:
 		o.Verdict = refuse(core.CodeUnheard, "no member has the ID %v", core.NodeID(c.GetNode()))
 		return
+	case IsWorker(old):
+		o.Verdict = refuse(core.CodeBadInput, "%s is a worker, and workers never vote", old.Row.Name)
+		return
 	case vote > VoteNever:
 		o.Verdict = refuse(core.CodeBadInput, "%v is no wish about a vote", vote)
 		return
@@ -139,7 +142,7 @@ func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 	id := core.NodeID(c.GetNode())
 	old, known := s.members[id]
 	if admitted, ok := s.admission.credentials[id]; ok && !known && s.features >= core.FeaturesPending {
-		old, known = &wire.Agreed{Row: &wire.Row{Id: c.Node, Name: admitted.Name}}, true
+		old, known = &wire.Agreed{Row: &wire.Row{Id: c.Node, Name: admitted.Name, Pool: admitted.Worker.GetPool()}}, true
 		old.Drained, old.Vote = admitted.Inherited.GetDrained(), admitted.Inherited.GetVote()
 	}
 	switch _, buried := s.graves[id]; {
@@ -156,7 +159,7 @@ func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 		o.Verdict.Hint = "to remove a running member, type hb leave there; if it has just failed, try again in a moment"
 		return
 	}
-	t := &wire.Tombstone{Node: c.Node, Raft: old.Row.Raft, Name: old.Row.Name, Index: s.applied}
+	t := &wire.Tombstone{Node: c.Node, Raft: old.Row.Raft, Name: old.Row.Name, Index: s.applied, Pool: old.Row.Pool}
 	if c.Lapsed && s.features >= core.FeaturesRejoin {
 		t.Settings = settingsOf(old)
 	}
@@ -174,11 +177,10 @@ func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 func (s *State) bury(t *wire.Tombstone) {
 	s.tombstones = append(s.tombstones, t)
 	s.graves[core.NodeID(t.Node)] = t
-	if extra := len(s.tombstones) - KeepTombstones; extra > 0 {
-		for _, old := range s.tombstones[:extra] {
-			delete(s.graves, core.NodeID(old.Node))
-		}
-		s.tombstones = slices.Clone(s.tombstones[extra:])
+	for len(s.tombstones) > KeepTombstones { // those of workers go first
+		i := max(0, slices.IndexFunc(s.tombstones, func(t *wire.Tombstone) bool { return t.Pool != "" }))
+		delete(s.graves, core.NodeID(s.tombstones[i].Node))
+		s.tombstones = slices.Concat(s.tombstones[:i], s.tombstones[i+1:])
 	}
 }
 

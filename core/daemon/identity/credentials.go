@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"sync/atomic"
@@ -85,6 +86,8 @@ func (s *parsed) recognise(leaf *x509.Certificate) (stream.PeerID, error) {
 		return 0, err
 	case id.Cluster != s.Identity.Cluster:
 		return 0, errOtherCluster
+	case id.Role != pki.RoleMember:
+		return 0, fmt.Errorf("its certificate is for a %s", id.Role)
 	}
 	return stream.PeerID(id.Node), nil
 }

@@ -45,6 +45,9 @@ func (n *notary) Certify(c *wire.Credential, wall int64) ([]byte, int64, error) 
 		Cluster: n.cluster, Node: core.NodeID(c.Node), Role: pki.RoleMember, Name: c.Name,
 		Expiry: time.Unix(0, wall).Add(pki.Lifetime).Truncate(time.Second), // as the certificate says it
 	}
+	if c.Worker != nil {
+		id.Role = pki.RoleWorker
+	}
 	cert, err := n.authority.Sign(id, pki.PublicKeys{Sign: c.SignKey, Wrap: c.WrapKey}, n.notBefore(wall))
 	return cert, id.Expiry.UnixNano(), err
 }

@@ -29,6 +29,11 @@ func groupOf(w waiting) string {
 		input := len(spec.Args) > 0 || len(spec.Stdin) > 0 || len(spec.GetInput().GetId()) > 0
 		named = fmt.Sprintf("\x02%s\x00%t %t %t %q\x00", spec.Name, input, len(spec.GetFiles().GetId()) > 0, spec.Admin, spec.Groups)
 	}
+	if spec.Pool != "" {
+		named += "\x08" + spec.Pool + "\x00"
+	} else if !w.alarm && ledger.IsHook(spec) { // workers do not get it
+		named += "\x09"
+	}
 	if spec.Leased() {
 		named += "\x06"
 	}

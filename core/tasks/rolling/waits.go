@@ -24,9 +24,11 @@ func (m *Machine) current(runs []*wire.Task) (first *wire.Task) {
 }
 
 // rebooting returns the members that other runs have told to reboot, and that are not back.
+// A worker holds up only the runs of its pool.
 func (m *Machine) rebooting(id core.TaskID) (names []string) {
-	for _, row := range m.opt.Ledger().Members() {
-		if row.TurnState.GetRebooting() && !slices.Equal(row.Turn, id[:]) {
+	run, _ := m.opt.Ledger().Task(id)
+	for _, row := range (ledger.Workers{Of: m.opt.Ledger()}).AndMembers() {
+		if row.TurnState.GetRebooting() && !slices.Equal(row.Turn, id[:]) && row.Row.Pool == run.GetSpec().GetPool() {
 			names = append(names, row.Row.Name)
 		}
 	}

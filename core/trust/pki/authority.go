@@ -98,6 +98,9 @@ func (a *Authority) Sign(id Identity, public PublicKeys, now time.Time) ([]byte,
 		URIs:                  []*url.URL{id.uri()},
 		DNSNames:              []string{ServerName(id.Cluster, 0), ServerName(id.Cluster, id.Node)},
 	}
+	if id.Role == RoleWorker {
+		template.ExtKeyUsage, template.DNSNames = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, nil
+	}
 	return x509.CreateCertificate(nil, template, a.cert, ed25519.PublicKey(public.Sign), a.key())
 }
 

@@ -20,6 +20,8 @@ const (
 	ProtoCall = "hb-call/1"
 	// ProtoReturn is the same, and the side that was called has dialled.
 	ProtoReturn = "hb-return/1"
+	// ProtoWorker is for a worker that connects to a member. No other protocol accepts its certificate.
+	ProtoWorker = "hb-worker/1"
 	// ProtoJoin is for a machine without certificate that wants to be let in.
 	ProtoJoin = "hb-join/1"
 )
@@ -27,8 +29,11 @@ const (
 // Role is what a certificate lets its holder be.
 type Role string
 
-// RoleMember is the role of every node. Whoever shows no certificate has none.
-const RoleMember Role = "member"
+// The roles. A worker only runs tasks, and its certificate is not valid for a TLS server.
+const (
+	RoleMember Role = "member"
+	RoleWorker Role = "worker"
+)
 
 // Identity is what a certificate says of its holder.
 type Identity struct {
@@ -69,7 +74,7 @@ func IdentityOf(c *x509.Certificate) (Identity, error) {
 		return Identity{}, errNoIdentity
 	}
 	role, node, _ := strings.Cut(strings.TrimPrefix(uri.Path, "/"), "/")
-	if id.Role = Role(role); id.Role != RoleMember {
+	if id.Role = Role(role); id.Role != RoleMember && id.Role != RoleWorker {
 		return Identity{}, fmt.Errorf("the certificate is for a node with the role %q, which this hb does not know", role)
 	}
 	if id.Node, err = core.ParseNodeID(node); err != nil || *uri != *id.uri() {

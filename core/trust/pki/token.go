@@ -36,11 +36,15 @@ type Token struct {
 	Secret Secret
 	// Expiry is when the cluster stops taking it, in whole seconds.
 	Expiry time.Time
+	// Worker marks a token for workers, so that an hb without them refuses it. The cluster goes by
+	// its own record of the token.
+	Worker bool
 }
 
 const (
-	// TokenPrefix begins every token; its digit is the format's.
+	// TokenPrefix begins a token for members, and WorkerPrefix one for workers.
 	TokenPrefix   = "hb1_"
+	WorkerPrefix  = "hb2_"
 	secretBytes   = 16
 	tokenBytes    = 16 + secretBytes + 5 + 4
 	tokenChars    = (tokenBytes*8 + 4) / 5
@@ -75,7 +79,14 @@ func (t Token) derive(label string) []byte {
 
 // Format prints the token's ID, whatever the verb; the secret only Reveal gives.
 func (t Token) Format(f fmt.State, _ rune) {
-	fmt.Fprintf(f, "%s%s (%s)", TokenPrefix, hidden, t.ID())
+	fmt.Fprintf(f, "%s%s (%s)", t.prefix(), hidden, t.ID())
+}
+
+func (t Token) prefix() string {
+	if t.Worker {
+		return WorkerPrefix
+	}
+	return TokenPrefix
 }
 
 // Reveal gives the text that ParseToken reads.
@@ -86,8 +97,8 @@ func (t Token) Reveal() string {
 	var seconds [8]byte
 	binary.BigEndian.PutUint64(seconds[:], uint64(min(max(t.Expiry.Unix(), 0), latestSeconds)))
 	b = append(b, seconds[3:]...)
-	b = binary.BigEndian.AppendUint32(b, castagnoli(b))
-	return TokenPrefix + strings.ToLower(tokenText.EncodeToString(b))
+	b = binary.BigEndian.AppendUint32(b, t.checksum(b))
+	return t.prefix() + strings.ToLower(tokenText.EncodeToString(b))
 }
 
 // ParseToken reads what Reveal gave, in either case, and forgives white space
@@ -103,7 +114,8 @@ func ParseToken(text string) (Token, error) {
 	if text == "" {
 		return Token{}, badToken("the token is empty")
 	}
-	digits, is := strings.CutPrefix(text, TokenPrefix)
+	t := Token{Worker: strings.HasPrefix(text, WorkerPrefix)}
+	digits, is := strings.CutPrefix(text, t.prefix())
 	if !is {
 		if strings.HasPrefix(text, "hb") && strings.Contains(text, "_") {
 			return Token{}, badToken("this hb does not know the token's format").WithHint("install the version of hb that created it")
@@ -119,10 +131,10 @@ func ParseToken(text string) (Token, error) {
 		return Token{}, badToken("the token has a character other than 0-9 and a-v")
 	}
 	end := tokenBytes - 4
-	if castagnoli(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
+	if t.checksum(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
 		return Token{}, badToken("the token's checksum is wrong: some of its characters were changed or swapped")
 	}
-	t := Token{Secret: NewSecret(b[16 : 16+secretBytes])}
+	t.Secret = NewSecret(b[16 : 16+secretBytes])
 	copy(t.CA[:], b)
 	var seconds [8]byte
 	copy(seconds[3:], b[16+secretBytes:end])
@@ -146,6 +158,14 @@ func compact(text string) string {
 func badToken(format string, args ...any) *core.Fault {
 	return core.Faultf(core.CodeBadInput, "not a join token: %s", fmt.Sprintf(format, args...)).
 		WithHint("hb token create, on a member, prints one")
+}
+
+// checksum differs between the two kinds of token, so that it also covers the prefix.
+func (t Token) checksum(b []byte) uint32 {
+	if t.Worker {
+		return ^castagnoli(b)
+	}
+	return castagnoli(b)
 }
 
 // castagnoli makes its table when it is first needed: most processes have no token.

@@ -53,7 +53,8 @@ func TestWhatIsWrongWithATokenIsSaid(t *testing.T) {
 	for bad, want := range map[string]string{
 		"":                                "is empty",
 		"swordfish":                       "begins with hb1_",
-		"hb2_" + text[4:]:                 "this hb does not know the token's format",
+		"hb2_" + text[4:]:                 "checksum is wrong",
+		"hb3_" + text[4:]:                 "this hb does not know the token's format",
 		text[:69]:                         "69 characters, not 70",
 		text + "0":                        "71 characters, not 70",
 		text[:40] + "z" + text[41:]:       "a character other than 0-9 and a-v",

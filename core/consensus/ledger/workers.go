@@ -1,0 +1,293 @@
+package ledger
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+const (
+	// MaxWorkers is how many workers a cluster admits.
+	MaxWorkers = 10_000
+	// maxRights limits the secrets and prefixes of one token, and maxRightsBytes their size.
+	maxRights      = 64
+	maxRightsBytes = 2 << 10
+)
+
+// Workers is a ledger's view of the machines that only run tasks.
+//
+// A worker has a row and a credential like a member. State.Member finds its row by ID, but
+// State.Members, State.Credential and State.Credentials leave it out, so that code which does not
+// know of workers gives them no vote, key or entry. Its row has no address and no Raft ID.
+type Workers struct{ Of *State }
+
+// IsWorker reports whether m, which may be nil, is the row of a worker.
+func IsWorker(m *wire.Agreed) bool { return m.GetRow().GetPool() != "" }
+
+// Any reports whether the directory has a worker.
+func (w Workers) Any() bool { return len(w.Of.workerIDs) > 0 }
+
+// Rows returns the rows of the workers, sorted by ID.
+func (w Workers) Rows() []*wire.Agreed {
+	rows := make([]*wire.Agreed, len(w.Of.workerIDs))
+	for i, id := range w.Of.workerIDs {
+		rows[i] = w.Of.members[id]
+	}
+	return rows
+}
+
+// AndMembers returns the rows of the members, followed by those of the workers.
+func (w Workers) AndMembers() []*wire.Agreed { return append(w.Of.Members(), w.Rows()...) }
+
+// Count returns how many workers are up and down.
+func (w Workers) Count() (up, down int) {
+	for _, id := range w.Of.workerIDs {
+		switch w.Of.members[id].State {
+		case Up:
+			up++
+		case Down:
+			down++
+		}
+	}
+	return up, down
+}
+
+// Admitted returns the credential of a worker or member.
+func (w Workers) Admitted(id core.NodeID) (*wire.Credential, bool) {
+	c, ok := w.Of.admission.credentials[id]
+	return c, ok
+}
+
+// AllAdmitted returns the credentials of workers and members, sorted by ID.
+func (w Workers) AllAdmitted() []*wire.Credential {
+	return w.Of.admission.sorted(func(*wire.Credential) bool { return true })
+}
+
+// Uncertified returns those of AllAdmitted that have no certificate.
+func (w Workers) Uncertified() []*wire.Credential {
+	return w.Of.admission.sorted(func(c *wire.Credential) bool { return len(c.Certificate) == 0 })
+}
+
+// Repeats reports whether a is a worker's request that would change nothing.
+func (w Workers) Repeats(a *wire.Admit) bool {
+	k, v := w.Of.knock(a, w.Of.wall)
+	return v == nil && k.served && k.old.Worker != nil
+}
+
+// Serves reports whether the role and pool of a machine allow it to get a task. A worker chooses
+// its own name and tags, so a task that is aimed at particular machines must name the pool.
+func Serves(spec *wire.Spec, row *wire.Row) bool {
+	if spec.GetPool() != "" || row.Pool == "" {
+		return spec.GetPool() == row.Pool
+	}
+	return row.AnyTask && spec.GetOn() == "" && !spec.GetAll() && spec.GetPlace() == nil && !IsHook(spec)
+}
+
+// IsHook reports whether a task was made by an event or by the failure of another.
+func IsHook(spec *wire.Spec) bool {
+	return slices.ContainsFunc(spec.GetEnv(), func(kv string) bool {
+		return strings.HasPrefix(kv, EnvFailedTask+"=") || strings.HasPrefix(kv, EnvEventKind+"=")
+	})
+}
+
+// poolObjection is the Objection to a machine that does not serve a task.
+func poolObjection(spec *wire.Spec, row *wire.Row) string {
+	if spec.GetPool() != "" {
+		return "is not in the pool " + spec.Pool
+	}
+	return "is a worker, and needs --pool " + row.Pool
+}
+
+// serving yields the members and workers that serve a task, including those that have left.
+func (w Workers) serving(spec *wire.Spec) iter.Seq2[core.NodeID, *wire.Agreed] {
+	return func(yield func(core.NodeID, *wire.Agreed) bool) {
+		for _, ids := range [...][]core.NodeID{w.Of.ids, w.Of.workerIDs} {
+			for _, id := range ids {
+				if m := w.Of.members[id]; Serves(spec, m.Row) && !yield(id, m) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// offers reports whether the offer of a worker that serves a task satisfies f.
+func (w Workers) offers(spec *wire.Spec, f func(*wire.Offer) bool) bool {
+	return slices.ContainsFunc(w.Of.workerIDs, func(id core.NodeID) bool {
+		m := w.Of.members[id]
+		return m.State != Left && Serves(spec, m.Row) && f(m.Offer)
+	})
+}
+
+// EmptyPool reports whether a task names a pool that has no worker now.
+func (w Workers) EmptyPool(spec *wire.Spec) bool {
+	return spec.GetPool() != "" && !w.offers(spec, func(*wire.Offer) bool { return true })
+}
+
+// checkPool refuses a task whose --on contradicts its pool, or whose pool has no worker and
+// cannot get one.
+func (w Workers) checkPool(spec *wire.Spec) *wire.Verdict {
+	if spec.GetPool() != "" && spec.On == OnLeader {
+		return refuse(core.CodeUsage, "the leader is in no pool: use either --on %s or --pool", OnLeader)
+	}
+	if w.EmptyPool(spec) && (spec.All || !w.expects(spec.Pool)) {
+		return wire.VerdictOf(core.Faultf(core.CodeUnheard, "no worker is in the pool %.80q", spec.Pool).
+			WithHint("hb members shows the pools; hb token create --worker POOL lets workers join"))
+	}
+	if spec.GetOn() == "" && len(spec.GetAmong()) == 0 || spec.Pool == "" && !w.Any() {
+		return nil
+	}
+	for _, m := range w.AndMembers() {
+		if m.State != Left && !Serves(spec, m.Row) && (isCalled(spec.On, m.Row) || slices.Contains(spec.Among, m.Row.Id)) {
+			return refuse(core.CodeDenied, "%s %s", m.Row.Name, poolObjection(spec, m.Row))
+		}
+	}
+	return nil
+}
+
+// expects reports whether a pool has a valid token, or a worker that has yet to start.
+func (w Workers) expects(pool string) bool {
+	valid := func(t *wire.JoinToken) bool { return t.Worker.GetPool() == pool && whyNotBy(t, w.Of.wall) == nil }
+	return slices.ContainsFunc(w.Of.admission.tokens, valid) ||
+		len(w.Of.admission.sorted(func(c *wire.Credential) bool { return c.Worker.GetPool() == pool })) > 0
+}
+
+// onceBy is State.OnceBy for the workers of the pool that a task names.
+func (w Workers) onceBy(spec *wire.Spec) string {
+	if spec.GetPool() == "" {
+		return ""
+	}
+	for _, m := range w.serving(spec) {
+		if m.Offer.GetRunOnce() && !DefinitionOf(spec, m.Offer).GetIdempotent() {
+			return m.Row.Name
+		}
+	}
+	return ""
+}
+
+// DefinitionOf returns the definition in an offer that a spec names, or nil.
+func DefinitionOf(spec *wire.Spec, o *wire.Offer) *wire.Definition {
+	for _, d := range o.GetTasks() {
+		if len(spec.GetArgv()) == 0 && spec.GetPlace() == nil && d.Name == spec.GetName() {
+			return d
+		}
+	}
+	return nil
+}
+
+// CheckPoolName returns an error unless a pool can have this name.
+func CheckPoolName(name string) error {
+	const alphanumeric = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+	if name == "" || len(name) > maxNameBytes || strings.Trim(name, alphanumeric+"._-") != "" || !strings.Contains(alphanumeric, name[:1]) {
+		return fmt.Errorf("invalid pool %.80q: use up to %d letters, digits, '.', '_' and '-', beginning with a letter or digit", name, maxNameBytes)
+	}
+	return nil
+}
+
+// CheckRights returns an error unless a token can have these rights.
+func CheckRights(r *wire.WorkerRights) error {
+	if len(r.Secrets)+len(r.Values) > maxRights || proto.Size(r) > maxRightsBytes {
+		return fmt.Errorf("a token can list at most %d secrets and prefixes, of %d bytes together", maxRights, maxRightsBytes)
+	}
+	err := CheckPoolName(r.Pool)
+	for _, key := range r.Secrets {
+		err = cmp.Or(err, CheckSecretKey(key))
+	}
+	for _, prefix := range r.Values {
+		err = cmp.Or(err, CheckKey(prefix))
+	}
+	return err
+}
+
+// checkToken refuses invalid rights of a new token.
+func (w Workers) checkToken(r *wire.WorkerRights) *wire.Verdict {
+	if r == nil {
+		return nil
+	}
+	if w.Of.features < core.FeaturesWorkers {
+		return refuse(core.CodeBusy, "not all members support workers yet")
+	}
+	if err := CheckRights(r); err != nil {
+		return refuse(core.CodeBadInput, "%v", err)
+	}
+	return nil
+}
+
+// poolOf returns the pool of a machine, which is empty for a member, and whether it is known.
+func (w Workers) poolOf(id core.NodeID) (pool string, known bool) {
+	if c, ok := w.Admitted(id); ok {
+		return c.Worker.GetPool(), true
+	}
+	m, ok := w.Of.members[id]
+	return m.GetRow().GetPool(), ok
+}
+
+// checkAdmit refuses a join that would change the role or pool of an ID, rename a worker, or let
+// a worker displace a machine outside its pool.
+func (w Workers) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
+	id, pool := core.NodeID(a.Node), t.Worker.GetPool()
+	if was, known := w.poolOf(id); known && was != pool {
+		return wire.VerdictOf(core.Faultf(core.CodeDenied, "this machine is %s, but the token is for %s", roleText(was), roleText(pool)).
+			WithHint("run hb leave here, and join again"))
+	}
+	if pool == "" {
+		return nil
+	}
+	old, admitted := w.Admitted(id)
+	holder, _ := w.Of.holderOf(a.Name, id)
+	switch theirs, taken := w.poolOf(holder); {
+	case admitted && old.Name != a.Name:
+		return refuse(core.CodeDenied, "this worker has joined as %s, and cannot change its name", old.Name)
+	case taken && theirs != pool:
+		return wire.VerdictOf(core.Faultf(core.CodeBadInput, "the name %s is taken by a machine outside the pool %s", a.Name, pool).
+			WithHint("choose another name with --name"))
+	case !admitted && !taken && len(w.Of.admission.credentials) >= MaxWorkers && len(w.Of.admission.credentials)-len(w.Of.Credentials()) >= MaxWorkers:
+		return refuse(core.CodeDenied, "the cluster has %d workers, and admits no more", MaxWorkers)
+	}
+	return nil
+}
+
+func roleText(pool string) string {
+	if pool == "" {
+		return "a member"
+	}
+	return "a worker of the pool " + pool
+}
+
+// WorkerRow returns the row that the directory keeps of a worker. Its credential decides the name
+// and the pool, whatever was proposed.
+func WorkerRow(c *wire.Credential, proposed *wire.Row) *wire.Row {
+	return &wire.Row{
+		Id: c.Node, Name: c.Name, Pool: c.Worker.Pool, AnyTask: c.Worker.AnyTask,
+		Instance: proposed.Instance, Version: proposed.Version, Features: proposed.Features, Tags: proposed.Tags,
+	}
+}
+
+// drain applies a Drain, and remembers whether only the worker itself wants it. A worker cannot
+// undo or weaken the drain of an administrator or of a rolling run.
+func (w Workers) drain(o *Outcome, c *wire.Drain) {
+	id := core.NodeID(c.GetNode())
+	old := w.Of.members[id]
+	imposed := old.GetDrained() && !old.OwnDrain
+	switch {
+	case c.GetOwn() && imposed && !c.On:
+		o.Verdict = refuse(core.CodeDenied, "%s was drained from a member, so it cannot resume itself", old.Row.Name)
+		o.Verdict.Hint = "on a member: hb resume " + old.Row.Name
+		return
+	case c.GetOwn() && c.On && old.GetEvict():
+		return
+	}
+	w.Of.drain(o, c)
+	if m, own := w.Of.members[id], c.GetOwn() && c.On && !imposed; o.Verdict == nil && IsWorker(m) && m.OwnDrain != own {
+		m = proto.CloneOf(m)
+		m.OwnDrain = own
+		w.Of.setMember(m)
+	}
+}
