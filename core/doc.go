@@ -22,7 +22,8 @@
 //	text         formats that people write and read
 //
 //	node                  all protocols as one machine, made of parts
-//	daemon, sim           its two drivers
+//	worker                the machine of a node that only runs tasks
+//	daemon, sim           their two drivers
 //	problems              what is wrong with the cluster, for all commands that show it
 //	taskfiles             the files of tasks on a real member
 //	api, client, control  the local HTTP API: its types, its Go library, its server

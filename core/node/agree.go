@@ -230,7 +230,7 @@ const overdueAfter = 5 * time.Minute
 // overdue are the members that have taken longer.
 func (n *Node) overdue() *wire.MemberDown {
 	late := &wire.MemberDown{Reason: ledger.Overdue}
-	for _, m := range n.ledger.Members() {
+	for _, m := range n.view.Workers().AndMembers() {
 		if m.State == ledger.Down && m.Reason == reasonRestart && !n.view.ClockPending() && n.view.ClusterWall() >= m.SinceNanos+int64(overdueAfter) {
 			late.Ids, late.Instances = append(late.Ids, m.Row.Id), append(late.Instances, m.Row.Instance)
 		}
@@ -252,6 +252,10 @@ func (n *Node) proposeAgreed(c *wire.Command) {
 // agreedChanged follows a change of the directory.
 func (n *Node) agreedChanged(m *wire.Agreed) {
 	id := core.NodeID(m.Row.Id)
+	if ledger.IsWorker(m) {
+		n.workers.Changed(id)
+		return
+	}
 	if m.Row.Raft != 0 {
 		n.voters.byRaft[core.RaftID(m.Row.Raft)] = id
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 
+	"hb/core"
 	"hb/core/node/admission"
 	"hb/core/node/commit"
 	"hb/core/node/keys"
@@ -15,6 +16,7 @@ import (
 	"hb/core/node/tasks"
 	"hb/core/node/values"
 	"hb/core/node/work"
+	"hb/core/node/workers"
 )
 
 // A Request is something that a local client asks.
@@ -44,6 +46,8 @@ func (n *Node) handle(ev Asked) {
 		n.tasks.Handle(ev.ID, q)
 	case work.Request:
 		n.work.Handle(ev.ID, q)
+	case workers.Request:
+		n.workers.Handle(ev.ID, q)
 	case locks.Request:
 		n.locks.Handle(ev.ID, q)
 	case values.Request:
@@ -56,6 +60,8 @@ func (n *Node) handle(ev Asked) {
 		n.admission.Handle(ev.ID, q)
 	case keys.Request:
 		n.keys.Handle(ev.ID, q)
+	case CheckCaller:
+		n.commit.Check(ev.ID, func() bool { return q.allowed(n) }, core.Faultf(core.CodeDenied, "the log has no member %v with this key", q.Peer))
 	case AppendNote:
 		n.appendNote(ev.ID, q.Text)
 	case SetTags:

@@ -47,6 +47,8 @@ type (
 		// Via is the member that relays the stream, which has TLS from end to end all
 		// the same. Invalid: the frame takes the direct link.
 		Via netip.AddrPort
+		// Bulk makes a worker use a second connection, so that its heartbeats do not wait.
+		Bulk bool
 	}
 
 	// SetRoute says through which member the driver's own calls to an address go

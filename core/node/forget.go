@@ -43,6 +43,8 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 		return core.Faultf(core.CodeUnheard, "the replicated log has no member %s", n.view.Name(q.Node))
 	case q.Node == n.self.ID:
 		return core.Faultf(core.CodeUsage, "%s is this node itself", n.self.Name).WithHint("hb leave removes it from its cluster")
+	case !q.Force && ledger.IsWorker(m) && m.State == ledger.Up:
+		return core.Faultf(core.CodeNo, "%s is alive", m.Row.Name).WithHint("--force forgets a worker at once, and disconnects it")
 	case !q.Force && seen && row.Living() && (pending || m.State == ledger.Up):
 		return core.Faultf(core.CodeNo, "%s is %s", row.Name, row.Status).
 			WithHint("to remove a member that runs, type hb leave on its machine; --force forgets it at once, and its node stops")

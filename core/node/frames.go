@@ -18,7 +18,9 @@ func (n *Node) sendTo(id core.NodeID, e *wire.Envelope) { n.sendOn(netip.AddrPor
 
 // sendOn is sendTo for the answer to a question that came on some stream.
 func (n *Node) sendOn(on netip.AddrPort, id core.NodeID, e *wire.Envelope) {
-	n.sendVia(on, id, n.paths.Use(id), e)
+	if !n.workers.Send(id, e) {
+		n.sendVia(on, id, n.paths.Use(id), e)
+	}
 }
 
 // sendVia is sendOn through a given relay, or on the direct link if that is 0.
@@ -204,7 +206,11 @@ func (n *Node) taskFrame(from core.NodeID, e *wire.Envelope) {
 	case *wire.Envelope_OutputPull:
 		n.tasks.HandleOutputPull(from, body.OutputPull)
 	case *wire.Envelope_OutputChunk:
-		n.tasks.HandleOutputChunk(body.OutputChunk)
+		n.tasks.HandleOutputChunk(from, body.OutputChunk)
+	case *wire.Envelope_WorkerCall:
+		n.workers.HandleCall(from, body.WorkerCall)
+	case *wire.Envelope_WorkerLoads:
+		n.workers.HandleLoads(from, body.WorkerLoads)
 	}
 }
 

@@ -132,7 +132,7 @@ func (h tasksHost) Labels(id core.NodeID) *wire.Row {
 		return m.Row
 	}
 	if m, ok := h.n.status.Member(id); ok && m.Status != core.Left {
-		return &wire.Row{Id: uint64(m.ID), Name: m.Name, Tags: m.Tags}
+		return &wire.Row{Id: uint64(m.ID), Name: m.Name, Tags: m.Tags, Pool: m.Pool, AnyTask: m.Record.GetRow().GetAnyTask()}
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ const (
 	// their way back, some later than others.
 	lapseGrace = time.Hour
 	// desertedPeriods is for how many periods of the failure detector an only voter takes the
-	// silence of all its workers for a fault of its own link.
+	// silence of all other members for a fault of its own link.
 	desertedPeriods = 10
 )
 
@@ -35,11 +35,13 @@ func (n *Node) forgetLapsed() {
 	}
 	n.agreement.lapses = n.now.Add(lapseEvery)
 	led := n.now.Sub(n.agreement.begun)
-	for _, m := range append(n.ledger.Members(), ledger.Unstarted(n.ledger)...) {
+	for _, m := range append(n.view.Workers().AndMembers(), ledger.Unstarted(n.ledger)...) {
 		at, ever := n.ledger.LapsesAt(m)
 		wall := n.view.ExpiryWall()
 		if row, _ := n.membership.Table().Get(core.NodeID(m.Row.Id)); row.Status == core.Dead && min(led, n.now.Sub(row.Since)) >= time.Duration(at-m.SinceNanos) {
 			wall = n.view.ClusterWall() // the monotonic clock confirms it, so no witness is needed
+		} else if ledger.IsWorker(m) && n.workers.Silence(core.NodeID(m.Row.Id)) >= time.Duration(at-m.SinceNanos) {
+			wall = n.view.ClusterWall()
 		}
 		if !ever || wall < at || led < min(lapseGrace, time.Duration(at-m.SinceNanos)) || !n.mayLapse(m) {
 			continue
@@ -57,7 +59,7 @@ func (n *Node) mayLapse(m *wire.Agreed) bool {
 	return n.replog.Role(core.RaftID(m.Row.Raft)) == "member" && !(seen && row.Living())
 }
 
-// withDeserted returns a factory whose detectors judge the last workers of an only voter. A node
+// withDeserted returns a factory whose detectors judge the last ephemeral members of an only voter. A node
 // that hears nobody usually leaves the judging to others, but here nobody else could agree that
 // they are down. One permanent member may be among them, as a cluster of two has no gate either.
 func withDeserted(factory detect.Factory, n *Node) detect.Factory {

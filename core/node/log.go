@@ -162,6 +162,7 @@ func (n *Node) led() {
 	n.beginAgreement()
 	n.keys.Led()
 	n.locks.Led()
+	n.workers.Led()
 	if !n.ledger.Paused() {
 		n.startWork()
 	}
@@ -195,6 +196,7 @@ func (n *Node) deposed() {
 	n.paths.Deposed()
 	n.reviewVoters()
 	n.work.Deposed()
+	n.workers.Deposed()
 	n.tasks.Deposed()
 	n.locks.Deposed()
 	n.turns.Deposed()

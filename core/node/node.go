@@ -26,6 +26,7 @@
 //	locks       the clients of locks, and their leases
 //	tasks       requests about tasks, their output, and schedules
 //	work        the dispatcher and the runner
+//	workers     the machines that only run tasks
 //	turns       rolling runs
 //	paths       the path of the streams to each member
 //	fitness     whether this node and the members can work
@@ -74,6 +75,7 @@ import (
 	"hb/core/node/turns"
 	"hb/core/node/values"
 	"hb/core/node/work"
+	"hb/core/node/workers"
 	"hb/core/wire"
 )
 
@@ -131,6 +133,7 @@ type Node struct {
 	locks     *locks.Part
 	tasks     *tasks.Part
 	work      *work.Part
+	workers   *workers.Part
 	turns     *turns.Part
 	paths     *paths.Part
 	fitness   *fitness.Part
@@ -253,6 +256,7 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 	n.work = work.New(env, workHost{n}, work.Options{
 		Slots: n.opts.Slots, Boot: n.opts.Boot, Rand: n.fork(), Journal: from.Journal, JournalSince: n.journalTrusted(from),
 	})
+	n.workers = workers.New(env, workersHost{n})
 	n.turns = turns.New(env, turnsHost{n})
 	n.tasks = tasks.New(env, tasksHost{n}, n.opts.History)
 	n.locks = locks.New(env, locksHost{n}, n.opts.Clock)

@@ -13,6 +13,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
+	"hb/core/node/requests"
 	"hb/core/wire"
 )
 
@@ -55,7 +56,7 @@ func frameRight(e *wire.Envelope) right {
 		*wire.Envelope_ReadIndex, *wire.Envelope_Transfer, *wire.Envelope_Propose, // and commandRight
 		*wire.Envelope_Running, *wire.Envelope_Done, *wire.Envelope_Refused, *wire.Envelope_LeaseAsk,
 		*wire.Envelope_Explain, *wire.Envelope_RunsAsk, *wire.Envelope_OutputPull, *wire.Envelope_OutputChunk,
-		*wire.Envelope_KeyAsk, *wire.Envelope_KeyGiven:
+		*wire.Envelope_KeyAsk, *wire.Envelope_KeyGiven, *wire.Envelope_WorkerCall, *wire.Envelope_WorkerLoads:
 		return members
 	case *wire.Envelope_Proposed, *wire.Envelope_ReadIndexed, *wire.Envelope_LeaseGiven, *wire.Envelope_Explained, *wire.Envelope_Runs,
 		*wire.Envelope_Grant, *wire.Envelope_Kill, *wire.Envelope_DoneAck:
@@ -155,6 +156,22 @@ func (n *Node) whyNotHear(ev Frame, e *wire.Envelope) error {
 		return nil // it has restarted while copying, or lost its source
 	}
 	return errUnknownMember
+}
+
+// CheckCaller asks whether the log lets the peer with this ID and key call this node, by the rule
+// for frames. The answer is nil if so.
+type CheckCaller struct {
+	requests.Base
+	Peer core.NodeID
+	Key  [32]byte
+}
+
+func (q CheckCaller) allowed(n *Node) bool {
+	key := n.admission.Endorsed(q.Peer)
+	if c, known := n.ledger.Credential(q.Peer); known {
+		key = c.SignKey
+	}
+	return (key == nil || bytes.Equal(key, q.Key[:])) && n.has(q.Peer, members)
 }
 
 // has says whether a node has a right.

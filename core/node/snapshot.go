@@ -103,6 +103,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 	}
 	n.keys.LedgerReplaced()
 	n.locks.LedgerReplaced()
+	n.workers.LedgerReplaced()
 	n.admission.LedgerReplaced()
 	n.put(SaveSnapshot{Index: at.GetIndex(), Term: at.GetTerm(), Meta: encodeMeta(at), Body: s.Data, Keep: at.GetIndex() + 1, Replace: true})
 }

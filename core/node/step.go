@@ -92,6 +92,10 @@ func (n *Node) outer(ev Event) {
 		n.datagram(ev)
 	case Frame:
 		n.frame(ev)
+	case WorkerFrame:
+		if err := n.workers.HandleFrame(ev.Peer, ev.Key, ev.Data); err != nil {
+			n.complainOnce(ev.From.Addr(), err)
+		}
 	case Knocked:
 		to, _ := n.view.Addr(ev.Peer)
 		n.fromTheGrave(ev.Peer, to)
@@ -180,6 +184,7 @@ func (n *Node) settle() {
 	n.status.Advance()
 	n.tellPeers() // after fitness, whose verdicts it passes on
 	n.agree()
+	n.workers.Advance()
 	n.work.AdvanceOffer()
 	n.paths.AdvanceWatches()
 	n.work.AdvanceLoad()
@@ -227,7 +232,7 @@ func (n *Node) Next() core.Instant {
 	next := core.Never
 	for _, t := range [...]core.Instant{
 		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.paths.Next(), n.replog.Next(), n.work.Next(), n.tasks.Next(), n.locks.Next(), n.turns.Next(),
-		n.commit.Next(), n.clients.Next(), n.lifecycle.Next(), n.nextAgree(),
+		n.commit.Next(), n.clients.Next(), n.lifecycle.Next(), n.nextAgree(), n.workers.Next(),
 		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.voters.review, n.status.Next(), n.notices.Next(),
 	} {
 		next = core.Earlier(next, t)

@@ -52,15 +52,26 @@ func (n *Node) restoreTags(id *wire.Identity) {
 }
 
 // ownTags are the labels of this node now.
-func (n *Node) ownTags() map[string]string {
-	all := maps.Clone(n.opts.Tags)
+func (n *Node) ownTags() map[string]string { return n.tags.over(n.opts.Tags) }
+
+// Apply records q in an identity, and returns the tags that result with the configured ones.
+func (q SetTags) Apply(id *wire.Identity, configured map[string]string) map[string]string {
+	t := tags{id.Tags, id.DroppedTags}
+	t.change(q, configured)
+	id.Tags, id.DroppedTags = t.set, t.dropped
+	return t.over(configured)
+}
+
+// over returns the configured tags with these changes.
+func (t *tags) over(configured map[string]string) map[string]string {
+	all := maps.Clone(configured)
 	if all == nil {
 		all = map[string]string{}
 	}
-	for _, k := range n.tags.dropped {
+	for _, k := range t.dropped {
 		delete(all, k)
 	}
-	maps.Copy(all, n.tags.set)
+	maps.Copy(all, t.set)
 	return all
 }
 

@@ -7,7 +7,7 @@ func floors() [][]string {
 	return [][]string{
 		0: {"core", "agenda", "bundle", "delta", "fetch", "items", "mark", "metric", "overload", "platform", "wire", "text", "files", "links/quorum"},
 		1: {"membership", "links", "consensus", "tasks", "locks", "trust"},
-		2: {"node"},
+		2: {"node", "worker"},
 		3: {
 			"api", "client", "control", "config", "enroll", "proc", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
 			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "retention", "linux", "problems",
@@ -30,7 +30,7 @@ func allowedSideways() []sideways {
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
 		base      = "node/cluster node/requests node/commit"
-		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/turns node/paths node/fitness node/lifecycle node/status"
+		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/fitness node/lifecycle node/status"
 		services  = "daemon/access daemon/disk daemon/executor daemon/identity daemon/policy daemon/results daemon/transport"
 		subjects  = "commands/tasks commands/host commands/cluster commands/inspect commands/values commands/locks commands/demo"
 		output    = "commands/console commands/render"
@@ -58,6 +58,7 @@ func allowedSideways() []sideways {
 		{"node/part/parttest", base + " node/part", "it provides them to tests"},
 		{parts, base + " node/part", "a part sees the base packages, and no other part"},
 
+		{"worker", "node node/cluster node/requests node/admission node/lifecycle node/status node/tasks node/values node/work", "it has the events, requests and runner of a member"},
 		{"tasks/runnerd", "proc", "it ends what tasks have started"},
 		{"problems", "api", "it judges those types, which nodes of all versions send"},
 		{"problems/gather", "problems api client", "it asks a node for the facts"},

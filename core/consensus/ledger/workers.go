@@ -70,9 +70,9 @@ func (w Workers) AllAdmitted() []*wire.Credential {
 	return w.Of.admission.sorted(func(*wire.Credential) bool { return true })
 }
 
-// Uncertified returns those of AllAdmitted that have no certificate.
-func (w Workers) Uncertified() []*wire.Credential {
-	return w.Of.admission.sorted(func(c *wire.Credential) bool { return len(c.Certificate) == 0 })
+// AdmittedFunc returns those of AllAdmitted that satisfy keep.
+func (w Workers) AdmittedFunc(keep func(*wire.Credential) bool) []*wire.Credential {
+	return w.Of.admission.sorted(keep)
 }
 
 // Repeats reports whether a is a worker's request that would change nothing.

@@ -32,6 +32,8 @@ type Enrolled struct {
 	Detector    string
 	ForgetAfter time.Duration        // how long it may be down before it is forgotten; 0 is forever
 	Replaced    *wire.MemberSettings // of the member whose name it has taken, if any
+	// Routine marks what a worker can repeat at will, which is therefore not logged.
+	Routine bool
 }
 
 // handleEnroll checks the token's expiry by the log's time, which may lag, and not by this
@@ -49,6 +51,12 @@ func (p *Part) handleEnroll(id uint64, q Enroll) {
 		if p.view.Ledger().Features() < core.FeaturesRejoin {
 			q.Admit.Previous = 0
 		}
+		if p.view.Workers().Repeats(q.Admit) { // a worker must not be able to fill the log
+			p.commit.ReadFor(id, func() {
+				p.clients.Wait(&enrollment{Pending: requests.Pending{ID: id}, part: p, admit: q.Admit, repeated: true, deadline: p.view.Now().Add(certifyTimeout)})
+			})
+			return
+		}
 		replaced := ledger.Replaced(p.view.Ledger(), q.Admit)
 		p.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Admit{Admit: q.Admit}}, func(commit.Result) {
 			p.clients.Wait(&enrollment{Pending: requests.Pending{ID: id}, part: p, admit: q.Admit, replaced: replaced, deadline: p.view.Now().Add(certifyTimeout)})
@@ -62,16 +70,17 @@ type enrollment struct {
 	part     *Part
 	admit    *wire.Admit
 	replaced *wire.MemberSettings
+	repeated bool
 	deadline core.Instant
 }
 
 // Serve answers when the ledger has the certificate, or at the deadline.
 func (w *enrollment) Serve() core.Instant {
 	p, self := w.part, w.part.view.Self()
-	c, known := p.view.Ledger().Credential(core.NodeID(w.admit.Node))
+	c, known := p.view.Workers().Admitted(core.NodeID(w.admit.Node))
 	switch {
 	case known && len(c.Certificate) > 0 && bytes.Equal(c.SignKey, w.admit.SignKey):
-		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos), Replaced: w.replaced})
+		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos), Replaced: w.replaced, Routine: w.repeated})
 	case p.view.Now() >= w.deadline:
 		p.clients.Reply(w.ID, core.Faultf(core.CodeNoQuorum, "this machine is let in, but has no certificate yet: no voter with the key of the cluster's certificate authority has made one").
 			WithHint("try again with the same token, which counts this machine only once"))

@@ -38,14 +38,14 @@ func (p *Part) handleReadmit(id uint64, q Readmit) {
 			p.clients.Reply(id, f)
 			return
 		}
-		c, _ := p.view.Ledger().Credential(core.NodeID(q.Admit.Node))
+		c, _ := p.view.Workers().Admitted(core.NodeID(q.Admit.Node))
 		certificate, _, err := p.notary.Certify(c, p.view.ClusterWall())
 		if err != nil {
 			p.clients.Reply(id, core.Faultf(core.CodeBusy, "this member cannot make a certificate: %v", err))
 			return
 		}
 		self := p.view.Self()
-		p.clients.Reply(id, Enrolled{Certificate: certificate, Cluster: self.Info(), Detector: self.Detector})
+		p.clients.Reply(id, Enrolled{Certificate: certificate, Cluster: self.Info(), Detector: self.Detector, Routine: c.Worker != nil})
 	})
 }
 
@@ -56,7 +56,7 @@ func (p *Part) checkMember(a *wire.Admit) *core.Fault {
 		return core.Faultf(core.CodeBadInput, "%s (%v) was forgotten by its cluster, in log entry %d", t.Name, id, t.Index).
 			WithHint("to join as a new node, move its data directory away first")
 	}
-	if c, known := p.view.Ledger().Credential(id); !known || !bytes.Equal(c.SignKey, a.SignKey) {
+	if c, known := p.view.Workers().Admitted(id); !known || !bytes.Equal(c.SignKey, a.SignKey) {
 		return core.Faultf(core.CodeDenied, "the cluster knows no member %v with this key", id).
 			WithHint("type hb join TOKEN, with a token that hb token create prints on a member")
 	}

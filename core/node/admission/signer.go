@@ -89,10 +89,7 @@ func (p *Part) isSigner() bool {
 
 // certifyPending proposes a certificate for each credential that has none.
 func (p *Part) certifyPending() {
-	for _, c := range p.view.Ledger().Credentials() {
-		if len(c.Certificate) > 0 {
-			continue
-		}
+	for _, c := range p.view.Workers().AdmittedFunc(func(c *wire.Credential) bool { return len(c.Certificate) == 0 }) {
 		certificate, until, err := p.notary.Certify(c, p.view.ClusterWall())
 		if err != nil {
 			p.notaryFailed("this node cannot make a certificate for "+c.Name, err)

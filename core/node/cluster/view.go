@@ -28,6 +28,9 @@ type View struct {
 // ID returns this node's ID.
 func (v View) ID() core.NodeID { return v.Self().ID }
 
+// Workers returns the ledger's workers.
+func (v View) Workers() ledger.Workers { return ledger.Workers{Of: v.Ledger()} }
+
 // Table returns the member table.
 func (v View) Table() *member.Table { return v.Members().Table() }
 
@@ -72,7 +75,7 @@ func (v View) Name(id core.NodeID) string {
 	if m, ok := v.Ledger().Member(id); ok {
 		return m.Row.Name
 	}
-	if c, ok := v.Ledger().Credential(id); ok {
+	if c, ok := v.Workers().Admitted(id); ok {
 		return c.Name
 	}
 	return id.String()
@@ -90,8 +93,8 @@ func (v View) Addr(id core.NodeID) (netip.AddrPort, bool) {
 	return netip.AddrPort{}, false
 }
 
-// Lookup returns the members, including forgotten ones, whose name or ID is word.
-// If word is empty, it returns all members of the table and the ledger.
+// Lookup returns the members and workers, including forgotten ones, whose name or ID is word.
+// If word is empty, it returns all members of the table and the ledger, and no worker.
 func (v View) Lookup(word string) []core.NodeID {
 	var ids []core.NodeID
 	parsed, err := core.ParseNodeID(word)
@@ -111,6 +114,9 @@ func (v View) Lookup(word string) []core.NodeID {
 		}
 	}
 	if word != "" {
+		for _, m := range v.Workers().Rows() {
+			add(m.Row.Name, core.NodeID(m.Row.Id))
+		}
 		for _, t := range v.Ledger().Tombstones() {
 			add(t.Name, core.NodeID(t.Node))
 		}
@@ -119,16 +125,25 @@ func (v View) Lookup(word string) []core.NodeID {
 	return slices.Compact(ids)
 }
 
+// Machines returns all members, followed by all workers.
+func (v View) Machines() []core.NodeID {
+	ids := v.Lookup("")
+	for _, m := range v.Workers().Rows() {
+		ids = append(ids, core.NodeID(m.Row.Id))
+	}
+	return ids
+}
+
 // IsPending reports whether a machine was let in, but the log has seen no start of its node since.
 func (v View) IsPending(id core.NodeID) bool {
-	_, admitted := v.Ledger().Credential(id)
+	_, admitted := v.Workers().Admitted(id)
 	m, known := v.Ledger().Member(id)
 	return admitted && (!known || m.State == ledger.Left)
 }
 
 // Pending returns the credentials of the pending machines, sorted by name.
 func (v View) Pending() []*wire.Credential {
-	list := slices.DeleteFunc(v.Ledger().Credentials(), func(c *wire.Credential) bool { return !v.IsPending(core.NodeID(c.Node)) })
+	list := v.Workers().AdmittedFunc(func(c *wire.Credential) bool { return v.IsPending(core.NodeID(c.Node)) })
 	slices.SortStableFunc(list, func(a, b *wire.Credential) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }

@@ -35,6 +35,9 @@ func (v View) Role(id core.NodeID) string {
 	return "voter"
 }
 
+// RoleWorker is the role of a machine that only runs tasks.
+const RoleWorker = "worker"
+
 // IsVoter reports whether members of a role vote.
 func IsVoter(role string) bool { return role == "leader" || role == "voter" }
 

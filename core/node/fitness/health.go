@@ -1,6 +1,8 @@
 package fitness
 
 import (
+	"slices"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/links/health"
@@ -28,7 +30,11 @@ func (p *Part) Health() string {
 func (p *Part) troubled() bool {
 	if p.troubleStale {
 		report := p.Report()
-		p.troubleStale, p.anyTrouble = false, len(report.Links)+len(report.Members) > 0 || p.anyMemberTroubled()
+		impaired := slices.ContainsFunc(report.Members, func(i *wire.Impaired) bool {
+			m, _ := p.view.Ledger().Member(core.NodeID(i.Node))
+			return !ledger.IsWorker(m)
+		})
+		p.troubleStale, p.anyTrouble = false, len(report.Links) > 0 || impaired || p.anyMemberTroubled()
 	}
 	return p.anyTrouble
 }

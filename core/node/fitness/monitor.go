@@ -1,7 +1,9 @@
 package fitness
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -69,6 +71,12 @@ func (p *Part) observations() (all []health.Observation) {
 		}
 		all = append(all, o)
 	}
+	for _, m := range p.view.Workers().Rows() { // only their starts are judged
+		if m.State == ledger.Up {
+			all = append(all, health.Observation{Node: core.NodeID(m.Row.Id), Instance: core.Instance(m.Row.Instance)})
+		}
+	}
+	slices.SortFunc(all, func(a, b health.Observation) int { return cmp.Compare(a.Node, b.Node) })
 	return all
 }
 

@@ -25,11 +25,12 @@ type Condition struct {
 	//	ready    quorum holds, and this node has caught up, is up, and its offer is committed
 	//	healthy  quorum holds, this node has caught up, and its health is healthy
 	//	members  N members are alive
+	//	workers  N workers are up
 	//	voters   N members vote, and the configuration is not joint
 	//	applied  this node has applied and stored entry N
 	//	gone     Node is down, has left or was forgotten
 	Kind string
-	// N is the minimum for members, voters and applied.
+	// N is the minimum for members, workers, voters and applied.
 	N uint64
 	// Node is the member's name or ID for gone.
 	Node string
@@ -82,6 +83,9 @@ func (p *Part) holds(a *awaitWaiter, c Condition) bool {
 	case "members":
 		_, alive := p.counts()
 		return uint64(alive) >= c.N
+	case "workers":
+		up, _ := p.view.Workers().Count()
+		return uint64(up) >= c.N
 	case "voters":
 		return !p.view.Log().Joint() && uint64(len(p.view.Log().Voters())) >= c.N
 	case "applied":

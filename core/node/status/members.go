@@ -24,6 +24,8 @@ type GetMembers struct {
 	Agreed bool
 	Of     []core.NodeID
 	Called string
+	// Workers adds the workers to the list of all. Of and Called always find them.
+	Workers bool
 }
 
 // A MembersView describes members, sorted by name.
@@ -46,7 +48,8 @@ type MemberView struct {
 	Status     core.Status
 	Agreed     string       // up, down or left; empty if the ledger lacks the member
 	Record     *wire.Agreed // its entry in the ledger, or nil
-	Role       string       // leader, voter, learner, member
+	Role       string       // leader, voter, learner, member, worker
+	Pool       string       // of a worker
 	Self       bool
 	Drained    bool
 	StoppedRun string // the rolling run that ended and left it drained, if any
@@ -99,7 +102,11 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 			p.clients.Reply(id, p.Members(q.Of))
 			return
 		}
-		v := p.Members(p.view.Lookup(q.Called))
+		ids := p.view.Lookup(q.Called)
+		if q.Workers && q.Called == "" {
+			ids = p.view.Machines()
+		}
+		v := p.Members(ids)
 		v.Pending = p.pending()
 		p.clients.Reply(id, v)
 	}
@@ -120,7 +127,9 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 func (p *Part) pending() (list []MemberView) {
 	for _, c := range p.view.Pending() {
 		id := core.NodeID(c.Node)
-		if row, seen := p.view.Table().Get(id); !seen || row.Status == core.Left {
+		if c.Worker != nil {
+			list = append(list, MemberView{ID: id, Name: c.Name, Role: cluster.RoleWorker, Pool: c.Worker.Pool, RTT: -1})
+		} else if row, seen := p.view.Table().Get(id); !seen || row.Status == core.Left {
 			list = append(list, MemberView{ID: id, Name: c.Name, Role: "member", RTT: -1})
 		}
 	}
@@ -218,6 +227,14 @@ func (p *Part) ledgerMemberView(m *wire.Agreed) MemberView {
 	}
 	if m.State == ledger.Left {
 		v.Status = core.Left
+	}
+	if v.Pool = m.Row.Pool; ledger.IsWorker(m) {
+		if v.Role = cluster.RoleWorker; m.State == ledger.Up {
+			v.Status, v.Load.Running = core.Alive, uint16(len(p.view.Ledger().OpenOn(v.ID)))
+		}
+		if run, stopped := p.view.Ledger().StoppedRun(m); stopped {
+			v.StoppedRun = run.String()
+		}
 	}
 	v.Addr, _ = p.view.Addr(v.ID)
 	return v

@@ -38,6 +38,8 @@ type View struct {
 	Work                         WorkView
 	MembersAlive                 int
 	Members                      int
+	WorkersUp, WorkersDown       int
+	Pool                         string         // of this node, if it is a worker
 	Unable                       []*wire.Unable // what this node is configured to run and cannot
 	Unconfined                   string         // why a task's processes may escape from it here; empty if they cannot
 	Unlimited                    []string       // the task limits that are not enforced here, by their keys in hb.toml
@@ -114,6 +116,7 @@ func (p *Part) statusView() View {
 	v.MajorityZone, v.MajorityVotes = p.zoneMajority()
 	v.StateMachines = ledger.StateMachines(p.view.Ledger()).Statuses(p.view.Wall())
 	v.Members, v.MembersAlive = p.counts()
+	v.WorkersUp, v.WorkersDown = p.view.Workers().Count()
 	return v
 }
 

@@ -94,7 +94,7 @@ func (p *Part) checkPlacement(spec *wire.Spec) *core.Fault {
 		row := p.host.Labels(id)
 		return row != nil && ledger.MeantFor(spec, row)
 	}
-	if len(spec.Where) == 0 || slices.ContainsFunc(p.view.Lookup(""), matches) {
+	if len(spec.Where) == 0 || p.view.Workers().EmptyPool(spec) || slices.ContainsFunc(p.view.Machines(), matches) {
 		return nil
 	}
 	return core.Faultf(core.CodeDenied, "no member may run it: no member matches --where %s", strings.Join(spec.Where, " ")).
@@ -104,14 +104,19 @@ func (p *Part) checkPlacement(spec *wire.Spec) *core.Fault {
 // whereHint returns the hint for a --where that no member matches. It is about the first tag that
 // no member has, among those that --on allows.
 func (p *Part) whereHint(spec *wire.Spec) string {
+	for _, m := range p.view.Workers().Rows() {
+		if m.State != ledger.Left && ledger.MeantFor(&wire.Spec{Pool: m.Row.Pool, On: spec.On, Where: spec.Where}, m.Row) {
+			return fmt.Sprintf("the worker %s matches, but needs --pool %s", m.Row.Name, m.Row.Pool)
+		}
+	}
 	for _, condition := range spec.Where {
 		tag, value, differs, _ := ledger.ParseWhere(condition)
 		matches := func(id core.NodeID) bool {
 			row := p.host.Labels(id)
-			return row != nil && ledger.MeantFor(&wire.Spec{On: spec.On, Where: []string{condition}}, row)
+			return row != nil && ledger.MeantFor(&wire.Spec{Pool: spec.Pool, On: spec.On, Where: []string{condition}}, row)
 		}
 		switch {
-		case differs || value == "" || slices.ContainsFunc(p.view.Lookup(""), matches):
+		case differs || value == "" || slices.ContainsFunc(p.view.Machines(), matches):
 			continue
 		case slices.Contains([]string{"name", "node", "host", "hostname", "member"}, tag) && len(p.view.Lookup(value)) > 0:
 			return "--where compares tags; to choose a member by name, use --on " + value

@@ -30,6 +30,8 @@ const (
 	shortElement = 150 * time.Millisecond
 	// stuckRetries is the number of retries after which a runner process may count as stuck.
 	stuckRetries = 3
+	// workerRetries is the same for a worker, which may be unable to connect to this member.
+	workerRetries = 6
 	// unreachableAfter is how long the member of a closed attempt may be unreachable before
 	// the rest of its output is given up, on a local network. A relay is found sooner.
 	unreachableAfter = 4 * time.Second
@@ -77,10 +79,10 @@ func (p *Part) handleFollowOutput(id uint64, q FollowOutput) {
 	p.readTask(id, q.Task, start)
 }
 
-// HandleOutputChunk passes a chunk to the client whose pull it answers.
-func (p *Part) HandleOutputChunk(c *wire.OutputChunk) {
+// HandleOutputChunk passes a chunk to the client whose pull it answers, if from ran the attempt.
+func (p *Part) HandleOutputChunk(from core.NodeID, c *wire.OutputChunk) {
 	for r := range requests.Waiting[*outputReader](p.clients) {
-		if r.pull != 0 && r.pull == c.Id {
+		if r.pull != 0 && r.pull == c.Id && r.source == from {
 			r.pull = 0
 			r.deliver(c)
 			return
@@ -126,6 +128,7 @@ type outputReader struct {
 	unread  int    // the weight of the output that the client has not taken yet
 
 	pull    uint64       // the ID of the open pull, 0 or pausedPull
+	source  core.NodeID  // to which it was sent
 	retries int          // of the open pull
 	due     core.Instant // of the next retry or keepalive, or the end of a pause
 	// wasClosed reports whether the attempt was closed when the pull was first sent. Only
@@ -167,11 +170,12 @@ func (r *outputReader) Serve() core.Instant {
 		switch t := r.record(); {
 		case r.pull == pausedPull || r.attempt >= len(t.Attempts):
 			r.pull = 0
-		case p.runnerUnreachable(t.Attempts[r.attempt]), mayBeStuck && p.runnerStuck(t.Attempts[r.attempt]):
+		case p.runnerUnreachable(t.Attempts[r.attempt]), mayBeStuck && p.runnerStuck(t.Attempts[r.attempt]),
+			r.retries >= workerRetries && p.onWorker(t.Attempts[r.attempt]) && t.Attempts[r.attempt].Outcome != "":
 			r.pull, r.retries, r.attempt, r.offset = 0, 0, r.attempt+1, 0
 		case late:
 			a := t.Attempts[r.attempt]
-			if p.view.PathDown(core.NodeID(a.Node)) == 0 {
+			if p.view.PathDown(core.NodeID(a.Node)) == 0 && (!p.onWorker(a) || p.view.Leader().ID != 0) {
 				r.retries++ // without a path, silence says nothing about the runner
 			}
 			r.sendPull(a)
@@ -253,6 +257,7 @@ func (r *outputReader) keepAlive(t *wire.Task) {
 func (r *outputReader) sendPull(a *wire.Attempt) {
 	p := r.part
 	r.due = p.view.Now().Add(pullRetry<<min(r.retries/3, 2) + cluster.TimeoutTrips*p.host.PathRTT(core.NodeID(a.Node)))
+	r.source = core.NodeID(a.Node)
 	pull := &wire.OutputPull{Id: r.pull, Task: r.task.Id, From: r.offset, MaxBytes: maxChunk, Reader: r.ID}
 	if r.paced {
 		pull.MaxBytes = maxPacedChunk
@@ -299,6 +304,12 @@ func (p *Part) sendToRunner(a *wire.Attempt, pull *wire.OutputPull) {
 		return
 	}
 	p.readSpool(spoolRead{pull: pull, local: true})
+}
+
+// onWorker reports whether an attempt was granted to a worker.
+func (p *Part) onWorker(a *wire.Attempt) bool {
+	m, _ := p.view.Ledger().Member(core.NodeID(a.Node))
+	return ledger.IsWorker(m)
 }
 
 // runnerUnreachable reports whether an attempt is closed, and its member is down or unreachable.

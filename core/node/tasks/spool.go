@@ -32,11 +32,7 @@ func (p *Part) HandleOutputPull(from core.NodeID, pull *wire.OutputPull) {
 
 // readSpool passes a pull to the runner process. A keepalive gets no ticket, and no answer.
 func (p *Part) readSpool(r spoolRead) {
-	// Each member numbers its own clients, so the member's ID is added to tell them apart.
-	read := &wire.RunnerRead{Fence: r.pull.Fence, From: r.pull.From, MaxBytes: maxChunk, Reader: uint64(r.from) + r.pull.Reader}
-	if r.pull.MaxBytes == maxPacedChunk {
-		read.MaxBytes = maxPacedChunk
-	}
+	read := SpoolRead(r.from, r.pull)
 	if !r.pull.Later {
 		p.lastOutputID++
 		read.Ticket = p.lastOutputID
@@ -52,10 +48,25 @@ func (p *Part) OutputRead(o *wire.RunnerOutput) {
 		return
 	}
 	delete(p.spoolReads, o.Ticket)
-	c := &wire.OutputChunk{Id: r.pull.Id, Fence: r.pull.Fence, From: r.pull.From, Data: o.Data, Eof: o.Eof, Error: o.Error, Skipped: o.Skipped, At: o.At}
+	c := SpoolChunk(r.pull, o)
 	if r.local {
-		p.HandleOutputChunk(c)
+		p.HandleOutputChunk(p.view.ID(), c)
 		return
 	}
 	p.out.Answer(r.from, &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: c}})
+}
+
+// SpoolRead returns the order for the runner process that serves a member's pull, without a ticket.
+func SpoolRead(from core.NodeID, pull *wire.OutputPull) *wire.RunnerRead {
+	// Each member numbers its own clients, so the member's ID is added to tell them apart.
+	read := &wire.RunnerRead{Fence: pull.Fence, From: pull.From, MaxBytes: maxChunk, Reader: uint64(from) + pull.Reader}
+	if pull.MaxBytes == maxPacedChunk {
+		read.MaxBytes = maxPacedChunk
+	}
+	return read
+}
+
+// SpoolChunk returns the answer to a pull, given what the runner process has read.
+func SpoolChunk(pull *wire.OutputPull, o *wire.RunnerOutput) *wire.OutputChunk {
+	return &wire.OutputChunk{Id: pull.Id, Fence: pull.Fence, From: pull.From, Data: o.Data, Eof: o.Eof, Error: o.Error, Skipped: o.Skipped, At: o.At}
 }

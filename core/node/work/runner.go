@@ -1,93 +1,33 @@
 package work
 
 import (
-	"fmt"
-	"time"
-
 	"hb/core"
 	"hb/core/node/cluster"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 
-// StepRunner passes an event to the runner.
-func (p *Part) StepRunner(ev runner.Event) { p.runnerStepper.Do(p.view.Now(), ev) }
+// agentHost is the AgentHost of a member, which may itself be the leader.
+type agentHost struct{ p *Part }
 
-// performRunner performs one effect of the runner.
-func (p *Part) performRunner(f runner.Effect) {
-	switch f := f.(type) {
-	case runner.Journal, runner.Order, runner.Fetch:
-		p.host.Perform(f)
-	case runner.AskLease:
-		p.host.AskLease(&wire.LeaseAsk{Id: f.ID, Fences: fencesToWire(f.Fences)})
-	case runner.Note:
-		p.out.Log(f.Warn, f.Text)
-	case runner.Report:
-		done := &wire.Done{Task: f.Done.Task, Fence: f.Done.Fence, Result: p.view.Ledger().Tellable(f.Done.Result)}
-		cluster.ToLeader(p.view, p.out, &wire.Envelope{Body: &wire.Envelope_Done{Done: done}},
-			func() { p.HandleDone(p.view.ID(), done) })
-	case runner.Refuse:
-		cluster.ToLeader(p.view, p.out, &wire.Envelope{Body: &wire.Envelope_Refused{Refused: f.Refused}},
-			func() { p.HandleRefused(p.view.ID(), f.Refused) })
-	case runner.Held:
-		p.sendRunning(f)
-	default:
-		panic(fmt.Sprintf("work: unknown effect %T", f))
+func (h agentHost) Now() core.Instant           { return h.p.view.Now() }
+func (h agentHost) Started() core.Instant       { return h.p.view.Self().Started }
+func (h agentHost) WallAt(t core.Instant) int64 { return h.p.view.WallAt(t) }
+func (h agentHost) Perform(f runner.Effect)     { h.p.host.Perform(f) }
+func (h agentHost) Log(warn bool, text string)  { h.p.out.Log(warn, text) }
+func (h agentHost) Ending() bool                { return h.p.host.Leaving() || h.p.host.Stopping() }
+
+func (h agentHost) ToLeader(e *wire.Envelope) {
+	p, self := h.p, h.p.view.Self()
+	switch body := e.Body.(type) {
+	case *wire.Envelope_LeaseAsk:
+		p.host.AskLease(body.LeaseAsk)
+	case *wire.Envelope_Done:
+		body.Done = &wire.Done{Task: body.Done.Task, Fence: body.Done.Fence, Result: p.view.Ledger().Tellable(body.Done.Result)}
+		cluster.ToLeader(p.view, p.out, e, func() { p.HandleDone(self.ID, body.Done) })
+	case *wire.Envelope_Refused:
+		cluster.ToLeader(p.view, p.out, e, func() { p.HandleRefused(self.ID, body.Refused) })
+	case *wire.Envelope_Running:
+		cluster.ToLeader(p.view, p.out, e, func() { p.HandleRunning(self.ID, self.Instance, body.Running) })
 	}
 }
-
-// sendRunning sends the list of this node's attempts to the leader, with their start times
-// as Unix times.
-func (p *Part) sendRunning(held runner.Held) {
-	r := &wire.Running{Fences: fencesToWire(held.Fences), Waiting: fencesToWire(held.Waiting)}
-	for _, b := range held.Begun {
-		since := b.Nanos
-		if since == 0 && b.At != core.Never {
-			since = p.view.WallAt(b.At)
-		}
-		r.Begun, r.BegunNanos = append(r.Begun, uint64(b.Fence)), append(r.BegunNanos, since)
-	}
-	cluster.ToLeader(p.view, p.out, &wire.Envelope{Body: &wire.Envelope_Running{Running: r}},
-		func() { p.HandleRunning(p.view.ID(), p.view.Self().Instance, r) })
-}
-
-// AdvanceRunner ticks the runner if it is due.
-func (p *Part) AdvanceRunner() {
-	if p.view.Now() >= p.runner.Next() {
-		p.StepRunner(runner.Tick{})
-	}
-}
-
-// staleFor is how long after a pause a grant may be one that has waited in a socket.
-const staleFor = time.Second
-
-// Resumed tells the part that the node has stood still for so long that the leader may have
-// closed its grants, and told a user that a task is cancelled. The node starts none of them.
-func (p *Part) Resumed() {
-	p.staleUntil = p.view.Now().Add(staleFor)
-	p.StepRunner(runner.Resumed{})
-}
-
-// HandleGrant passes a grant to the runner. A node that is leaving or stopping ignores it:
-// the leader places the task elsewhere once the node is down. So does one that has just
-// resumed: the leader repeats the grants that are still open.
-func (p *Part) HandleGrant(g *wire.Grant) {
-	if p.host.Leaving() || p.host.Stopping() || p.view.Now() < p.staleUntil {
-		return
-	}
-	p.StepRunner(runner.Granted{Grant: g, Uptime: p.view.Now().Sub(p.view.Self().Started)})
-}
-
-// HandleKill passes the leader's order to end an attempt to the runner.
-func (p *Part) HandleKill(k *wire.Kill) { p.StepRunner(runner.Killed{Kill: k}) }
-
-// HandleLeaseGiven extends the leases that the leader has renewed in answer to AskLease.
-func (p *Part) HandleLeaseGiven(given *wire.LeaseGiven) {
-	p.StepRunner(runner.Leased{ID: given.Id, Fences: fencesFromWire(given.Fences)})
-}
-
-// Busy reports whether this node has attempts that a shutdown can wait for.
-func (p *Part) Busy() bool { return p.runner.Busy() }
-
-// HasAttempts reports whether the runner holds any grant.
-func (p *Part) HasAttempts() bool { return len(p.runner.Fences()) > 0 }

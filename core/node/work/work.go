@@ -56,14 +56,11 @@ type Part struct {
 	commit  *commit.Pipeline
 	host    Host
 
-	staleUntil core.Instant // see Resumed
+	*Agent
 
 	dispatcher        *dispatch.Machine
 	dispatcherStepper part.Stepper[dispatch.Event, dispatch.Effect]
 	finishing         map[core.Fence]bool // attempts with an open proposal of their result
-
-	runner        *runner.Machine
-	runnerStepper part.Stepper[runner.Event, runner.Effect]
 
 	offer   offerState
 	load    loadState
@@ -83,12 +80,11 @@ func New(env part.Env, host Host, o Options) *Part {
 		Self: self.ID, Ledger: env.View.Ledger, Rand: o.Rand, Wall: env.View.ClusterWall, Overload: env.View.Overload,
 		Restarted: p.restarted, Finishing: func(f core.Fence) bool { return p.finishing[f] },
 	})
-	p.runner = runner.New(runner.Options{
+	p.Agent = NewAgent(agentHost{p}, runner.New(runner.Options{
 		Boot: o.Boot, Node: self.ID, Instance: self.Instance, Slots: o.Slots, Has: self.Offer.GetHas(), Doubtful: o.JournalSince,
 		Overload: env.View.Overload,
-	}, o.Journal)
+	}, o.Journal))
 	p.dispatcherStepper = part.NewStepper(p.dispatcher.Step, p.performDispatcher)
-	p.runnerStepper = part.NewStepper(p.runner.Step, p.performRunner)
 	return p
 }
 

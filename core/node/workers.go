@@ -1,0 +1,48 @@
+package node
+
+import (
+	"net/netip"
+
+	"hb/core"
+	"hb/core/node/workers"
+	"hb/core/wire"
+)
+
+type (
+	// WorkerFrame is a frame from a connection with a worker's certificate. It is a type of its
+	// own, so that it never meets the rights of members.
+	WorkerFrame Frame
+	// SendToWorker sends a frame on the connection of the worker with this ID and key. Without
+	// one, the frame is lost.
+	SendToWorker struct {
+		Node core.NodeID
+		Key  [32]byte
+		Data []byte
+	}
+	// DisconnectWorker closes a worker's connections, after the frames that were sent to it.
+	DisconnectWorker struct {
+		Node core.NodeID
+		Key  [32]byte
+	}
+	// AnswerCall makes a worker connect to the member with this key, and serve its call.
+	AnswerCall struct {
+		To   netip.AddrPort
+		Key  [32]byte
+		Call uint64
+	}
+)
+
+func (WorkerFrame) event()       {}
+func (SendToWorker) effect()     {}
+func (DisconnectWorker) effect() {}
+func (AnswerCall) effect()       {}
+
+type workersHost struct{ n *Node }
+
+func (h workersHost) Send(id core.NodeID, key workers.Key, data []byte) {
+	h.n.put(SendToWorker{id, key, data})
+}
+func (h workersHost) Disconnect(id core.NodeID, key workers.Key)       { h.n.put(DisconnectWorker{id, key}) }
+func (h workersHost) HandleTaskFrame(id core.NodeID, e *wire.Envelope) { h.n.taskFrame(id, e) }
+func (h workersHost) HandleLoad(id core.NodeID, load core.Load)        { h.n.work.HandleLoad(id, load) }
+func (h workersHost) Secret(key string) ([]byte, *core.Fault)          { return h.n.keys.Secret(key) }

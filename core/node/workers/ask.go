@@ -1,0 +1,108 @@
+package workers
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node/commit"
+	"hb/core/wire"
+)
+
+const (
+	// maxAnswer limits the values in one answer, in bytes.
+	maxAnswer = 1 << 20
+	// maxKeys limits the keys in one question.
+	maxKeys = 256
+)
+
+// handleAsk answers the request of a worker's local client. It drops one that exceeds the worker's
+// rate, and the worker repeats it.
+func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
+	answer := &wire.WorkerAnswer{Id: q.Id}
+	reply := func(f *core.Fault) {
+		if answer.Applied = p.view.Ledger().Applied(); f != nil {
+			answer.Refused = wire.VerdictOf(f)
+		}
+		p.send(s.id, &wire.Envelope{Body: &wire.Envelope_WorkerAnswer{WorkerAnswer: answer}})
+	}
+	switch keys := q.Keys; {
+	case len(keys) > maxKeys || proto.Size(q) > 2*maxKeys*ledger.MaxValueKey:
+		reply(core.Faultf(core.CodeBadInput, "a worker can read at most %d keys at once", maxKeys))
+	case q.Drain != nil && !s.entries.take(p.view.Now(), entryRate):
+		reply(core.Faultf(core.CodeBusy, "this worker has made too many changes").WithHint("try again in a few seconds"))
+	case q.Drain != nil:
+		drain := &wire.Drain{Node: uint64(s.id), On: q.Drain.On, Evict: q.Drain.Evict, Own: true}
+		p.commit.Propose(&wire.Command{Body: &wire.Command_Drain{Drain: drain}}, func(r commit.Result) {
+			if p.sessions[s.id] == s {
+				p.sendStatus(s)
+				reply(r.Err())
+			}
+		})
+	case s.values.take(p.view.Now(), valueRate):
+		p.commit.Read(func(r commit.ReadIndex) {
+			if r.OK {
+				var f *core.Fault
+				answer.Values, f = p.readValues(s.id, keys)
+				reply(f)
+			}
+		})
+	}
+}
+
+// readValues returns the values of keys for a worker, or all that it may read. It omits secrets,
+// and who has set a value.
+func (p *Part) readValues(id core.NodeID, keys []string) (list []*wire.Value, _ *core.Fault) {
+	c, _ := p.view.Workers().Admitted(id)
+	allowed := func(key string) bool {
+		return slices.ContainsFunc(c.GetWorker().GetValues(), func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	}
+	var found []*wire.Value
+	if len(keys) == 0 {
+		found = slices.DeleteFunc(p.view.Ledger().Values(), func(v *wire.Value) bool { return !allowed(v.Key) })
+	}
+	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
+		if !allowed(key) {
+			return nil, core.Faultf(core.CodeDenied, "this worker may not read the value %.80q", key).
+				WithHint("its join token needs --values PREFIX")
+		}
+		if v, ok := p.view.Ledger().Value(key); ok {
+			found = append(found, v)
+		}
+	}
+	size := 0
+	for _, v := range found {
+		if v.Generation != 0 {
+			continue
+		}
+		if size += len(v.Key) + len(v.Value); size > maxAnswer {
+			return nil, core.Faultf(core.CodeBadInput, "a worker can read at most %d bytes of values at once", maxAnswer).WithHint("name fewer keys")
+		}
+		list = append(list, &wire.Value{Key: v.Key, Value: v.Value, Index: v.Index, SetNanos: v.SetNanos})
+	}
+	return list, nil
+}
+
+// addSecrets adds to the frame of a grant the secrets of its task. It reports false if this node
+// cannot decrypt them yet; the dispatcher then repeats the grant.
+func (p *Part) addSecrets(m *wire.Agreed, e *wire.Envelope) bool {
+	c, _ := p.view.Workers().Admitted(core.NodeID(m.GetRow().GetId()))
+	wanted := ledger.DefinitionOf(e.GetGrant().Spec, m.GetOffer()).GetSecrets()
+	for _, key := range c.GetWorker().GetSecrets() {
+		if !slices.Contains(wanted, key) {
+			continue
+		}
+		value, f := p.host.Secret(key)
+		secret := &wire.TaskSecret{Key: key, Value: value}
+		if f != nil && f.Code == core.CodeBusy {
+			return false
+		} else if f != nil {
+			secret.Refused = wire.VerdictOf(f)
+		}
+		e.Secrets = append(e.Secrets, secret)
+	}
+	return true
+}

@@ -1,0 +1,67 @@
+package workers
+
+import (
+	"bytes"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/wire"
+)
+
+// Call asks a worker to connect to this member, and to present Number there. The request may be
+// lost. The answer is the worker's [Key], or an error if it is not up.
+type Call struct {
+	request
+	Worker core.NodeID
+	Number uint64
+}
+
+func (p *Part) handleCall(id uint64, q Call) {
+	m, _ := p.view.Ledger().Member(q.Worker)
+	c, _ := p.view.Workers().Admitted(q.Worker)
+	if c.GetWorker() == nil || m.GetState() != ledger.Up {
+		p.clients.Reply(id, core.Faultf(core.CodeBusy, "%s is down", p.view.Name(q.Worker)))
+		return
+	}
+	p.keys[q.Worker] = Key(c.SignKey)
+	p.call(&wire.WorkerCall{Worker: c.Node, Call: q.Number})
+	p.clients.Reply(id, Key(c.SignKey))
+}
+
+func (p *Part) call(c *wire.WorkerCall) {
+	cluster.ToLeader(p.view, p.out, &wire.Envelope{Body: &wire.Envelope_WorkerCall{WorkerCall: c}}, func() { p.HandleCall(p.view.ID(), c) })
+}
+
+// HandleCall passes a member's call on to its worker, if this node leads.
+func (p *Part) HandleCall(from core.NodeID, c *wire.WorkerCall) {
+	if c.Member = p.contact(from); c.Member != nil && p.view.Leading() {
+		p.send(core.NodeID(c.Worker), &wire.Envelope{Body: &wire.Envelope_WorkerCall{WorkerCall: c}})
+	}
+}
+
+// CheckBlob asks whether a worker has an open grant that refers to a blob. The answer is nil if so.
+type CheckBlob struct {
+	request
+	Worker core.NodeID
+	Key    Key
+	Blob   []byte
+}
+
+func (p *Part) handleCheckBlob(id uint64, q CheckBlob) {
+	granted := func() bool {
+		if p.authenticate(q.Worker, q.Key) == nil {
+			return false
+		}
+		p.keys[q.Worker] = q.Key
+		for _, t := range p.view.Ledger().OpenOn(q.Worker) {
+			for blob := range ledger.BlobsOf(t.Spec) {
+				if bytes.Equal(blob, q.Blob) {
+					return true
+				}
+			}
+		}
+		return false
+	}
+	p.commit.Check(id, granted, core.Faultf(core.CodeDenied, "no task of this worker has that file"))
+}

@@ -1,0 +1,17 @@
+// Package workers is a member's side of the machines that only run tasks (core/worker).
+//
+// A worker connects to the leader and sends a heartbeat, from which the leader keeps the worker's
+// row and offer in the log. Other members only name the leader. The dispatcher treats a worker
+// like a member: this part carries its frames. A member that wants a worker's output or files has
+// the leader tell the worker to connect to it.
+//
+// Everything from a worker is untrusted. frames.go lists what passes in each direction, and
+// clean.go what is removed from it.
+//
+// Invariants:
+//   - A frame counts only if the ledger has a worker with the ID and key of its connection.
+//   - A worker proposes nothing. For its row, offer and drain the leader proposes at a bounded
+//     rate, and for each of its attempts one result.
+//   - No field that this program does not know reaches the log, where it would stop every member.
+//   - A worker gets only its own grants, and the secrets and values that its token lists.
+package workers

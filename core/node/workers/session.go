@@ -1,0 +1,210 @@
+package workers
+
+import (
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
+	"hb/core/wire"
+)
+
+const (
+	// downAfter is how long a worker may be silent.
+	downAfter = 10 * time.Second
+	// findLeader is how long workers have to find a new leader.
+	findLeader = 30 * time.Second
+	// checkInterval is how often the leader looks for silent workers.
+	checkInterval = time.Second
+	// stressStep is the change of stress, in permille, that the dispatcher hears of at once.
+	stressStep = 200
+)
+
+// A session is what the leader knows of a worker beyond the ledger.
+type session struct {
+	id core.NodeID
+	run
+	heard     core.Instant
+	proposing int // open proposals
+
+	entries, reports, leases, values bucket
+}
+
+// A run is the part of a session that ends when the worker's node restarts.
+type run struct {
+	instance uint32
+	goodbye  string
+	roster   uint64 // the digest of the roster that the worker has
+
+	revision uint64
+	profile  *wire.WorkerProfile // cleaned; nil until it has come
+	rejected string              // why the last profile was replaced by an empty one
+
+	// The row and credential for which the ledger was last found to have the profile.
+	row        *wire.Agreed
+	credential *wire.Credential
+
+	load, passed core.Load // the latest, and the last that the dispatcher got
+	passedAt     core.Instant
+}
+
+func (p *Part) handleHello(id core.NodeID, e *wire.Envelope, h *wire.WorkerHello) {
+	if !p.view.Leading() {
+		p.redirect(id)
+		return
+	}
+	s := p.sessions[id]
+	if s == nil {
+		s = &session{id: id}
+		p.sessions[id] = s
+	}
+	m, _ := p.view.Ledger().Member(id)
+	switch latest := max(s.instance, m.GetRow().GetInstance()); {
+	case !s.reports.take(p.view.Now(), reportRate):
+		return
+	case e.Instance < latest:
+		p.send(id, &wire.Envelope{Body: &wire.Envelope_Refusal{Refusal: &wire.Refusal{
+			Start:  e.Instance,
+			Reason: fmt.Sprintf("the cluster knows start %d of this worker, and this is start %d: its data directory is a copy, or was put back", latest, e.Instance),
+			Hint:   "hb join --new-machine --replace TOKEN HOST makes it a new worker",
+		}}})
+		return
+	case e.Instance > s.instance:
+		s.run = run{instance: e.Instance}
+	}
+	if s.roster = h.Roster; core.Epoch(e.Epoch) == p.view.Self().Epoch {
+		p.update(s, h)
+		p.record(s)
+	}
+	p.sendStatus(s)
+}
+
+// update takes in a heartbeat.
+func (p *Part) update(s *session, h *wire.WorkerHello) {
+	s.heard, s.load, s.goodbye = p.view.Now(), h.Load.Load(), ""
+	if h.Goodbye == ledger.Shutdown || h.Goodbye == ledger.Restart || h.Goodbye == ledger.Left {
+		s.goodbye = h.Goodbye
+	}
+	if h.Profile != nil && h.Revision > s.revision {
+		s.revision, s.profile, s.rejected, s.row = h.Revision, h.Profile, "", nil
+		if err := cleanProfile(s.profile); err != nil {
+			s.profile, s.rejected = &wire.WorkerProfile{Offer: &wire.Offer{}}, cleanText(err.Error())
+		}
+	}
+	now, last := s.load, s.passed
+	if now.Slots != last.Slots || now.Running != last.Running || now.Granted != last.Granted || now.Slowdown != last.Slowdown ||
+		max(now.Stress, last.Stress)-min(now.Stress, last.Stress) >= stressStep || s.heard.Sub(s.passedAt) >= cluster.LoadInterval {
+		p.passLoad(s)
+	}
+}
+
+func (p *Part) passLoad(s *session) {
+	if p.isUp(s) && s.heard != 0 {
+		s.passed, s.passedAt = s.load, p.view.Now()
+		p.host.HandleLoad(s.id, s.load)
+	}
+}
+
+// isUp reports whether the ledger has the session's instance as up.
+func (p *Part) isUp(s *session) bool {
+	m, _ := p.view.Ledger().Member(s.id)
+	return m.GetState() == ledger.Up && m.Row.Instance == s.instance
+}
+
+// missing returns the commands that would make the ledger agree with a session.
+func (p *Part) missing(s *session) (commands []*wire.Command) {
+	state := p.view.Ledger()
+	m, known := state.Member(s.id)
+	c, admitted := p.view.Workers().Admitted(s.id)
+	switch {
+	case known && m.State != ledger.Left && s.goodbye == ledger.Left, s.goodbye != "" && p.isUp(s):
+		down := &wire.MemberDown{Ids: []uint64{m.Row.Id}, Instances: []uint32{m.Row.Instance}, Reason: s.goodbye}
+		return []*wire.Command{{Body: &wire.Command_MemberDown{MemberDown: down}}}
+	case !admitted, s.profile == nil, known && (s.goodbye != "" || m == s.row && c == s.credential):
+		return nil
+	}
+	row := ledger.WorkerRow(c, &wire.Row{Instance: s.instance, Version: s.profile.Version, Features: s.profile.Features, Tags: s.profile.Tags})
+	if !p.isUp(s) || !proto.Equal(row, m.Row) {
+		commands = append(commands, &wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{row}}}})
+	}
+	if offer := state.Offerable(allowedOffer(s.profile.Offer, c)); m.GetOffer() == nil || !ledger.SameOffer(offer, m.Offer) {
+		commands = append(commands, &wire.Command{Body: &wire.Command_Offer{Offer: offer}})
+	}
+	if commands == nil {
+		s.row, s.credential = m, c
+	}
+	return commands
+}
+
+// record proposes what the ledger lacks of a session, if the worker's rate allows it. Otherwise a
+// later heartbeat does.
+func (p *Part) record(s *session) {
+	commands := p.missing(s)
+	if s.proposing > 0 || len(commands) == 0 || !s.entries.take(p.view.Now(), entryRate) {
+		return
+	}
+	s.proposing = len(commands)
+	for _, c := range commands {
+		p.commit.Propose(c, func(r commit.Result) {
+			if s.proposing--; r.Verdict != nil && r.Fence != 0 {
+				s.rejected = r.Verdict.Message
+			}
+		})
+	}
+}
+
+func (p *Part) sendStatus(s *session) {
+	state := p.view.Ledger()
+	m, _ := state.Member(s.id)
+	st := &wire.WorkerStatus{
+		Term: p.view.Leader().Term, Revision: s.revision, Up: p.isUp(s), Rejected: s.rejected,
+		Recorded: s.profile != nil && p.missing(s) == nil, Drained: m.GetDrained(), Roster: p.currentRoster().digest,
+	}
+	if st.Drained {
+		st.Open = uint32(len(state.OpenOn(s.id)))
+	}
+	if st.Roster != s.roster {
+		c, _ := p.view.Workers().Admitted(s.id)
+		st.Members, st.ClusterName, st.Pool, st.Features = p.roster.members, state.Name(), c.GetWorker().GetPool(), uint32(state.Features())
+	}
+	p.send(s.id, &wire.Envelope{Body: &wire.Envelope_WorkerStatus{WorkerStatus: st}})
+}
+
+// redirect tells a worker that this node does not lead, and which member does.
+func (p *Part) redirect(id core.NodeID) {
+	st := &wire.WorkerStatus{}
+	if leader := p.view.Leader().ID; leader != p.view.ID() {
+		st.Leader = p.contact(leader)
+	}
+	p.send(id, &wire.Envelope{Body: &wire.Envelope_WorkerStatus{WorkerStatus: st}})
+}
+
+// Silence returns for how long this leader has not heard from a worker.
+func (p *Part) Silence(id core.NodeID) time.Duration {
+	since := p.led
+	if s := p.sessions[id]; s != nil {
+		since = max(since, s.heard)
+	}
+	return p.view.Now().Sub(since)
+}
+
+// proposeSilent proposes that the workers which have been silent for too long are down.
+func (p *Part) proposeSilent() {
+	down := &wire.MemberDown{Reason: ledger.Crash}
+	for _, m := range p.view.Workers().Rows() {
+		id, limit := core.NodeID(m.Row.Id), findLeader
+		if p.sessions[id] != nil {
+			limit = downAfter
+		}
+		if m.State == ledger.Up && p.Silence(id) >= limit+cluster.TimeoutTrips*p.view.Overload.Slack() {
+			down.Ids, down.Instances = append(down.Ids, m.Row.Id), append(down.Instances, m.Row.Instance)
+		}
+	}
+	if len(down.Ids) > 0 { // not Propose, which would repeat it to a later leader that hears them
+		p.commit.Enqueue(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: down}})
+	}
+}

@@ -1,0 +1,135 @@
+package workers
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"hb/core"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
+	"hb/core/node/part"
+	"hb/core/node/requests"
+	"hb/core/wire"
+)
+
+// A Key is the public key with which a peer has authenticated.
+type Key = [32]byte
+
+// Host is what the part needs of its node.
+type Host interface {
+	// Send sends a frame on the connection of the worker with this ID and key, if there is one.
+	Send(core.NodeID, Key, []byte)
+	// Disconnect closes that worker's connections, after the frames that were sent.
+	Disconnect(core.NodeID, Key)
+	// HandleTaskFrame handles a frame about attempts or output as if a member had sent it.
+	HandleTaskFrame(core.NodeID, *wire.Envelope)
+	// HandleLoad passes a worker's load to the dispatcher.
+	HandleLoad(core.NodeID, core.Load)
+	// Secret returns the plain text of a secret.
+	Secret(key string) ([]byte, *core.Fault)
+}
+
+// A Part serves the workers that connect to this member.
+type Part struct {
+	view    cluster.View
+	out     cluster.Out
+	clients *requests.Table
+	commit  *commit.Pipeline
+	host    Host
+
+	keys map[core.NodeID]Key // of the admitted workers that have connected
+
+	// The rest is used only while this node leads.
+	sessions map[core.NodeID]*session
+	changed  []core.NodeID // workers whose rows have changed in this step
+	led      core.Instant
+	due      core.Instant // when to look for silent workers
+	roster   roster
+}
+
+// New returns the part.
+func New(env part.Env, host Host) *Part {
+	return &Part{
+		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host,
+		keys: map[core.NodeID]Key{}, sessions: map[core.NodeID]*session{}, due: core.Never,
+	}
+}
+
+// Led starts the time that workers have to find this leader.
+func (p *Part) Led() { p.led, p.due, p.roster = p.view.Now(), core.Never, roster{} }
+
+// Deposed sends the workers to the next leader.
+func (p *Part) Deposed() {
+	for _, id := range slices.Sorted(maps.Keys(p.sessions)) {
+		p.redirect(id)
+	}
+	clear(p.sessions)
+	p.due = core.Never
+}
+
+// Changed notes that a worker's row has changed, and disconnects one that has left.
+func (p *Part) Changed(id core.NodeID) {
+	if key, connected := p.keys[id]; connected && p.authenticate(id, key) == nil {
+		p.refuse(id, key)
+		delete(p.keys, id)
+		delete(p.sessions, id)
+	} else if p.sessions[id] != nil {
+		p.changed = append(p.changed, id)
+	}
+}
+
+// LedgerReplaced disconnects the workers that the new ledger lacks.
+func (p *Part) LedgerReplaced() {
+	for _, id := range slices.Sorted(maps.Keys(p.keys)) {
+		p.Changed(id)
+	}
+}
+
+// Advance tells workers of changes to their rows, and proposes that silent ones are down.
+func (p *Part) Advance() {
+	for _, id := range slices.Compact(p.changed) {
+		if s := p.sessions[id]; s != nil {
+			p.passLoad(s)
+			p.sendStatus(s)
+		}
+	}
+	p.changed = nil
+	if now := p.view.Now(); !p.view.Leading() || !p.view.Workers().Any() {
+		p.due = core.Never
+	} else if p.due == core.Never || now >= p.due {
+		if p.due != core.Never && now.Sub(p.due) > downAfter/2 {
+			p.led = now // this node has stood still, so silence says nothing
+		}
+		p.due = now.Add(checkInterval)
+		p.proposeSilent()
+	}
+}
+
+// Next returns when Advance must be called.
+func (p *Part) Next() core.Instant { return p.due }
+
+// A Request is a request that the part handles.
+type Request interface {
+	requests.Request
+	forWorkers()
+}
+
+// request makes a Request of the struct that embeds it.
+type request struct{ requests.Base }
+
+func (request) forWorkers() {}
+
+// Handle answers an open request, now or later.
+func (p *Part) Handle(id uint64, q Request) {
+	switch q := q.(type) {
+	case GetLoads:
+		p.handleGetLoads(id)
+	case Call:
+		p.handleCall(id, q)
+	case CheckBlob:
+		p.handleCheckBlob(id, q)
+	default:
+		panic(fmt.Sprintf("workers: no handler for %T", q))
+	}
+}

@@ -1,0 +1,133 @@
+package worker
+
+import (
+	"maps"
+	"slices"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/node/work"
+	"hb/core/tasks/runner"
+	"hb/core/wire"
+)
+
+// attempts is the state of the tasks on a worker.
+type attempts struct {
+	*work.Agent
+	runner          *runner.Machine
+	written, synced uint64 // numbers of the journal's writes
+
+	files   map[core.Fence]*wire.Spec   // of the attempts that have fetched any
+	secrets map[string]*wire.TaskSecret // kept only while there are attempts
+	reads   map[uint64]*wire.WorkerCall // pulls that wait for the runner process, by ticket
+}
+
+// newRunner starts a runner from a journal. The runner process ends all attempts that it lacks.
+func (w *Worker) newRunner(journal []*wire.Record, doubtful core.Instance) {
+	journal = slices.DeleteFunc(slices.Clone(journal), func(r *wire.Record) bool {
+		return r.GetIntent() != nil && r.GetIntent().Grant.GetFence() <= w.identity.Worker.Void
+	})
+	r := runner.New(runner.Options{
+		Boot: w.opts.Boot, Node: w.opts.ID, Instance: w.instance, Slots: w.opts.Slots, Has: w.opts.Offer.GetHas(), Doubtful: doubtful,
+	}, journal)
+	w.work = attempts{
+		Agent: work.NewAgent(agentHost{w}, r), runner: r,
+		files: map[core.Fence]*wire.Spec{}, secrets: map[string]*wire.TaskSecret{}, reads: map[uint64]*wire.WorkerCall{},
+	}
+}
+
+func (w *Worker) advanceAttempts() {
+	a := &w.work
+	a.AdvanceRunner()
+	maps.DeleteFunc(a.files, func(f core.Fence, _ *wire.Spec) bool { return !a.runner.Holds(f) })
+	if len(a.secrets) > 0 && !a.HasAttempts() {
+		clear(a.secrets)
+	}
+}
+
+// handleGrant passes a grant to the runner, unless its task has an option that this program would
+// ignore. Workers do not hold back the cluster's feature level, so that can happen.
+func (w *Worker) handleGrant(g *wire.Grant, secrets []*wire.TaskSecret) {
+	submit := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Spec: g.Spec}}}
+	newer := core.Features(w.link.roster.GetFeatures()) > w.opts.Features
+	if newer && core.Instance(g.Instance) == w.instance && ledger.Understood(&wire.Entry{Commands: []*wire.Command{submit}}) != nil {
+		result := &wire.Result{Exit: int32(core.CodeNotExec), Unstarted: true, Error: "the task needs a newer hb than this worker's, " + w.opts.Version}
+		w.send(w.link.leader, &wire.Envelope{Body: &wire.Envelope_Done{Done: &wire.Done{Task: g.Task, Fence: g.Fence, Result: result}}})
+		return
+	}
+	for _, s := range secrets {
+		w.work.secrets[s.Key] = s
+	}
+	w.work.HandleGrant(g)
+	w.link.due = min(w.link.due, w.now.Add(busyPeriod))
+}
+
+// Secret returns a secret that came with a grant. Only the driver's loop may call it.
+func (w *Worker) Secret(key string) ([]byte, *core.Fault) {
+	s, ok := w.work.secrets[key]
+	if !ok { // the definition has just changed; the next grant has it
+		return nil, core.Faultf(core.CodeBusy, "the leader has not sent the secret %s", key)
+	}
+	return s.Value, s.Refused.Fault()
+}
+
+// wantedBlobs returns the IDs of the blobs that attempts need.
+func (a *attempts) wantedBlobs() map[string]bool {
+	wanted := map[string]bool{}
+	for _, f := range slices.Sorted(maps.Keys(a.files)) {
+		for id := range ledger.BlobsOf(a.files[f]) {
+			wanted[string(id)] = true
+		}
+	}
+	return wanted
+}
+
+// handleCall serves a member that wants the output or the files of an attempt.
+func (w *Worker) handleCall(c *wire.WorkerCall) {
+	if c.Member == nil {
+		return
+	}
+	member := w.link.peerOf(c.Member)
+	if c.Pull == nil {
+		w.put(node.AnswerCall{To: member.addr, Key: member.key, Call: c.Call})
+		return
+	}
+	read := tasks.SpoolRead(member.id, c.Pull)
+	if !c.Pull.Later {
+		read.Ticket = w.clients.Ticket()
+		w.work.reads[read.Ticket] = c
+	}
+	w.put(node.RunnerOrder{Body: &wire.ToRunner_Read{Read: read}})
+}
+
+func (w *Worker) outputRead(o *wire.RunnerOutput) {
+	if c, ok := w.work.reads[o.Ticket]; ok {
+		delete(w.work.reads, o.Ticket)
+		w.send(w.link.peerOf(c.Member), &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: tasks.SpoolChunk(c.Pull, o)}})
+	}
+}
+
+// agentHost implements work.AgentHost.
+type agentHost struct{ w *Worker }
+
+func (h agentHost) Now() core.Instant           { return h.w.now }
+func (h agentHost) Started() core.Instant       { return h.w.started }
+func (h agentHost) WallAt(t core.Instant) int64 { return int64(t.Add(h.w.clock)) }
+func (h agentHost) ToLeader(e *wire.Envelope)   { h.w.send(h.w.link.leader, e) }
+func (h agentHost) Log(warn bool, text string)  { h.w.logf(warn, "%s", text) }
+func (h agentHost) Ending() bool                { return h.w.end.begun() }
+
+func (h agentHost) Perform(f runner.Effect) {
+	switch f := f.(type) {
+	case runner.Journal:
+		h.w.work.written = f.Seq
+		h.w.put(node.Journal(f))
+	case runner.Order:
+		h.w.put(node.RunnerOrder(f))
+	case runner.Fetch:
+		h.w.work.files[core.Fence(f.Grant.Fence)] = f.Grant.Spec
+		h.w.put(node.FetchFiles(f))
+	}
+}

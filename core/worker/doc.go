@@ -1,0 +1,22 @@
+// Package worker is the state machine of a machine that runs tasks for a cluster without being a
+// member. It has no log, no gossip, no vote and no open port. It takes the events of core/node and
+// returns its effects, so the daemon and the simulator drive it like a member, and it runs tasks
+// with the same runner. core/node/workers is the other side.
+//
+// # The leader
+//
+// A worker sends a heartbeat to the leader every second or two. If one stays unanswered, it asks
+// the voters and its seeds in turn, which name the leader. That takes less time than a lease
+// lasts, so a change of leader ends no task.
+//
+// # Whom it believes
+//
+// A certificate does not show that its holder is still a member. So a worker believes the members
+// whose keys its last leader has listed, and those that they name. It believes any certified
+// member at the address of a seed only at its first start, or after abandonAfter without a leader.
+//
+// # Epochs
+//
+// After a restore or recovery, a worker that has had no leader for abandonAfter follows the later
+// epoch, and ends the attempts of the earlier one. It never goes back.
+package worker

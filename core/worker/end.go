@@ -1,0 +1,116 @@
+package worker
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node"
+	"hb/core/tasks/runner"
+	"hb/core/wire"
+)
+
+const (
+	// goodbyeTimeout is how long a worker that stops waits for the log to say so.
+	goodbyeTimeout = 3 * time.Second
+	// stopTimeout is how long it waits for its tasks and its disk.
+	stopTimeout = runner.StopAfter + 5*time.Second
+)
+
+// ending is the state of a worker that stops or leaves.
+type ending struct {
+	goodbye  string       // ledger.Shutdown, Restart or Left; empty while the worker goes on
+	since    core.Instant // when it began to stop, or 0
+	leaving  []uint64     // the clients of hb leave
+	left     bool         // the log says so
+	expelled *core.Fault  // stops the worker once its tasks have ended
+	fault    *core.Fault  // stops it in this step
+	saved    bool         // the identity says that this start has ended in order
+	stopped  bool
+}
+
+// begun reports whether the worker takes no more tasks.
+func (e *ending) begun() bool { return e.goodbye != "" || len(e.leaving) > 0 }
+
+// shutDown begins an orderly stop. With restart, the tasks go on.
+func (w *Worker) shutDown(restart bool) {
+	if w.end.since != 0 {
+		return
+	}
+	w.end.since = w.now
+	w.helloSoon()
+	if restart {
+		w.end.goodbye = ledger.Restart
+		w.work.StepRunner(runner.Parting{})
+	} else {
+		w.end.goodbye = ledger.Shutdown
+		w.work.StepRunner(runner.Stopping{})
+	}
+}
+
+// expel ends the tasks, and then the worker with f.
+func (w *Worker) expel(f *core.Fault) {
+	w.end.expelled = f
+	w.shutDown(false)
+}
+
+// leave asks the leader to remove the worker, once its tasks have ended. Without
+// an answer in time, the worker stays.
+func (w *Worker) leave(client uint64) {
+	w.end.leaving = append(w.end.leaving, client)
+	w.helloSoon()
+	deadline := w.now.Add(askTimeout)
+	w.wait(client, func() {
+		if w.work.HasAttempts() {
+			deadline = w.now.Add(askTimeout)
+		} else if w.end.goodbye == "" {
+			w.end.goodbye = ledger.Left
+			w.helloSoon()
+		} else if w.now >= deadline && !w.end.left {
+			w.clients.Reply(client, w.noLeader())
+		}
+	})
+}
+
+func (w *Worker) hasLeft() {
+	w.end.left = true
+	w.shutDown(false)
+}
+
+// advanceEnd stops the worker when nothing is left to wait for.
+func (w *Worker) advanceEnd() {
+	e := &w.end
+	if e.leaving = slices.DeleteFunc(e.leaving, func(id uint64) bool { return !w.clients.IsOpen(id) }); e.goodbye == ledger.Left && len(e.leaving) == 0 {
+		e.goodbye = ""
+	}
+	if e.fault == nil && !w.mayStop() {
+		return
+	}
+	if e.stopped = true; e.left && e.fault == nil {
+		w.put(node.SetAside{})
+		for _, client := range e.leaving {
+			w.clients.Reply(client, nil)
+		}
+		e.expelled = nil
+	}
+	w.put(node.Stop{Fault: cmp.Or(e.fault, e.expelled)})
+}
+
+// mayStop reports whether an orderly stop is complete. Its last step is to note that on the disk.
+func (w *Worker) mayStop() bool {
+	e := &w.end
+	if e.since == 0 || w.now.Sub(e.since) >= stopTimeout {
+		return e.since != 0
+	}
+	told := e.left || e.expelled != nil || w.connected() && !w.link.status.Up || w.now.Sub(e.since) >= goodbyeTimeout || w.leaderless() >= lostAfter
+	if !told || e.goodbye != ledger.Restart && w.work.Busy() || w.work.synced < w.work.written {
+		return false
+	}
+	if !e.saved && w.joined() {
+		e.saved = true
+		w.save(func(id *wire.Identity) { id.Worker.Stopped = uint32(w.instance) })
+	}
+	return w.unsaved == 0
+}

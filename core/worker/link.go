@@ -1,0 +1,187 @@
+package worker
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/node"
+	"hb/core/wire"
+)
+
+const (
+	// busyPeriod and idlePeriod are the times between heartbeats, with and without attempts.
+	busyPeriod = time.Second
+	idlePeriod = 2 * time.Second
+	// searchPause is the mean time between two questions for the leader. After abandonAfter it is
+	// idlePeriod.
+	searchPause = 300 * time.Millisecond
+	// lostAfter is how long a leader may be silent before the worker reports that it has none.
+	lostAfter = 5 * time.Second
+	// abandonAfter is how long a worker must have had no leader before it believes unknown members
+	// or another epoch.
+	abandonAfter = 10 * time.Second
+	// resolveInterval is how often a worker without a leader resolves its seeds.
+	resolveInterval = 10 * time.Second
+)
+
+// A link is a worker's knowledge of the members and of its leader.
+type link struct {
+	seeds     []netip.AddrPort
+	resolveAt core.Instant
+	members   []*wire.Contact
+	roster    *wire.WorkerStatus // the last that listed the members
+	// reached has the seeds at which members have answered. Behind a port forwarding, their own
+	// addresses are of no use.
+	reached map[core.NodeID]netip.AddrPort
+
+	leader  peer               // zero if there is none
+	status  *wire.WorkerStatus // its last; nil if there is none
+	heard   core.Instant       // when that came, or the worker started
+	asked   core.Instant       // when the oldest unanswered heartbeat was sent, or 0
+	due     core.Instant       // of the next heartbeat
+	next    int                // counts the questions for the leader
+	hinted  bool               // a redirect was followed since the last of them
+	refusal *core.Fault        // why the last leader that answered is of no use
+	logged  string             // the last line about the leader
+}
+
+// A peer is a member at an address.
+type peer struct {
+	id   core.NodeID
+	addr netip.AddrPort
+	key  [32]byte
+}
+
+// peerOf returns where to reach a member.
+func (l *link) peerOf(c *wire.Contact) peer {
+	p := peer{id: core.NodeID(c.Node), addr: l.reached[core.NodeID(c.Node)]}
+	if copy(p.key[:], c.SignKey); !p.addr.IsValid() {
+		p.addr, _ = netip.ParseAddrPort(c.Addr)
+	}
+	return p
+}
+
+// find returns the member with the ID and key of p, or nil.
+func (l *link) find(p peer) *wire.Contact {
+	for _, c := range l.members {
+		if core.NodeID(c.Node) == p.id && bytes.Equal(c.SignKey, p.key[:]) {
+			return c
+		}
+	}
+	return nil
+}
+
+// leaderless returns for how long no leader has answered.
+func (w *Worker) leaderless() time.Duration { return w.now.Sub(w.link.heard) }
+
+// connected reports whether the worker has a leader that answers.
+func (w *Worker) connected() bool { return w.link.status != nil && w.leaderless() < lostAfter }
+
+func (w *Worker) helloSoon() { w.link.due = min(w.link.due, w.now) }
+
+// advanceLink sends a heartbeat if one is due, and looks for the leader if that does not answer.
+func (w *Worker) advanceLink() {
+	l := &w.link
+	if w.now < l.due {
+		return
+	}
+	if !w.connected() {
+		l.leader, l.status = peer{}, nil
+	}
+	pause := idlePeriod
+	if w.work.HasAttempts() || w.clients.Len() > 0 || !w.ready() {
+		pause = busyPeriod
+	}
+	if l.status == nil || l.asked != 0 && w.now.Sub(l.asked) >= busyPeriod {
+		w.search()
+		if pause = searchPause; w.leaderless() >= abandonAfter {
+			pause = idlePeriod
+		}
+		pause = w.jitter(pause)
+	} else if w.end.goodbye != "" {
+		pause = searchPause
+	}
+	if l.due = w.now.Add(pause); l.status != nil {
+		l.asked = cmp.Or(l.asked, w.now)
+		w.sendHello(l.leader)
+	} else if w.leaderless() >= lostAfter {
+		f := w.noLeader()
+		w.logChange(true, f.Message+" ("+f.Hint+")")
+	}
+}
+
+// jitter returns a random time between half of d and one and a half.
+func (w *Worker) jitter(d time.Duration) time.Duration {
+	return d/2 + time.Duration(w.opts.Rand.Int64N(int64(d)))
+}
+
+// search asks the next voter or seed for the leader. Later it also asks the other members, since
+// the votes may have moved.
+func (w *Worker) search() {
+	l := &w.link
+	if w.now >= l.resolveAt {
+		l.resolveAt = w.now.Add(resolveInterval)
+		w.put(node.ResolveSeeds{})
+	}
+	addrs := slices.Clone(l.seeds)
+	for _, c := range l.members {
+		if addr, err := netip.ParseAddrPort(c.Addr); err == nil && c.Voter && !slices.Contains(addrs, addr) {
+			addrs = append(addrs, addr)
+		}
+	}
+	if len(l.members) > 0 && w.leaderless() >= lostAfter {
+		addrs = append(addrs, l.peerOf(l.members[w.opts.Rand.IntN(len(l.members))]).addr)
+	}
+	if addrs = slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return a == l.leader.addr }); len(addrs) > 0 {
+		l.next, l.hinted = cmp.Or(l.next, w.opts.Rand.IntN(len(addrs)))+1, false
+		w.sendHello(peer{addr: addrs[l.next%len(addrs)]})
+	}
+}
+
+func (w *Worker) setSeeds(addrs []netip.AddrPort) {
+	if w.link.seeds == nil && w.link.status == nil && len(addrs) > 0 {
+		w.helloSoon()
+	}
+	w.link.seeds = addrs
+}
+
+func (w *Worker) streamLost(addr netip.AddrPort) {
+	maps.DeleteFunc(w.link.reached, func(_ core.NodeID, a netip.AddrPort) bool { return a == addr })
+	if addr == w.link.leader.addr {
+		w.dropLeader()
+	}
+}
+
+func (w *Worker) dropLeader() {
+	w.link.leader, w.link.status = peer{}, nil
+	w.link.due = min(w.link.due, w.now.Add(w.jitter(searchPause/2)))
+}
+
+// noLeader returns the error for a request that needs the leader.
+func (w *Worker) noLeader() *core.Fault {
+	if r := w.link.refusal; r != nil {
+		return core.Faultf(core.CodeNoQuorum, "%s", r.Message).WithHint("%s", r.Hint)
+	}
+	return core.Faultf(core.CodeNoQuorum, "this worker reaches no member that leads").
+		WithHint("it must reach the TCP port of every member; hb status on a member shows whether there is a leader")
+}
+
+func (w *Worker) logChange(warn bool, text string) {
+	if text != w.link.logged {
+		w.link.logged = text
+		w.logf(warn, "%s", text)
+	}
+}
+
+// send sends a frame to a member. With a zero key, whoever answers at the address gets it.
+func (w *Worker) send(to peer, e *wire.Envelope) {
+	if to.addr.IsValid() {
+		e.From, e.Instance, e.Epoch = uint64(w.opts.ID), uint32(w.instance), w.identity.Epoch
+		w.put(node.SendFrame{To: to.addr, Key: to.key, Data: wire.EncodeEnvelope(e), Bulk: e.GetOutputChunk() != nil})
+	}
+}
