@@ -42,7 +42,7 @@ const (
 // daemon is a node with the world around it.
 type daemon struct {
 	options Options
-	machine *node.Node
+	machine nodeMachine
 	queue   *queue
 	store   disk.Store
 	files   store.FS      // of store
@@ -52,7 +52,7 @@ type daemon struct {
 	*taskfiles.Manager                       // implements control.Files
 	credentials        *identity.Credentials // nil under Dev
 	socket             *access.Socket
-	network            *transport.Network
+	network            network
 	seeds              *transport.Seeds
 	writer             *disk.Writer
 	damage             *disk.Monitor
@@ -148,18 +148,6 @@ func restarting(ctx context.Context) bool { return errors.Is(context.Cause(ctx),
 // carry carries out one effect, without waiting for it.
 func (d *daemon) carry(f node.Effect) {
 	switch f := f.(type) {
-	case node.SendDatagram:
-		d.network.SendDatagram(f.To, f.Data)
-	case node.SendBeacon:
-		d.network.SendBeacon(f.Data)
-	case node.SendFrame:
-		d.network.SendFrame(f)
-	case node.ReturnCall:
-		d.network.ReturnCall(f)
-	case node.SetRoute:
-		d.network.SetRoute(f)
-	case node.Bar:
-		d.network.Bar(f.Node)
 	case node.SaveCertificate:
 		d.group.Go(func() {
 			if err := d.credentials.SaveCertificate(d.options.Config.Node.Data, f.Certificate); err != nil {
@@ -194,7 +182,9 @@ func (d *daemon) carry(f node.Effect) {
 	case node.LogLine:
 		d.logger.line(f.Warn, f.Text)
 	default:
-		panic(fmt.Sprintf("an effect that nobody carries out: %T %+v", f, f))
+		if !d.network.perform(f) {
+			panic(fmt.Sprintf("an effect that nobody carries out: %T %+v", f, f))
+		}
 	}
 }
 
@@ -243,14 +233,14 @@ func (d *daemon) status(ctx context.Context) (status.View, bool) {
 // serveClients serves the local API.
 func (d *daemon) serveClients() *http.Server {
 	server := &http.Server{
-		Handler:           control.NewServer(d),
+		Handler:           d.localAPI(),
 		ReadHeaderTimeout: headerTime,
 		IdleTimeout:       30 * time.Second,
 		ErrorLog:          log.New(&complaints{log: d.logger.line, told: service.LogOnce{}}, "", 0),
 	}
 	quarter := linux.MaxOpenFiles() / 4
 	socket := d.socket.Limit(server, min(max(quarter, fewestClients), mostClients), min(max(quarter-mostClients, 0), mostClients))
-	if tuned() {
+	if tuned() && !d.credentials.IsWorker() { // it bypasses the handler
 		socket = control.Quicken(server, d, socket, d.group.Go)
 	}
 	d.group.Go(func() {

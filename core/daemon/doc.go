@@ -13,6 +13,7 @@
 //	access      the local socket, and who may call it
 //	identity    certificates, their renewal, and requests to join
 //	transport   sockets, relays, and the advertised address
+//	workerlink  the connections of workers, on both sides
 //	disk        when a write is confirmed: group commit, audit and repair
 //	results     records and outputs of ended tasks
 //	executor    attempts, and the runner process
@@ -22,7 +23,7 @@
 //
 // services.go connects them. start.go has the order in which they open; daemon.go has the order
 // in which they run and end, and passes each effect to its service. member.go holds, pauses and
-// rejoins a node.
+// rejoins a node. role.go has what differs on a worker.
 //
 // # One loop
 //

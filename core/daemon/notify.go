@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
+	"hb/core/node/cluster"
 	"hb/core/node/status"
 )
 
@@ -146,6 +147,9 @@ func statusLine(s status.View) string {
 		role += ", no leader"
 	case !s.Leader.Self:
 		role += " led by " + s.Leader.Name
+	}
+	if s.Role == cluster.RoleWorker {
+		return role
 	}
 	return fmt.Sprintf("%s, term %d, %d/%d alive", role, s.Term, s.MembersAlive, s.Members)
 }

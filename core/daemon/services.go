@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
-	"time"
 
 	"hb/core"
 	"hb/core/api"
@@ -19,9 +18,7 @@ import (
 	"hb/core/daemon/resources"
 	"hb/core/daemon/results"
 	"hb/core/daemon/service"
-	"hb/core/daemon/transport"
 	"hb/core/files/blobs"
-	"hb/core/node"
 	"hb/core/taskfiles"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
@@ -78,20 +75,6 @@ func (d *daemon) watchFiles(w *disk.Writer) {
 	d.group.Go(func() { d.damage.Watch(w, checkCredentials) })
 }
 
-// openNetwork opens the network, unless the certificate is not valid yet.
-func (d *daemon) openNetwork() (fault *core.Fault) {
-	if fault := d.credentials.CheckClock(time.Now()); fault != nil {
-		return fault
-	}
-	d.network, fault = transport.Open(d.env(), transport.Options{
-		Config: d.options.Config, Bind: addresses(d.options.Config.Node.Bind...), Seeds: d.seeds, Guard: d.credentials.Guard(), Slack: d.slack.get,
-		ServeAnonymous: identity.NewJoinServer(d.env(), d.options.Version).Serve,
-		Offer:          d.queue.offer,
-		Deliver:        func(ev node.Event, done func()) bool { return d.queue.put(input{ev: ev, done: done}) },
-	})
-	return fault
-}
-
 func (d *daemon) newRenewer() *identity.Renewer {
 	return identity.NewRenewer(d.env(), d.credentials, identity.RenewerOptions{
 		DataDir: d.options.Config.Node.Data, Version: d.options.Version, Seeds: d.seeds.All, Rejections: d.network.Rejections,
@@ -135,7 +118,7 @@ func (d *daemon) newFiles(dataDir string) *taskfiles.Manager {
 		d.logger.line(true, path+" is damaged and was deleted; if a task needs it, it is fetched from another member")
 	}
 	return taskfiles.New(taskfiles.Options{
-		DataDir: dataDir, Store: store, Addr: d.network.Addr(), Dial: d.network.Call,
+		DataDir: dataDir, Store: store, Addr: d.network.Addr(), Dial: d.network.Call, DialWorker: d.callWorker, Worker: d.credentials.IsWorker(),
 		Ask: d.Ask, Ended: d.results.Blobs, Warn: func(text string) { d.logger.line(true, text) }, Spawn: d.group.Go, Context: d.ctx,
 		Lost: func(path string) {
 			text := path + " is damaged or missing, and no member has a copy. hb snapshot save names the schedule or task that needs it: add or submit that again"

@@ -95,7 +95,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	if err != nil {
 		return d, core.Faultf(core.CodeIO, "%v", err)
 	}
-	d.machine = node.New(node.Options{
+	d.machine = d.newMachine(node.Options{
 		Name: conf.Node.Name, Version: o.Version, Addr: d.network.Addr(), Tags: conf.Node.Tags, Offer: d.policy.Offer(),
 		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: runnerd.Unlimited(),
 		Overload: &d.slack.gauge, Boot: boot, Clock: lease.Clock(), Plain: d.credentials == nil, Vault: d.credentials.Vault(),

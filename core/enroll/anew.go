@@ -12,6 +12,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/store"
 	"hb/core/trust/pki"
+	"hb/core/worker"
 )
 
 // succeed has a machine join whose credentials are of another authority than the token.
@@ -19,6 +20,9 @@ import (
 // is, and the log of the old epoch is put aside.
 func (j Joining) succeed(ctx context.Context, own *pki.Credentials) (*Admitted, error) {
 	other := core.Faultf(core.CodeBadInput, "%s belongs to the cluster %v, but the token is for another", j.Data, own.Identity.Cluster)
+	if own.IsWorker() != j.Token.Worker && !pki.FoundedHere(j.Data) {
+		return nil, other.WithHint("run hb leave here, or move %s away, and join again", j.Data)
+	}
 	running, err := j.running()
 	if err != nil {
 		return nil, err
@@ -62,7 +66,7 @@ func (j Joining) change(ctx context.Context, own *pki.Credentials, other *core.F
 // worth names what would be lost with a cluster; empty if it is nothing.
 func worth(s *ledger.State) string {
 	switch {
-	case len(s.Credentials()) > 1:
+	case len(ledger.Workers{Of: s}.AllAdmitted()) > 1:
 		return "other members"
 	case s.Records() > 0 || s.HasArchived():
 		return "tasks"
@@ -154,7 +158,7 @@ const Stranded = "all members that this node knew have been replaced"
 // was forgotten or Stranded. Otherwise, or without such a token, it returns nil, nil. Unlike Join,
 // it fails unless the cluster confirms that the machine is a member.
 func Again(ctx context.Context, j Joining, ended error) (*Admitted, error) {
-	if !isForgotten(ended) && asFault(ended).Message != Stranded {
+	if !isForgotten(ended) && asFault(ended).Message != Stranded && asFault(ended).Message != worker.Unknown {
 		return nil, nil
 	}
 	token, kept, err := pki.KeptToken(j.Data)

@@ -61,6 +61,8 @@ type Admitted struct {
 	// not confirm that; nil: it did.
 	Before bool
 	Doubt  *core.Fault
+	// Ignored is why the cluster refused the token of a worker that stays what it was.
+	Ignored *core.Fault
 	// Aside is where the credentials are of what the machine was before, if it joined
 	// as a new node; what else that had is beside them. Empty: it was nothing.
 	Aside string

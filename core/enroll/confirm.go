@@ -45,6 +45,9 @@ func (j Joining) confirm(ctx context.Context, own *pki.Credentials) (*Admitted, 
 	if err != nil {
 		return nil, err
 	}
+	if own.IsWorker() {
+		return j.confirmWorker(ctx, own)
+	}
 	valid, asking := own.Valid(j.Now()) == nil, ctx
 	if valid {
 		if running && j.ready(ctx) {
@@ -76,6 +79,39 @@ func (j Joining) confirm(ctx context.Context, own *pki.Credentials) (*Admitted, 
 	if restart {
 		return got, j.restart(ctx, got)
 	}
+	return got, j.save(j.Data, got)
+}
+
+// confirmWorker is confirm for a worker. It shows the token first, because that may bring other
+// rights. A token that has expired or is used up takes nothing away.
+func (j Joining) confirmWorker(ctx context.Context, own *pki.Credentials) (*Admitted, error) {
+	valid, asking := own.Valid(j.Now()) == nil, ctx
+	if valid {
+		var cancel context.CancelFunc
+		asking, cancel = context.WithTimeout(ctx, confirmLimit)
+		defer cancel()
+	}
+	a := j.again(own)
+	got, err := askAll(asking, j, a)
+	if refusal := err; errors.Is(refusal, core.CodeError(core.CodeDenied)) {
+		a.Token = pki.Token{CA: j.Token.CA}
+		if got, err = askAll(asking, j, a); err == nil {
+			got.Ignored = asFault(refusal)
+		} else if !isForgotten(err) {
+			return nil, refusal
+		}
+	}
+	switch {
+	case isForgotten(err):
+		return j.anew(ctx)
+	case err != nil && valid && (passing(asFault(err).Code) || asFault(err).Code == core.CodeNoNode):
+		return &Admitted{Credentials: own, Before: true, Doubt: asFault(err)}, nil
+	case err != nil:
+		return nil, err
+	case got.Credentials.Identity.Expiry.Before(own.Identity.Expiry): // the log lacks its renewals
+		got.Credentials = own
+	}
+	got.Before = valid
 	return got, j.save(j.Data, got)
 }
 
@@ -210,7 +246,7 @@ func (j Joining) restart(ctx context.Context, got *Admitted) error {
 	if err != nil {
 		return err
 	}
-	if got.LogAside = len(id.GetCluster()) > 0; got.LogAside {
+	if got.LogAside = len(id.GetCluster()) > 0 && id.Worker == nil; got.LogAside {
 		if err := j.Rejoin(j.Data); err != nil {
 			return err
 		}

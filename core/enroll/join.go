@@ -67,6 +67,8 @@ func Join(ctx context.Context, j Joining) (*Admitted, error) {
 		return j.anew(ctx)
 	case err == nil && pki.FingerprintOf(own.CA) != j.Token.CA:
 		return j.succeed(ctx, own)
+	case err == nil && own.IsWorker() != j.Token.Worker:
+		return j.changeRole(ctx, own)
 	case err == nil:
 		return j.confirm(ctx, own)
 	case j.Replace && pki.Present(j.Data) && store.HasIdentity(j.Data): // a member's credentials are damaged
@@ -93,6 +95,21 @@ func Join(ctx context.Context, j Joining) (*Admitted, error) {
 	return got, j.save(j.Data, got)
 }
 
+// changeRole is Join for a member with a token for workers, or the reverse. The cluster refuses
+// that, unless it has forgotten the machine, which then joins as a new one.
+func (j Joining) changeRole(ctx context.Context, own *pki.Credentials) (*Admitted, error) {
+	a := j.again(own)
+	a.Token = pki.Token{CA: j.Token.CA}
+	switch _, err := askAll(ctx, j, a); {
+	case isForgotten(err), errors.Is(err, core.CodeError(core.CodeDenied)):
+		return j.anew(ctx)
+	case err != nil:
+		return nil, err
+	}
+	return nil, core.Faultf(core.CodeBadInput, "this machine is a %s, and the token is for the other role", own.Identity.Role).
+		WithHint("run hb leave here, and join again")
+}
+
 // hasLogOfCluster reports whether the data directory has a log of the token's cluster.
 func (j Joining) hasLogOfCluster() bool {
 	state, err := j.Look(j.Data)
@@ -108,6 +125,9 @@ func (j Joining) save(dir string, got *Admitted) (err error) {
 		}
 	} else if got.byToken {
 		err = pki.DropToken(dir)
+	}
+	if err == nil && got.Credentials.IsWorker() { // it hears no beacons
+		err = pki.KeepSeed(dir, got.By)
 	}
 	if err != nil {
 		return err

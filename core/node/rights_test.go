@@ -120,7 +120,8 @@ var may = map[string][]core.NodeID{
 var ofFrames = map[string]string{
 	"anybody": "join",
 	"members": "welcome refusal raft pull page propose read_index done output_pull output_chunk echo rows transfer " +
-		"refused running explain runs_ask lease_ask position_ask position mesh_ask mesh watch path_probe key_ask key_given",
+		"refused running explain runs_ask lease_ask position_ask position mesh_ask mesh watch path_probe key_ask key_given worker_call worker_loads",
+	"nobody":  "worker_hello worker_status worker_ask worker_answer", // they pass between workers and members only
 	"leaders": "proposed read_indexed grant kill done_ack explained runs lease_given",
 }
 
@@ -138,7 +139,7 @@ func meant(t *testing.T, table map[string]string, kind string) []core.NodeID {
 func TestEveryKindOfFrameIsHeardFromThoseOnlyWhoHaveTheRight(t *testing.T) {
 	s := crowded(t)
 	for kind, e := range bodies(t, &wire.Envelope{}) {
-		if frameRight(e) == nobodys {
+		if frameRight(e) == nobodys && !strings.Contains(ofFrames["nobody"], string(kind)) {
 			t.Errorf("%s has no row in the table", kind)
 		}
 		allowed := meant(t, ofFrames, string(kind))
@@ -382,5 +383,17 @@ func TestACertificateThatTheLogDoesNotKnowIsNobodys(t *testing.T) {
 	}
 	if s.n.whyNot(&wire.Envelope{From: uint64(unheardOf)}, &wire.Join{Features: uint32(core.FeaturesNow)}) == nil {
 		t.Error("and is welcome")
+	}
+}
+
+func TestCallsAreAllowedLikeFrames(t *testing.T) {
+	s := crowded(t)
+	for id, who := range everybody {
+		if got := (CheckCaller{Peer: id}).allowed(s.n); got != slices.Contains(may["members"], id) {
+			t.Errorf("a call from %s: allowed is %t", who, got)
+		}
+		if (CheckCaller{Peer: id, Key: [32]byte{1}}).allowed(s.n) {
+			t.Errorf("a call from %s with another key is allowed", who)
+		}
 	}
 }

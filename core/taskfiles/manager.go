@@ -37,6 +37,10 @@ type Options struct {
 	Addr    netip.AddrPort // this member's, until the node reports another
 	Dial    func(context.Context, netip.AddrPort) (net.Conn, error)
 	Ask     func(context.Context, node.Request) <-chan node.Reply
+	// DialWorker opens a connection to a worker. Worker reports that this node is one: it only
+	// fetches the blobs of its attempts, and counts as no copy.
+	DialWorker func(context.Context, core.NodeID) (net.Conn, error)
+	Worker     bool
 	// Ended returns the blobs of the tasks that have ended and not expired.
 	Ended func() (map[string]bool, error)
 	Warn  func(text string)
@@ -54,6 +58,7 @@ type Manager struct {
 	o       Options
 	store   *blobs.Store
 	lender  *blobs.Lender
+	workers *http.Client // the hosts of its URLs are IDs
 	addr    atomic.Pointer[netip.AddrPort]
 	bytes   atomic.Int64 // in the store
 	budget  space.Budget
@@ -63,7 +68,7 @@ type Manager struct {
 
 // New returns a Manager. The caller serves its Routes and calls Run.
 func New(o Options) *Manager {
-	m := &Manager{o: o, store: o.Store}
+	m := &Manager{o: o, store: o.Store, workers: workerClient(o.DialWorker)}
 	m.addr.Store(&o.Addr)
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
 	m.lender = blobs.NewLender(m.Fetcher)
@@ -97,6 +102,7 @@ func ask[T any](ctx context.Context, m *Manager, q node.Request) (answer T, err 
 // Run deletes unused blobs and repairs the copies of the others, until the node ends.
 func (m *Manager) Run() {
 	defer m.Fetcher.Close()
+	defer m.workers.CloseIdleConnections()
 	ctx, confirmed := m.o.Context, map[blobs.ID][]Peer{}
 	var up []Peer
 	var warned string
@@ -112,7 +118,7 @@ func (m *Manager) Run() {
 			if err == nil && due {
 				err = m.clean()
 			}
-			if due || repairs > 0 {
+			if !m.o.Worker && (due || repairs > 0) {
 				err = errors.Join(err, m.repair(ctx, c, confirmed))
 			}
 			if !isTransient(err) {

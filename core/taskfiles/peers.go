@@ -144,8 +144,10 @@ func (m *Manager) whileUp(ctx context.Context, p Peer) (context.Context, context
 			case <-ctx.Done():
 				return
 			}
-			up, _ := m.Peers(ctx) // none if the node is stopping
-			if !slices.ContainsFunc(up, func(q Peer) bool { return q.ID == p.ID && q.Addr == p.Addr }) {
+			view, _ := ask[status.MembersView](ctx, m, status.GetMembers{Of: []core.NodeID{p.ID}}) // empty if the node is stopping
+			if !slices.ContainsFunc(view.Members, func(v status.MemberView) bool {
+				return v.ID == p.ID && v.Addr == p.Addr && (v.Status == core.Alive || v.Status == core.Suspect)
+			}) {
 				cancel(fmt.Errorf("%v is no longer up", p.ID))
 				return
 			}

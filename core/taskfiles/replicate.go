@@ -258,7 +258,7 @@ func (m *Manager) HandOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverLimit)
 	defer cancel()
 	c, err := m.cluster(ctx, false)
-	if err != nil || m.store.Empty() {
+	if err != nil || m.store.Empty() || m.o.Worker {
 		return
 	}
 	others := withoutSelf(c.up)

@@ -8,10 +8,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"time"
+	"unicode"
 
 	"hb/core"
 	"hb/core/bundle"
@@ -64,13 +68,17 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 		return nil, core.Faultf(core.CodeBusy, "the files are on %s, which is down", holder.Name).WithHint("try again when that member is up")
 	}
 	ctx, cancel := m.whileUp(ctx, Peer{ID: at, Addr: holder.Addr})
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/left/%v", holder.Addr, fence), nil)
+	via, host := m.Fetcher.Client(), holder.Addr.String()
+	if holder.Pool != "" {
+		via, host = m.workers, at.String()
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/left/%v", host, fence), nil)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
 	r.URL.RawQuery = q.Encode()
-	answer, err := m.Fetcher.Client().Do(r)
+	answer, err := via.Do(r)
 	switch {
 	case err != nil:
 		cancel()
@@ -88,7 +96,33 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	default:
 		return nil, errGone
 	}
-	return nil, core.Faultf(core.CodeIO, "the member that ran the task cannot send the files: %s", bytes.TrimSpace(why))
+	return nil, core.Faultf(core.CodeIO, "the member that ran the task cannot send the files: %s", bytes.Map(printable, bytes.TrimSpace(why)))
+}
+
+// printable replaces a character that a terminal would interpret.
+func printable(r rune) rune {
+	if !unicode.IsGraphic(r) {
+		return ' '
+	}
+	return r
+}
+
+// workerClient returns a client for the files that attempts have left on workers.
+func workerClient(dial func(context.Context, core.NodeID) (net.Conn, error)) *http.Client {
+	return &http.Client{
+		Transport: &http.Transport{
+			DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+				id, err := core.ParseNodeID(strings.TrimSuffix(addr, ":80"))
+				if err != nil {
+					return nil, err
+				}
+				return dial(ctx, id)
+			},
+			MaxConnsPerHost: 8, MaxIdleConnsPerHost: 8, IdleConnTimeout: 10 * time.Second,
+			DisableCompression: true, MaxResponseHeaderBytes: 4 << 10, ResponseHeaderTimeout: 5 * time.Minute,
+		},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }
 
 // A cancelingBody cancels its request's context when it is closed.

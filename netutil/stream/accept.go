@@ -52,6 +52,8 @@ type Incoming struct {
 	Anonymous func(ctx context.Context, from netip.AddrPort, conn *tls.Conn)
 	// Calls receives two-way connections. If it is nil, they are rejected.
 	Calls *Calls
+	// Guest serves a guest, barred or not, and must limit their number. If it is nil, they are rejected.
+	Guest func(context.Context, Guest) error
 	// Reject is called, if not nil, when this side ends a stream. The address is invalid if accepting
 	// has failed.
 	Reject func(from netip.AddrPort, why error)
@@ -126,7 +128,7 @@ func (in Incoming) serve(ctx context.Context, conn net.Conn, place *slot) error 
 			return in.readFrames(ctx, conn, b, peer{}, place)
 		}
 		_ = conn.SetReadDeadline(time.Time{})
-		return in.Calls.serve(ctx, conn, b)
+		return in.Calls.serve(ctx, conn, b, peer{})
 	}
 	sealed, who, err := in.Guard.accept(ctx, conn, in.Anonymous != nil)
 	switch {
@@ -139,6 +141,8 @@ func (in Incoming) serve(ctx context.Context, conn net.Conn, place *slot) error 
 		_ = conn.SetDeadline(time.Now().Add(anonymousLimit))
 		in.Anonymous(ctx, remote(conn), sealed)
 		return nil
+	case in.Guard.isGuest(sealed):
+		return in.serveGuest(ctx, sealed, who, place)
 	}
 	call := in.Guard.isCall(sealed)
 	if err := in.Guard.addAccepted(who.id, conn, call); err != nil {
@@ -151,7 +155,7 @@ func (in Incoming) serve(ctx context.Context, conn net.Conn, place *slot) error 
 		return in.Guard.serveCallback(ctx, conn, sealed)
 	}
 	if call {
-		return in.Calls.serve(ctx, conn, sealed)
+		return in.Calls.serve(ctx, conn, sealed, who)
 	}
 	defer in.Guard.addReverse(who.key, conn, sealed, place)()
 	err = in.readFrames(ctx, conn, sealed, who, place)

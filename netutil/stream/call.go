@@ -43,7 +43,7 @@ func (g *Guard) PeerAt(ctx context.Context, to netip.AddrPort, limit time.Durati
 		return 0
 	}
 	defer conn.Close()
-	return conn.peer
+	return conn.peer.id
 }
 
 func dialCall(ctx context.Context, to netip.AddrPort, d *dialer) (*net.TCPConn, error) {
@@ -82,7 +82,7 @@ func (g *Guard) secureCall(ctx context.Context, tcp net.Conn, protocol string) (
 		_ = tcp.Close()
 		return nil, &handshakeError{err}
 	}
-	return &dialledCall{Conn: sealed, guard: g, tcp: tcp, peer: who.id}, nil
+	return &dialledCall{Conn: sealed, guard: g, tcp: tcp, peer: who}, nil
 }
 
 // dialledCall is a call that the guard knows of until it is closed.
@@ -90,7 +90,7 @@ type dialledCall struct {
 	net.Conn
 	guard *Guard
 	tcp   net.Conn
-	peer  PeerID
+	peer  peer
 }
 
 // Close implements net.Conn.
@@ -132,9 +132,9 @@ func (c *Calls) Close() error {
 func (c *Calls) Addr() net.Addr { return c.addr }
 
 // serve passes conn, which runs on over, to Accept, and returns when it is closed.
-func (c *Calls) serve(ctx context.Context, over, conn net.Conn) error {
+func (c *Calls) serve(ctx context.Context, over, conn net.Conn, who peer) error {
 	limitUnsent(over)
-	a := &acceptedCall{Conn: conn, closed: make(chan struct{})}
+	a := &acceptedCall{Conn: conn, peer: who, closed: make(chan struct{})}
 	select {
 	case c.conns <- a:
 	case <-c.done:
@@ -165,8 +165,22 @@ func limitUnsent(conn net.Conn) {
 // acceptedCall is a call that says when it was closed.
 type acceptedCall struct {
 	net.Conn
+	peer   peer
 	once   sync.Once
 	closed chan struct{}
+}
+
+type callerKey struct{}
+
+// WithCaller is the ConnContext of an HTTP server on Calls.
+func WithCaller(ctx context.Context, conn net.Conn) context.Context {
+	return context.WithValue(ctx, callerKey{}, conn.(*acceptedCall).peer)
+}
+
+// Caller returns who has made a request of such a server. Both are zero without TLS.
+func Caller(ctx context.Context) (PeerID, PeerKey) {
+	who, _ := ctx.Value(callerKey{}).(peer)
+	return who.id, who.key
 }
 
 // Close implements net.Conn.

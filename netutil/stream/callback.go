@@ -102,7 +102,7 @@ func (g *Guard) Return(ctx context.Context, to netip.AddrPort, call uint64, by *
 	if _, err := conn.Write(binary.BigEndian.AppendUint64(nil, call)); err != nil {
 		return err
 	}
-	return by.serve(ctx, conn.tcp, conn)
+	return by.serve(ctx, conn.tcp, conn, conn.peer)
 }
 
 // isReturned reports whether a handshake was for a call that the called side has dialled.

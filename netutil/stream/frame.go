@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -27,6 +28,9 @@ func AppendFrame(dst, data []byte) []byte {
 
 // FrameReader takes frames off a byte stream.
 type FrameReader struct {
+	// Limit, if not 0, replaces MaxFrame.
+	Limit uint32
+
 	r *bufio.Reader
 	// room bounds the memory of large frames; held is what the frame under way,
 	// or the last one, has taken of it.
@@ -74,8 +78,8 @@ func (f *FrameReader) length() (int, error) {
 		return 0, err
 	}
 	n := binary.BigEndian.Uint32(head[:])
-	if n > MaxFrame {
-		return 0, fmt.Errorf("a frame claims %d bytes; the cap is %d", n, MaxFrame)
+	if limit := cmp.Or(f.Limit, MaxFrame); n > limit {
+		return 0, fmt.Errorf("a frame claims %d bytes; the cap is %d", n, limit)
 	}
 	return int(n), nil
 }

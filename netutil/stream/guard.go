@@ -41,6 +41,8 @@ type Credentials struct {
 	ServerName string
 	// Recognise returns the owner of a verified certificate. An error rejects the peer.
 	Recognise func(*x509.Certificate) (PeerID, error)
+	// RecogniseGuest is the same for a peer that asks for Guard.Guests. No certificate may pass both.
+	RecogniseGuest func(*x509.Certificate) (PeerID, error)
 }
 
 // Guard secures streams with TLS, admits peers that the authority has certified, and rejects
@@ -57,6 +59,8 @@ type Guard struct {
 	// than streams; nil: there are none. Both are set before the first stream.
 	Returns string
 	Recall  func(at netip.AddrPort, call uint64)
+	// Guests is the protocol of a Guest; empty: there are none. It is set before the first stream.
+	Guests string
 	// Slack returns how long this node may have to wait for a processor; nil means not at all.
 	// It is set before the first stream.
 	Slack func() time.Duration

@@ -94,10 +94,15 @@ type Relay struct {
 	Context context.Context
 }
 
+// EndsTunnel reports whether a request is for a tunnel that ends in this process.
+func EndsTunnel(r *http.Request) bool {
+	return r.Method == http.MethodConnect && r.Header.Get(lastLeg) == "true"
+}
+
 // ServeHTTP serves one tunnel until it ends.
 func (r *Relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	var onward net.Conn
-	if req.Header.Get(lastLeg) != "true" {
+	if !EndsTunnel(req) {
 		named, err := netip.ParseAddrPort(req.Host)
 		target, ok := r.Member(req.Context(), named)
 		if err != nil || !ok {
@@ -122,7 +127,7 @@ func (r *Relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		return // the caller has gone
 	}
 	if onward == nil {
-		_ = r.Ends.serve(r.Context, conn, conn) // it returns no error
+		_ = r.Ends.serve(r.Context, conn, conn, peer{}) // it returns no error
 		return
 	}
 	splice(conn, onward)

@@ -46,6 +46,8 @@ type slot struct {
 	in   *list.List // silent or active; nil once evicted
 	at   *list.Element
 	last time.Time // when it spoke
+
+	released bool // its connection goes on without it
 }
 
 func newSlots(most int) *slots {
@@ -148,7 +150,7 @@ func (t *slot) leave() (evicted bool) {
 	t.all.mu.Lock()
 	defer t.all.mu.Unlock()
 	if t.in == nil {
-		return true
+		return !t.released
 	}
 	t.move(nil)
 	t.all.free++

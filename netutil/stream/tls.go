@@ -77,6 +77,12 @@ func (g *Guard) serverConfig(anonymous bool, who *peer) *tls.Config {
 				}
 				return err
 			}
+		case g.Guests != "" && own.RecogniseGuest != nil && slices.Contains(hello.SupportedProtos, g.Guests):
+			c.NextProtos, c.ClientAuth, own.Recognise = []string{g.Guests}, tls.RequireAndVerifyClientCert, own.RecogniseGuest
+			c.VerifyConnection = func(s tls.ConnectionState) (err error) {
+				*who, err = g.identify(own, s, c.NextProtos)
+				return err
+			}
 		case anonymous && slices.Contains(hello.SupportedProtos, g.anonymous):
 			c.NextProtos = []string{g.anonymous}
 		default:
@@ -132,7 +138,7 @@ func (g *Guard) accept(ctx context.Context, conn net.Conn, anonymous bool) (*tls
 		return t, peer{}, nil
 	}
 	leash.left = unlimited
-	if g.isCall(t) {
+	if g.isCall(t) || g.isGuest(t) {
 		return t, who, nil
 	}
 	// Only answers may write from here on, or endless key updates could keep this side busy.

@@ -234,7 +234,7 @@ func (w Workers) poolOf(id core.NodeID) (pool string, known bool) {
 func (w Workers) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
 	id, pool := core.NodeID(a.Node), t.Worker.GetPool()
 	if was, known := w.poolOf(id); known && was != pool {
-		return wire.VerdictOf(core.Faultf(core.CodeDenied, "this machine is %s, but the token is for %s", roleText(was), roleText(pool)).
+		return wire.VerdictOf(core.Faultf(core.CodeBadInput, "this machine is %s, but the token is for %s", roleText(was), roleText(pool)).
 			WithHint("run hb leave here, and join again"))
 	}
 	if pool == "" {

@@ -65,18 +65,18 @@ func TestWorkersAreNoMembers(t *testing.T) {
 
 func TestWorkersNeverChangeTheirRoleOrDisplaceOthers(t *testing.T) {
 	b := pooled(t)
-	b.no(core.CodeDenied, admitting(1, 2, "w"))
-	b.no(core.CodeDenied, admitting(3, 2, "w"))
-	b.no(core.CodeDenied, admitting(2, 1, "a"))
+	b.no(core.CodeBadInput, admitting(1, 2, "w"))
+	b.no(core.CodeBadInput, admitting(3, 2, "w"))
+	b.no(core.CodeBadInput, admitting(2, 1, "a"))
 	b.no(core.CodeDenied, admitting(2, 2, "renamed"))
 	b.Begin(core.Epoch(0).Next(1), b.Applied()+1, 1, 77)
 	b.wantMember(2, Down, 1)
-	b.no(core.CodeDenied, admitting(1, 2, "w"))
+	b.no(core.CodeBadInput, admitting(1, 2, "w"))
 	b.no(core.CodeBadInput, admitting(2, 9, "a", replacing))
 	b.no(core.CodeBadInput, admitting(2, 9, "x", replacing))
 	b.yes(admitting(2, 9, "w", replacing))
 	b.yes(down(Left, 1, 1))
-	b.no(core.CodeDenied, admitting(2, 1, "heir"))
+	b.no(core.CodeBadInput, admitting(2, 1, "heir"))
 }
 
 func TestWorkersGetOnlyTheTasksThatTheirTokenAllows(t *testing.T) {

@@ -49,6 +49,9 @@ func New(own *pki.Credentials) *Credentials {
 // Current returns the credentials in use. c must not be nil.
 func (c *Credentials) Current() *pki.Credentials { return c.current.Load().Credentials }
 
+// IsWorker reports whether c, which may be nil, belongs to a worker.
+func (c *Credentials) IsWorker() bool { return c != nil && c.Current().IsWorker() }
+
 // CheckClock returns a fault if the certificate is not valid yet. A machine without a battery
 // boots years in the past, until NTP corrects it.
 func (c *Credentials) CheckClock(now time.Time) *core.Fault {
@@ -64,29 +67,40 @@ func (c *Credentials) set(to *pki.Credentials) {
 	c.current.Store(&parsed{Credentials: to, certificate: to.TLS(), authority: to.Pool()})
 }
 
-// Guard returns a new guard that admits only this cluster's members, or nil if c is nil.
+// Guard returns a new guard that admits this cluster's members, and its workers as guests,
+// or nil if c is nil.
 func (c *Credentials) Guard() *stream.Guard {
 	if c == nil {
 		return nil
 	}
-	return stream.NewGuard(pki.ProtoStream, pki.ProtoJoin, func() (stream.Credentials, error) {
+	g := stream.NewGuard(pki.ProtoStream, pki.ProtoJoin, func() (stream.Credentials, error) {
 		s := c.current.Load()
 		return stream.Credentials{
 			Certificate: s.certificate, Authority: s.authority,
-			ServerName: pki.ServerName(s.Identity.Cluster, 0), Recognise: s.recognise,
+			ServerName: pki.ServerName(s.Identity.Cluster, 0), Recognise: s.recognise, RecogniseGuest: s.recogniseWorker,
 		}, nil
 	})
+	g.Guests = pki.ProtoWorker
+	return g
 }
 
 // recognise returns the member that a verified certificate names.
 func (s *parsed) recognise(leaf *x509.Certificate) (stream.PeerID, error) {
+	return s.recogniseAs(pki.RoleMember, leaf)
+}
+
+func (s *parsed) recogniseWorker(leaf *x509.Certificate) (stream.PeerID, error) {
+	return s.recogniseAs(pki.RoleWorker, leaf)
+}
+
+func (s *parsed) recogniseAs(role pki.Role, leaf *x509.Certificate) (stream.PeerID, error) {
 	id, err := pki.IdentityOf(leaf)
 	switch {
 	case err != nil:
 		return 0, err
 	case id.Cluster != s.Identity.Cluster:
 		return 0, errOtherCluster
-	case id.Role != pki.RoleMember:
+	case id.Role != role:
 		return 0, fmt.Errorf("its certificate is for a %s", id.Role)
 	}
 	return stream.PeerID(id.Node), nil
@@ -128,6 +142,9 @@ func (c *Credentials) SaveCertificate(data string, certificate []byte) error {
 	next, err := pki.NewCredentials(own.Keys, certificate, own.CA)
 	if err != nil {
 		return err
+	}
+	if next.Identity.Role != own.Identity.Role {
+		return fmt.Errorf("the new certificate is for a %s", next.Identity.Role)
 	}
 	if err := next.Save(data); err != nil {
 		return err

@@ -44,7 +44,9 @@ func (s *JoinServer) Serve(ctx context.Context, from netip.AddrPort, conn *tls.C
 			s.refuse(from.Addr(), fmt.Sprintf("refused to let the machine at %v join as %.63q: %v", from.Addr(), a.Name, v))
 			return nil, v
 		case admission.Enrolled:
-			s.env.Log(false, fmt.Sprintf("let %s (%v) join, from %v", a.Name, core.NodeID(a.Node), from.Addr()))
+			if !v.Routine {
+				s.env.Log(false, fmt.Sprintf("let %s (%v) join, from %v", a.Name, core.NodeID(a.Node), from.Addr()))
+			}
 			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Epoch: uint64(v.Cluster.Epoch), Detector: v.Detector, ForgetAfterNanos: int64(v.ForgetAfter), Replaced: v.Replaced}, nil
 		default:
 			panic(fmt.Sprintf("an Enroll was answered %T", v))
@@ -56,7 +58,9 @@ func (s *JoinServer) Serve(ctx context.Context, from netip.AddrPort, conn *tls.C
 			s.refuse(from.Addr(), fmt.Sprintf("refused to renew the certificate of the machine at %v, which calls itself %.63q: %v", from.Addr(), a.Name, v))
 			return nil, v
 		case admission.Enrolled:
-			s.env.Log(false, fmt.Sprintf("gave %s (%v) another certificate: the one before had expired, or its node had long heard of no member", a.Name, core.NodeID(a.Node)))
+			if !v.Routine {
+				s.env.Log(false, fmt.Sprintf("gave %s (%v) another certificate: the one before had expired, or its node had long heard of no member", a.Name, core.NodeID(a.Node)))
+			}
 			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Epoch: uint64(v.Cluster.Epoch), Detector: v.Detector}, nil
 		default:
 			panic(fmt.Sprintf("a Readmit was answered %T", v))

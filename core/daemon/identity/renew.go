@@ -62,6 +62,11 @@ func (r *Renewer) Run() {
 				logged = why.Error()
 				r.env.Log(true, fmt.Sprintf("this node's certificate has expired, and no member has renewed it yet: %v", why))
 			}
+		} else if own.IsWorker() { // it has no log, so it always renews this way
+			if time.Until(own.Identity.Expiry) < pki.RenewBefore {
+				_ = r.request(own.Credentials) // hb status warns if this keeps failing
+				pause = min(2*pause, maxIsolatedRetry)
+			}
 		} else if seen := r.options.Rejections(); seen > rejections && r.isolated() || r.mayBeStranded() {
 			rejections = seen
 			_ = r.request(own.Credentials)
@@ -110,7 +115,7 @@ func (r *Renewer) request(own *pki.Credentials) (why error) {
 // mayBeStranded reports whether this machine could join again by itself, and knows of no leader
 // that is in its log.
 func (r *Renewer) mayBeStranded() bool {
-	if _, kept, _ := pki.KeptToken(r.options.DataDir); !kept {
+	if _, kept, _ := pki.KeptToken(r.options.DataDir); !kept || r.credentials.IsWorker() {
 		return false
 	}
 	v, is := (<-r.env.Ask(r.env.Context, status.Get{})).Body.(status.View)

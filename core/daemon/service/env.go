@@ -49,3 +49,13 @@ func (e Env) OtherMembers() []status.MemberView {
 	view, _ := reply.Body.(status.MembersView)
 	return slices.DeleteFunc(view.Members, func(m status.MemberView) bool { return m.Self || m.Status == core.Left })
 }
+
+// Check sends a request whose answer is nil or a refusal. No answer counts as a refusal.
+func (e Env) Check(ctx context.Context, q node.Request) *core.Fault {
+	reply, ok := <-e.Ask(ctx, q)
+	if !ok {
+		return core.Faultf(core.CodeBusy, "the node is stopping")
+	}
+	f, _ := reply.Body.(*core.Fault)
+	return f
+}

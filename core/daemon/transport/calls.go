@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"time"
 
+	"hb/core"
 	"hb/core/node"
 	"hb/netutil/stream"
 )
@@ -32,13 +33,17 @@ func (n *Network) serveCalls(mux *http.ServeMux) {
 	relay := &stream.Relay{Guard: n.guard, Member: n.memberAt, Ends: n.tunnels, Context: n.env.Context}
 	server := &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if f := n.checkCaller(r); f != nil {
+				http.Error(w, f.Message, http.StatusForbidden)
+				return
+			}
 			if r.Method == http.MethodConnect {
 				relay.ServeHTTP(w, r)
 				return
 			}
 			mux.ServeHTTP(w, r)
 		}),
-		ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute,
+		ConnContext: stream.WithCaller, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute,
 		ErrorLog: log.New(io.Discard, "", 0), // the caller reports errors
 	}
 	n.env.Go(func() { _ = server.Serve(n.calls) })
@@ -46,4 +51,14 @@ func (n *Network) serveCalls(mux *http.ServeMux) {
 		<-n.env.Context.Done()
 		_ = server.Close()
 	})
+}
+
+// checkCaller returns an error unless the log lets the sender of a request call this node. Any
+// relay may end a tunnel here, since what comes through it is checked by itself.
+func (n *Network) checkCaller(r *http.Request) *core.Fault {
+	if n.guard == nil || stream.EndsTunnel(r) {
+		return nil
+	}
+	peer, key := stream.Caller(r.Context())
+	return n.env.Check(r.Context(), node.CheckCaller{Peer: core.NodeID(peer), Key: key})
 }

@@ -28,6 +28,8 @@ type Options struct {
 	Slack  func() time.Duration // see stream.Guard
 	// ServeAnonymous serves a connection without a client certificate.
 	ServeAnonymous func(context.Context, netip.AddrPort, *tls.Conn) error
+	// ServeWorker serves a connection with a worker's certificate.
+	ServeWorker func(context.Context, stream.Guest) error
 	// Offer is like Env.Tell, but drops the event and returns false if the queue is full.
 	Offer func(node.Event) bool
 	// Deliver is like Env.Tell, and calls done once the node has handled the event.

@@ -41,7 +41,9 @@ func (f *fixture) lastPull() *wire.OutputPull { return f.pulls()[len(f.pulls())-
 // answerPull answers the last pull with c.
 func (f *fixture) answerPull(c *wire.OutputChunk) {
 	c.Id = f.lastPull().Id
-	f.part.HandleOutputChunk(c)
+	sent := parttest.Sent[*wire.Envelope_OutputPull](f.Cluster)
+	f.part.HandleOutputChunk(99, &wire.OutputChunk{Id: c.Id, Data: record(1, "forged"), Eof: true})
+	f.part.HandleOutputChunk(sent[len(sent)-1].To, c)
 	f.Settle()
 }
 
@@ -65,7 +67,7 @@ func TestEachRecordIsDeliveredOnceAndWhole(t *testing.T) {
 	spool := slices.Concat(record(1, "out"), record(2, "err"))
 	first := &wire.OutputChunk{Data: spool[:len(spool)-1]}
 	f.answerPull(first)
-	f.part.HandleOutputChunk(first) // a duplicate
+	f.part.HandleOutputChunk(2, first) // a duplicate
 	if pull := f.lastPull(); pull.From != 7 || pull.Fence != fence {
 		t.Fatalf("pull %v, want one from the second record", pull)
 	}

@@ -47,6 +47,9 @@ func NewCredentials(keys *Keys, certificate, ca []byte) (*Credentials, error) {
 	return c, nil
 }
 
+// IsWorker reports whether the certificate is a worker's.
+func (c *Credentials) IsWorker() bool { return c.Identity.Role == RoleWorker }
+
 // TLS is what a TLS configuration shows of the node: its certificate, followed by
 // the CA's, which a joiner needs to see.
 func (c *Credentials) TLS() tls.Certificate {

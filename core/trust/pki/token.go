@@ -42,8 +42,9 @@ type Token struct {
 }
 
 const (
-	// TokenPrefix begins a token for members, and WorkerPrefix one for workers.
-	TokenPrefix   = "hb1_"
+	// TokenPrefix begins a token for members.
+	TokenPrefix = "hb1_"
+	// WorkerPrefix begins one for workers.
 	WorkerPrefix  = "hb2_"
 	secretBytes   = 16
 	tokenBytes    = 16 + secretBytes + 5 + 4

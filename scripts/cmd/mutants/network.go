@@ -18,7 +18,7 @@ var networkMutants = []mutant{
 	}}},
 	{"a broken link is kept secret", []change{{
 		"core/node/fitness/health.go",
-		"len(report.Links)+len(report.Members) > 0 || ",
+		"len(report.Links) > 0 || impaired || ",
 		"len(report.Members) > 0 || ",
 	}}},
 	{"a task waits for a member that does not start it", []change{{

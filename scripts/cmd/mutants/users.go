@@ -28,8 +28,8 @@ var userBugs = []bug{
 		"l.age.overtaken < 100*maxOvertaken ||",
 	}}}, "core/tasks/dispatch.TestWaitingIsBoundedWhateverATaskWaitsFor"},
 	{mutant{"a cancelled task starts after a pause", []change{{
-		"core/node/work/runner.go",
-		" || p.view.Now() < p.staleUntil {",
+		"core/node/work/agent.go",
+		" || a.host.Now() < a.staleUntil {",
 		" {",
 	}}}, "TestAMemberThatHungDoesNotStartACancelledTask"},
 	{mutant{"a user takes the reserves of all", []change{{

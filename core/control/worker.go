@@ -1,0 +1,47 @@
+package control
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"hb/core"
+	"hb/core/node/status"
+	"hb/core/node/workers"
+	"hb/core/worker"
+)
+
+// workerRoutes lists the routes that a worker serves. All concern that machine alone, or the
+// values that its token allows.
+func workerRoutes() []string {
+	return []string{
+		"GET /v1/status", "GET /v1/problems", "GET /v1/wait", "GET /v1/values", "GET /v1/values/watch",
+		"POST /v1/tags", "POST /v1/drain", "POST /v1/resume", "POST /v1/leave",
+		"GET /metrics", "GET /v1/openapi.json", "GET /debug/pprof/{name}",
+	}
+}
+
+// NewWorkerServer is like NewServer for a worker, which refuses most routes.
+func NewWorkerServer(b Backend) http.Handler {
+	mux, all := http.NewServeMux(), NewServer(b)
+	for _, pattern := range workerRoutes() {
+		mux.Handle(pattern, all)
+	}
+	mux.Handle("/", whole(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { refuse(w, worker.Denied()) })))
+	return mux
+}
+
+// addWorkerLoads asks the leader for the loads of the workers in v, if any is up.
+func addWorkerLoads(ctx context.Context, s server, v *status.MembersView) {
+	if !slices.ContainsFunc(v.Members, func(m status.MemberView) bool { return m.Pool != "" && m.Status == core.Alive && !m.Self }) {
+		return
+	}
+	loads, _ := one[workers.Loads](ctx, s, workers.GetLoads{}) // without them they are unknown
+	for i := range v.Members {
+		m := &v.Members[i]
+		if load, ok := loads[m.ID]; ok {
+			load.Running = m.Load.Running
+			m.Load, m.Loaded = load, true
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package workerlink
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/files/blobs"
+	"hb/core/node/workers"
+	"hb/netutil/stream"
+)
+
+const (
+	// callRetry is how often a worker is asked to connect, and callTimeout for how long. That
+	// outlasts a change of leader.
+	callRetry   = time.Second
+	callTimeout = 20 * time.Second
+)
+
+// Start begins to serve blobs to workers. Members is the handler that other members get.
+func (h *Hub) Start(members http.Handler) {
+	serveHTTP(h.env, h.blobs, h.routes(members), 2*writeTimeout)
+}
+
+// routes lists all that a worker may request: the blobs of its own open grants.
+func (h *Hub) routes(members http.Handler) http.Handler {
+	granted := func(w http.ResponseWriter, r *http.Request) {
+		peer, key := stream.Caller(r.Context())
+		id, err := blobs.ParseID(r.PathValue("id"))
+		if err != nil || strings.Trim(r.PathValue("piece"), "0123456789") != "" {
+			http.Error(w, "expected the ID of a blob, and the number of a piece", http.StatusForbidden)
+		} else if f := h.env.Check(r.Context(), workers.CheckBlob{Worker: core.NodeID(peer), Key: key, Blob: id[:]}); f != nil {
+			http.Error(w, f.Message, http.StatusForbidden)
+		} else {
+			r.Header = http.Header{} // they would influence where members get pieces
+			members.ServeHTTP(w, r)
+		}
+	}
+	mux := http.NewServeMux()
+	for _, path := range []string{"", "/index", "/{piece}", "/{piece}/parts"} {
+		mux.HandleFunc("GET /blobs/{id}"+path, granted)
+	}
+	mux.HandleFunc("GET /blobs/{id}/from", func(http.ResponseWriter, *http.Request) {}) // all pieces come from here
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "not for workers", http.StatusForbidden) })
+	return mux
+}
+
+// A call waits for a worker to connect.
+type call struct {
+	worker core.NodeID
+	conns  chan *calledConn
+	done   <-chan struct{}
+}
+
+// A calledConn is a worker's answer to a call.
+type calledConn struct {
+	stream.Guest
+	release context.CancelFunc
+}
+
+// Close implements net.Conn.
+func (c *calledConn) Close() error {
+	defer c.release()
+	return c.Guest.Close()
+}
+
+// Call has the leader tell a worker to connect, and returns a connection for HTTP to it.
+func (h *Hub) Call(ctx context.Context, id core.NodeID) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	number, c := rand.Uint64(), &call{id, make(chan *calledConn), ctx.Done()}
+	h.setCall(number, c)
+	defer h.setCall(number, nil)
+	for {
+		body := (<-h.env.Ask(ctx, workers.Call{Worker: id, Number: number})).Body
+		if f, refused := body.(*core.Fault); refused {
+			return nil, f
+		}
+		select {
+		case conn := <-c.conns:
+			if body == any(workers.Key(conn.Key)) {
+				return conn, nil
+			}
+			_ = conn.Close()
+		case <-time.After(callRetry):
+		case <-ctx.Done():
+			return nil, errors.New("the worker does not connect to this member; it must reach the TCP port of every member")
+		}
+	}
+}
+
+func (h *Hub) setCall(number uint64, c *call) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if delete(h.calls, number); c != nil {
+		h.calls[number] = c
+	}
+}
+
+// answered passes a connection to the Call that waits for it, and returns when it has been closed.
+func (h *Hub) answered(ctx context.Context, who identity, g stream.Guest, number uint64) {
+	h.mu.Lock()
+	c := h.calls[number]
+	h.mu.Unlock()
+	if c == nil || c.worker != who.id {
+		return
+	}
+	ctx, release := context.WithCancel(ctx)
+	defer release()
+	select {
+	case c.conns <- &calledConn{g, release}:
+		<-ctx.Done()
+	case <-c.done:
+	case <-ctx.Done():
+	}
+}

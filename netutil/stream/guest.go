@@ -1,0 +1,58 @@
+package stream
+
+import (
+	"context"
+	"crypto/tls"
+	"net/netip"
+	"time"
+)
+
+// A Guest is a connection between a member and a peer that the authority has certified for a
+// lesser role. Guests have their own protocol, and dial only. They get neither streams nor calls,
+// and do not count towards Incoming.MaxStreams.
+type Guest struct {
+	*tls.Conn
+	// Peer and Key identify the other side.
+	Peer PeerID
+	Key  PeerKey
+}
+
+// Close closes the socket without waiting for the other side. What was written is still delivered.
+func (g Guest) Close() error { return underlying(g.Conn).Close() }
+
+// From returns the address of the other side.
+func (g Guest) From() netip.AddrPort { return remote(g.Conn) }
+
+// DialAsGuest connects to the member at an address.
+func (g *Guard) DialAsGuest(ctx context.Context, to netip.AddrPort) (Guest, error) {
+	tcp, err := dialCall(ctx, to, new(dialer))
+	if err != nil {
+		return Guest{}, err
+	}
+	conn, who, err := g.dial(ctx, tcp, g.Guests)
+	if err != nil {
+		_ = tcp.Close()
+		return Guest{}, err
+	}
+	return Guest{conn, who.id, who.key}, nil
+}
+
+func (g *Guard) isGuest(conn *tls.Conn) bool {
+	return g.Guests != "" && conn.ConnectionState().NegotiatedProtocol == g.Guests
+}
+
+// serveGuest passes a guest to in.Guest, and closes it when a certificate expires.
+func (in Incoming) serveGuest(ctx context.Context, conn *tls.Conn, who peer, place *slot) error {
+	if in.Guest == nil {
+		return errProtocol
+	}
+	place.released = !place.leave()
+	guest := Guest{conn, who.id, who.key}
+	defer time.AfterFunc(who.until.Sub(in.Guard.now()), func() { _ = guest.Close() }).Stop()
+	return in.Guest(ctx, guest)
+}
+
+// ServeGuest passes a guest to Accept, and returns when it has been closed.
+func (c *Calls) ServeGuest(ctx context.Context, g Guest) {
+	_ = c.serve(ctx, underlying(g.Conn), g, peer{id: g.Peer, key: g.Key}) // it returns no error
+}
