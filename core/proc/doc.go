@@ -4,6 +4,8 @@
 // A Tree describes such processes by their cgroup, where one can be had, and by
 // their ancestry and environment, which works everywhere.
 //
+// Package program, below, finds the commands that such a tree begins with.
+//
 // # The watchdog
 //
 // A process cannot end a tree once it is itself killed or stopped. So it leaves that

@@ -13,6 +13,7 @@ type setup struct {
 	Path      string
 	Args, Env []string
 	OwnGroup  bool
+	Service   bool
 	Deadline  core.Instant
 	Ignored   []syscall.Signal
 	Tree      Tree

@@ -31,6 +31,8 @@ type Command struct {
 	// OwnGroup gives it a process group of its own. Otherwise it stays in the
 	// caller's, and gets the signals of the caller's terminal.
 	OwnGroup bool
+	// Service sends the signals of IsReload to the command alone, and not to its group.
+	Service bool
 	// Deadline is when the watchdog kills the tree; 0: never.
 	Deadline core.Instant
 	// KeepOpen, if not nil, is inherited by the command, and stays open until the
@@ -52,7 +54,7 @@ type Watchdog struct {
 // error is a syscall.Errno. The caller must call Wait.
 func Start(c Command) (*Watchdog, error) {
 	name := "hb-tree-" + strings.ToLower(rand.Text()[:12])
-	s := setup{Path: c.Path, Args: c.Args, OwnGroup: c.OwnGroup, Deadline: c.Deadline, Ignored: ignoredSignals()}
+	s := setup{Path: c.Path, Args: c.Args, OwnGroup: c.OwnGroup, Service: c.Service, Deadline: c.Deadline, Ignored: ignoredSignals()}
 	s.Env = slices.DeleteFunc(slices.Clone(c.Env), func(v string) bool { return strings.HasPrefix(v, markVariable+"=") })
 	s.Env = append(s.Env, markVariable+"="+name)
 	kept := noFD

@@ -25,9 +25,8 @@ const Word = "watchdog"
 const Name = "hb-watchdog"
 
 const (
-	// leaveTime is how long the rest of a command's group may take to end by itself:
-	// bash does not wait for the tee of `exec > >(tee log)`. It is also the time that the
-	// owner has to report a ^C, which reaches the command first.
+	// leaveTime is how long the rest of a command's group may take to end by itself, except for
+	// filters. It is also the time that the owner has to report a ^C, which reaches the command first.
 	leaveTime = 200 * time.Millisecond
 	// graceTime is how long the rest of a tree may take to end after SIGTERM.
 	graceTime = 2 * time.Second
@@ -60,6 +59,8 @@ type child struct {
 	terminated  bool      // its group was sent SIGTERM
 	interrupted bool      // it was sent a signal that asks a program to end
 	wholeTree   bool      // the whole tree ends with it
+	draining    bool      // only its filters are left
+	cleared     int       // processes that it has left, and that were killed
 	clearBy     time.Time // when what it has left is killed
 }
 
@@ -236,6 +237,12 @@ func (w *watchdog) obey(m message) {
 		w.kept = m.fd
 	case opSignal:
 		sig := syscall.Signal(m.arg)
+		if w.Service && IsReload(sig) {
+			if !w.exited {
+				send(w.pid, sig)
+			}
+			return
+		}
 		w.terminated = w.terminated || sig == unix.SIGTERM
 		w.interrupted = w.interrupted || asksToEnd(sig)
 		w.signalGroup(sig)
@@ -313,24 +320,33 @@ func (w *watchdog) clear() bool {
 		}
 	}
 	if time.Now().Before(w.clearBy) {
-		return false
+		return w.draining && !w.wholeTree && len(w.members()) == 0
 	}
 	if w.wholeTree {
 		w.kill()
 		return true
 	}
-	left, cleared := w.members(), 0
-	for try := 0; len(left) > 0 && try < 10; try++ { // they may fork meanwhile
-		for _, pid := range left {
-			send(pid, unix.SIGKILL)
-		}
-		awaitAll(left, time.Second)
-		cleared, left = cleared+len(left), w.members()
+	left := w.members()
+	if filters, others := SplitFilters(left, Descriptor(os.Getpid(), 0)); len(filters) > 0 && !w.draining {
+		w.draining, w.clearBy = true, time.Now().Add(FilterTime)
+		w.killLeft(others) // they may keep a filter's input open
+		return false
 	}
-	if cleared > 0 {
-		w.owner.tell(opCleared, int64(cleared))
+	for try := 0; len(left) > 0 && try < 10; try++ { // they may fork meanwhile
+		w.killLeft(left)
+		left = w.members()
 	}
 	return true
+}
+
+// killLeft kills processes that the command has left, and reports the total to the owner.
+func (w *watchdog) killLeft(pids []int) {
+	for _, pid := range pids {
+		send(pid, unix.SIGKILL)
+	}
+	awaitAll(pids, time.Second)
+	w.cleared += len(pids)
+	w.owner.tell(opCleared, int64(w.cleared))
 }
 
 // wasEnded reports whether the command was told to end, or died of a signal. Its exit
@@ -342,6 +358,12 @@ func Relayed() []syscall.Signal {
 	return []syscall.Signal{
 		unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGABRT, unix.SIGALRM, unix.SIGPWR, unix.SIGWINCH,
 	}
+}
+
+// IsReload reports whether servers take a signal as a request to reload, to reopen their logs or
+// to replace their workers.
+func IsReload(sig syscall.Signal) bool {
+	return sig == unix.SIGHUP || sig == unix.SIGUSR1 || sig == unix.SIGUSR2 || sig == unix.SIGWINCH
 }
 
 func asksToEnd(sig syscall.Signal) bool {

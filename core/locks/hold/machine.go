@@ -29,6 +29,8 @@ type Options struct {
 	Lease time.Duration
 	// StandbyTimeout is how long the standby may take to exit after SIGTERM; 0 means 30 seconds.
 	StandbyTimeout time.Duration
+	// Leader says that the lock is the one that only the leader's clients get.
+	Leader bool
 	// Wait makes the holder wait for a lock that is taken.
 	Wait bool
 	// Service makes the holder ask again after it has lost the lock.
@@ -220,9 +222,9 @@ func (m *Machine) watchWait() {
 		m.lease.open = false // a release would wait for the same node; the session ends with its stream
 		m.end(outcome{exit: Exit{Cause: Failed, Fault: noAnswer()}})
 	case over(m.opt.Timeout) && m.opt.Address != "":
-		m.fail("gave up after %v: %s was not taken", core.FormatDuration(m.opt.Timeout), m.opt.Address)
+		m.fail("gave up after %v: %s was not taken: %s", core.FormatDuration(m.opt.Timeout), m.opt.Address, m.waitCause())
 	case over(m.opt.Timeout):
-		m.fail("gave up after %v: %s was not run", core.FormatDuration(m.opt.Timeout), m.opt.Command)
+		m.fail("gave up after %v: %s was not run: %s", core.FormatDuration(m.opt.Timeout), m.opt.Command, m.waitCause())
 	case m.phase == waiting && !m.opt.Wait && m.due(m.lease.asked.Add(max(AnswerLimit, m.scaled(AnswerLimit), m.opt.Timeout))):
 		m.end(outcome{exit: Exit{Cause: Failed, Fault: noAnswer()}})
 	case m.phase == waiting && m.opt.Wait && !m.round.impatient && over(m.opt.Patience):
