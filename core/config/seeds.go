@@ -7,6 +7,9 @@ import (
 	"os/exec"
 	"strings"
 	"time"
+
+	"hb/core/linux"
+	"hb/core/text/shellwords"
 )
 
 // ExecSeed begins a seed that is a command, which prints members to ask: as a cloud's own
@@ -35,6 +38,9 @@ func ExpandSeeds(ctx context.Context, seeds []string) (hosts []string, failed []
 			err = fmt.Errorf("it prints no member")
 		}
 		if err != nil {
+			if shellwords.Syntax(strings.Fields(command)) != "" {
+				err = fmt.Errorf("%w (no shell reads this line; put it into a script)", err)
+			}
 			// Without its arguments, which may be secret: this goes to the journal.
 			failed = append(failed, fmt.Errorf("%s: %w", strings.Fields(seed)[0], err))
 		}
@@ -48,9 +54,16 @@ func execSeed(ctx context.Context, argv []string) ([]string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.WaitDelay = time.Second // for what it may have started itself
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	out, err := cmd.Output()
+	var printed, said bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &printed, &said
+	err := cmd.Start()
+	if err == nil {
+		if linux.OOMScore(cmd.Process.Pid) < 0 { // the node's protection is not for commands
+			linux.SetOOMScore(cmd.Process.Pid, 0)
+		}
+		err = cmd.Wait()
+	}
+	out := printed.Bytes()
 	switch {
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("it took longer than %v", execSeedLimit)

@@ -57,6 +57,7 @@
 //	joining/                         a join that is not complete         core/enroll
 //	blobs/                           files sent with tasks               core/files/blobs
 //	spool/, work/                    attempts' output and directories    core/tasks/runnerd
+//	scripts/                         scripts of running attempts         core/tasks/runnerd
 //	tasks.sock, tasks.lock           of the runner process               core/tasks/runnerd
 //	runner.sock, runner.lock         of an earlier version's runner      core/tasks/runnerd
 //	address                          where members reached the node      core/daemon/transport

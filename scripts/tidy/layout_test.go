@@ -59,7 +59,8 @@ func allowedSideways() []sideways {
 		{parts, base + " node/part", "a part sees the base packages, and no other part"},
 
 		{"worker", "node node/cluster node/requests node/admission node/lifecycle node/status node/tasks node/values node/work", "it has the events, requests and runner of a member"},
-		{"tasks/runnerd", "proc", "it ends what tasks have started"},
+		{"tasks/runnerd", "proc proc/program", "it finds commands, and ends what they have started"},
+		{"tasks/runnerd", "api", "it recognizes the scripts that clients submit"},
 		{"problems", "api", "it judges those types, which nodes of all versions send"},
 		{"problems/gather", "problems api client", "it asks a node for the facts"},
 		{"problems/monitor", "problems problems/gather api config", "it judges a running node, and watches its configuration"},

@@ -40,6 +40,9 @@ func (e *Executor) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
 		}
 		env = append(env, credentialsVariable+"="+dir)
 	}
+	if argv := grant.Spec.GetArgv(); spec.GetItems() != nil && len(argv) > 0 && argv[0] != spec.Argv[0] {
+		o.Exec.PublicName = argv[0]
+	}
 	policy.LimitToShares(o.Exec, grant.Has)
 	e.files.SetPaths(o.Exec, spec)
 	o.Exec.NoTruncate = spec.GetNoTruncate()

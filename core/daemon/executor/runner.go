@@ -87,15 +87,16 @@ func (e *Executor) connect() *runnerd.Link {
 	}
 }
 
-// tryConnect connects to the runner process, or starts one. A runner of another version is
-// replaced: it ends if it is idle, and otherwise keeps only its current attempts.
+// tryConnect connects to the runner process, or starts one. A runner with another version or other
+// settings is replaced: it ends if it is idle, and otherwise keeps only its current attempts.
 func (e *Executor) tryConnect() (*runnerd.Link, error) {
+	options := e.runner
+	options.Settings = runnerd.Settings()
 	link, hello, err := runnerd.Dial(e.runner.DataDir, e.runner.Build)
 	e.fitness.runner.Store(hello.GetPid())
-	if err == nil && hello.GetVersion() == runnerd.Version && hello.GetBuild() == e.runner.Build {
+	if err == nil && hello.GetVersion() == runnerd.Version && hello.GetBuild() == e.runner.Build && hello.GetSettings() == options.Settings {
 		return link, nil
 	}
-	options := e.runner
 	switch {
 	case err != nil && !runnerd.Absent(err):
 		return nil, fmt.Errorf("the runner process does not answer: %w", err)

@@ -56,7 +56,8 @@ func TestANewDaemonKeepsTheTasksOfAnEarlierRunnerProcess(t *testing.T) {
 		refuses  string // what it says to one that it cannot take
 		replaces bool   // it ends it, and starts another
 	}{
-		{"of the same program", &wire.RunnerHello{Version: runnerd.Version, Build: "new", Attempts: 1}, "", false},
+		{"of the same program", &wire.RunnerHello{Version: runnerd.Version, Build: "new", Settings: runnerd.Settings(), Attempts: 1}, "", false},
+		{"with other settings", &wire.RunnerHello{Version: runnerd.Version, Build: "new", Settings: "other"}, "", true},
 		{"that it does not understand, with tasks", &wire.RunnerHello{Version: runnerd.Version + 1, Build: "old", Attempts: 3, Pid: 77},
 			"the runner process 77 belongs to another version of hb, which this one does not understand, and still runs 3 tasks", false},
 		{"of an earlier one, without tasks", &wire.RunnerHello{Version: runnerd.Version, Build: "old"}, "", true},

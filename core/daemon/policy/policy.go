@@ -104,10 +104,6 @@ func (p *Policy) Refreshed() Policy {
 	return now
 }
 
-// chdirScript runs a command in a directory whose name is not UTF-8, which the runner protocol
-// cannot carry.
-const chdirScript = `cd -- "$1" && shift || exit 126; exec "$@"`
-
 // Apply fills in the command, user and limits of e for a spec, or returns why the spec may not run
 // here.
 func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
@@ -130,7 +126,7 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 		}
 		e.Argv, e.Cwd, e.Stdin, e.User = ByteSlices(spec.Argv), spec.Cwd, spec.Stdin, as.User
 		if !utf8.ValidString(spec.Cwd) {
-			e.Argv, e.Cwd = ByteSlices(append([]string{"/bin/sh", "-c", chdirScript, "sh", spec.Cwd}, spec.Argv...)), ""
+			e.Cwd, e.RawCwd = "", []byte(spec.Cwd)
 		}
 		return as, as.memberError()
 	}

@@ -2,6 +2,7 @@ package runnerd
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -22,14 +23,15 @@ type attempt struct {
 	cgroup *cgroup
 	*surroundings
 	oomKillsBefore int
+	stdin          string // the proc.Descriptor of its input, if it has any
+	usage          meter
 	// unkillable is closed reapPatience after the first SIGKILL. A process that is still there hangs
 	// in the kernel, and will run none of its own code again.
 	unkillable chan struct{}
-	firstKill  sync.Once
 
 	mu      sync.Mutex
-	pid     int  // 0 before it is a process
-	wished  bool // its end: it was sent a signal
+	pid     int            // 0 before it is a process
+	sent    syscall.Signal // 0, SIGTERM, or from the first one on SIGKILL
 	reaped  bool
 	guard   *proc.Watchdog // nil: it has no lease
 	renewed core.Instant   // the end of its lease; 0: as in exec
@@ -37,19 +39,19 @@ type attempt struct {
 
 // surroundings are what all attempts share.
 type surroundings struct {
-	dataDir  string
-	slack    time.Duration // of the timers of tasks
-	boot     string
-	nothing  int // to read
-	clean    cleanThread
-	disk     diskGuard
-	inputs   sharedInputs
-	lookups  lookups
-	oomKills oomKills
-	family   *family
-	cgroups  *cgroups
-	started  func(*wire.Started)
-	ended    func(core.Fence, *wire.Result)
+	dataDir string
+	slack   time.Duration // of the timers of tasks
+	boot    string
+	nothing int // to read
+	clean   cleanThread
+	disk    diskGuard
+	inputs  sharedInputs
+	lookups lookups
+	oom     oomPolicy
+	family  *family
+	cgroups *cgroups
+	started func(*wire.Started)
+	ended   func(core.Fence, *wire.Result)
 }
 
 // signal sends a signal to everything of the attempt, while it has a number of
@@ -57,13 +59,25 @@ type surroundings struct {
 func (a *attempt) signal(sig syscall.Signal) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.pid != 0 && !a.reaped {
-		a.wished = true
-		a.family.signal(a, sig)
-		if sig == syscall.SIGKILL && a.exec.Until == 0 { // a key stays taken while a write may be under way
-			a.firstKill.Do(func() { time.AfterFunc(reapPatience, func() { close(a.unkillable) }) })
-		}
+	if a.pid == 0 || a.reaped {
+		return
 	}
+	a.family.signal(a, sig)
+	if a.sent == syscall.SIGKILL {
+		return
+	}
+	if a.sent = sig; sig != syscall.SIGKILL {
+		a.family.signal(a, syscall.SIGCONT) // a stopped process handles no signal
+	} else if a.exec.Until == 0 { // a key stays taken while a write may be under way
+		time.AfterFunc(reapPatience, func() { close(a.unkillable) })
+	}
+}
+
+// signaled returns the most severe signal that the attempt was sent, or 0.
+func (a *attempt) signaled() syscall.Signal {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.sent
 }
 
 // startTicks is when its process started; zero: it is gone, and its number may be
@@ -84,8 +98,8 @@ func (a *attempt) run() {
 	if hasDir {
 		a.disk.watch(a)
 	}
-	if bad := a.live(result); bad != nil {
-		result.Exit, result.Error = int32(bad.code), bad.why
+	if fault := a.live(result); fault != nil {
+		a.fail(result, fault)
 	} else if result.Exit != 0 && !result.OutOfMemory && !result.MemoryExhausted {
 		var hint string
 		if tail := result.StderrTail; a.lookups.do("", time.Second, func() { hint = a.setuidNote(tail) }) && hint != "" {
@@ -122,90 +136,95 @@ func (a *attempt) note(result *wire.Result, text string) {
 	result.StderrTail = append(result.StderrTail, text...)
 }
 
-// live starts the process, reads what it writes and waits for its end.
-func (a *attempt) live(result *wire.Result) *refusal {
-	result.Unstarted = true
-	path, bad := a.lookUp(result)
-	if bad != nil {
-		return bad
+// fail records a fault in the result. All users can read that, so a command from a line of a list
+// is named only in the output.
+func (a *attempt) fail(result *wire.Result, fault *core.Fault) {
+	result.Exit, result.Error = int32(fault.Code), fault.Message
+	if a.exec.PublicName == "" {
+		return
 	}
-	a.oomKillsBefore = a.oomKills.get(time.Second)
+	if why, named := strings.CutPrefix(fault.Message, string(a.exec.Argv[0])+": "); named {
+		a.note(result, "hb: "+fault.Message+"\n")
+		result.Error = a.exec.PublicName + ": " + why
+	}
+}
+
+// live starts the process, reads what it writes and waits for its end.
+func (a *attempt) live(result *wire.Result) *core.Fault {
+	result.Unstarted = true
+	c, fault := a.lookUp(result)
+	if fault != nil {
+		return fault
+	}
+	if c.script != nil {
+		defer c.script.remove()
+		if err := a.writeScript(c); err != nil {
+			return startFault("cannot write the script to a file: %v", err)
+		}
+	}
+	a.oomKillsBefore = a.oom.kills(time.Second)
 	stdout, outEnd, err := newOutlet(a, 1)
 	if err != nil {
-		return &refusal{core.CodeTaskLost, err.Error()}
+		return startFault("%v", err)
 	}
 	defer stdout.close()
 	stderr, errEnd, err := newOutlet(a, 2)
 	if err != nil {
 		unix.Close(outEnd)
-		return &refusal{core.CodeTaskLost, err.Error()}
+		return startFault("%v", err)
 	}
 	defer stderr.close()
-	p, bad := a.start(path, outEnd, errEnd)
+	p, fault := a.start(c, outEnd, errEnd)
 	unix.Close(outEnd)
 	unix.Close(errEnd)
-	if bad != nil {
-		return bad
+	if fault != nil {
+		return fault
 	}
-	result.Unstarted = false
 	a.started(&wire.Started{Fence: uint64(a.fence), Pid: int64(p.pid), Boot: a.boot, StartedNanos: result.StartedNanos})
-	var ended time.Time
-	if p.endsWithin(watchAfter) && stdout.empty() && stderr.empty() {
-		ended = time.Now()
-	} else {
-		a.raiseOOMScores()
-		ended = pumpUntil(p, stdout, stderr)
-	}
+	err = a.awaitExec(p)
+	end := a.wait(p, stdout, stderr)
 	result.StdoutTail, result.StderrTail = stdout.tail, stderr.tail
-	return a.finish(p, ended, result)
+	fault = a.finish(p, end, result)
+	if result.Unstarted = err != nil; result.Unstarted {
+		return c.program.Fault(err)
+	}
+	return fault
 }
 
 // start makes the process, in a cgroup if there can be one.
-func (a *attempt) start(path string, stdout, stderr int) (*process, *refusal) {
+func (a *attempt) start(c *command, stdout, stderr int) (*process, *core.Fault) {
 	if a.exec.KeepChildren {
 		a.cgroup = a.cgroups.apart()
 	} else {
 		a.cgroup = a.cgroups.take()
 	}
-	p, bad := a.family.born(a, func() (*process, *refusal) {
-		if bad := a.startGuard(); bad != nil {
-			return nil, bad
+	p, fault := a.family.born(a, func() (*process, *core.Fault) {
+		if fault := a.startGuard(); fault != nil {
+			return nil, fault
 		}
-		p, bad := a.command(path, stdout, stderr)
+		p, fault := a.execute(c, stdout, stderr)
 		if p != nil {
-			raiseOOMScore(p.pid)
+			a.raiseOOMScore(p.pid)
 			a.mu.Lock()
 			if a.pid = p.pid; a.guard != nil {
 				a.guard.SetSession(p.pid)
 			}
 			a.mu.Unlock()
 		}
-		return p, bad
+		return p, fault
 	})
-	if bad != nil {
+	if fault != nil {
 		a.dismissGuard()
 		a.cgroups.give(a.cgroup)
 	}
-	return p, bad
+	return p, fault
 }
 
-// finish ends what the process has left behind, unless that may stay, and reaps it
-// last: until then its number is its own.
-func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refusal {
-	a.mu.Lock()
-	byItself := !a.wished
-	a.mu.Unlock()
+// finish releases what the attempt holds, and fills in the result. It reaps the process last, so
+// that its ID cannot be reused while signals may be sent to it.
+func (a *attempt) finish(p *process, end ending, result *wire.Result) *core.Fault {
 	oom := a.cgroup.oomState()
-	stays, empty := byItself && a.exec.KeepChildren, false
-	if stays {
-		a.raiseOOMScores()
-		a.family.leave(a)
-	} else {
-		var left int
-		if left, empty = a.family.end(a, ended.Add(leaveTime)); byItself {
-			result.EndedChildren = uint32(left)
-		}
-	}
+	a.usage.readCgroup(a.cgroup)
 	expired := a.dismissGuard()
 	if expired && a.cgroup != nil {
 		a.cgroup.killed.Store(true)
@@ -214,27 +233,33 @@ func (a *attempt) finish(p *process, ended time.Time, result *wire.Result) *refu
 	a.reaped = true
 	a.mu.Unlock()
 	switch { // no signal is on its way there any more: it may be the next one's
-	case stays:
+	case end.kept:
 		a.cgroups.leave(a.cgroup)
-	case empty:
+	case end.empty:
 		a.cgroups.give(a.cgroup)
 	}
 	if p.stuck != nil {
+		a.usage.report(result)
 		a.abandon(p, result)
 		return nil
 	}
-	a.family.forget(p.pid)
-	status, usage, err := p.reap()
 	a.family.strays() // reaps them: whoever hears of the end finds no process of the attempt
+	a.family.forget(p.pid)
+	status, used, err := p.reap()
 	if err != nil {
-		return &refusal{core.CodeTaskLost, "waiting for the process: " + err.Error()}
+		return startFault("waiting for the process: %v", err)
 	}
 	if expired && status.Signaled() {
 		result.Lost, result.Error = true, "the task's lease expired while its runner process was stopped"
 		return nil
 	}
-	account(result, status, &usage)
-	if byItself {
+	if result.Exit = int32(status.ExitStatus()); status.Signaled() {
+		result.Signal, result.Exit = int32(status.Signal()), 128+int32(status.Signal())
+	}
+	a.usage.add(&used)
+	a.usage.report(result)
+	if end.byItself {
+		result.EndedChildren = uint32(end.killed)
 		a.blameMemory(result, oom)
 	}
 	return nil
@@ -249,29 +274,4 @@ func (a *attempt) abandon(p *process, result *wire.Result) {
 		a.family.forget(p.pid)
 		_, _, _ = p.reap()
 	}()
-}
-
-// account fills in how a process ended.
-func account(result *wire.Result, status unix.WaitStatus, usage *unix.Rusage) {
-	if status.Signaled() {
-		result.Signal = int32(status.Signal())
-		result.Exit = 128 + result.Signal
-	} else {
-		result.Exit = int32(status.ExitStatus())
-	}
-	result.CpuNanos = usage.Utime.Nano() + usage.Stime.Nano()
-	var own unix.Rusage
-	if unix.Getrusage(unix.RUSAGE_SELF, &own) == nil {
-		result.MaxRssBytes = memory(int64(usage.Maxrss), int64(own.Maxrss)) << 10
-	}
-}
-
-// memory is the most that an attempt's largest process had resident; 0: unknown. A
-// child starts with this process's memory, and the kernel counts the most that this
-// one ever had as the child's: only what is above that is known to be its own.
-func memory(most, own int64) int64 {
-	if most <= own {
-		return 0
-	}
-	return most
 }

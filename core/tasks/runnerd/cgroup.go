@@ -44,6 +44,13 @@ type cgroup struct {
 	killed atomic.Bool
 	// narrow says that it has limits, which the next attempt must not find.
 	narrow bool
+	// capped says that one of them limits memory.
+	capped bool
+	// cpuStat and memoryStat are open statistics, or nil. cpuBefore is what earlier attempts have used.
+	cpuStat, memoryStat *os.File
+	cpuBefore           time.Duration
+	// charged says that it would bill the next attempt for an earlier one, as for files in /dev/shm.
+	charged bool
 	// apart says that it is of an attempt whose children may outlive it and this process.
 	apart bool
 }
@@ -133,6 +140,7 @@ func (c *cgroups) bear() error {
 		return errors.New("hb cannot create a cgroup below " + c.root)
 	}
 	defer c.give(g)
+	g.charged = true              // the first attempt must not pay for the probe, and controllers come later
 	probe := exec.Command("true") // where there is none, the other ways must do
 	probe.SysProcAttr = &syscall.SysProcAttr{}
 	g.enter(probe.SysProcAttr)
@@ -266,7 +274,10 @@ func openPlace(path string) *cgroup {
 		dir.Close()
 		return nil
 	}
-	return &cgroup{dir: dir, procs: procs}
+	g := &cgroup{dir: dir, procs: procs}
+	g.cpuStat, _ = os.Open(filepath.Join(path, "cpu.stat"))
+	g.memoryStat, _ = os.Open(filepath.Join(path, "memory.stat"))
+	return g
 }
 
 // give returns a place that is empty.
@@ -274,7 +285,7 @@ func (c *cgroups) give(g *cgroup) {
 	switch {
 	case g == nil:
 		return
-	case g.killed.Load(), g.narrow, g.apart, len(g.path().Nested()) > 0:
+	case g.killed.Load(), g.narrow, g.charged, g.apart, len(g.path().Nested()) > 0:
 		// Linux kills what is cloned into a cgroup that was ever killed from
 		// one that was not.
 		g.close()
@@ -295,6 +306,7 @@ func (g *cgroup) exists() bool {
 func (g *cgroup) close() {
 	g.dir.Close()
 	g.procs.Close()
+	_, _ = g.cpuStat.Close(), g.memoryStat.Close() // either may be nil
 }
 
 // enter has a process be born in the cgroup.

@@ -6,16 +6,20 @@
 //	fork.go     a process, from its fork to its end
 //	command.go  what is forked: the command, its environment, its directory, its user
 //	lookup.go   finds its program without hanging on a dead mount
-//	oom.go      makes it the first to be killed for memory, and reports such a kill
+//	script.go   the file of a task with --script
+//	oom.go      its OOM score, and kills for memory
 //	limits.go   what it may use
 //	attempt.go  the life of one process
+//	wait.go     how long its other processes may outlive it
+//	usage.go    the processor time and memory of them all
 //	outlet.go   what it writes
 //	family.go   everything that belongs to an attempt, however it hides
 //	guard.go    the watchdog of an attempt that has a lease
 //	cgroup.go   the same, where the kernel keeps count
 //	controllers.go  what limits there are in them
 //	scope.go    a unit of systemd for this process
-//	elder.go    a runner process of another version that still has tasks
+//	settings.go what tasks inherit from the node
+//	elder.go    an earlier runner process that still has tasks
 //	spool.go    the output of one attempt, in files; segments.go
 //	work.go     the directories of attempts that bring files, or leave some
 //	inputs.go   what was sent into them, kept once if it is unchanged
@@ -31,7 +35,7 @@
 // The process holds a lock on tasks.lock in the data directory for as long as
 // it lives, and listens on tasks.sock beside it. A daemon that starts connects;
 // if nobody listens, it starts one. The newest daemon is the one that counts.
-// If a process of another version listens and has attempts, the new one takes both files
+// If a process with another version or other Settings has attempts, the new one takes both files
 // over, and relays for that one until its attempts have ended.
 // Where systemd runs the daemon, the process gets a transient scope beside the service,
 // for systemd removes the empty cgroups below a service that ends, and lets nothing be
@@ -45,8 +49,9 @@
 // and /dev/null to read. Its two pipes are read into the spool in the order in
 // which output is seen; of one that ends within watchAfter, first all of stdout.
 //
-// It ends when its process does: whatever it has started and left behind is ended
-// then, too, if that has not ended by itself after 200 ms, and the result counts it.
+// It ends when all its processes have. After SIGTERM each has the whole grace time. If the
+// leader exits by itself, the others are killed after 200 ms, filters such as a logger after
+// proc.FilterTime, and the result counts them.
 // Until then the leader is not reaped, so that its group's number cannot become
 // another's, and a signal never hits a stranger. Nor does its cgroup become another's
 // while a signal may be on its way.

@@ -40,7 +40,7 @@ func adoptOrphans() error {
 }
 
 // born starts a process and puts it among the leaders.
-func (f *family) born(a *attempt, start func() (*process, *refusal)) (*process, *refusal) {
+func (f *family) born(a *attempt, start func() (*process, *core.Fault)) (*process, *core.Fault) {
 	f.forking.RLock()
 	defer f.forking.RUnlock()
 	p, bad := start()
@@ -82,7 +82,11 @@ func (f *family) strays() []int {
 		}
 		s, ok := proc.StatOf(pid)
 		if ok && !s.Alive() && s.Parent == self {
-			_, _ = unix.Wait4(pid, nil, unix.WNOHANG, nil)
+			var used unix.Rusage
+			_, _ = unix.Wait4(pid, nil, unix.WNOHANG, &used)
+			if a := f.leaders[s.Session]; a != nil {
+				a.usage.add(&used)
+			}
 			delete(f.unknown, pid)
 		}
 		return !ok || !s.Alive() || s.Parent != self
@@ -158,25 +162,13 @@ func (f *family) living(a *attempt) []int {
 	return slices.DeleteFunc(f.of(a), func(pid int) bool { s, ok := proc.StatOf(pid); return !ok || !s.Alive() })
 }
 
-// end ends what an attempt has left behind and does not end by itself in time, and waits
-// for that. It returns how many processes these were; empty is false when something is
-// stuck in the kernel.
-func (f *family) end(a *attempt, inTime time.Time) (ended int, empty bool) {
-	left := f.living(a)
-	if len(left) > 0 {
-		for _, pid := range left {
-			proc.AwaitEnd(pid, max(0, time.Until(inTime)))
-		}
-		left = f.living(a)
-		ended = len(left)
-	}
+// kill kills what an attempt has left behind, and waits for that. It returns false if a process
+// is stuck in the kernel.
+func (f *family) kill(a *attempt, left []int) (empty bool) {
 	for deadline := time.Now().Add(reapPatience); ; left = f.living(a) {
-		_ = unix.Kill(-a.pid, unix.SIGKILL) // its number is its own: the leader is a zombie still
-		if len(left) == 0 {
-			return ended, true
-		}
-		if time.Now().After(deadline) {
-			return ended, false
+		_ = unix.Kill(-a.pid, unix.SIGKILL) // the leader is not reaped yet, so the ID is still its own
+		if len(left) == 0 || time.Now().After(deadline) {
+			return len(left) == 0
 		}
 		a.cgroup.kill()
 		for _, pid := range left {

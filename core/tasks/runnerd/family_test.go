@@ -117,7 +117,7 @@ func TestKeptChildrenEndWithATaskThatIsCancelled(t *testing.T) {
 		f := w.start(s)
 		var child int
 		fmt.Sscan(w.until(f, func(text string) bool { return text != "" }), &child)
-		w.terminate(f, time.Hour)
+		w.terminate(f, 2*time.Second) // the child takes all of it
 		if r := w.result(); r.Exit != 5 || !r.Cancelled || r.EndedChildren != 0 {
 			t.Fatalf("%v", r)
 		}

@@ -19,6 +19,8 @@ type process struct {
 	watch *os.File // readable when it has ended; nil where the kernel has no such file
 	// stuck is set if the wait for it was given up, and closed when it has ended after all.
 	stuck chan struct{}
+	// helper is connected to the process until it executes the command; nil without process limits.
+	helper *os.File
 }
 
 // fork makes a process whose timers may be so late, and that ends with this one: its
@@ -47,10 +49,13 @@ func fork(path string, argv []string, attr *syscall.ProcAttr, slack time.Duratio
 
 // fork starts the process of an attempt, with no_new_privs unless its order allows setuid.
 func (a *attempt) fork(path string, argv []string, attr *syscall.ProcAttr) (p *process, err error) {
-	if !a.exec.AllowSetuid {
-		return fork(path, argv, attr, a.slack)
-	}
-	a.clean.do(func() { p, err = forkHere(path, argv, attr, a.slack) })
+	a.oom.gate.Fork(func() {
+		if a.exec.AllowSetuid {
+			a.clean.do(func() { p, err = forkHere(path, argv, attr, a.slack) })
+		} else {
+			p, err = fork(path, argv, attr, a.slack)
+		}
+	})
 	return p, err
 }
 

@@ -13,14 +13,14 @@ const guardAfter = 250 * time.Millisecond
 
 // startGuard sets a watchdog over an attempt that has a lease. It ends the attempt's
 // processes if the runner is killed, or is stopped when the lease ends.
-func (a *attempt) startGuard() *refusal {
+func (a *attempt) startGuard() *core.Fault {
 	if a.exec.Until == 0 {
 		return nil
 	}
 	tree := proc.Tree{Cgroup: a.cgroup.path(), Env: []string{FenceVariable(a.fence), NodeVariable(a.family.node())}}
 	guard, err := proc.Guard(tree, core.Instant(a.exec.Until).Add(guardAfter))
 	if err != nil {
-		return &refusal{core.CodeTaskLost, err.Error()}
+		return startFault("%v", err)
 	}
 	a.family.setGuard(guard.Pid(), true)
 	a.mu.Lock()

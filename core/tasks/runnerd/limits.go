@@ -1,56 +1,99 @@
 package runnerd
 
 import (
-	"errors"
 	"fmt"
+	"io"
 	"os"
+	"runtime"
+	"runtime/debug"
 	"strconv"
-	"strings"
 	"syscall"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/linux"
+	"hb/core/proc/program"
 	"hb/core/wire"
 )
 
-// narrowWord is the first argument, behind Word, by which the program limits
-// itself and becomes a command: LIMITS PATH ARGV…
-const narrowWord = "limited"
+// Go cannot set the resource limits of a child between fork and exec. So a command with such
+// limits begins as this program, the helper, which limits itself and then executes the command.
+// Its threads and memory must not count against the task, so it and the runner take turns on a
+// socket:
+//
+//	helper  writes a byte when it needs no more threads
+//	runner  limits the cgroup's processes, and writes a byte
+//	helper  executes the command, which closes the socket, or writes an errno
+//	runner  lowers a memory limit that is below helperMemory
+const (
+	// helperWord follows Word in the helper's arguments. Then come SOCKET FILES PROCESSES ARGV…
+	helperWord   = "limited"
+	helperMemory = 32 << 20
+)
 
 // self is this program, as hb.
 const self = "/proc/self/exe"
 
-// cpuPeriod is over what time a share of processors is meant, in microseconds.
+// cpuPeriod is the period of a cgroup's processor quota, in microseconds.
 const cpuPeriod = 100_000
 
-// limited sets an attempt's limits: those of its cgroup at once, for the others it
-// returns another command, which limits its process first. Limits whose controller
-// is missing do not bind (Unlimited); only processes are counted by their user then.
-// A limit of the address space would be no replacement for one of memory: programs
-// of many runtimes reserve far more than they use, and end at their start.
-func (g *cgroup) limited(l *wire.RunnerLimits, path string, argv []string) (string, []string) {
-	var words []string
-	if l.Files > 0 {
-		words = append(words, "nofile="+strconv.Itoa(int(l.Files)))
+// forkLimited starts a command within the attempt's limits. The caller must call awaitExec.
+func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, err error) {
+	files, processes := a.cgroup.setLimits(a.exec.Limits)
+	if files == 0 && processes == 0 {
+		err = c.program.Exec(c.argv, func(path string, argv []string) (err error) {
+			p, err = a.fork(path, argv, attr)
+			return err
+		})
+		return p, err
 	}
-	if l.MemoryBytes > 0 && g.limit("memory.max", strconv.FormatInt(l.MemoryBytes, 10)) {
-		g.limit("memory.swap.max", "0")  // swapped out is used, too
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = unix.Close(pair[1]) }()
+	argv := append([]string{"hb", Word, helperWord, fmt.Sprint(len(attr.Files)), fmt.Sprint(files), fmt.Sprint(processes)}, c.argv...)
+	attr.Files = append(attr.Files, uintptr(pair[1]))
+	if p, err = a.fork(self, argv, attr); err != nil {
+		_ = unix.Close(pair[0])
+		return nil, err
+	}
+	p.helper = os.NewFile(uintptr(pair[0]), "helper")
+	return p, nil
+}
+
+// setLimits sets the limits of a cgroup, which may be nil, and returns those that need the helper.
+// If there are any, it leaves room for the helper.
+//
+// Without its controller, memory is not limited. RLIMIT_AS would be no substitute, because many
+// runtimes reserve far more address space than they use.
+func (g *cgroup) setLimits(l *wire.RunnerLimits) (files, processes uint32) {
+	if l == nil {
+		return 0, 0
+	}
+	if l.Processes > 0 && !g.limit("pids.max", fmt.Sprint(l.Processes)) {
+		processes = l.Processes
+	} else if l.Processes > 0 && l.Files > 0 {
+		g.limit("pids.max", "max")
+	}
+	memory := l.MemoryBytes
+	if l.Files > 0 || processes > 0 {
+		memory = max(memory, helperMemory)
+	}
+	if l.MemoryBytes > 0 && g.limit("memory.max", fmt.Sprint(memory)) {
+		g.capped = true
+		g.limit("memory.swap.max", "0")  // swapped memory counts, too
 		g.limit("memory.oom.group", "1") // half of a task is of no use
 	}
 	if l.CpuPercent > 0 {
 		g.limit("cpu.max", fmt.Sprintf("%d %d", int64(l.CpuPercent)*cpuPeriod/100, cpuPeriod))
 	}
-	if l.Processes > 0 && !g.limit("pids.max", strconv.Itoa(int(l.Processes))) {
-		words = append(words, "nproc="+strconv.Itoa(int(l.Processes))) // last: narrow's own threads count
-	}
-	if len(words) == 0 {
-		return path, argv
-	}
-	return self, append([]string{"hb", Word, narrowWord, strings.Join(words, ","), path}, argv...)
+	return l.Files, processes
 }
 
-// limit sets one limit, and reports whether the kernel has taken it over.
+// limit sets one limit, and reports whether the kernel enforces it.
 func (g *cgroup) limit(file, value string) bool {
 	if g == nil || set(g.dir.Name(), file, value) != nil {
 		return false
@@ -60,46 +103,73 @@ func (g *cgroup) limit(file, value string) bool {
 	return len(taken) > 0 && taken[0] != "max"
 }
 
-// resources are the limits of a process by the names that narrow knows.
-func resources() map[string]int {
-	return map[string]int{"nproc": unix.RLIMIT_NPROC, "nofile": unix.RLIMIT_NOFILE}
+// awaitExec takes the runner's turns with a helper, and returns the error of its exec.
+func (a *attempt) awaitExec(p *process) error {
+	if p.helper == nil {
+		return nil
+	}
+	defer func() { _ = p.helper.Close() }()
+	l, b := a.exec.Limits, make([]byte, 1)
+	_, _ = p.helper.Read(b) // a helper that dies is reported like a command that does
+	if l.Processes > 0 {
+		a.cgroup.limit("pids.max", fmt.Sprint(l.Processes))
+	}
+	_, _ = p.helper.Write(b)
+	if _, err := io.ReadFull(p.helper, b); err == nil {
+		return syscall.Errno(b[0])
+	}
+	if l.MemoryBytes > 0 && l.MemoryBytes < helperMemory {
+		a.cgroup.limit("memory.max", fmt.Sprint(l.MemoryBytes))
+	}
+	return nil
 }
 
-// narrow limits this process and makes it the command. It only comes back when
-// that fails.
-func narrow(args []string) int {
-	if len(args) < 3 {
+// helperMain runs the helper. It returns only if the command cannot be executed.
+func helperMain(args []string) int {
+	var numbers [3]uint64
+	if len(args) <= len(numbers) {
 		return int(core.CodeUsage)
 	}
-	complain := func(code core.Code, err error) int {
-		fmt.Fprintf(os.Stderr, "hb: %s: %v\n", args[1], err)
-		return int(code)
-	}
-	env := os.Environ()
-	for word := range strings.SplitSeq(args[0], ",") {
-		name, value, _ := strings.Cut(word, "=")
-		resource, known := resources()[name]
-		n, err := strconv.ParseUint(value, 10, 63)
-		if !known || err != nil {
-			return complain(core.CodeUsage, fmt.Errorf("%q is not a limit", word))
-		}
-		// syscall's, which knows that the runtime has raised the number of files.
-		limit := syscall.Rlimit{Cur: n, Max: n}
-		var now syscall.Rlimit
-		if err := syscall.Getrlimit(resource, &now); err == nil && now.Max < n {
-			limit = now // it is narrower already
-			limit.Cur = limit.Max
-		}
-		if err := syscall.Setrlimit(resource, &limit); err != nil {
-			return complain(core.CodeTaskLost, fmt.Errorf("cannot set the limit %s: %w", word, err))
+	for i := range numbers {
+		var err error
+		if numbers[i], err = strconv.ParseUint(args[i], 10, 32); err != nil {
+			return int(core.CodeUsage)
 		}
 	}
-	err := syscall.Exec(args[1], args[2:], env)
-	if errors.Is(err, syscall.ENOEXEC) && isText(args[1]) {
-		shell, argv := byShell(args[1], args[2:])
-		err = syscall.Exec(shell, argv, env)
+	socket, argv, env := int(numbers[0]), args[len(numbers):], os.Environ()
+	unix.CloseOnExec(socket)
+	p, _ := program.Find(argv[0], "", env) // the runner has found it, and exec fails if it is gone
+
+	// With one processor, no collections and raw system calls, the runtime starts no more threads.
+	debug.SetGCPercent(-1)
+	runtime.GOMAXPROCS(1)
+	transferByte(unix.SYS_WRITE, socket, 0)
+	transferByte(unix.SYS_READ, socket, 0)
+	err := lowerLimit(unix.RLIMIT_NOFILE, numbers[1])
+	if err == nil {
+		err = lowerLimit(unix.RLIMIT_NPROC, numbers[2])
 	}
-	bad := execRefusal(args[1], args[1], err)
-	fmt.Fprintf(os.Stderr, "hb: %s\n", bad.why)
-	return int(bad.code)
+	if err == nil {
+		err = p.Exec(argv, func(path string, argv []string) error { return syscall.Exec(path, argv, env) })
+	}
+	errno, _ := linux.Errno(err).(syscall.Errno)
+	transferByte(unix.SYS_WRITE, socket, byte(errno))
+	return int(core.CodeNotExec)
+}
+
+// transferByte reads or writes one byte without involving the scheduler.
+func transferByte(call uintptr, fd int, b byte) {
+	for errno := unix.EINTR; errno == unix.EINTR; {
+		_, _, errno = unix.RawSyscall(call, uintptr(fd), uintptr(unsafe.Pointer(&b)), 1)
+	}
+}
+
+// lowerLimit sets a resource limit to n, or to the hard limit if that is lower. Zero leaves it.
+func lowerLimit(resource int, n uint64) error {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(resource, &limit); err != nil || n == 0 {
+		return err
+	}
+	n = min(n, limit.Max)
+	return syscall.Setrlimit(resource, &syscall.Rlimit{Cur: n, Max: n})
 }

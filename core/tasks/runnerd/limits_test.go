@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -55,7 +56,7 @@ func TestADirectoryThatTheUserMayNotEnterIsNamed(t *testing.T) {
 		t.Skip("SKIPPED: only root can run tasks as others, which is NOT tested in this run; run this as root, too")
 	}
 	dir := t.TempDir()
-	if err := os.Chmod(dir, 0o700); err != nil {
+	if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o711), os.Chmod(dir, 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	w := newWorkshop(t)
@@ -120,9 +121,9 @@ func TestACgroupLimitsAllOfAnAttempt(t *testing.T) {
 	}
 	defer dir.Close()
 	g := &cgroup{dir: dir}
-	command, argv := g.limited(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, CpuPercent: 150}, "/bin/true", []string{"true"})
-	if command != "/bin/true" || len(argv) != 1 || !g.narrow {
-		t.Errorf("the command becomes %s %q", command, argv)
+	files, processes := g.setLimits(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, CpuPercent: 150})
+	if files != 0 || processes != 0 || !g.narrow || !g.capped {
+		t.Errorf("left to the helper: %d files, %d processes; %+v", files, processes, g)
 	}
 	for file, want := range map[string]string{"memory.max": "67108864", "pids.max": "7", "cpu.max": "150000 100000"} {
 		if got, err := os.ReadFile(filepath.Join(path, file)); err != nil || string(got) != want {
@@ -132,16 +133,27 @@ func TestACgroupLimitsAllOfAnAttempt(t *testing.T) {
 	if err := os.Remove(filepath.Join(path, "memory.max")); err != nil {
 		t.Fatal(err)
 	}
-	_, argv = g.limited(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, Files: 9}, "/bin/true", []string{"true", "x"})
-	if got, want := strings.Join(argv, " "), "hb runner limited nofile=9 /bin/true true x"; got != want {
-		t.Errorf("without a memory controller: %q, want %q", got, want)
+	if files, processes = g.setLimits(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, Files: 9}); files != 9 || processes != 0 {
+		t.Errorf("without a memory controller, the helper limits %d files and %d processes", files, processes)
 	}
 	if err := os.Remove(filepath.Join(path, "pids.max")); err != nil {
 		t.Fatal(err)
 	}
-	_, argv = g.limited(&wire.RunnerLimits{Processes: 7, Files: 9}, "/bin/true", []string{"true", "x"})
-	if got, want := strings.Join(argv, " "), "hb runner limited nofile=9,nproc=7 /bin/true true x"; got != want {
-		t.Errorf("without a controller of processes: %q, want %q", got, want)
+	if files, processes = g.setLimits(&wire.RunnerLimits{Processes: 7, Files: 9}); files != 9 || processes != 7 {
+		t.Errorf("without a pids controller, the helper limits %d files and %d processes", files, processes)
+	}
+}
+
+func TestALimitedCommandThatCannotStartIsUnstarted(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "foreign")
+	if err := os.WriteFile(path, []byte("\x00\x01"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	w := newWorkshop(t)
+	for _, limits := range []*wire.RunnerLimits{nil, {Files: 64}} {
+		if r := w.as(nil, limits, path); r.Exit != 126 || !r.Unstarted || r.Error != path+": exec format error" {
+			t.Errorf("with limits %v: %v", limits, r)
+		}
 	}
 }
 

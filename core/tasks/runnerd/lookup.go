@@ -2,11 +2,7 @@ package runnerd
 
 import (
 	"cmp"
-	"fmt"
-	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
+	"hb/core/proc/program"
 	"hb/core/wire"
 )
 
@@ -36,19 +33,19 @@ type lookups struct {
 
 // timeout returns how long to wait for a program. One on a mount that is slow but alive gets
 // longer, or it would never start.
-func (l *lookups) timeout(program string) time.Duration {
+func (l *lookups) timeout(name string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if program == l.slow && l.hung[program] == 0 {
+	if name == l.slow && l.hung[name] == 0 {
 		return 2 * lookupTimeout
 	}
 	return lookupTimeout
 }
 
 // do calls f, and reports whether it has returned in time. If not, f may still run.
-func (l *lookups) do(program string, timeout time.Duration, f func()) bool {
+func (l *lookups) do(name string, timeout time.Duration, f func()) bool {
 	l.mu.Lock()
-	full := l.total >= maxHung && l.hung[program] > 0
+	full := l.total >= maxHung && l.hung[name] > 0
 	l.mu.Unlock()
 	if full {
 		return false
@@ -64,94 +61,105 @@ func (l *lookups) do(program string, timeout time.Duration, f func()) bool {
 		return true
 	case <-timer.C:
 	}
-	l.count(program, 1)
+	l.count(name, 1)
 	go func() {
 		<-done
-		l.count(program, -1)
+		l.count(name, -1)
 	}()
 	return false
 }
 
-func (l *lookups) count(program string, n int) {
+func (l *lookups) count(name string, n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.hung == nil {
 		l.hung = map[string]int{}
 	}
 	l.total += n
-	if l.hung[program] += n; l.hung[program] == 0 {
-		delete(l.hung, program)
-		l.slow = program
+	if l.hung[name] += n; l.hung[name] == 0 {
+		delete(l.hung, name)
+		l.slow = name
 	}
 }
 
-// lookUp returns the path of the attempt's program. If a file system does not answer, it marks
-// the result as timed out or, if the time limit is not over, as cut short.
-func (a *attempt) lookUp(result *wire.Result) (string, *refusal) {
-	if len(a.exec.Argv) == 0 || len(a.exec.Argv[0]) == 0 {
-		return "", &refusal{core.CodeNotFound, "there is no command"}
+// lookUp returns the attempt's command. If a file system does not answer, it marks the result as
+// timed out or, if the time limit is not over, as cut short.
+func (a *attempt) lookUp(result *wire.Result) (*command, *core.Fault) {
+	e := a.exec
+	c := &command{argv: texts(e.Argv), env: texts(e.Env), dir: cmp.Or(string(e.RawCwd), e.Cwd, "/")}
+	c.unwrapScript()
+	if len(c.argv) == 0 || c.argv[0] == "" {
+		return nil, core.Faultf(core.CodeNotFound, "there is no command")
 	}
-	program, cwd := string(a.exec.Argv[0]), cmp.Or(a.exec.Cwd, "/")
-	timeout, limit := a.lookups.timeout(program), time.Duration(a.exec.LimitNanos)
+	name := c.argv[0]
+	timeout, limit := a.lookups.timeout(name), time.Duration(e.LimitNanos)
 	limited := limit > 0 && limit <= timeout
 	if limited {
 		timeout = max(limit, time.Second) // a busy machine is no dead mount
 	}
-	var path string
-	var bad *refusal
-	first, interpreter := program, interpreterOf(texts(a.exec.Argv))
-	program = cmp.Or(interpreter, program)
-	if a.lookups.do(program, timeout, func() {
-		if path, bad = locate(first, cwd, texts(a.exec.Env)); interpreter != "" {
-			_, _ = locate(interpreter, cwd, nil) // the launcher reports what is wrong with it
+	var fault *core.Fault
+	if a.lookups.do(name, timeout, func() {
+		if err := a.asUser(func() { fault = c.locate() }); err != nil {
+			fault = startFault("cannot act as the task's user: %v", err)
 		}
 	}) {
-		return path, bad
+		return c, fault
 	}
 	result.TimedOut, result.Cancelled = limited, !limited
-	return "", &refusal{core.CodeTaskLost, fmt.Sprintf("the file system of %s, or of its working directory, does not answer", program)}
+	return nil, startFault("the file system of %s, or of its working directory, does not answer", cmp.Or(e.PublicName, name))
 }
 
-// interpreterOf returns the interpreter of a task with --script, or "". Such a command is a shell
-// that launches the interpreter, perhaps with one option, on api.ScriptPath.
-func interpreterOf(argv []string) string {
-	script := slices.Index(argv, "/dev/fd/3")
-	for i := script - 1; i > 2 && i >= script-2 && argv[0] == "/bin/sh"; i-- {
-		if filepath.IsAbs(argv[i]) {
-			return argv[i]
-		}
+// asUser calls f with the file access rights of the attempt's user.
+func (a *attempt) asUser(f func()) error {
+	if u := a.exec.User; u != nil {
+		return linux.AsUser(u.Uid, u.Gid, u.Groups, f)
 	}
-	return ""
+	f()
+	return nil
 }
 
-// locate finds a program, and touches what fork and exec will need. If they hang, so does this
+// locate finds the program, and opens what fork and exec will need. If they hang, so does this
 // whole process, since the Go runtime cannot preempt a thread in vfork. Stat would not do: network
 // file systems answer it from a cache.
-func locate(program, cwd string, env []string) (string, *refusal) {
-	if err := enterable(cwd); err != nil {
-		return "", &refusal{core.CodeTaskLost, fmt.Sprintf("cannot change to %s: %v", cwd, linux.Errno(err))}
+func (c *command) locate() (fault *core.Fault) {
+	if fault = checkDir(c.dir); fault != nil {
+		return fault
 	}
-	if fd, err := unix.Open(cwd, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0); err == nil {
+	if s := c.script; s != nil {
+		c.program, fault = program.FindInterpreter(s.name, c.argv[:s.index], c.dir, c.env)
+	} else if c.program, fault = program.Find(c.argv[0], c.dir, c.env); c.argv[0] == self {
+		c.argv[0] = "hb"
+	}
+	return fault
+}
+
+// checkDir returns a fault unless the calling thread may change to dir.
+func checkDir(dir string) *core.Fault {
+	if dir == "/" {
+		return nil
+	}
+	if fd, err := unix.Open(dir, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0); err == nil {
 		_ = unix.Close(fd)
 	}
-	path, bad := find(program, cwd, env)
-	if bad != nil {
-		return "", bad
+	switch err := enter(dir); err {
+	case nil:
+		return nil
+	case unix.EACCES:
+		closed := dir
+		for parent := filepath.Dir(dir); parent != closed && enter(parent) == unix.EACCES; parent = filepath.Dir(parent) {
+			closed = parent
+		}
+		return startFault("cannot change to %s: the task's user may not enter %s", dir, closed)
+	default:
+		return startFault("cannot change to %s: %v", dir, err)
 	}
-	const maxInterpreters = 4 // as in the kernel
-	file := path
-	for range 1 + maxInterpreters {
-		if !filepath.IsAbs(file) {
-			file = filepath.Join(cwd, file)
+}
+
+// enter returns the errno that chdir(2) would.
+func enter(dir string) error {
+	for {
+		if err := unix.Stat(dir+"/.", new(unix.Stat_t)); err != unix.EINTR {
+			return err
 		}
-		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-			break
-		}
-		line, isScript := strings.CutPrefix(string(beginningOf(file)), "#!")
-		if !isScript || strings.TrimSpace(line) == "" {
-			break
-		}
-		file = strings.Fields(line)[0]
 	}
-	return path, nil
 }

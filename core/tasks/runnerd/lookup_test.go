@@ -36,7 +36,7 @@ func TestAStartThatHangsEndsAndDelaysNoOther(t *testing.T) {
 	}
 	w := newWorkshop(t)
 	w.start(spec{argv: []string{script}})
-	w.start(spec{argv: []string{"/bin/sh", "-c", `exec "$@"`, "name", program, "-e", "/dev/fd/3"}})
+	w.start(spec{argv: inlineScript("name", "", program, "-e")})
 	w.start(shell("exit 7"))
 	if r := w.result(); r.Exit != 7 || r.Unstarted {
 		t.Errorf("the other: %v", r)

@@ -40,8 +40,8 @@ const startTime = 2 * reapPatience
 
 // Main is a runner process; it gives its exit code.
 func Main(args []string) int {
-	if len(args) > 0 && args[0] == narrowWord {
-		return narrow(args[1:])
+	if len(args) > 0 && args[0] == helperWord {
+		return helperMain(args[1:])
 	}
 	if len(args) > 0 && args[0] == placeWord {
 		return placeMain(args[1:])
@@ -51,6 +51,7 @@ func Main(args []string) int {
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&o.DataDir, "data", "", "")
 	flags.StringVar(&o.Build, "build", "", "")
+	flags.StringVar(&o.Settings, "settings", "", "")
 	flags.DurationVar(&o.Linger, "linger", supervise.Forever, "")
 	flags.BoolVar(&o.Untuned, "untuned", false, "")
 	flags.BoolVar(&o.TakeOver, "take-over", false, "")
@@ -97,15 +98,15 @@ func terminated() <-chan struct{} {
 // until it is ready. Where systemd started this process, the other gets a scope of
 // its own, and if that fails, a place beside this one.
 func Start(o Options) error {
-	args := []string{Word, "-data", o.DataDir, "-linger", o.Linger.String(), "-build", o.Build}
-	if o.Untuned { // else the words are those of 0.1, which may be what is installed by now
+	args := []string{Word, "-data", o.DataDir, "-linger", o.Linger.String(), "-build", o.Build, "-settings", o.Settings}
+	if o.Untuned {
 		args = append(args, "-untuned")
 	}
 	if o.TakeOver {
 		args = append(args, "-take-over")
 	}
 	if s := ownScope(args); s != nil {
-		path, argv := s.wrap(program(), args)
+		path, argv := s.wrap(executable(), args)
 		if path, err := exec.LookPath(path); err == nil && start(path, argv) == nil {
 			return nil
 		}

@@ -1,39 +1,78 @@
 package runnerd
 
 import (
+	"os"
 	"slices"
 	"strconv"
 	"sync"
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"hb/core"
+	"hb/core/linux"
+	"hb/core/linux/cgroupfs"
 	"hb/core/wire"
 )
 
-// raiseOOMScore makes a process, and the children that it forks later, the kernel's first choice
-// when memory runs out. Otherwise the node is, if it is larger than each process of a task.
-func raiseOOMScore(pid int) {
-	fd, err := unix.Open("/proc/"+strconv.Itoa(pid)+"/oom_score_adj", unix.O_WRONLY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return // it has ended
+// unlimitedPenalty is added to the oom_score_adj of a task without an enforced memory limit. Each
+// of its processes then counts as larger by a fifth of the machine's memory. So a greedy build
+// dies before a somewhat larger database, but a service that leaks dies before small tasks.
+const unlimitedPenalty = 200
+
+// oomPolicy holds what all attempts share to set their scores and to notice kills.
+type oomPolicy struct {
+	gate linux.OOMGate
+	// dir and file name the narrowest count of kills that covers all attempts.
+	dir, file string
+
+	mu    sync.Mutex
+	count int
+	read  core.Instant
+}
+
+// machineKills also counts the kills at the limits of other services.
+const machineKills = "vmstat"
+
+func (o *oomPolicy) open() {
+	o.gate.Score = linux.OOMScore(os.Getpid())
+	for _, o.dir = range cgroupfs.Dirs(os.Getpid()) {
+		for _, o.file = range []string{"memory.events", "memory.oom_control"} { // cgroup v2 and v1
+			if _, ok := counter(o.dir, o.file, "oom_kill"); ok {
+				return
+			}
+		}
 	}
-	defer func() { _ = unix.Close(fd) }()
-	_, _ = unix.Write(fd, []byte("1000"))
+	o.dir, o.file = "/proc", machineKills
+}
+
+// kills returns the count of kills as it was at most maxAge ago.
+func (o *oomPolicy) kills(maxAge time.Duration) int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if t := now(); t.Sub(o.read) >= maxAge {
+		o.count, _ = counter(o.dir, o.file, "oom_kill")
+		o.read = t
+	}
+	return o.count
+}
+
+// raiseOOMScore applies unlimitedPenalty to a process of the attempt, unless that has a limit.
+func (a *attempt) raiseOOMScore(pid int) {
+	if a.cgroup == nil || !a.cgroup.capped {
+		linux.SetOOMScore(pid, min(a.oom.gate.Inherited()+unlimitedPenalty, 1000))
+	}
 }
 
 // raiseOOMScores catches the processes that an attempt has forked before its own score was raised.
-// It skips processes whose score differs from the runner's, so that a deliberate setting is kept.
+// It skips processes that have set their own score.
 func (a *attempt) raiseOOMScores() {
 	const maxRounds = 4
 	seen := map[int]bool{}
 	for round, before := 0, -1; round < maxRounds && len(seen) > before; round++ {
 		before = len(seen)
 		for _, pid := range a.family.of(a) {
-			if !seen[pid] && slices.Equal(words("/proc/"+strconv.Itoa(pid), "oom_score_adj"), words("/proc/self", "oom_score_adj")) {
-				raiseOOMScore(pid)
+			if !seen[pid] && linux.OOMScore(pid) == a.oom.gate.Inherited() {
+				a.raiseOOMScore(pid)
 			}
 			seen[pid] = true
 		}
@@ -49,24 +88,6 @@ func counter(dir, file, name string) (n int, ok bool) {
 	}
 	n, err := strconv.Atoi(fields[i+1])
 	return n, err == nil
-}
-
-// oomKills counts the processes that the kernel has killed on this machine for lack of memory.
-type oomKills struct {
-	mu    sync.Mutex
-	count int
-	read  core.Instant
-}
-
-// get returns the count as it was at most maxAge ago.
-func (k *oomKills) get(maxAge time.Duration) int {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if t := now(); t.Sub(k.read) >= maxAge {
-		k.count, _ = counter("/proc", "vmstat", "oom_kill")
-		k.read = t
-	}
-	return k.count
 }
 
 // An oomState says whether the kernel has killed processes of an attempt for lack of memory.
@@ -91,19 +112,19 @@ func (g *cgroup) oomState() oomState {
 		return oomNone
 	}
 	g.killed.Store(true)
-	if own, _ := counter(g.dir.Name(), "memory.events", "oom"); own > 0 && g.narrow {
+	if own, _ := counter(g.dir.Name(), "memory.events", "oom"); own > 0 && g.capped {
 		return oomLimit
 	}
 	return oomMachine
 }
 
 // blameMemory marks the result of an attempt that has ended by itself if memory was the cause.
-// Without a cgroup that counts, the evidence is a SIGKILL while the machine's count rose.
+// Without a cgroup that counts, the evidence is a SIGKILL while the count of the runner's rose.
 func (a *attempt) blameMemory(result *wire.Result, state oomState) {
 	failed := result.Exit != 0
-	if state == oomUnknown && failed && a.oomKills.get(0) > a.oomKillsBefore {
-		if result.Exit != 128+int32(syscall.SIGKILL) {
-			a.note(result, "hb: while the task ran, the kernel killed a process on its member for lack of memory\n")
+	if state == oomUnknown && failed && a.oom.kills(0) > a.oomKillsBefore {
+		if result.Exit != 128+int32(syscall.SIGKILL) || a.oom.file == machineKills {
+			a.note(result, "hb: while the task ran, the kernel killed a process on its member for lack of memory, perhaps of another program\n")
 			return
 		}
 		state = oomMachine
@@ -114,6 +135,7 @@ func (a *attempt) blameMemory(result *wire.Result, state oomState) {
 		a.note(result, "hb: the kernel killed a process of the task because its member ran out of memory\nhint: --need mem=SIZE reserves memory for a task\n")
 	case state == oomLimit && failed:
 		result.OutOfMemory = true
+		result.MaxRssBytes, result.MemoryComplete = a.exec.Limits.GetMemoryBytes(), true
 		limit := &wire.Amount{Name: wire.Memory, Amount: uint64(a.exec.Limits.GetMemoryBytes())}
 		a.note(result, "hb: the task was killed at its memory limit of "+limit.Quantity()+"\nhint: --need mem=SIZE sets that limit, or memory under [tasks.NAME] in hb.toml\n")
 	}

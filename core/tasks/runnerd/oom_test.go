@@ -9,13 +9,17 @@ import (
 	"syscall"
 	"testing"
 
+	"hb/core/linux"
 	"hb/core/wire"
 )
 
+// taskScore returns the oom_score_adj that the manual gives a task without a memory limit.
+func taskScore() string { return fmt.Sprintln(min(max(linux.OOMScore(os.Getpid()), 0)+200, 1000)) }
+
 func TestTheKernelKillsTasksFirst(t *testing.T) {
-	w := newWorkshop(t)
-	w.start(shell(`(until grep -qx 1000 /proc/self/oom_score_adj; do :; done) & wait; cat /proc/$$/oom_score_adj`))
-	if r := w.result(); string(r.StdoutTail) != "1000\n" {
+	w, want := newWorkshop(t), taskScore()
+	w.start(shell(`want=` + want + `(until grep -qx $want /proc/self/oom_score_adj; do :; done) & wait; cat /proc/$$/oom_score_adj`))
+	if r := w.result(); string(r.StdoutTail) != want {
 		t.Error(r)
 	}
 }
@@ -36,15 +40,15 @@ func TestTheKernelKillsKeptChildrenFirst(t *testing.T) {
 			}
 			score, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", child))
 			_ = syscall.Kill(child, syscall.SIGKILL)
-			if string(score) != "1000\n" {
-				t.Fatalf("score = %q, %v; want 1000", score, err)
+			if string(score) != taskScore() {
+				t.Fatalf("score = %q, %v; want %q", score, err, taskScore())
 			}
 		}
 	})
 }
 
 func TestAResultSaysWhenMemoryWasTheCause(t *testing.T) {
-	const rose, same = -1, 1 << 30 // the machine's count of kills at the start
+	const rose, same = -1, 1 << 30 // the runner's count of kills at the start
 	for _, c := range []struct {
 		state        oomState
 		before       int
@@ -64,5 +68,15 @@ func TestAResultSaysWhenMemoryWasTheCause(t *testing.T) {
 		if _, err := a.spool.end(); err != nil || r.MemoryExhausted != c.cause || bytes.Contains(r.StderrTail, []byte("memory")) != c.noted {
 			t.Errorf("%+v: %v, %v", c, r, err)
 		}
+	}
+}
+
+func TestTheMachinesCountOfKillsProvesNothing(t *testing.T) {
+	a := &attempt{surroundings: &surroundings{}, spool: newSpool(filepath.Join(t.TempDir(), "spool")), oomKillsBefore: -1}
+	a.oom.dir, a.oom.file = "/proc", "vmstat"
+	r := &wire.Result{Exit: 137}
+	a.blameMemory(r, oomUnknown)
+	if _, err := a.spool.end(); err != nil || r.MemoryExhausted || !bytes.Contains(r.StderrTail, []byte("perhaps")) {
+		t.Error(r, err)
 	}
 }

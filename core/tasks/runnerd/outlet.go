@@ -88,22 +88,19 @@ func (o *outlet) empty() bool {
 	return false
 }
 
-// pumpUntil reads from both pipes until the process has ended and nobody writes any
-// more, or for leaveTime after its end, and returns when that was.
-func pumpUntil(p *process, stdout, stderr *outlet) (ended time.Time) {
+// startPumps reads both pipes in the background. The function that it returns waits until nobody
+// can write to them any more, or until the deadline.
+func startPumps(stdout, stderr *outlet) (stop func(deadline time.Time)) {
 	var pumps sync.WaitGroup
 	for _, o := range [...]*outlet{stdout, stderr} {
 		o.file = os.NewFile(uintptr(o.fd), "output")
 		pumps.Go(o.pump)
 	}
-	p.awaitOr(stdout.a.unkillable)
-	ended = time.Now()
-	stdout.a.spool.release()
-	deadline := ended.Add(leaveTime)
-	stdout.file.SetReadDeadline(deadline)
-	stderr.file.SetReadDeadline(deadline)
-	pumps.Wait()
-	return ended
+	return func(deadline time.Time) {
+		stdout.file.SetReadDeadline(deadline)
+		stderr.file.SetReadDeadline(deadline)
+		pumps.Wait()
+	}
 }
 
 // pump moves a stream into the spool until it ends.

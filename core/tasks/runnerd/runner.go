@@ -27,6 +27,8 @@ type Options struct {
 	Linger time.Duration
 	// Build is the program's own version.
 	Build string
+	// Settings is what the function of that name returned in the node that started the process.
+	Settings string
 	// Untuned says that the Go runtime is to watch over this process as closely as over any.
 	Untuned bool
 	// TakeOver says that a runner process of another version runs, which is to keep its
@@ -154,6 +156,10 @@ func open(o Options) (*runner, *core.Fault) {
 		started: func(s *wire.Started) { r.tell(supervise.Forked{Started: s}) },
 		ended:   func(f core.Fence, res *wire.Result) { r.tell(supervise.Ended{Fence: f, Result: res}) },
 	}
+	r.around.oom.open()
+	if r.elder == nil {
+		removeScripts(o.DataDir)
+	}
 	r.around.family.node = func() core.NodeID { return core.NodeID(r.node.Load()) }
 	if err := adoptOrphans(); err != nil {
 		return nil, core.Faultf(core.CodeIO, "this process cannot adopt the children of ended tasks: %v", err)
@@ -268,7 +274,9 @@ func (r *runner) take(i input) {
 		}
 		r.daemon = i.came
 		late := r.meetLate()
-		r.daemon.Send(&wire.FromRunner{Body: &wire.FromRunner_Hello{Hello: ourHello(r.options.Build, r.busy())}})
+		hello := ourHello(r.options.Build, r.busy())
+		hello.Settings = r.options.Settings
+		r.send(&wire.FromRunner_Hello{Hello: hello})
 		if late != nil {
 			r.send(&wire.FromRunner_Note{Note: &wire.RunnerNote{Text: late.Error()}})
 		}

@@ -93,9 +93,9 @@ func (s *scope) wrap(program string, args []string) (string, []string) {
 	return "systemd-run", append(append(words, "--", program), args...)
 }
 
-// program is a path of this program's own file. Its usual name shows in lists of
+// executable returns a path of this program's own file. Its usual name shows in lists of
 // processes, but may be another version's by now.
-func program() string {
+func executable() string {
 	own := "/proc/" + strconv.Itoa(os.Getpid()) + "/exe"
 	path, err := os.Executable()
 	if err != nil {

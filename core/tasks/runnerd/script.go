@@ -1,70 +1,177 @@
 package runnerd
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
-	"hb/core"
-	"hb/core/linux"
+	"hb/core/api"
 )
 
-// beginningOf is the first piece of a file, as long as the kernel looks at for what
-// runs it; none of one that cannot be read.
-func beginningOf(file string) []byte {
-	var room [256]byte
-	b, err := readShort(file, room[:])
+// Clients submit a script as a shell command, the launcher, which any version of hb can run:
+//
+//	/bin/sh -c inlineLauncher NAME TEXT     INTERPRETER [ARG] /dev/fd/3 ARG...
+//	/bin/sh -c fileLauncher   NAME FILE DIR INTERPRETER [ARG] /dev/fd/3 ARG...
+//	/bin/sh -c firstLauncher  TEXT          INTERPRETER [ARG] /dev/fd/3 ARG...
+//
+// The runner does not run it. It would leave the interpreter with a deleted file in /tmp, from
+// where Python imports modules, and which Node.js and process pools cannot open again.
+// Stored tasks and schedules contain these texts, so they never change.
+const (
+	inlineLauncher = api.ScriptPrefix + ` && exec 3<"$f" && rm -f "$f" || exit 125; shift` + launcherEnd
+	fileLauncher   = `exec 3<"$1" && rm -f "$1" && cd "$2" || exit 125; shift 2` + launcherEnd
+	bareLauncher   = `exec 3<"$1" && command -p rm -f "$1" && cd "$2" || exit 125; shift 2` + launcherEnd
+	firstLauncher  = `f=$(mktemp) && printf '%s' "$0" >"$f" && exec 3<"$f" && rm -f "$f" || exit 125; exec "$@"`
+	launcherEnd    = `
+command -v "$1" >/dev/null || { echo "$0: its interpreter $1 is not there" >&2; exit 127; }
+exec "$@"`
+)
+
+// A script is the file that an attempt's interpreter reads.
+type script struct {
+	name  string
+	text  string
+	sent  string // unless empty, the path of a sent file that has the text
+	index int    // of its path in the command's arguments
+
+	dir  string   // private to the attempt
+	file *os.File // becomes descriptor 3
+}
+
+// unwrapScript replaces a launcher by the interpreter's command. It leaves other commands alone.
+func (c *command) unwrapScript() {
+	argv := c.argv
+	if len(argv) < 6 || argv[0] != "/bin/sh" || argv[1] != "-c" {
+		return
+	}
+	s, dir := &script{name: filepath.Base(argv[3])}, c.dir
+	switch argv[2] {
+	case firstLauncher:
+		s.name, s.text, argv = "", argv[3], argv[4:]
+	case inlineLauncher:
+		s.text, argv = argv[4], argv[5:]
+	case fileLauncher, bareLauncher:
+		if dir = argv[5]; !filepath.IsAbs(dir) {
+			dir = filepath.Join(c.dir, dir)
+		}
+		s.sent, argv = filepath.Join(c.dir, argv[4]), argv[6:]
+	default:
+		return
+	}
+	if s.index = slices.Index(argv, api.ScriptPath); s.index < 1 {
+		return
+	}
+	if strings.Trim(s.name, "./-") == "" || len(s.name) > syscall.NAME_MAX {
+		s.name = "script"
+	}
+	isPWD := func(kv string) bool { return strings.HasPrefix(kv, "PWD=") }
+	c.env = append(slices.DeleteFunc(c.env, isPWD), "PWD="+dir) // as the launcher's shell would
+	c.script, c.argv, c.dir = s, argv, dir
+}
+
+// writeScript puts the script into a new directory that only the attempt's user can read.
+func (a *attempt) writeScript(c *command) error {
+	s := c.script
+	var text io.Reader = strings.NewReader(s.text)
+	if s.sent != "" {
+		sent, err := a.takeFile(s.sent)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = sent.Close() }()
+		text = sent
+	}
+	parent, err := a.scriptParent()
 	if err != nil {
-		return nil
+		return err
 	}
-	return b
-}
-
-// isText says whether a file that the kernel cannot execute may be a script.
-func isText(file string) bool { return bytes.IndexByte(beginningOf(file), 0) < 0 }
-
-// byShell is how a script without #! runs, as execvp(3) has it, and with that cron,
-// xargs and env.
-func byShell(path string, argv []string) (string, []string) {
-	return "/bin/sh", append([]string{"/bin/sh", path}, argv[1:]...)
-}
-
-// execRefusal sorts the errors of fork and exec by whose fault they are; at is where
-// the command was found.
-func execRefusal(command, at string, err error) *refusal {
-	why := fmt.Sprintf("%s: %v", command, linux.Errno(err))
-	switch {
-	case errors.Is(err, syscall.ENOENT):
-		return &refusal{core.CodeNotFound, command + ": " + lacking(at)}
-	case errors.Is(err, syscall.EACCES) && mountedNoexec(at):
-		why += ": its file system is mounted with noexec"
-	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.ENOMEM), errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
-		return &refusal{core.CodeTaskLost, why}
+	if s.dir, err = os.MkdirTemp(parent, a.fence.String()+"-"); err != nil {
+		return err
 	}
-	return &refusal{core.CodeNotExec, why}
-}
-
-// mountedNoexec reports whether the file system of a file forbids executing it.
-func mountedNoexec(file string) bool {
-	var stat unix.Statfs_t
-	return unix.Statfs(file, &stat) == nil && stat.Flags&unix.ST_NOEXEC != 0
-}
-
-// lacking says what a file lacks that is there, and of which the kernel says that it
-// is not.
-func lacking(file string) string {
-	first, _, _ := strings.Cut(string(beginningOf(file)), "\n")
-	line, isScript := strings.CutPrefix(first, "#!")
-	interpreter := strings.Fields(line)
-	switch {
-	case !isScript || len(interpreter) == 0:
-		return "its loader is missing: perhaps it was built for another system"
-	case strings.HasSuffix(line, "\r"):
-		return fmt.Sprintf("its first line ends as on Windows, so the system looks for an interpreter called %q", strings.TrimLeft(line, " \t"))
+	path := filepath.Join(s.dir, s.name)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o500)
+	if err != nil {
+		return err
 	}
-	return fmt.Sprintf("its interpreter %s is missing", interpreter[0])
+	_, err = io.Copy(f, text)
+	if err := errors.Join(err, f.Close(), os.Chmod(s.dir, 0o500)); err != nil {
+		return err
+	}
+	if s.file, err = os.Open(path); err != nil {
+		return err
+	}
+	c.argv[s.index] = path
+	if u := a.exec.User; u != nil { // the directory is last, because its owner can replace the file
+		return errors.Join(s.file.Chown(int(u.Uid), int(u.Gid)), os.Chown(s.dir, int(u.Uid), int(u.Gid)))
+	}
+	return nil
+}
+
+// takeFile opens a regular file and deletes its name, with the rights of the attempt's user. The
+// submitter chooses the path, so it must be directly in the attempt's own directory.
+func (a *attempt) takeFile(path string) (f *os.File, err error) {
+	if filepath.Dir(path) != WorkDir(a.dataDir, a.fence) {
+		return nil, errors.New("it is not among the task's files")
+	}
+	if userErr := a.asUser(func() {
+		if f, err = os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0); err != nil {
+			return
+		}
+		if info, statErr := f.Stat(); statErr != nil || !info.Mode().IsRegular() {
+			err = errors.New("it is not a regular file")
+		} else {
+			err = os.Remove(path)
+		}
+		if err != nil {
+			_ = f.Close()
+		}
+	}); userErr != nil {
+		return nil, userErr
+	}
+	return f, err
+}
+
+// scriptParents returns the directories that hold those of scripts. The second is for users who
+// cannot reach the data directory. A shared one like /tmp would not do, because Node.js also
+// loads modules from the directories above a script.
+func scriptParents(dataDir string) [2]string {
+	name, _ := nodeName(dataDir) // without the directory, no task runs
+	return [2]string{filepath.Join(dataDir, "scripts"), "/run/hb-scripts-" + name}
+}
+
+// scriptParent creates and returns the first of scriptParents that the attempt's user can reach.
+func (a *attempt) scriptParent() (dir string, err error) {
+	for _, dir = range scriptParents(a.dataDir) {
+		if err = os.MkdirAll(dir, 0o711); err != nil || a.exec.User == nil {
+			return dir, err
+		}
+		if err := errors.Join(passable(a.dataDir), passable(dir), a.asUser(func() { err = enter(dir) })); err != nil {
+			return "", err
+		}
+		if err == nil {
+			break
+		}
+	}
+	return dir, err
+}
+
+// remove deletes the script. What it cannot delete, the next runner process tries again.
+func (s *script) remove() {
+	if s.file != nil {
+		_ = s.file.Close()
+	}
+	if s.dir != "" {
+		_ = removeAll(s.dir)
+	}
+}
+
+// removeScripts deletes the scripts that an earlier runner process has left.
+func removeScripts(dataDir string) {
+	for _, dir := range scriptParents(dataDir) {
+		_ = removeAll(dir)
+	}
 }

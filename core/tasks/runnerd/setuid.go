@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"hb/core/proc/program"
 )
 
 // A cleanThread runs functions on a thread that does not have no_new_privs. A thread cannot
@@ -65,11 +68,11 @@ func (a *attempt) setuidNote(stderr []byte) string {
 		}
 		remedy = "allow_setuid has no effect, because the node itself was started so: remove NoNewPrivileges=yes from its unit, then stop and start it"
 	}
-	program := privilegedProgram(texts(a.exec.Argv), texts(a.exec.Env), a.exec.Cwd, string(stderr))
-	if program == "" {
+	path := privilegedProgram(texts(a.exec.Argv), texts(a.exec.Env), a.exec.Cwd, string(stderr))
+	if path == "" {
 		return ""
 	}
-	return fmt.Sprintf("hb: %s takes its rights from its file, which no_new_privs forbids in this task\nhint: %s\n", program, remedy)
+	return fmt.Sprintf("hb: %s takes its rights from its file, which no_new_privs forbids in this task\nhint: %s\n", path, remedy)
 }
 
 // privilegedProgram returns the path of a setuid, setgid or capability-bearing program that is
@@ -89,12 +92,8 @@ func privilegedProgram(argv, env []string, cwd, stderr string) string {
 		}
 	}
 	for _, name := range names {
-		path, bad := find(name, cwd, env)
-		if bad == nil && !filepath.IsAbs(path) {
-			path = filepath.Join("/", cwd, path)
-		}
-		if bad == nil && isPrivileged(path) {
-			return path
+		if p, fault := program.Find(name, cmp.Or(cwd, "/"), env); fault == nil && isPrivileged(p.File) {
+			return filepath.Clean(p.File)
 		}
 	}
 	return ""

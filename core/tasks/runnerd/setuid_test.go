@@ -80,7 +80,7 @@ func TestOnlyAKillAtTheOwnLimitIsOutOfMemory(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir.Name(), "memory.events"), []byte(events), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if got := (&cgroup{dir: dir, narrow: true}).oomState() == oomLimit; got != want {
+		if got := (&cgroup{dir: dir, capped: true}).oomState() == oomLimit; got != want {
 			t.Errorf("%q: got %v", events, got)
 		}
 	}

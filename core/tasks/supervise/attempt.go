@@ -33,6 +33,7 @@ type attempt struct {
 	limitAt core.Instant  // Never before it is a process
 	until   core.Instant  // its lease; 0: none
 	cause   cause
+	earlier cause         // the cause before its lease expired
 	kill    core.Instant  // when SIGKILL is due
 	grace   time.Duration // until kill, once it is a process
 	stray   bool          // no daemon knows it
@@ -118,8 +119,8 @@ func (m *Machine) kill(now core.Instant, a *attempt, why cause) {
 	if a.result != nil {
 		return
 	}
-	if a.cause == byItself || why == byLease {
-		a.cause = why
+	if a.cause == byItself || why == byLease && a.cause != byLease {
+		a.earlier, a.cause = a.cause, why
 	}
 	a.grace = 0
 	if a.started == nil {
@@ -200,14 +201,16 @@ func (m *Machine) tellEnd(a *attempt) {
 
 // judge says in the result why the attempt was ended.
 func (a *attempt) judge() {
-	switch r := a.result; a.cause {
+	why := a.cause
+	if why == byLease && a.result.Signal == 0 { // its main process had exited by then
+		why = a.earlier
+	}
+	switch why {
 	case byLimit:
-		r.TimedOut = true
+		a.result.TimedOut = true
 	case byWish, byStop:
-		r.Cancelled = true
+		a.result.Cancelled = true
 	case byLease:
-		if r.Signal != 0 { // else it ended by itself, just then
-			a.result = &wire.Result{Lost: true, Error: "its member lost contact with the cluster, so the task's lease expired"}
-		}
+		a.result = &wire.Result{Lost: true, Error: "its member lost contact with the cluster, so the task's lease expired"}
 	}
 }

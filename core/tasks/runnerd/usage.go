@@ -1,0 +1,162 @@
+package runnerd
+
+import (
+	"bytes"
+	"os"
+	"runtime"
+	"strconv"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core/wire"
+)
+
+// Memory is sampled, because a cgroup's memory.peak includes cached files and earlier attempts.
+// The pause is a tenth of the attempt's age, within these bounds, and at least sampleCostFactor
+// times the processor time of the last sample.
+const (
+	minSamplePause   = 20 * time.Millisecond
+	maxSamplePause   = 500 * time.Millisecond
+	sampleCostFactor = 100
+)
+
+// A meter records what the processes of an attempt have used.
+type meter struct {
+	mu      sync.Mutex
+	reaped  time.Duration // processor time of those that this process has waited for
+	counted time.Duration // processor time by the cgroup; 0: unknown
+	largest int64         // peak of the largest one that was waited for, in bytes
+	peak    int64         // largest sample of all together
+	sampled bool          // while they ran
+}
+
+// add counts a process that was reaped, with the descendants that it has waited for.
+func (m *meter) add(r *unix.Rusage) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.reaped += time.Duration(r.Utime.Nano() + r.Stime.Nano())
+	m.largest = max(m.largest, int64(r.Maxrss)<<10)
+}
+
+// readCgroup takes the final figures of an attempt's cgroup, which may be nil.
+func (m *meter) readCgroup(g *cgroup) {
+	if g == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if total := time.Duration(sumFields(g.cpuStat, "usage_usec ")) * time.Microsecond; total > 0 {
+		m.counted, g.cpuBefore = total-g.cpuBefore, total
+	}
+	if left := sumFields(g.memoryStat, "shmem "); left > 0 {
+		m.peak, g.charged = max(m.peak, left), true
+	}
+}
+
+// report fills in a result.
+func (m *meter) report(result *wire.Result) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	result.CpuNanos, result.CpuComplete = int64(max(m.reaped, m.counted)), m.counted > 0
+	result.MaxRssBytes, result.MemoryComplete = m.peak, m.sampled
+	// The kernel counts this process's peak as that of a child, which begins with its memory.
+	var own unix.Rusage
+	if unix.Getrusage(unix.RUSAGE_SELF, &own) == nil && m.largest > int64(own.Maxrss)<<10 {
+		result.MaxRssBytes = max(m.peak, m.largest)
+	}
+}
+
+// sampleMemory samples the attempt's memory until stop is called. Stop does not wait, because
+// reading /proc blocks while a process hangs in a page fault.
+func (a *attempt) sampleMemory() (stop func()) {
+	done, began := make(chan struct{}), time.Now()
+	go func() {
+		var peak int64
+		for pause := minSamplePause; ; {
+			select {
+			case <-done:
+				return
+			case <-time.After(pause):
+			}
+			cost := cpuCost(func() { peak = max(peak, a.memoryInUse(peak)) })
+			a.usage.mu.Lock()
+			select {
+			case <-done: // the cgroup may be another attempt's by now
+			default:
+				a.usage.peak, a.usage.sampled = peak, peak > 0
+			}
+			a.usage.mu.Unlock()
+			pause = max(minSamplePause, min(time.Since(began)/10, maxSamplePause), sampleCostFactor*cost)
+		}
+	}()
+	return func() { close(done) }
+}
+
+// memoryInUse returns the bytes that a memory limit must allow the attempt now: without cached
+// files, and with shared pages counted once. A result up to floor may be too high.
+func (a *attempt) memoryInUse(floor int64) int64 {
+	if g := a.cgroup; g != nil && g.memoryStat != nil {
+		return sumFields(g.memoryStat, "anon ", "shmem ", "kernel_stack ", "pagetables ", "sock ", "slab_unreclaimable ")
+	}
+	pids := append(a.family.of(a), a.pid)
+	var resident, proportional int64
+	each := make([]int64, len(pids))
+	for i, pid := range pids {
+		each[i] = procBytes(pid, "status", "RssAnon:", "RssShmem:")
+		resident += each[i]
+	}
+	if resident <= floor || len(pids) == 1 {
+		return resident
+	}
+	for i, pid := range pids { // this walks their page tables
+		if n := procBytes(pid, "smaps_rollup", "Pss_Anon:", "Pss_Shmem:"); n > 0 {
+			proportional += n
+		} else if each[i] > 0 { // it has exited, or the kernel does not tell
+			proportional += procBytes(pid, "status", "RssAnon:", "RssShmem:")
+		}
+	}
+	return proportional
+}
+
+// procBytes is sumFields for a file of a process that counts in KiB.
+func procBytes(pid int, file string, names ...string) int64 {
+	var buf [4096]byte
+	text, _ := readShort("/proc/"+strconv.Itoa(pid)+"/"+file, buf[:]) // empty if it has exited
+	return sumLines(text, names) << 10
+}
+
+// sumFields adds up the named numbers in a kernel file. It returns 0 if f is nil or closed.
+func sumFields(f *os.File, names ...string) int64 {
+	if f == nil {
+		return 0
+	}
+	buf := buffers.Get().(*[maxRecord]byte)
+	defer buffers.Put(buf)
+	n, _ := f.ReadAt(buf[:], 0)
+	return sumLines(buf[:n], names)
+}
+
+func sumLines(text []byte, names []string) (sum int64) {
+	for line := range bytes.Lines(text) {
+		for _, name := range names {
+			if rest, ok := bytes.CutPrefix(line, []byte(name)); ok {
+				n, _ := strconv.ParseInt(string(bytes.Trim(rest, " \t\nkB")), 10, 64)
+				sum += n
+			}
+		}
+	}
+	return sum
+}
+
+// cpuCost returns the processor time that f takes.
+func cpuCost(f func()) time.Duration {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var before, after unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before) // every Linux has this clock
+	f()
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after)
+	return time.Duration(after.Nano() - before.Nano())
+}

@@ -1,0 +1,39 @@
+package runnerd
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMemoryIsThatOfAllProcesses(t *testing.T) {
+	both(t, "four buffers of 50 MiB", func(t *testing.T, w *workshop) {
+		const hold = `dd if=/dev/zero bs=50M count=1 iflag=fullblock | { head -c 1 >/dev/null; echo; exec sleep 1000; } &`
+		w.start(shell(`{ ` + strings.Repeat(hold, 4) + ` } | head -n 4; sleep 1.5; kill 0`))
+		if r := w.result(); r.MaxRssBytes < 200<<20 || r.MaxRssBytes > 220<<20 || !r.MemoryComplete {
+			t.Error(r)
+		}
+		w.start(shell("true"))
+		if r := w.result(); r.MaxRssBytes > 5<<20 {
+			t.Errorf("the next task has memory that is not its own: %v", r)
+		}
+	})
+}
+
+func TestProcessorTimeIncludesKilledChildren(t *testing.T) {
+	both(t, "30 ticks", func(t *testing.T, w *workshop) {
+		const burn = `until read -r stat </proc/self/stat; set -- $stat; [ $((${14} + ${15})) -ge 30 ]; do :; done`
+		f := w.start(shell(`(trap "" TERM; ` + burn + `; echo ready; exec sleep 1000); true`))
+		w.until(f, isReady)
+		w.terminate(f, 100*time.Millisecond)
+		if r := w.result(); time.Duration(r.CpuNanos) < 290*time.Millisecond {
+			t.Error(r)
+		}
+		w.start(shell(burn))
+		w.result()
+		w.start(shell("true"))
+		if r := w.result(); time.Duration(r.CpuNanos) > 200*time.Millisecond {
+			t.Errorf("the next task has time that is not its own: %v", r)
+		}
+	})
+}
