@@ -169,6 +169,7 @@ func run(app *cli.App, args []string) int {
 	if err != nil {
 		return inspect.CheckExitCode(line, app.Writer, err, console.Report(app.ErrWriter, err, false))
 	}
+	app.Metadata = map[string]any{call.DashedKey: line.Dashed}
 	quiet := isQuiet(line.Args)
 	warn := func() {
 		for _, warning := range line.Warnings {

@@ -41,6 +41,9 @@ const environmentWords = `# ENVIRONMENT
 **NO_COLOR**
 :   if set and not empty: do not use colours.
 
+**HB_LOCK_CODE**
+:   if 1, as in hb.service, a node locks its code in memory, so that it answers when memory runs out.
+
 **HB_TASK_ID**, **HB_ATTEMPT**, **HB_FENCE**, **HB_NODE**, **HB_NODE_ID**
 :   set by hb for each task. HB_FENCE is a fencing token: a number that is greater for each later attempt.
 `

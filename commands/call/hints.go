@@ -30,9 +30,15 @@ var LockVerbs = map[string]string{
 	"release": lockReleaseHint, "unlock": lockReleaseHint, "acquire": "hb lock NAME -- CMD... holds a lock while CMD runs",
 }
 
+// DashedKey is the key of cmdline.Line.Dashed in the metadata of the cli.App.
+const DashedKey = "dashed"
+
 // lineWithDashes returns the command line with the "--" that it lacks, and with --on if its first
 // word is a member, as with ssh.
 func (c *Call) lineWithDashes() string {
+	if line, _ := c.App.Metadata[DashedKey].(string); line != "" {
+		return line
+	}
 	own := cmdline.OwnArgs(c.Command, c.Name())
 	line, words := strings.TrimSpace(CommandLine(c.Context)+" "+render.CommandLine(c.Words[:own])), c.Words[own:]
 	placed := c.Name() != "hb run" && c.Name() != "hb submit" || c.IsSet("on") || c.IsSet("all")

@@ -13,6 +13,7 @@ import (
 
 	"hb/commands/console"
 	"hb/commands/render"
+	"hb/core/text/shellwords"
 )
 
 func (c *Call) chooseFormat() error {
@@ -83,11 +84,10 @@ func (c *Call) Confirm(what string) error {
 // Warn prints a warning and a hint on stderr.
 func (c *Call) Warn(message, hint string) { c.Console().Warn(message, hint) }
 
-// WarnOfQuotes warns if the command of a flag was split at spaces, although it has quotes.
-func (c *Call) WarnOfQuotes(flag string, words []string) {
-	opens := func(word string) bool { return strings.IndexAny(word, `'"`) == 0 }
-	if slices.ContainsFunc(words, opens) && strings.Join(words, " ") == strings.Join(strings.Fields(c.String(flag)), " ") {
-		c.Warn("--"+flag+" is split at spaces, and its quotes reach the program as they are", "put the command into a script, and name that")
+// WarnOfShellSyntax warns if the command of a flag was split into words that have shell syntax.
+func (c *Call) WarnOfShellSyntax(flag string, words []string) {
+	if word := shellwords.Syntax(words); word != "" && slices.Equal(words, strings.Fields(c.String(flag))) {
+		c.Warn("--"+flag+" is split at spaces without a shell, so "+word+" reaches the program as it is", "put the command into a script, and name that")
 	}
 }
 

@@ -25,6 +25,9 @@ type Line struct {
 	Help, Version, ShortHelp bool
 	// Warnings describe the parts of the line that have no effect.
 	Warnings []string
+	// Dashed is the line with "--" in front of what looks like a command, if hb has taken a flag
+	// from that command for its own.
+	Dashed string
 }
 
 // arranger parses a command line.
@@ -36,6 +39,7 @@ type arranger struct {
 	commandsClosed bool                // no further word can name a command
 	given          map[cli.Flag]string // the last value of each flag that takes one
 	left           []string            // of the line, from the word on that is looked at
+	withDashes     string              // the line with "--" in front of what looks like a command
 }
 
 // Arrange moves the flags of a command line in front of its arguments. It leaves everything
@@ -52,9 +56,10 @@ func Arrange(app *cli.App, args []string) (Line, error) {
 				return a.out, a.emptyWord()
 			}
 			a.words = append(append(a.words, "--"), rest...)
-			rest = nil
+			rest, a.out.Dashed = nil, ""
 		case len(word) > 1 && word[0] == '-':
 			var err error
+			a.out.Dashed = a.withDashes
 			if rest, err = a.flags(word, rest); err != nil {
 				return a.out, a.singleDash(word, err)
 			}
@@ -97,7 +102,9 @@ func (a *arranger) word(word string) error {
 			return a.unknownCommand(word, known)
 		}
 	}
-	a.words = append(a.words, word)
+	if a.words = append(a.words, word); a.withDashes == "" && a.inCommand() {
+		a.withDashes = a.dashed()
+	}
 	return nil
 }
 
@@ -155,7 +162,7 @@ func (a *arranger) flags(word string, rest []string) ([]string, error) {
 // flag handles one flag. It takes its value from the next word if necessary.
 func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]string, error) {
 	if (name == "h" || name == "help" || name == "version") && a.inCommand() {
-		a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("nothing was run, because %s is a flag of hb; put a command and its own flags after --: %s", shown, a.dashed()))
+		a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("nothing was run, because %s is a flag of hb; put a command and its own flags after --: %s", shown, a.withDashes))
 	}
 	switch name {
 	case "h", "help":

@@ -98,12 +98,10 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 	return fault.WithHint("%s lists the commands", strings.TrimSpace("hb help "+a.name()))
 }
 
-// dashed returns the line with the missing "--" inserted.
+// dashed returns the line with "--" in front of the argument that was read last.
 func (a *arranger) dashed() string {
-	words := append(slices.Clone(a.words), a.left...)
-	own := min(OwnArgs(a.out.Path[len(a.out.Path)-1], "hb "+a.name()), len(words))
-	line := append(append(append([]string{"hb"}, a.global...), strings.Fields(a.name())...), a.local...)
-	return render.CommandLine(append(line, words[:own]...)) + " -- " + render.CommandLine(words[own:])
+	own := slices.Concat([]string{"hb"}, a.global, strings.Fields(a.name()), a.local, a.words[:len(a.words)-1])
+	return render.CommandLine(own) + " -- " + render.CommandLine(a.left)
 }
 
 func (a *arranger) unknownFlag(shown string) *core.Fault {
@@ -125,7 +123,7 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 		return fault.WithHint("nobody waits for its tasks: with --send FILE they run in a directory of their own, and hb fetch SCHEDULE PATH copies from that of the last")
 	}
 	if a.inCommand() {
-		return fault.WithHint("put a command and its own flags after --: %s", a.dashed())
+		return fault.WithHint("put a command and its own flags after --: %s", a.withDashes)
 	}
 	name := strings.TrimLeft(shown, "-") // the dashes would make everything look near
 	if slices.Contains([]string{"format", "fmt", "write-out", "yaml", "csv", "tsv", "plain", "jsonl", "no-headers"}, name) {

@@ -109,7 +109,7 @@ func inspect(dir string, info fs.FileInfo) (open []string, fault string) {
 			return fs.SkipDir
 		}
 		left--
-		if entry.IsDir() && (path == filepath.Join(dir, "spool") || path == filepath.Join(dir, "work")) {
+		if entry.IsDir() && (path == filepath.Join(dir, "spool") || path == filepath.Join(dir, "work") || path == filepath.Join(dir, "scripts")) {
 			return fs.SkipDir
 		}
 		i, err := entry.Info()

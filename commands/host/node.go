@@ -103,6 +103,12 @@ func runNode(c *call.Call) error {
 	}
 	render.NoTables()
 	linux.CloseOnExec()
+	linux.ProtectFromOOM()
+	if os.Getenv("HB_LOCK_CODE") == "1" {
+		if err := linux.LockCode(); err != nil {
+			c.Warn("cannot lock hb's code in memory: "+err.Error(), "the node may stall when memory runs out; it needs CAP_IPC_LOCK")
+		}
+	}
 	// Whoever reads the log may go away (journald that is started again, a pipe): the
 	// write fails then, and the node goes on. Ignoring SIGPIPE would do so, too, but
 	// tasks would inherit that.

@@ -50,11 +50,17 @@ SIGABRT, SIGALRM, SIGPWR and SIGWINCH. So does hb-watchdog, the parent of CMD.
 If you wait for more than a second, hb says so and names the member that holds
 the lock; without a terminal, after ten seconds. When CMD ends by itself, hb
 ends the processes that it left in its process group, and says so; a daemon that
-it started runs on.
+it started runs on, and a logger behind a pipe gets ten seconds to finish.
 
-A service: with --address, --check, --ready or --prefer, hb asks for the lock
-again whenever it has lost it, and ends only with CMD or by a signal. hb events
-tells each change of the holder, and why.
+A service: with --service, --address, --check, --ready or --prefer, hb asks for
+the lock again whenever it has lost it, and ends only with CMD or by a signal.
+hb events tells each change of the holder, and why.
+
+Use --service in a systemd unit. SIGHUP, SIGUSR1, SIGUSR2 and SIGWINCH then go
+to the main process of CMD alone, and not to its workers. A waiter passes them
+to its standby, if it has one, and keeps waiting. A wrapper script must use exec
+or forward them. Under Type=notify, hb reports READY once it holds the lock or
+is known to wait, and systemctl status says which; CMD gets no NOTIFY_SOCKET.
 
 With --address, the machine that holds the lock also has ADDRESS, and announces
 it to its neighbours by ARP or neighbour advertisements. Several addresses move
@@ -80,7 +86,8 @@ CMD, it runs only while CMD runs, and may fail for up to a minute until CMD has
 started. Without CMD, hb asks for the lock only while COMMAND succeeds; with -n
 it exits 125 at the second failure. COMMAND is split at spaces; if one of its
 words is a shell operator (| || & && ; < > >> 2> 2>> 2>&1 >&2, or ! in front),
-sh -c runs it.
+sh -c runs it. Other shell syntax stays as it is, with a warning. A check that
+searches the output of ps also finds CMD in the command line of hb itself.
 
 The COMMAND of --standby, split at spaces, runs until this machine has the lock,
 like a replica that follows its primary. Then hb ends COMMAND, with SIGTERM and

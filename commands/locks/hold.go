@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/netip"
 	"os"
 	"slices"
@@ -20,7 +19,9 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/linux"
 	"hb/core/locks/hold"
+	"hb/core/text/shellwords"
 	"hb/netutil/address"
 )
 
@@ -33,6 +34,13 @@ func holdConfig(c *call.Call, want api.NewLock) (cfg holdd.Config, err error) {
 	}
 	cfg.Options = hold.Options{
 		Lease: time.Duration(want.Lease * float64(time.Second)), Wait: want.Wait, Timeout: c.Duration("timeout"), Patience: lockPatience(c, want.Name),
+		Leader: want.Name == "",
+	}
+	if c.Bool("service") {
+		cfg.Unit = &holdd.Unit{}
+		if cfg.Unit.Manager, err = linux.TakeNotifier(); err != nil {
+			return cfg, core.Faultf(core.CodeTaskLost, "%v", err)
+		}
 	}
 	if len(c.Rest) > 0 {
 		cfg.Options.Command = c.Rest[0]
@@ -68,14 +76,14 @@ func addService(c *call.Call, cfg *holdd.Config) (err error) {
 	if c.IsSet("ready") && o.Checks.Ready == "" {
 		return call.Usagef("--ready needs a command")
 	}
-	for i, argv := range [hold.Roles][]string{hold.Standby: strings.Fields(o.Standby), hold.Check: checkWords(o.Checks.Health), hold.Ready: checkWords(o.Checks.Ready)} {
+	for i, argv := range [hold.Roles][]string{hold.Standby: strings.Fields(o.Standby), hold.Check: shellwords.CheckArgv(o.Checks.Health), hold.Ready: shellwords.CheckArgv(o.Checks.Ready)} {
 		if len(argv) == 0 {
 			continue
 		}
 		if cfg.Programs[i], err = findProgram(argv); err != nil {
 			return err
 		}
-		c.WarnOfQuotes([hold.Roles]string{hold.Standby: "standby", hold.Check: "check", hold.Ready: "ready"}[i], argv)
+		c.WarnOfShellSyntax([hold.Roles]string{hold.Standby: "standby", hold.Check: "check", hold.Ready: "ready"}[i], argv)
 		if argv[0] == "pgrep" && slices.Contains(argv, "-f") {
 			holdNote(c, hold.Note{Warn: true, Text: "pgrep -f also finds its pattern in the command line of hb lock, and then always passes; use pgrep -x"})
 		}
@@ -83,7 +91,7 @@ func addService(c *call.Call, cfg *holdd.Config) (err error) {
 	if err := addAddresses(c, cfg); err != nil {
 		return err
 	}
-	o.Service = o.Address != "" || o.Prefer != "" || o.Checks.Health != "" || o.Checks.Ready != ""
+	o.Service = cfg.Unit != nil || o.Address != "" || o.Prefer != "" || o.Checks.Health != "" || o.Checks.Ready != ""
 	cfg.Request.Service, cfg.Request.NeedsReady = o.Service || o.Standby != "", o.Checks.Ready != ""
 	cfg.Request.Patient = o.Service && o.Wait
 	return nil
@@ -133,13 +141,13 @@ func holdLock(c *call.Call, cfg holdd.Config, conflict call.Exit) (err error) {
 	case r.Cause == hold.Stopped:
 		err = console.SignalError(r.Signal)
 	case r.StartError != nil:
-		return startFault(c.Rest[0], r.StartError)
+		return r.StartError
 	case r.Status.Signaled():
 		err = console.SignalError(r.Status.Signal())
 	case r.Status.ExitStatus() != 0:
 		err = call.Exit(r.Status.ExitStatus())
 	}
-	isUnit := cfg.Request.Service || cfg.Options.Service || os.Getenv("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid())
+	isUnit := cfg.Unit != nil || cfg.Request.Service || cfg.Options.Service || os.Getenv("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid())
 	if isUnit && r.Signal == syscall.SIGTERM && errors.Is(err, console.SignalError(syscall.SIGTERM)) {
 		console.Raise(syscall.SIGTERM) // a shell sees 143 either way, but to systemd only this is a clean stop
 	}
@@ -169,16 +177,6 @@ func clientInTime(c *call.Call, o hold.Options) (*client.Client, error) {
 	case <-time.After(limit):
 		return nil, core.Faultf(core.CodeTaskLost, "no connection to the node within %v", core.FormatDuration(limit))
 	}
-}
-
-func startFault(name string, err error) error {
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return core.Faultf(core.CodeNotFound, "%s: %v", name, err)
-	case errors.As(err, new(syscall.Errno)) && !errors.Is(err, syscall.ETIME):
-		return core.Faultf(core.CodeNotExec, "%s: %v", name, err)
-	}
-	return core.Faultf(core.CodeTaskLost, "%s was not run: %v", name, err)
 }
 
 // warnOfUnknownMember warns, if the node answers at once, that --prefer names no member. That

@@ -17,12 +17,12 @@ func LockCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "lock",
 		Usage:       "run a command while holding a cluster-wide lock",
-		UsageText:   "hb lock NAME [-n] [-w DURATION] [-E CODE] -- CMD...\nhb lock NAME [--address ADDRESS/BITS@INTERFACE]... [--check COMMAND] [--standby COMMAND] [--ready COMMAND] [--prefer NODE] [-- CMD...]\nhb lock NAME --move NODE [--force]\nhb lock NAME --forget\nhb lock --list",
+		UsageText:   "hb lock NAME [-n] [-w DURATION] [-E CODE] -- CMD...\nhb lock NAME [--service] [--address ADDRESS/BITS@INTERFACE]... [--check COMMAND] [--standby COMMAND] [--ready COMMAND] [--prefer NODE] [-- CMD...]\nhb lock NAME --move NODE [--force]\nhb lock NAME --forget\nhb lock --list",
 		ArgsUsage:   "NAME",
 		Description: lockHelp,
 		Flags: call.GroupFlags([][2]string{
 			{"The lock", "nonblock wait conflict-exit-code lease"},
-			{"A service", "address check standby standby-timeout ready check-interval check-timeout prefer"},
+			{"A service", "service address check standby standby-timeout ready check-interval check-timeout prefer"},
 			{"Administration", "list move force forget"},
 		}, []cli.Flag{
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait for the lock"},
@@ -32,6 +32,7 @@ func LockCommand() *cli.Command {
 			&cli.StringFlag{Name: "standby", Usage: "run `COMMAND`, split at spaces, until this machine has the lock"},
 			&cli.DurationFlag{Name: "standby-timeout", Usage: "kill the standby if it still runs `DURATION` after SIGTERM (default: 30s)"},
 			&cli.BoolFlag{Name: "list", Usage: "list the locks that are held, and who waits for them"},
+			serviceFlag(),
 			&cli.StringSliceFlag{Name: "address", Usage: "while this machine holds the lock, give it `ADDRESS/BITS@INTERFACE`; can be repeated"},
 			&cli.StringFlag{Name: "check", Usage: "release the lock when `COMMAND` fails twice in a row"},
 			&cli.StringFlag{Name: "ready", Usage: "take the lock over only if `COMMAND` succeeded here while the last holder had it"},
@@ -44,6 +45,10 @@ func LockCommand() *cli.Command {
 		}),
 		Action: call.Action(1, runLock),
 	}
+}
+
+func serviceFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "service", Usage: "for a systemd unit: pass reload signals to the main process alone, and report READY"}
 }
 
 func runLock(c *call.Call) error {
@@ -130,7 +135,7 @@ func leaderRunCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "run",
 		Usage:     "run CMD only while this node leads",
-		UsageText: "hb leader run [-E CODE] [--wait] -- CMD...",
+		UsageText: "hb leader run [-E CODE] [--wait] [--service] -- CMD...",
 		ArgsUsage: "-- CMD...",
 		Description: `Runs CMD if this node leads, and exits with CMD's exit code. Otherwise it prints
 nothing and exits 1, or CODE. In the crontab of every machine, this line runs a
@@ -141,8 +146,8 @@ job on one of them:
 If the node stops leading while CMD runs, hb ends CMD and all it started,
 with SIGTERM and, if they do not end in time, SIGKILL, and exits 125. On the new
 leader, hb leader run waits until CMD has ended here, for at most twelve
-seconds, before it starts CMD there. The lease and HB_FENCE work as in hb help
-lock.
+seconds, before it starts CMD there. The lease, HB_FENCE and --service work as
+in hb help lock.
 
 With --wait it waits until this node leads, and then runs CMD. If the node stops
 leading, it ends CMD and waits again; if CMD ends by itself, it ends, too. It
@@ -152,7 +157,9 @@ therefore this unit on every machine:
     [Unit]
     After=hb.service
     [Service]
-    ExecStart=/usr/bin/hb leader run --wait -- /usr/local/bin/service
+    Type=notify
+    ExecStart=/usr/bin/hb leader run --wait --service -- /usr/local/bin/service
+    ExecReload=kill -HUP $MAINPID
     KillMode=mixed
     Restart=always
     RestartSec=3s
@@ -164,6 +171,7 @@ Examples:
     hb leader run -- echo "this node leads"`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "wait", Usage: "wait until this node leads, each time"},
+			serviceFlag(),
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: 1, Usage: "exit with `CODE` if this node does not lead (default: 1)"},
 		},
 		Action: call.Action(0, runLeaderRun),

@@ -67,13 +67,15 @@ func runSubmit(c *call.Call, wait bool) (err error) {
 	if err := resolveIDs(c, job.Spec.After, job.Spec.AfterEnded); err != nil {
 		return err
 	}
-	if o.Drain {
-		o.Follow.Turns = &api.Turns{Spec: job.Spec, Reboot: o.Reboot, Check: strings.Fields(o.Check)}
-		c.WarnOfQuotes("check", o.Follow.Turns.Check)
-	}
 	cl, err := c.Client()
 	if err != nil {
 		return err
+	}
+	if o.Drain {
+		o.Follow.Turns = &api.Turns{Spec: job.Spec, Reboot: o.Reboot}
+		if err := setCheck(c, cl, o.Follow.Turns, o.Check); err != nil {
+			return err
+		}
 	}
 	defer func() { hintAtUndefined(c, cl, o, err) }()
 	warnOfUnrunnableHook(c, cl, o.OnFailure)

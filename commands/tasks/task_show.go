@@ -110,10 +110,7 @@ func printTask(c *call.Call, t *api.Task) error {
 	}
 	if t.Result != nil {
 		add("error", render.Text(t.Result.Error))
-		if len(t.Elements) == 0 { // each element has its own
-			add("cpu", fmt.Sprintf("%.3fs", t.Result.CPU))
-			add("memory", formatMemory(t.Result))
-		}
+		addUsage(t, add)
 		if n := t.Result.EndedChildren; n > 0 {
 			add("left running", render.Processes(int(n))+", which ended with it")
 		}
@@ -126,14 +123,6 @@ func printTask(c *call.Call, t *api.Task) error {
 		errs = append(errs, printTail(c, t.ID, "stdout", t.Result.StdoutTail), printTail(c, t.ID, "stderr", t.Result.StderrTail))
 	}
 	return errors.Join(errs...)
-}
-
-// formatMemory formats a task's peak resident memory.
-func formatMemory(r *api.Result) string {
-	if r.MaxRSS == nil {
-		return "-"
-	}
-	return fmt.Sprintf("%.1f MiB", float64(*r.MaxRSS)/(1<<20))
 }
 
 func printAttempts(c *call.Call, t *api.Task) error {

@@ -101,6 +101,8 @@ type EndedElement struct {
 	Truncated bool `json:"truncated"`
 	// EndedChildren is how many processes the element had left running; hb ended them.
 	EndedChildren uint32 `json:"ended_children,omitempty"`
+	// Unlimited are the limits that the member could not enforce, by their keys in hb.toml.
+	Unlimited []string `json:"unlimited,omitempty"`
 }
 
 // Thing is something that tasks can reserve on a member: bytes of mem, cpus, or pieces of

@@ -403,13 +403,17 @@ type Result struct {
 	StderrTail string  `json:"stderr_tail"`
 	Truncated  bool    `json:"truncated"`
 	CPU        float64 `json:"cpu_seconds"`
-	MaxRSS     *int64  `json:"max_rss_bytes"` // null: less than the process that started it uses
+	MaxRSS     *int64  `json:"max_rss_bytes"` // of a list, the largest of its elements; null: too short to measure
 	Error      *string `json:"error"`
 	OutputLost *string `json:"output_lost"` // why the end of its output is missing
 	// Unlimited are the limits that the member could not enforce, by their keys in hb.toml.
 	Unlimited []string `json:"unlimited"`
 	// EndedChildren is how many processes the task had left running; hb ended them.
 	EndedChildren uint32 `json:"ended_children"`
+	// CPUComplete reports that CPU includes detached processes.
+	CPUComplete bool `json:"cpu_complete,omitempty"`
+	// MemoryComplete reports that MaxRSS is of all processes together, and not of the largest.
+	MemoryComplete bool `json:"memory_complete,omitempty"`
 }
 
 // Tasks is the shape hb.tasks/1: tasks from the part of the log that this node has

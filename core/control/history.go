@@ -45,14 +45,17 @@ func (s server) deleteTask(r *http.Request) (any, error) {
 	return taskOf(forCaller(ctx, t), s.namesIn(ctx, t), nil), nil
 }
 
-// elements returns the elements of a task. It reads a page of records at a time: all would take a
-// hundred times the memory of the answer.
-func (s server) elements(ctx context.Context, t *wire.Task) ([]Element, error) {
+// elements returns the elements of a task, and adds their usage to total. It reads a page of
+// records at a time: all would take a hundred times the memory of the answer.
+func (s server) elements(ctx context.Context, t *wire.Task, total *Result) ([]Element, error) {
 	all := make([]Element, 0, t.Elements)
 	for size := pageSize(ctx); ; {
 		v, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: core.TaskID(t.Id), After: len(all), Limit: size})
 		if err != nil {
 			return nil, err
+		}
+		for _, element := range v.Tasks {
+			addUsage(total, element.Result)
 		}
 		all = append(all, elementsOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...))...)
 		if len(v.Tasks) < size || len(all) >= int(t.Elements) {

@@ -253,7 +253,7 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 	out := taskOf(forCaller(r.Context(), s.withTails(r.Context(), t)), s.namesIn(r.Context(), t), s.running(r.Context(), t))
 	_ = addWaiting(r.Context(), s, t, out) // without a leader nobody knows why
 	if t.Elements > 0 && !t.Held {
-		if out.Elements, err = s.elements(r.Context(), t); err != nil {
+		if out.Elements, err = s.elements(r.Context(), t, out.Result); err != nil {
 			return nil, err
 		}
 	}

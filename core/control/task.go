@@ -125,7 +125,7 @@ func resultOf(r *wire.Result) *Result {
 		OutputLost: text(r.OutputLost),
 		Unlimited:  append([]string{}, r.Unlimited...),
 
-		EndedChildren: r.EndedChildren,
+		EndedChildren: r.EndedChildren, CPUComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete,
 	}
 }
 

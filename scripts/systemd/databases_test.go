@@ -91,6 +91,15 @@ func TestDatabasePairsKeepTheirCommits(t *testing.T) {
 		t.Skip("SKIPPED: the database pairs take long, so they are NOT tested in this run; scripts/soak databases does")
 	}
 	p := newPairs(t)
+	for _, m := range p.machines[:2] { // a reload reaches primary and standby, and restarts neither
+		const server = "head -1 /var/lib/postgresql/15/main/postmaster.pid"
+		before := m.sh(server)
+		for _, size := range []string{"5MB", "6MB", "7MB"} {
+			m.sh("echo work_mem = " + size + " >>/etc/postgresql/15/main/postgresql.conf; systemctl reload db")
+			m.until("runuser -u postgres -- psql -XAtc 'SHOW work_mem' | grep -x " + size)
+		}
+		m.want(server, before)
+	}
 	for i := range *pairReboots {
 		p.rebootAll()
 		p.check(fmt.Sprintf("rolling reboot %d", i+1), time.Time{})

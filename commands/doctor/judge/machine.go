@@ -248,7 +248,15 @@ func (f *Facts) cgroups() []Finding {
 	}
 	return []Finding{warn("no-cgroups", "tasks get no cgroups here: %s", *f.Node.Status.Unconfined).
 		because("%s", runnerd.Unconfined).
-		mend("run the node as hb.service, which may make cgroups (Delegate=yes)", "if systemd still uses cgroup version 1, boot with systemd.unified_cgroup_hierarchy=1")}
+		mend(f.asService()+", which may make cgroups (Delegate=yes)", "if systemd still uses cgroup version 1, boot with systemd.unified_cgroup_hierarchy=1")}
+}
+
+// asService says how the caller can run a node under systemd.
+func (f *Facts) asService() string {
+	if f.Root {
+		return "run the node as hb.service"
+	}
+	return "run the node with systemd-run --user hb node, or as hb.service"
 }
 
 // controllers judges whether the limits of tasks bind.
@@ -259,7 +267,7 @@ func (f *Facts) controllers() []Finding {
 	finding := warn("no-limits", "%s", runnerd.NoLimits(f.Node.Status.Unlimited)).
 		because("the kernel limits tasks by the controllers of cgroup v2, which systemd gives to its units")
 	if f.Process == nil || !f.Process.Service {
-		finding = finding.mend("run the node as hb.service")
+		finding = finding.mend(f.asService())
 	}
 	return []Finding{finding.mend("if systemd uses cgroup version 1, or both: boot with systemd.unified_cgroup_hierarchy=1", "in a container: give it the controllers, on its host")}
 }

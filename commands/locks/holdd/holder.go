@@ -15,12 +15,13 @@ import (
 	"hb/core/locks/hold"
 	"hb/core/locks/lease"
 	"hb/core/proc"
+	"hb/core/proc/program"
 	"hb/netutil/address"
 )
 
 // A Program is what runs in one role.
 type Program struct {
-	Path string
+	program.Program
 	Args []string
 }
 
@@ -33,6 +34,7 @@ type Config struct {
 	Programs  [hold.Roles]Program
 	Env       []string // added to the environment of the programs
 	Addresses []*address.Shared
+	Unit      *Unit // nil without --service
 
 	// Notify is signal.Notify for the signals that the user has not ignored.
 	Notify func(chan<- os.Signal, ...syscall.Signal)
@@ -84,6 +86,7 @@ func Run(ctx context.Context, c Config) Result {
 	c.Notify(signals, proc.Relayed()...)
 	defer signal.Stop(signals)
 	for h.step(hold.Tick{}); !h.done; {
+		h.notifyManager()
 		select {
 		case f := <-h.inbox:
 			f()

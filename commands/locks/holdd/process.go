@@ -29,7 +29,7 @@ type processes struct {
 
 func (h *holder) start(f hold.Start) {
 	p := h.Programs[f.Role]
-	c := proc.Command{Path: p.Path, Args: p.Args, Env: environ(h.Env), Stdio: [3]int{0, 1, 2}, OwnGroup: !console.HasTerminal()}
+	c := proc.Command{Service: h.Unit != nil, Env: environ(h.Env), Stdio: [3]int{0, 1, 2}, OwnGroup: !console.HasTerminal()}
 	switch f.Role {
 	case hold.Check, hold.Ready:
 		if err := h.startCheck(f.Role, c); err != nil {
@@ -40,13 +40,13 @@ func (h *holder) start(f hold.Start) {
 		c.Env, c.Deadline, c.KeepOpen = environ(append(h.Env, "HB_FENCE="+f.Fence.String())), h.processes.deadline, h.conn
 		h.Notify(h.processes.jobControl, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGCONT)
 	}
-	w, err := proc.Start(c)
+	w, err := p.start(c)
 	if f.Role == hold.Command {
 		h.result.StartError = err
 	}
 	if err != nil {
 		if f.Role == hold.Standby {
-			h.warn(fmt.Errorf("%s: %w", p.Args[0], err))
+			h.warn(err)
 		}
 		h.answer(hold.Exited{Role: f.Role, Failure: err.Error()})
 		return
@@ -56,6 +56,19 @@ func (h *holder) start(f hold.Start) {
 		r := w.Wait(func(news proc.Report) { h.post(func() { h.reported(f.Role, news) }) })
 		h.post(func() { h.exited(f.Role, r) })
 	}()
+}
+
+// start runs the program under a watchdog. Its error is a *core.Fault.
+func (p Program) start(c proc.Command) (w *proc.Watchdog, err error) {
+	err = p.Exec(p.Args, func(path string, argv []string) (err error) {
+		c.Path, c.Args = path, argv
+		w, err = proc.Start(c)
+		return err
+	})
+	if err != nil {
+		return nil, p.Fault(err)
+	}
+	return w, nil
 }
 
 // environ returns this process's environment with variables set.
@@ -84,7 +97,7 @@ func (h *holder) startCheck(role hold.Role, c proc.Command) error {
 		return errors.Join(err, null.Close())
 	}
 	c.OwnGroup, c.Stdio = true, [3]int{int(null.Fd()), int(pipe.Fd()), int(pipe.Fd())}
-	w, err := proc.Start(c)
+	w, err := h.Programs[role].start(c)
 	h.warn(errors.Join(null.Close(), pipe.Close()))
 	if err != nil {
 		return errors.Join(err, r.Close())
@@ -185,6 +198,9 @@ func (h *holder) signaled(sig syscall.Signal) {
 	byKey := sig == syscall.SIGINT || sig == syscall.SIGQUIT
 	w := h.processes.running[hold.Command]
 	switch {
+	case h.Unit != nil && proc.IsReload(sig):
+		h.reload(sig)
+		return
 	case sig == syscall.SIGWINCH && (w == nil || console.InForeground()):
 		return
 	case w == nil:

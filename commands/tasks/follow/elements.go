@@ -27,7 +27,7 @@ type elementPrinter struct {
 	rolling bool // the elements are the steps of a rolling run
 	logs    bool // JSON has each piece instead of a document, and failures are not reported
 	all     map[uint32]*element
-	orphans int
+	remarks remarks
 }
 
 // element is the state of one element's output.
@@ -193,7 +193,7 @@ func (p *elementPrinter) flush() error {
 // ended reports an element that has not succeeded.
 func (p *elementPrinter) ended(e *element, event client.TaskEvent) {
 	e.kept.truncated = e.kept.truncated || event.Incomplete
-	p.orphans += orphans(event.Task)
+	p.remarks.addTask(event.Task)
 	switch failure := p.failure(event.Task); {
 	case failure == "" || p.logs || p.c.IsJSON():
 	case p.fold:
@@ -245,7 +245,7 @@ func (p *elementPrinter) summarize(task *api.Task) error {
 		}
 	}
 	noteMissing(p.c, task, p.fold)
-	noteOrphans(p.c, p.orphans)
+	p.remarks.print(p.c)
 	return nil
 }
 

@@ -127,8 +127,8 @@ func lostOutputHint(t *api.Task) string {
 	return "have the task write long output to a file, or directly to where it belongs"
 }
 
-// idleError returns the error of a wait during which no task ran.
-func idleError(ctx context.Context, err error) error {
+// IdleError returns the error of a wait during which no task ran.
+func IdleError(ctx context.Context, err error) error {
 	var d detached
 	switch {
 	case errors.As(context.Cause(ctx), &d):

@@ -24,7 +24,7 @@ type linePrinter struct {
 	kept     keptOutput // of the current line, for JSON
 
 	done, failed, started int
-	orphans               int  // processes that the lines had left running
+	remarks               remarks
 	repeated              bool // some line had more than one attempt
 	cannotRun             bool // the command of some line could not be executed
 
@@ -48,7 +48,7 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	if err != nil {
 		return waitError(ctx, task.ID, err)
 	}
-	noteOrphans(c, p.orphans)
+	p.remarks.print(c)
 	if p.failed > 0 || p.repeated {
 		r.noteProblems(ctx, task.ID)
 	}
@@ -125,7 +125,7 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 	if e.Attempt > 0 {
 		p.started++
 	}
-	p.orphans += int(e.EndedChildren)
+	p.remarks.add(e.EndedChildren, e.Unlimited)
 	p.repeated = p.repeated || e.Attempt > 1
 	p.cannotRun = p.cannotRun || e.Error != nil
 	if p.running.IsZero() && e.Started != nil && e.Ended != nil {

@@ -39,13 +39,6 @@ func noteDrained(ctx context.Context, c *console.Console, cl *client.Client, tas
 func (r *run) runRolling(ctx context.Context) error {
 	turns := *r.Turns
 	turns.Spec = r.job.Spec
-	if len(turns.Check) > 0 {
-		list, err := r.client.Defined(ctx)
-		if err != nil {
-			return idleError(ctx, err)
-		}
-		turns.Named = list.Has(turns.Check[0])
-	}
 	task, err := r.client.Roll(ctx, turns)
 	if err != nil {
 		return rollingError(ctx, r.console, err)
@@ -67,7 +60,7 @@ func (p stepPrinter) event(ctx context.Context, e client.TaskEvent) error {
 		return err
 	}
 	err := cmp.Or(p.flush(), p.summarize(e.Task))
-	p.all, p.orphans = nil, 0
+	p.all, p.remarks = nil, remarks{}
 	return err
 }
 
@@ -89,7 +82,7 @@ func (r *run) followSteps(ctx context.Context, task *client.TaskHandle) error {
 func rollingError(ctx context.Context, c *console.Console, err error) error {
 	turn, ok := errors.AsType[*client.TurnError](err)
 	if !ok {
-		return idleError(ctx, err)
+		return IdleError(ctx, err)
 	}
 	if turn.Drained {
 		c.Notef(stoppedHere, render.Safe(turn.Member))
@@ -102,5 +95,5 @@ func rollingError(ctx context.Context, c *console.Console, err error) error {
 	case turn.Task != "":
 		return submitError(ctx, turn.Task, turn.Err)
 	}
-	return idleError(ctx, turn.Err)
+	return IdleError(ctx, turn.Err)
 }

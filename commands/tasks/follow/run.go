@@ -233,7 +233,9 @@ func (r *run) followSingle(ctx context.Context, task *client.TaskHandle) error {
 		}
 	}
 	if r.job != nil {
-		noteOrphans(r.console, orphans(end.Task))
+		var notes remarks
+		notes.addTask(end.Task)
+		notes.print(r.console)
 	}
 	noteKilled(r.console, end.Task)
 	if end.Task.Status != api.Succeeded || len(end.Task.Attempts) > 1 {
@@ -246,18 +248,4 @@ func (r *run) followSingle(ctx context.Context, task *client.TaskHandle) error {
 func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string) error {
 	r := &run{console: c, client: cl, noOutput: true}
 	return r.followSingle(ctx, cl.Attach(&api.Task{ID: id}))
-}
-
-// orphans returns how many processes a task had left running, which hb has ended.
-func orphans(task *api.Task) int {
-	if task.Result == nil {
-		return 0
-	}
-	return int(task.Result.EndedChildren)
-}
-
-func noteOrphans(c *console.Console, n int) {
-	if n > 0 && !c.IsJSON() {
-		c.Notef("hb: the command has ended; hb also ended %s that it had left running\nhint: for a task that hb.toml defines, keep_children = true leaves them running", render.Processes(n))
-	}
 }
