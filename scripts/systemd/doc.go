@@ -9,8 +9,8 @@
 //
 // There is no tmpfiles.d: the unit's own directories are all that is needed.
 //
-// qemu tries the packages on a machine of its own with cgroup v2 and all controllers, on
-// request; qemu-inside is what it does there.
+// qemu runs a test on Debian's kernel, with all controllers of cgroup v2; qemu-inside is one that
+// tries the packages. programs compares real programs under hb and without it.
 //
 // The tests ask systemd-analyze what it thinks of the units, and boot a systemd of
 // their own, in namespaces, over a copy of this machine's files.
