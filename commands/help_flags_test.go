@@ -9,7 +9,6 @@ import (
 
 	"hb/commands/cmdline"
 	"hb/commands/tasks"
-	"hb/commands/tasks/taskopt"
 )
 
 func TestTheFlagsOfTasksAreInGroupsTheRareOnesLast(t *testing.T) {
@@ -19,15 +18,6 @@ func TestTheFlagsOfTasksAreInGroupsTheRareOnesLast(t *testing.T) {
 		sorted := slices.Compact(slices.Sorted(slices.Values(titles)))
 		if len(sorted) != len(titles) || titles[len(titles)-1] != "Seldom needed" {
 			t.Errorf("%s has the groups %q", c.Name, titles)
-		}
-	}
-	listed := map[string]bool{}
-	for _, group := range taskopt.TaskFlagGroups() {
-		for name := range strings.FieldsSeq(group[1]) {
-			if listed[name] {
-				t.Errorf("--%s is in two groups", name)
-			}
-			listed[name] = true
 		}
 	}
 }

@@ -147,7 +147,7 @@ task also continues while ^Z stops hb, and when nobody reads hb's output any
 more (141), as in hb run -- yes | head -1. hb tasks lists such tasks, and hb
 tasks cancel ends them. hb ignores SIGHUP and SIGINT if its caller does, as with
 nohup.`,
-		Flags:  taskopt.WaitingFlags(),
+		Flags:  taskopt.Flags(taskopt.Run),
 		Action: call.Action(1, func(c *call.Call) error { return runSubmit(c, true) }),
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -86,13 +85,6 @@ func scheduleAddCommand() *cli.Command {
 		&cli.DurationFlag{Name: "overdue-after", Usage: "report the schedule as overdue when it has not succeeded for `DURATION`, whatever the reason"},
 		&cli.BoolFlag{Name: "replace", Usage: "replace a schedule of this name that has another definition"},
 	})
-	// What one who waits for a task asks for, and a key, make no sense here.
-	without := []string{"key", "block", "dry-run", "explain", "fold", "keep-order", "drain", "reboot", "check"}
-	for _, f := range taskopt.Grouped(slices.Concat(taskopt.TaskFlags(), taskopt.EachFlags(), taskopt.NeedFlags())) {
-		if !slices.Contains(without, f.Names()[0]) {
-			flags = append(flags, f)
-		}
-	}
 	return &cli.Command{
 		Name:      "add",
 		Usage:     "add a schedule",
@@ -164,7 +156,7 @@ For events of tasks and schedules HB_EVENT_NAME is the name of the job.
 
 If the schedule exists already, the same definition changes nothing and exits 0;
 hb refuses another one (exit code 65) unless you give --replace.`,
-		Flags:  flags,
+		Flags:  append(flags, taskopt.Flags(taskopt.Schedule)...),
 		Action: call.Action(-1, runScheduleAdd),
 	}
 }

@@ -101,7 +101,7 @@ func TestEachFlagOfAScheduleIsInItsFile(t *testing.T) {
 		}
 		text := schedule.Format([]control.Schedule{asShown(made.NewSchedule)})
 		if !strings.Contains(text, "\n"+key+" = ") {
-			t.Errorf("--%s is not in the file that is printed (settings in schedule/export.go):\n%s", key, text)
+			t.Errorf("--%s is not in the file that is printed (its place in taskopt/table.go):\n%s", key, text)
 		}
 		if again, err := fileOf(t, "-", text).Define("x"); key != "send" && key != "each" && (err != nil || !reflect.DeepEqual(asShown(again.NewSchedule), asShown(made.NewSchedule))) {
 			t.Errorf("--%s: of the file that is printed comes another schedule (%v):\n%s", key, err, text)

@@ -42,8 +42,7 @@ may run it. With --wait the exit codes are those of hb run.
 Examples:
 
     hb submit --key report-$(date +%F) --retries 3 -- df -h /`,
-		Flags: taskopt.Grouped(append(taskopt.WaitingFlags(),
-			&cli.BoolFlag{Name: "wait", Usage: "wait for the task, print its output, and exit with its exit code, like hb run"})),
+		Flags:  taskopt.Flags(taskopt.Submit),
 		Action: call.Action(1, func(c *call.Call) error { return runSubmit(c, c.Bool("wait")) }),
 	}
 }

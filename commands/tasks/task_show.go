@@ -13,6 +13,7 @@ import (
 	"hb/commands/call"
 	"hb/commands/render"
 	"hb/commands/tasks/follow"
+	"hb/commands/tasks/taskopt"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/tasks/runnerd"
@@ -66,39 +67,11 @@ func printTask(c *call.Call, t *api.Task) error {
 	}
 	add("reason", render.Text(t.Reason))
 	add("waiting", render.LocalTimes(render.Text(t.Waiting), time.Local))
-	add("after", strings.Join(t.After, " "))
-	add("after end", strings.Join(t.AfterEnded, " "))
-	add("at", c.FormatTime(t.At))
+	waitsFor, options := taskopt.TaskFacts(t, c.FormatTime)
+	facts = append(facts, waitsFor...)
 	add("led to by", strings.Join(t.Chain, ", "))
 	add("exit", render.Number(t.Exit))
-	add("key", render.Text(t.Key))
-	add("on", render.Text(t.On))
-	add("where", strings.Join(t.Where, " "))
-	if t.Once {
-		add("once", "yes")
-	}
-	if t.Retries > 0 {
-		add("retries", strconv.Itoa(int(t.Retries)))
-	}
-	if t.Priority != "normal" {
-		add("priority", t.Priority)
-	}
-	if t.Weight != nil {
-		add("weight", fmt.Sprintf("%gs", *t.Weight))
-	}
-	if t.Keep != nil {
-		add("keep", fmt.Sprintf("%gs", *t.Keep))
-	}
-	add("prefer", render.Text(t.Prefer))
-	add("exclusive", render.Text(t.Exclusive))
-	add("needs", strings.Join(t.Need, " "))
-	add("at most", strings.Join(t.AtMost, " "))
-	add("on failure", render.Text(t.OnFailure))
-	if t.TimeLimit != nil {
-		add("time limit", fmt.Sprintf("%gs", *t.TimeLimit))
-	}
-	add("environment", strings.Join(t.Env, " "))
-	add("directory", render.Text(t.Cwd))
+	facts = append(facts, options...)
 	add("files", render.BlobSize(t.Files))
 	add("input", render.BlobSize(t.Input))
 	add("index", t.Index)

@@ -88,7 +88,7 @@ func allowedSideways() []sideways {
 		{"commands/console/live commands/demo/simulate commands/inspect/top commands/tasks/follow", output, "they print"},
 		{"commands/locks/holdd", "commands/console", "it asks for the terminal"},
 		{"commands/tasks/taskopt", output + " commands/call commands/tasks/follow", "it reads flags, also those of waiting"},
-		{"commands/tasks/schedule", output + " commands/cmdline commands/tasks/follow", "its files have the flags of tasks"},
+		{"commands/tasks/schedule", output + " commands/cmdline commands/tasks/follow commands/tasks/taskopt", "its files have the flags of tasks"},
 		{"commands/doctor/probe", output + " commands/doctor", "it samples members as hb doctor does"},
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"hb/commands/render"
+	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
 )
@@ -61,7 +62,7 @@ func settings(sc *api.Schedule) []string {
 	if sc.OverdueAfter != nil {
 		s.seconds("overdue-after", *sc.OverdueAfter)
 	}
-	s.task(&sc.Spec)
+	s.task(sc.Spec)
 	return s.lines
 }
 
@@ -79,12 +80,6 @@ func (s *settingList) text(key, value string) {
 func (s *settingList) list(key string, words []string) {
 	if len(words) > 0 {
 		s.add(key, quotedList(words))
-	}
-}
-
-func (s *settingList) number(key string, n uint32) {
-	if n > 0 {
-		s.add(key, fmt.Sprint(n))
 	}
 }
 
@@ -136,46 +131,31 @@ func (s *settingList) command(sc *api.Schedule) {
 	}
 }
 
-// task has the rest of what a task is to be, in the order of the flags.
-func (s *settingList) task(t *api.Spec) {
-	s.text("on", t.On)
-	s.list("where", t.Where)
-	s.flag("once", t.Once && t.On == "" && !t.All)
-	s.number("retries", t.Retries)
-	s.seconds("time-limit", t.TimeLimit)
-	if !t.Escaped {
-		s.list("env", t.Env)
-		s.text("cwd", t.Cwd)
+// task adds the options of the task.
+func (s *settingList) task(t api.Spec) {
+	t.Once = t.Once && t.On == "" && !t.All // those imply it
+	if t.Escaped {
+		t.Env, t.Cwd = nil, ""
 	}
-	if t.Priority != "normal" {
-		s.text("priority", t.Priority)
+	for _, setting := range taskopt.FileSettings(&t) {
+		switch setting.Name {
+		case "each":
+			s.lines = append(s.lines, fmt.Sprintf("# its %d lines (%s) only the cluster has: name a file with them here", t.Array, render.BlobSize(t.Items)))
+			setting.Value = "FILE"
+		case "array":
+			setting.Value = fmt.Sprintf("1-%d", t.Array)
+		}
+		switch v := setting.Value.(type) {
+		case string:
+			s.text(setting.Name, v)
+		case []string:
+			s.list(setting.Name, v)
+		case taskopt.Seconds:
+			s.seconds(setting.Name, float64(v))
+		default:
+			s.add(setting.Name, fmt.Sprint(v))
+		}
 	}
-	if t.Weight > 0 {
-		s.add("weight", fmt.Sprint(t.Weight))
-	}
-	s.text("exclusive", t.Exclusive)
-	s.list("need", t.Need)
-	s.list("at-most", t.AtMost)
-	s.text("prefer", t.Prefer)
-	s.seconds("keep", t.Keep)
-	s.flag("no-queue", t.NoQueue)
-	s.flag("all", t.All)
-	switch {
-	case t.Items != nil:
-		s.lines = append(s.lines, fmt.Sprintf("# its %d lines (%s) only the cluster has: name a file with them here", t.Array, render.BlobSize(t.Items)))
-		s.text("each", "FILE")
-	case t.Array > 0:
-		s.text("array", fmt.Sprintf("1-%d", t.Array))
-	}
-	s.number("parallel", t.Parallel)
-	if t.MaxFailures < 0 {
-		s.text("max-failures", "all")
-	} else {
-		s.number("max-failures", uint32(t.MaxFailures))
-	}
-	s.flag("skip-down", t.SkipDown)
-	s.flag("rerun", t.Rerun)
-	s.text("on-failure", t.OnFailure)
 }
 
 // quoted returns a TOML string, multi-line if the text has newlines. Control characters are

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hb/commands/render"
+	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
 )
@@ -85,7 +86,13 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 	if !sc.Cronie {
 		add("days", "read as before hb 0.2, not as cron does; to add it again has them read anew")
 	}
-	return append(facts, c.factsOf(&sc.Spec)...)
+	s := &sc.Spec
+	add("name", s.Name)
+	add("command", render.Command(s.Name, s.Argv, s.Args))
+	facts = append(facts, taskopt.ScheduleFacts(s, c.Form == "plain", c.length)...)
+	add("files", render.BlobSize(s.Files))
+	add("input", render.BlobSize(s.Input))
+	return facts
 }
 
 // printRuns prints the last runs of a schedule, newest first.
@@ -125,64 +132,4 @@ func (c *Command) length(seconds float64) string {
 		return d.String()
 	}
 	return core.FormatDuration(d)
-}
-
-// factsOf lists what a task is to be, for people.
-func (c *Command) factsOf(s *api.Spec) (facts [][2]string) {
-	add := func(name, value string) {
-		if value != "" {
-			facts = append(facts, [2]string{name, value})
-		}
-	}
-	flag := func(name string, on bool) {
-		if on {
-			add(name, "yes")
-		}
-	}
-	count := func(name string, n uint32) {
-		if n > 0 {
-			add(name, strconv.Itoa(int(n)))
-		}
-	}
-	seconds := func(name string, s float64) {
-		if s > 0 {
-			add(name, c.length(s))
-		}
-	}
-	add("name", s.Name)
-	add("command", render.Command(s.Name, s.Argv, s.Args))
-	add("on", s.On)
-	for _, w := range s.Where {
-		add("where", w)
-	}
-	flag("all", s.All)
-	if s.Items != nil {
-		count("lines", s.Array)
-	} else {
-		count("array", s.Array)
-	}
-	count("parallel", s.Parallel)
-	flag("skip down", s.SkipDown)
-	flag("once", s.Once)
-	flag("rerun", s.Rerun)
-	count("retries", s.Retries)
-	seconds("time limit", s.TimeLimit)
-	if s.Priority != "normal" {
-		add("priority", s.Priority)
-	}
-	seconds("weight", s.Weight)
-	seconds("keep", s.Keep)
-	add("prefer", s.Prefer)
-	add("exclusive", s.Exclusive)
-	add("need", strings.Join(s.Need, ","))
-	add("at most", strings.Join(s.AtMost, ","))
-	flag("no queue", s.NoQueue)
-	add("on failure", s.OnFailure)
-	for _, kv := range s.Env {
-		add("environment", kv)
-	}
-	add("directory", s.Cwd)
-	add("files", render.BlobSize(s.Files))
-	add("input", render.BlobSize(s.Input))
-	return facts
 }

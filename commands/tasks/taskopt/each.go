@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/urfave/cli/v2"
-
 	"hb/commands/call"
 	"hb/commands/console"
 	"hb/commands/render"
@@ -14,15 +12,6 @@ import (
 	"hb/core/client"
 	"hb/core/items"
 )
-
-// EachFlags are those of commands that make a task of many lines.
-func EachFlags() []cli.Flag {
-	return []cli.Flag{
-		&cli.StringFlag{Name: "each", Usage: "run it once for each line of `FILE` (-: stdin), with the line in place of {}"},
-		&cli.BoolFlag{Name: "null", Aliases: []string{"0"}, Usage: "with --each: lines end with a zero byte, as find -print0 writes them"},
-		&cli.BoolFlag{Name: "keep-order", Aliases: []string{"k"}, Usage: "with --each: print output in the order of the lines"},
-	}
-}
 
 // lineFile returns the file that a --send with placeholders names for one line. The file keeps its
 // relative path, because the command refers to it by that path.

@@ -7,23 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"hb/commands/call"
 	"hb/commands/tasks/follow"
 	"hb/core/bundle"
 	"hb/core/fetch"
 )
-
-// fetchFlag returns the --fetch flag of the commands that submit a task.
-func fetchFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "fetch", KeepSpace: true, Usage: "run it in a new directory, and copy `PATH[:TO]` from there when it ends, or with hb fetch; may be repeated"}
-}
-
-// ExcludeFlag returns the flag --exclude.
-func ExcludeFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "exclude", KeepSpace: true, Usage: "leave out what matches `PATTERN`, like .git or '*.o', of directories that are sent or fetched; may be repeated"}
-}
 
 // ParsePlan reads the values of --fetch and --exclude.
 func ParsePlan(words, exclude []string) (fetch.Plan, error) {
@@ -36,11 +24,6 @@ func ParsePlan(words, exclude []string) (fetch.Plan, error) {
 		plan.Rules = append(plan.Rules, rule)
 	}
 	return plan, plan.Check(slices.Values([]fetch.Element(nil)), nil)
-}
-
-// sendFlag is of all commands that make tasks.
-func sendFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "send", KeepSpace: true, Usage: "run it in a new directory with a copy of `FILE[:NAME]`, a file or directory; may be repeated"}
 }
 
 // parseSend parses FILE[:NAME]. FILE may contain colons: it is the longest prefix that exists.

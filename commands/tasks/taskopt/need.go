@@ -3,23 +3,14 @@ package taskopt
 import (
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"hb/commands/call"
 	"hb/core/api"
 	"hb/core/wire"
 )
 
-// NeedFlags say what a task takes of its member, and with how many of its like it runs.
-func NeedFlags() []cli.Flag {
-	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "need", Usage: "reserve `NAME=AMOUNT` on the member that runs it, like gpu=1,mem=16G,cpus=4, and wait until one has that free"},
-		&cli.StringSliceFlag{Name: "at-most", Usage: "run at most N tasks with this KEY at once in the cluster: `KEY=N`, like db=5; may be repeated, or a list"},
-	}
-}
-
 // readNeeds parses --need and --at-most.
 func (o *Options) readNeeds(spec *api.Spec) error {
+	spec.Need, spec.AtMost = nil, nil
 	for _, list := range o.Need {
 		for word := range strings.SplitSeq(list, ",") {
 			spec.Need = append(spec.Need, strings.TrimSpace(word))

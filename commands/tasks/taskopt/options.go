@@ -2,19 +2,12 @@ package taskopt
 
 import (
 	"cmp"
-	"fmt"
-	"io"
 	"path/filepath"
-	"strconv"
 	"time"
-
-	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
 	"hb/commands/console"
 	"hb/commands/render"
-	"hb/commands/tasks/follow"
-	"hb/core"
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/client"
@@ -22,103 +15,11 @@ import (
 	"hb/core/text/hostlist"
 )
 
-// Options describe a task as hb run, hb submit and hb schedule add get it from flags, and
-// hb schedule apply from a file. Each field is the flag of that name.
-type Options struct {
-	// Spec has the fields that need no conversion.
-	api.Spec
-
-	TimeLimit, Keep, In    time.Duration
-	Array, MaxFailures, At string
-	Need, AtMost           []string
-	Script, Each, Label    string // Label is --name
-	Send, Fetch, Exclude   []string
-	Stdin, Null            bool
-	Drain, Reboot          bool
-	Check                  string
-	Follow                 follow.Options
-	Wait, DryRun, Explain  bool
-
-	Defined string   // the argument in front of "--": a task of hb.toml
-	Command []string // the words after "--"
-
-	CommandName string // like "hb run", for hints
-	start       string // the time of --at or --in, for people
-	Schedule    bool
-	Reader      io.Reader
-	Given       map[string]bool
-}
-
-// Fields returns a pointer to the field of each flag.
-func (o *Options) Fields() map[string]any {
-	return map[string]any{
-		"on": &o.On, "where": &o.Where, "once": &o.Once, "retries": &o.Retries, "time-limit": &o.TimeLimit, "key": &o.Key,
-		"env": &o.Env, "cwd": &o.Cwd, "priority": &o.Priority, "weight": &o.Weight, "exclusive": &o.Exclusive,
-		"prefer": &o.Prefer, "keep": &o.Keep, "no-queue": &o.NoQueue, "no-truncate": &o.NoTruncate, "on-failure": &o.OnFailure,
-		"all": &o.All, "array": &o.Array, "parallel": &o.Parallel, "max-failures": &o.MaxFailures, "skip-down": &o.SkipDown,
-		"rerun": &o.Rerun, "drain": &o.Drain, "reboot": &o.Reboot, "check": &o.Check, "each": &o.Each, "null": &o.Null,
-		"after": &o.After, "after-ended": &o.AfterEnded, "at": &o.At, "in": &o.In, "need": &o.Need, "at-most": &o.AtMost,
-		"send": &o.Send, "fetch": &o.Fetch, "exclude": &o.Exclude, "stdin": &o.Stdin, "script": &o.Script, "name": &o.Label,
-		"wait": &o.Wait, "dry-run": &o.DryRun, "explain": &o.Explain, "block": &o.Follow.Block, "fold": &o.Follow.Fold,
-		"keep-order": &o.Follow.KeepOrder, "last-attempt": &o.Follow.LastAttempt,
-	}
-}
-
-// maxCount bounds --retries and --parallel, so that they fit their fields.
-const maxCount = 1 << 20
-
-// SetField stores the value of a flag, which cmdline.CheckValue has accepted. A list grows.
-func SetField(field any, value string) (err error) {
-	switch f := field.(type) {
-	case *string:
-		*f = value
-	case *[]string:
-		*f = append(*f, value)
-	case *bool:
-		*f, err = strconv.ParseBool(value)
-	case *time.Duration:
-		*f, err = core.ParseDuration(value)
-	case *float64:
-		*f, err = strconv.ParseFloat(value, 64)
-	case *uint32:
-		var n uint64
-		n, err = strconv.ParseUint(value, 10, 64)
-		*f = uint32(min(n, maxCount))
-	default:
-		err = fmt.Errorf("a flag has no field for its value %q", value)
-	}
-	return err
-}
-
-// ReadFlags stores the flags of the call in their fields, and returns the names of those that
-// were given. A flag without a field is an error, so that none can be ignored.
-func ReadFlags(c *call.Call, fields map[string]any) (given map[string]bool, err error) {
-	given = map[string]bool{}
-	for _, flag := range c.Command.Flags {
-		name := flag.Names()[0]
-		if !c.IsSet(name) {
-			continue
-		}
-		given[name] = true
-		values := c.StringSlice(name)
-		if _, list := flag.(*cli.StringSliceFlag); !list {
-			values = []string{c.String(name)}
-		}
-		for _, value := range values {
-			if err := SetField(fields[name], value); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return given, nil
-}
-
 // Job checks the options, and reads the local files and input that they name. A job with an
 // empty list of lines is returned unprepared.
 func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	job := &client.Job{Spec: o.Spec, Script: o.Script, OwnDirectory: len(o.Send)+len(o.Fetch) > 0}
 	spec := &job.Spec
-	spec.TimeLimit, spec.Keep = o.TimeLimit.Seconds(), o.Keep.Seconds()
 	if err := cmp.Or(o.readElements(spec), o.readNeeds(spec), o.readOrder(spec)); err != nil {
 		return nil, err
 	}

@@ -7,23 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
 	"hb/commands/call"
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/text/cron"
 )
-
-// orderFlags say what a task waits for before it begins.
-func orderFlags() []cli.Flag {
-	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "after", Usage: "start when the task `ID` has succeeded; if that one does not succeed, cancel this one; may be repeated, or a list of IDs"},
-		&cli.StringSliceFlag{Name: "after-ended", Usage: "start when the task `ID` has ended, whatever its result; may be repeated, or a list of IDs"},
-		&cli.StringFlag{Name: "at", Usage: "start at `TIME` on the local clock: 22:00, '2026-03-01 22:00', '22:00 Europe/Berlin'"},
-		&cli.DurationFlag{Name: "in", Usage: "start after `DURATION`"},
-	}
-}
 
 // startTime returns the start time given by --at or --in, or nil to start at once. It saves a
 // description of the time for ReportStart.

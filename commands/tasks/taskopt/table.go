@@ -1,71 +1,182 @@
 package taskopt
 
 import (
-	"slices"
+	"io"
+	"time"
 
-	"github.com/urfave/cli/v2"
-
-	"hb/commands/call"
+	"hb/commands/tasks/follow"
+	"hb/core/api"
 )
 
-// TaskFlagGroups is how the help of commands that make tasks lists their flags: by what
-// one is after, and what is seldom needed last. A new flag of theirs gets its place here.
-func TaskFlagGroups() [][2]string {
-	return [][2]string{
-		{"Where it runs", "on where need"},
-		{"When it starts", "after after-ended at in priority exclusive at-most"},
-		{"If it fails or takes too long", "retries once time-limit on-failure key"},
-		{"Input, files and environment", "env cwd script stdin send fetch exclude"},
-		{"Many members, elements or lines", "each all array parallel max-failures null keep-order fold drain reboot check"},
-		{"What hb does", "wait dry-run explain"},
-		{"Seldom needed", "name prefer weight keep no-queue block rerun skip-down last-attempt no-truncate"},
+// Options describe a task, as given by flags or by the keys of a schedule's file.
+type Options struct {
+	// Spec has the options that are stored as they are given.
+	api.Spec
+
+	In                     time.Duration
+	Array, MaxFailures, At string
+	Script, Each, Label    string // Label is --name
+	Send, Fetch, Exclude   []string
+	Stdin, Null            bool
+	Drain, Reboot          bool
+	Check                  string
+	Follow                 follow.Options
+	Wait, DryRun, Explain  bool
+
+	Defined string   // the argument before "--": a task of hb.toml
+	Command []string // the arguments after "--"
+
+	CommandName string          // like "hb run", for hints
+	Schedule    bool            // the task is that of a schedule
+	Reader      io.Reader       // hb's standard input
+	Given       map[string]bool // the flags that were set
+	start       string          // the time of --at or --in, formatted
+}
+
+// Commands is a set of commands that take options of tasks.
+type Commands uint8
+
+// The commands.
+const (
+	Run Commands = 1 << iota
+	Submit
+	Schedule // hb schedule add, and the file of hb schedule apply
+
+	common = Run | Submit | Schedule
+)
+
+// An option is a row of the table.
+type option struct {
+	name, short string // of the flag; name is also the key in a schedule's file
+	usage       string
+	field       any // points into Options; its type decides that of the flag
+	in          Commands
+	keepSpace   bool // the values of a list are not trimmed
+
+	shown  places
+	label  string              // in the show commands; by default the name, with spaces
+	commas bool                // hb schedule show prints the list on one line
+	stored func(*api.Spec) any // returns the value to show, unless that is in field
+}
+
+// places order the options in hb task show, hb schedule show and a schedule's file.
+// Zero omits an option.
+type places struct{ task, schedule, file int }
+
+// A group is a section of the help.
+type group struct {
+	title   string
+	options []option
+}
+
+// table returns all options in the order of the help, with their fields in o.
+func (o *Options) table() []group {
+	return []group{
+		{"Where it runs", []option{
+			{name: "on", field: &o.On, in: common, shown: places{50, 10, 10},
+				usage: "run on `NODE` (a name, an ID, or @leader), or as with --all on each of a list like web[1-3],db; implies --once"},
+			{name: "where", field: &o.Where, in: common, shown: places{60, 20, 20},
+				usage: "run only on members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
+			{name: "need", field: &o.Need, in: common, shown: places{210, 180, 110}, commas: true,
+				usage: "reserve `NAME=AMOUNT` on the member that runs it, like gpu=1,mem=16G,cpus=4, and wait until one has that free"},
+		}},
+		{"When it starts", []option{
+			{name: "after", field: &o.After, in: Run | Submit, shown: places{10, 0, 0},
+				usage: "start when the task `ID` has succeeded; if that one does not succeed, cancel this one; may be repeated, or a list of IDs"},
+			{name: "after-ended", field: &o.AfterEnded, in: Run | Submit, shown: places{20, 0, 0}, label: "after end",
+				usage: "start when the task `ID` has ended, whatever its result; may be repeated, or a list of IDs"},
+			{name: "at", field: &o.At, in: Run | Submit, shown: places{30, 0, 0}, stored: storedStart,
+				usage: "start at `TIME` on the local clock: 22:00, '2026-03-01 22:00', '22:00 Europe/Berlin'"},
+			{name: "in", field: &o.In, in: Run | Submit,
+				usage: "start after `DURATION`"},
+			{name: "priority", field: &o.Priority, in: common, shown: places{160, 130, 80}, stored: storedPriority,
+				usage: "low, normal (default) or high; one `LEVEL` higher counts like ten minutes of waiting"},
+			{name: "exclusive", field: &o.Exclusive, in: common, shown: places{200, 170, 100},
+				usage: "run only one task with this `KEY` at a time in the cluster; if its member fails, the next task waits until the lease of 10 s has ended"},
+			{name: "at-most", field: &o.AtMost, in: common, shown: places{220, 190, 120}, commas: true,
+				usage: "run at most N tasks with this KEY at once in the cluster: `KEY=N`, like db=5; may be repeated, or a list"},
+		}},
+		{"If it fails or takes too long", []option{
+			{name: "retries", field: &o.Retries, in: common, shown: places{150, 110, 40},
+				usage: "if it fails, run it again, up to `N` times, on another member if possible"},
+			{name: "once", field: &o.Once, in: common, shown: places{130, 90, 30},
+				usage: "never run it again: if its member fails, its result is unknown"},
+			{name: "time-limit", field: (*Seconds)(&o.TimeLimit), in: common, shown: places{250, 120, 50},
+				usage: "end each attempt after `DURATION` (--timeout only limits how long hb waits)"},
+			{name: "on-failure", field: &o.OnFailure, in: common, shown: places{240, 210, 230},
+				usage: "if it fails, run `COMMAND`: a program or task name, which gets the name, status and ID of the failed task as arguments, or a command line, which finds them in $1, $2 and $3"},
+			{name: "key", field: &o.Key, in: Run | Submit, shown: places{40, 0, 0},
+				usage: "submit it only once: if you repeat the command with the same `KEY`, it means the same task"},
+		}},
+		{"Input, files and environment", []option{
+			{name: "env", field: &o.Env, in: common, keepSpace: true, shown: places{260, 220, 60}, label: "environment",
+				usage: "set the environment variable `K=V`; may be repeated"},
+			{name: "cwd", field: &o.Cwd, in: common, shown: places{270, 230, 70}, label: "directory",
+				usage: "run it in `DIR` instead of /"},
+			{name: "script", field: &o.Script, in: common,
+				usage: "run the local script `FILE` (-: stdin), with the words after -- as its arguments"},
+			{name: "stdin", field: &o.Stdin, in: common,
+				usage: "give it hb's standard input"},
+			{name: "send", field: &o.Send, in: common, keepSpace: true,
+				usage: "run it in a new directory with a copy of `FILE[:NAME]`, a file or directory; may be repeated"},
+			{name: "fetch", field: &o.Fetch, in: Run | Submit, keepSpace: true,
+				usage: "run it in a new directory, and copy `PATH[:TO]` from there when it ends, or with hb fetch; may be repeated"},
+			{name: "exclude", field: &o.Exclude, in: Run | Submit, keepSpace: true,
+				usage: "leave out what matches `PATTERN`, like .git or '*.o', of directories that are sent or fetched; may be repeated"},
+		}},
+		{"Many members, elements or lines", []option{
+			{name: "each", field: &o.Each, in: common, shown: places{0, 40, 170}, label: "lines", stored: storedLines,
+				usage: "run it once for each line of `FILE` (-: stdin), with the line in place of {}"},
+			{name: "all", field: &o.All, in: common, shown: places{0, 30, 160},
+				usage: "run on each member that is up now; implies --once"},
+			{name: "array", field: &o.Array, in: common, shown: places{0, 50, 180}, stored: storedArray,
+				usage: "run `1-N` elements, each with its number in HB_ARRAY_INDEX"},
+			{name: "parallel", field: &o.Parallel, in: common, shown: places{0, 60, 190},
+				usage: "with --each, --all or --array: run at most `N` at once"},
+			{name: "max-failures", field: &o.MaxFailures, in: common, shown: places{0, 0, 200}, stored: storedMaxFailures,
+				usage: "start no more elements after `N` failures, a number or the word all (default: all; with --parallel but without --each: 1)"},
+			{name: "null", short: "0", field: &o.Null, in: common,
+				usage: "with --each: lines end with a zero byte, as find -print0 writes them"},
+			{name: "keep-order", short: "k", field: &o.Follow.KeepOrder, in: Run | Submit,
+				usage: "with --each: print output in the order of the lines"},
+			{name: "fold", field: &o.Follow.Fold, in: Run | Submit,
+				usage: "with --all or --array: print equal output once, as web[1-9] (9): ..."},
+			{name: "drain", field: &o.Drain, in: Run | Submit,
+				usage: "with --all: run on one member after another, or --parallel N at once; drain each first, and take the leader last"},
+			{name: "reboot", field: &o.Reboot, in: Run | Submit,
+				usage: "with --drain: reboot each member, after the command if there is one; [node] reboot in hb.toml sets how"},
+			{name: "check", field: &o.Check, in: Run | Submit,
+				usage: "with --drain: go on to the next member only if `COMMAND`, split at spaces, succeeds on this one; it is repeated for a minute, and only --time-limit ends one that hangs"},
+		}},
+		{"What hb does", []option{
+			{name: "wait", field: &o.Wait, in: Submit,
+				usage: "wait for the task, print its output, and exit with its exit code, like hb run"},
+			{name: "dry-run", field: &o.DryRun, in: Run | Submit,
+				usage: "print which member would run it and why, and submit nothing; with --each also each command, on stderr"},
+			{name: "explain", field: &o.Explain, in: Run | Submit,
+				usage: "print on stderr which members may run it, and why"},
+		}},
+		{"Seldom needed", []option{
+			{name: "name", field: &o.Label, in: Run | Submit,
+				usage: "call it `NAME` in lists and events, instead of by its program"},
+			{name: "prefer", field: &o.Prefer, in: common, shown: places{190, 160, 130},
+				usage: "choose the member that is most `idle`, instead of the one that should finish first"},
+			{name: "weight", field: &o.Weight, in: common, shown: places{170, 140, 90},
+				usage: "the `SECONDS` that it takes on an average member (default: measured from earlier tasks of the same name)"},
+			{name: "keep", field: (*Seconds)(&o.Keep), in: common, shown: places{180, 150, 140},
+				usage: "keep its record, output, files and --key for `DURATION` after its end (default: [output] keep, 14d; the key 1d, or 7d after a failure)"},
+			{name: "no-queue", field: &o.NoQueue, in: common, shown: places{0, 200, 150},
+				usage: "refuse it if all members that may run it are down"},
+			{name: "block", field: &o.Follow.Block, in: Run | Submit,
+				usage: "if the cluster has no room for more tasks now, wait until it has"},
+			{name: "rerun", field: &o.Rerun, in: common, shown: places{0, 100, 220},
+				usage: "run it again if its result is unknown, despite --on, --all or run_once in hb.toml"},
+			{name: "skip-down", field: &o.SkipDown, in: common, shown: places{0, 80, 210},
+				usage: "with --all: do not fail because of members that are down or drained"},
+			{name: "last-attempt", field: &o.Follow.LastAttempt, in: Run | Submit,
+				usage: "print on stdout only what the last attempt printed there, when it ends"},
+			{name: "no-truncate", field: &o.NoTruncate, in: Run | Submit,
+				usage: "lose no output: if the member's disk has no room for more, pause the task until you have read it"},
+		}},
 	}
-}
-
-// Grouped puts the flags of tasks into their groups, in the order of these.
-func Grouped(flags []cli.Flag) []cli.Flag { return call.GroupFlags(TaskFlagGroups(), flags) }
-
-// WaitingFlags are those of commands that may wait for the task that they submit.
-func WaitingFlags() []cli.Flag {
-	return Grouped(append(slices.Concat(TaskFlags(), EachFlags(), orderFlags(), NeedFlags()), fetchFlag(), ExcludeFlag(),
-		&cli.StringFlag{Name: "name", Usage: "call it `NAME` in lists and events, instead of by its program"},
-		&cli.BoolFlag{Name: "last-attempt", Usage: "print on stdout only what the last attempt printed there, when it ends"},
-		&cli.BoolFlag{Name: "no-truncate", Usage: "lose no output: if the member's disk has no room for more, pause the task until you have read it"}))
-}
-
-// TaskFlags returns the flags of all tasks.
-func TaskFlags() []cli.Flag {
-	return Grouped([]cli.Flag{
-		&cli.StringFlag{Name: "on", Usage: "run on `NODE` (a name, an ID, or @leader), or as with --all on each of a list like web[1-3],db; implies --once"},
-		&cli.StringSliceFlag{Name: "where", Usage: "run only on members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
-		&cli.BoolFlag{Name: "once", Usage: "never run it again: if its member fails, its result is unknown"},
-		&cli.UintFlag{Name: "retries", Usage: "if it fails, run it again, up to `N` times, on another member if possible"},
-		&cli.DurationFlag{Name: "time-limit", Usage: "end each attempt after `DURATION` (--timeout only limits how long hb waits)"},
-		&cli.StringFlag{Name: "key", Usage: "submit it only once: if you repeat the command with the same `KEY`, it means the same task"},
-		&cli.StringSliceFlag{Name: "env", KeepSpace: true, Usage: "set the environment variable `K=V`; may be repeated"},
-		&cli.StringFlag{Name: "cwd", Usage: "run it in `DIR` instead of /"},
-		&cli.StringFlag{Name: "priority", Usage: "low, normal (default) or high; one `LEVEL` higher counts like ten minutes of waiting"},
-		&cli.Float64Flag{Name: "weight", Usage: "the `SECONDS` that it takes on an average member (default: measured from earlier tasks of the same name)"},
-		&cli.StringFlag{Name: "exclusive", Usage: "run only one task with this `KEY` at a time in the cluster; if its member fails, the next task waits until the lease of 10 s has ended"},
-		&cli.StringFlag{Name: "prefer", Usage: "choose the member that is most `idle`, instead of the one that should finish first"},
-		&cli.DurationFlag{Name: "keep", Usage: "keep its record, output, files and --key for `DURATION` after its end (default: [output] keep, 14d; the key 1d, or 7d after a failure)"},
-		&cli.BoolFlag{Name: "no-queue", Usage: "refuse it if all members that may run it are down"},
-		&cli.BoolFlag{Name: "block", Usage: "if the cluster has no room for more tasks now, wait until it has"},
-		&cli.BoolFlag{Name: "dry-run", Usage: "print which member would run it and why, and submit nothing; with --each also each command, on stderr"},
-		&cli.BoolFlag{Name: "explain", Usage: "print on stderr which members may run it, and why"},
-		&cli.BoolFlag{Name: "all", Usage: "run on each member that is up now; implies --once"},
-		&cli.StringFlag{Name: "array", Usage: "run `1-N` elements, each with its number in HB_ARRAY_INDEX"},
-		&cli.UintFlag{Name: "parallel", Usage: "with --each, --all or --array: run at most `N` at once"},
-		&cli.StringFlag{Name: "max-failures", Usage: "start no more elements after `N` failures, a number or the word all (default: all; with --parallel but without --each: 1)"},
-		&cli.BoolFlag{Name: "skip-down", Usage: "with --all: do not fail because of members that are down or drained"},
-		&cli.BoolFlag{Name: "rerun", Usage: "run it again if its result is unknown, despite --on, --all or run_once in hb.toml"},
-		&cli.BoolFlag{Name: "fold", Usage: "with --all or --array: print equal output once, as web[1-9] (9): ..."},
-		&cli.BoolFlag{Name: "drain", Usage: "with --all: run on one member after another, or --parallel N at once; drain each first, and take the leader last"},
-		&cli.BoolFlag{Name: "reboot", Usage: "with --drain: reboot each member, after the command if there is one; [node] reboot in hb.toml sets how"},
-		&cli.StringFlag{Name: "check", Usage: "with --drain: go on to the next member only if `COMMAND`, split at spaces, succeeds on this one; it is repeated for a minute, and only --time-limit ends one that hangs"},
-		sendFlag(),
-		&cli.BoolFlag{Name: "stdin", Usage: "give it hb's standard input"},
-		&cli.StringFlag{Name: "on-failure", Usage: "if it fails, run `COMMAND`: a program or task name, which gets the name, status and ID of the failed task as arguments, or a command line, which finds them in $1, $2 and $3"},
-		&cli.StringFlag{Name: "script", Usage: "run the local script `FILE` (-: stdin), with the words after -- as its arguments"},
-	})
 }
