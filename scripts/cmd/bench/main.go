@@ -94,6 +94,7 @@ func figures() []figure {
 		{name: "queue", measure: (*bench).queue},
 		{name: "spawn", measure: (*bench).spawn},
 		{name: "balance", measure: (*bench).balance, long: true},
+		{name: "batch", measure: (*bench).batch, long: true},
 		{name: "files", measure: (*bench).files},
 		{name: "transfer", measure: (*bench).transfer, long: true},
 		{name: "files20", measure: (*bench).slowLinks, long: true},
