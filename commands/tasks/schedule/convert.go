@@ -46,7 +46,10 @@ func (conv *conversion) note(format string, args ...any) {
 	conv.notes = append(conv.notes, note{text: fmt.Sprintf(format, args...)})
 }
 
-// noteAt adds a remark about an entry. Equal remarks are printed once, with all their lines.
+// maxNotedLines is how many line numbers a remark lists.
+const maxNotedLines = 12
+
+// noteAt adds a remark about an entry. Equal remarks are printed once, with their lines.
 func (conv *conversion) noteAt(e *cron.Entry, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	i := slices.IndexFunc(conv.notes, func(n note) bool { return n.text == text })

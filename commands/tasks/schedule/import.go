@@ -64,7 +64,9 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 		return err
 	}
 	for _, n := range conv.notes {
-		if len(n.lines) > 0 {
+		if more := len(n.lines) - maxNotedLines; more > 0 {
+			n.text = fmt.Sprintf("%s:%s and %d more: %s", conv.source, strings.Join(n.lines[:maxNotedLines], ","), more, n.text)
+		} else if len(n.lines) > 0 {
 			n.text = fmt.Sprintf("%s:%s: %s", conv.source, strings.Join(n.lines, ","), n.text)
 		}
 		c.Notef("hb: %s", render.Safe(n.text))

@@ -4,17 +4,21 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // mostExpanded bounds how many names a list may stand for.
 const mostExpanded = 10_000
 
 // IsList reports whether a word is written as a list, and not as one name.
-func IsList(word string) bool { return strings.ContainsAny(word, ",[") }
+func IsList(word string) bool { return strings.ContainsAny(word, ",[\n") }
 
 // Expand returns the names of a list such as web[01-03,7].lan,db1, in order and
 // each once. A range keeps the width of its first number.
 func Expand(list string) ([]string, error) {
+	if strings.Contains(list, "\n") { // the contents of a file
+		list = strings.Join(strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), ",")
+	}
 	var names []string
 	seen := map[string]bool{}
 	for rest, more := list, true; more; {
