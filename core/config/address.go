@@ -108,7 +108,7 @@ func (r *reader) portClashes() {
 	binds := c.Node.binds()
 	metrics, err := netip.ParseAddrPort(c.Metrics.Listen)
 	if i := slices.IndexFunc(binds, func(at netip.AddrPort) bool {
-		return err == nil && at.Port() == metrics.Port() && covers(at.Addr(), metrics.Addr())
+		return err == nil && at.Port() == metrics.Port() && (covers(at.Addr(), metrics.Addr()) || covers(metrics.Addr(), at.Addr()))
 	}); i >= 0 {
 		r.report("metrics.listen", fmt.Sprintf("%q is taken by node.bind, %v", c.Metrics.Listen, binds[i]), "expected another port")
 	}

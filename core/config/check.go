@@ -113,14 +113,12 @@ func checkBind(s string) string {
 	return ""
 }
 
-// checkLoopback sees what only this machine reaches.
-func checkLoopback(s string) string {
+// checkListen checks an address to listen on.
+func checkListen(s string) string {
 	at, err := netip.ParseAddrPort(s)
 	switch {
 	case err != nil:
 		return fmt.Sprintf("%q is not an IP address and a port", s)
-	case !at.Addr().IsLoopback():
-		return fmt.Sprintf("%q is not a loopback address", s)
 	case at.Port() == 0:
 		return fmt.Sprintf("%q has port 0", s)
 	}

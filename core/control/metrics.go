@@ -19,7 +19,7 @@ type Meter interface {
 }
 
 // NewMetrics makes the handler of GET /metrics alone, for a server that anybody
-// on this machine may ask.
+// may ask.
 func NewMetrics(b Backend) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", server{b}.metrics)

@@ -105,7 +105,7 @@ func processFigures() []metric.Family {
 }
 
 // mostScrapers is how many connections may ask for metrics over HTTP at a time.
-const mostScrapers = 16
+const mostScrapers = 64
 
 // openMetrics opens what Prometheus may ask over HTTP, if that is wanted.
 func (d *daemon) openMetrics() *core.Fault {
@@ -113,10 +113,11 @@ func (d *daemon) openMetrics() *core.Fault {
 		return nil
 	}
 	at := addresses(d.options.Config.Metrics.Listen)[0]
-	if !at.Addr().IsLoopback() {
-		return core.Faultf(core.CodeConfig, "the node serves metrics on loopback only, not on %v, because anybody who can connect may read them", at)
+	network := "tcp"
+	if at.Addr().Is4() {
+		network = "tcp4" // otherwise 0.0.0.0 includes IPv6
 	}
-	l, err := net.Listen("tcp", at.String())
+	l, err := net.Listen(network, at.String())
 	if err != nil {
 		return metricsFault(at, err)
 	}
@@ -134,15 +135,21 @@ func metricsFault(at netip.AddrPort, err error) *core.Fault {
 
 // serveMetrics serves it until the node ends.
 func (d *daemon) serveMetrics() *http.Server {
-	server := &http.Server{Handler: control.NewMetrics(d), ReadHeaderTimeout: headerTime, ReadTimeout: headerTime, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10}
+	server := &http.Server{Handler: control.NewMetrics(d), ReadHeaderTimeout: headerTime, ReadTimeout: headerTime, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10}
 	if d.scraped == nil {
 		return server
 	}
-	l := control.Limit(server, d.scraped, mostScrapers, nil)
+	l := control.Limit(server, d.scraped, mostScrapers, scraper)
 	d.group.Go(func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) && d.ctx.Err() == nil {
 			d.logger.line(true, fmt.Sprintf("the node no longer serves metrics: %v", err))
 		}
 	})
 	return server
+}
+
+// scraper identifies a client by its IP address, so that one host cannot take all connections.
+func scraper(conn net.Conn) control.Caller {
+	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	return control.Caller{Right: control.Read, Who: host}
 }

@@ -40,6 +40,13 @@ func scraped(t *testing.T) string {
 	if _, err := r.client.Append(ctx, []byte("a note")); err != nil {
 		t.Fatal(err)
 	}
+	for range 2 * mostScrapers { // another host must not crowd the scraper out
+		conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 71, 18, 2)}}).Dial("tcp", o.Config.Metrics.Listen)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+	}
 	resp, err := http.Get("http://" + o.Config.Metrics.Listen + "/metrics")
 	if err != nil {
 		t.Fatal(err)
@@ -170,14 +177,6 @@ func TestPrometheusTakesTheAlertsAndTheDashboard(t *testing.T) {
 		t.Fatal(err)
 	}
 	promtool(t, "", "check", "rules", file)
-}
-
-func TestMetricsAreForThisMachineOnly(t *testing.T) {
-	o := options(t, "open")
-	o.Config.Metrics.Listen = "0.0.0.0:7119"
-	if err := Run(context.Background(), o); err == nil || !strings.Contains(err.Error(), "loopback only") {
-		t.Errorf("it serves metrics to everybody: %v", err)
-	}
 }
 
 func TestAPauseIsCountedAndASmallDelayIsNot(t *testing.T) {
