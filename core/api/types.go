@@ -380,6 +380,14 @@ type Task struct {
 	WaitingCause core.Cause `json:"waiting_cause,omitempty"`
 	// KeyHolder is the task that holds the exclusive key for which this one waits.
 	KeyHolder string `json:"key_holder,omitempty"`
+
+	Array       uint32 `json:"array,omitempty"` // as in Spec
+	Parallel    uint32 `json:"parallel,omitempty"`
+	MaxFailures int32  `json:"max_failures,omitempty"`
+	SkipDown    bool   `json:"skip_down,omitempty"`
+	Rerun       bool   `json:"rerun,omitempty"`
+	NoQueue     bool   `json:"no_queue,omitempty"`
+	NoTruncate  bool   `json:"no_truncate,omitempty"`
 }
 
 // Attempt is one attempt to run a task on a member.

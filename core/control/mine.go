@@ -74,6 +74,9 @@ func scheduleFor(ctx context.Context, sc *wire.Schedule) Schedule {
 		c.hide(sc.Spec)
 	}
 	out := shownSchedule(sc, time.Now())
+	if sc.GetSpec().GetBy() != c.name() {
+		out.Spec.Fetch = nil // as in forCaller
+	}
 	out.Foreign = c.OwnersOnly && !ledger.SameOwner(sc.GetSpec(), &wire.Spec{By: c.name(), Admin: c.Right >= Admin})
 	return out
 }

@@ -302,18 +302,3 @@ func showState(out *api.Schedule, sc *wire.Schedule, now time.Time) {
 	out.OverdueAfter = known(time.Duration(sc.OverdueAfterNanos).Seconds(), sc.OverdueAfterNanos != 0)
 	out.Overdue = sc.Overdue || watched && at <= now.UnixNano()
 }
-
-// specFrom gives a task's content in the words in which it is asked for.
-func specFrom(w *wire.Spec) Spec {
-	return Spec{
-		Name: w.Name, Argv: list(w.Argv), Args: list(w.Args), Env: list(w.Env), Cwd: w.Cwd, Escaped: w.Escaped,
-		On: w.On, Where: list(w.Where),
-		Once: w.Once, Rerun: w.Rerun || (w.On != "" || w.All) && !w.Once, Retries: w.Retries, TimeLimit: time.Duration(w.TimeLimitNanos).Seconds(),
-		Priority: priorityOf(w.Priority), Weight: w.Weight, Keep: time.Duration(w.KeepNanos).Seconds(), NoQueue: w.NoQueue,
-		Prefer: w.Prefer, Exclusive: w.Exclusive, Array: w.Array, All: w.All, Parallel: w.Parallel,
-		MaxFailures: w.MaxFailures, SkipDown: w.SkipDown, Stdin: w.Stdin, OnFailure: w.OnFailure,
-		Need: needWords(w.Need), AtMost: atMostWords(w.AtMost),
-		After: taskIDs(w.After), AfterEnded: taskIDs(w.AfterEnded), At: wallTime(w.AtNanos),
-		Files: blobOf(w.Files), Input: blobOf(w.Input), Items: blobOf(w.Items), Place: placeOf(w.Place),
-	}
-}

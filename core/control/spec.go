@@ -1,0 +1,193 @@
+package control
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// This file converts the options of a task between the API and the log.
+
+// specOf checks a client's spec, and converts it for the log.
+func specOf(s *Spec) (*wire.Spec, *core.Fault) {
+	out := &wire.Spec{
+		Name: s.Name, Argv: s.Argv, Args: s.Args, Env: s.Env, Cwd: s.Cwd, Escaped: s.Escaped, On: s.On,
+		Once: s.Once || (s.On != "" || s.All) && !s.Rerun, Retries: s.Retries, Key: s.Key,
+		Weight: s.Weight, NoQueue: s.NoQueue, Prefer: s.Prefer, Exclusive: s.Exclusive,
+		Array: s.Array, All: s.All, Parallel: s.Parallel, MaxFailures: s.MaxFailures, SkipDown: s.SkipDown,
+		Stdin: s.Stdin, OnFailure: s.OnFailure, Rerun: s.Rerun, NoTruncate: s.NoTruncate,
+	}
+	var fault *core.Fault
+	if out.Files, fault = blobFrom(s.Files); fault != nil {
+		return nil, fault
+	}
+	if out.Input, fault = blobFrom(s.Input); fault != nil {
+		return nil, fault
+	}
+	if out.Items, fault = blobFrom(s.Items); fault != nil {
+		return nil, fault
+	}
+	if out.Place, fault = placeFrom(s); fault != nil {
+		return nil, fault
+	}
+	if out.Fetch, fault = fetchPlanFrom(s.Fetch); fault != nil {
+		return nil, fault
+	}
+	if out.Place != nil { // the words by which lists show it
+		out.Name, out.Argv = "copy", []string{"hb", "copy", "--to", out.Place.To}
+	}
+	if fault = needsFrom(s, out); fault != nil {
+		return nil, fault
+	}
+	if out.Priority, fault = parsePriority(s.Priority); fault != nil {
+		return nil, fault
+	}
+	if fault = orderFrom(s, out); fault != nil {
+		return nil, fault
+	}
+	if out.KeepNanos, fault = nanosOf("keep", s.Keep); fault != nil {
+		return nil, fault
+	}
+	if out.TimeLimitNanos, fault = nanosOf("a time limit of", s.TimeLimit); fault != nil {
+		return nil, fault
+	}
+	switch {
+	case math.IsNaN(s.Weight) || s.Weight < 0 || s.Weight > 1e9:
+		return nil, core.Faultf(core.CodeUsage, "weight %v: expected the number of seconds that the task should take", s.Weight)
+	case s.Array > ledger.MostElements(out):
+		return nil, core.Faultf(core.CodeUsage, "%d elements: at most %d are allowed", s.Array, ledger.MostElements(out))
+	case s.Array > 0 && s.All, s.All && s.On != "":
+		return nil, core.Faultf(core.CodeUsage, "a task runs on all members, on one of them, or as an array: choose one")
+	case s.MaxFailures < -1:
+		return nil, core.Faultf(core.CodeUsage, "max_failures %d: expected a number from 0, or -1 for no limit", s.MaxFailures)
+	case s.Prefer != "" && s.Prefer != "idle":
+		return nil, core.Faultf(core.CodeUsage, "prefer %q: expected idle", s.Prefer)
+	}
+	if fault := nameOf(out); fault != nil {
+		return nil, fault
+	}
+	for _, kv := range s.Env {
+		if k, _, ok := strings.Cut(kv, "="); !ok || k == "" {
+			return nil, core.Faultf(core.CodeUsage, "%q: a variable of the task's environment must be K=V", kv)
+		}
+	}
+	if out.Where, fault = conditions(s.Where); fault != nil {
+		return nil, fault
+	}
+	if err := wire.CheckText(out); err != nil {
+		return nil, core.Faultf(core.CodeBadInput, "the task's %v", err)
+	}
+	if fault = ledger.CheckSize(out, ledger.MaxSpecBytes); fault != nil {
+		return nil, fault
+	}
+	return out, nil
+}
+
+// specFrom is the inverse of specOf.
+func specFrom(w *wire.Spec) Spec {
+	return Spec{
+		Name: w.Name, Argv: list(w.Argv), Args: list(w.Args), Env: list(w.Env), Cwd: w.Cwd, Escaped: w.Escaped,
+		On: w.On, Where: list(w.Where), Key: w.Key, NoTruncate: w.NoTruncate, Fetch: fetchPlanOf(w.Fetch),
+		Once: w.Once, Rerun: w.Rerun || (w.On != "" || w.All) && !w.Once, Retries: w.Retries, TimeLimit: time.Duration(w.TimeLimitNanos).Seconds(),
+		Priority: priorityOf(w.Priority), Weight: w.Weight, Keep: time.Duration(w.KeepNanos).Seconds(), NoQueue: w.NoQueue,
+		Prefer: w.Prefer, Exclusive: w.Exclusive, Array: w.Array, All: w.All, Parallel: w.Parallel,
+		MaxFailures: w.MaxFailures, SkipDown: w.SkipDown, Stdin: w.Stdin, OnFailure: w.OnFailure,
+		Need: needWords(w.Need), AtMost: atMostWords(w.AtMost),
+		After: taskIDs(w.After), AfterEnded: taskIDs(w.AfterEnded), At: wallTime(w.AtNanos),
+		Files: blobOf(w.Files), Input: blobOf(w.Input), Items: blobOf(w.Items), Place: placeOf(w.Place),
+	}
+}
+
+// setOptions copies the options of a spec into the record of its task.
+func setOptions(t *Task, spec *wire.Spec) {
+	t.Name = spec.GetName()
+	t.Argv = list(spec.GetArgv())
+	t.Args = list(spec.GetArgs())
+	t.Key = text(spec.GetKey())
+	t.On = text(spec.GetOn())
+	t.Where = list(spec.GetWhere())
+	t.Once = spec.GetOnce()
+	t.Retries = spec.GetRetries()
+	t.TimeLimit = known(time.Duration(spec.GetTimeLimitNanos()).Seconds(), spec.GetTimeLimitNanos() != 0)
+	t.Priority = priorityOf(spec.GetPriority())
+	t.Weight = known(spec.GetWeight(), spec.GetWeight() != 0)
+	t.Keep = known(time.Duration(spec.GetKeepNanos()).Seconds(), spec.GetKeepNanos() != 0)
+	t.Prefer = text(spec.GetPrefer())
+	t.Exclusive = text(spec.GetExclusive())
+	t.Need = needWords(spec.GetNeed())
+	t.AtMost = atMostWords(spec.GetAtMost())
+	t.OnFailure = text(spec.GetOnFailure())
+	t.All = spec.GetAll()
+	t.Cwd = text(spec.GetCwd())
+	t.Env = list(spec.GetEnv())
+	t.Escaped = spec.GetEscaped()
+	t.After = taskIDs(spec.GetAfter())
+	t.AfterEnded = taskIDs(spec.GetAfterEnded())
+	t.At = wallTime(spec.GetAtNanos())
+	t.Files = blobOf(spec.GetFiles())
+	t.Input = blobOf(spec.GetInput())
+	t.Items = blobOf(spec.GetItems())
+	t.Fetch = fetchPlanOf(spec.GetFetch())
+	t.Array, t.Parallel, t.MaxFailures = spec.GetArray(), spec.GetParallel(), spec.GetMaxFailures()
+	t.SkipDown, t.Rerun, t.NoQueue, t.NoTruncate = spec.GetSkipDown(), spec.GetRerun(), spec.GetNoQueue(), spec.GetNoTruncate()
+}
+
+// nanosOf reads a duration in seconds.
+func nanosOf(what string, seconds float64) (int64, *core.Fault) {
+	nanos := seconds * float64(time.Second)
+	if math.IsNaN(nanos) || nanos < 0 || nanos >= math.MaxInt64 {
+		return 0, core.Faultf(core.CodeUsage, "%s %v seconds is not possible", what, seconds)
+	}
+	return int64(nanos), nil
+}
+
+// nameOf checks the command of a spec, and sets its default name.
+func nameOf(out *wire.Spec) *core.Fault {
+	switch {
+	case len(out.Argv) == 0 && out.Name == "":
+		return core.Faultf(core.CodeUsage, "the task has no command")
+	case len(out.Argv) > 0 && len(out.Args) > 0:
+		return core.Faultf(core.CodeUsage, "a task has either a command or the arguments of a defined task, not both")
+	case len(out.Argv) == 0 && (len(out.Env) > 0 || out.Cwd != ""):
+		return core.Faultf(core.CodeUsage, "the task %s runs as hb.toml defines it: only commands take variables and a directory", out.Name)
+	case len(out.Argv) > 0 && out.Argv[0] == "":
+		return core.Faultf(core.CodeUsage, "the task's command is empty")
+	case out.Name == "":
+		out.Name = out.Argv[0][strings.LastIndexByte(out.Argv[0], '/')+1:]
+	}
+	for _, words := range [][]string{out.Argv, out.Args, out.Env, {out.Cwd}} {
+		for _, word := range words {
+			if strings.IndexByte(word, 0) >= 0 {
+				return core.Faultf(core.CodeBadInput, "%q contains a zero byte, which a command line cannot", word)
+			}
+		}
+	}
+	return nil
+}
+
+// priorityOf gives the words for a priority of -1, 0 and 1.
+func priorityOf(p int32) string {
+	switch {
+	case p < 0:
+		return "low"
+	case p > 0:
+		return "high"
+	}
+	return "normal"
+}
+
+func parsePriority(word string) (int32, *core.Fault) {
+	switch word {
+	case "low":
+		return -1, nil
+	case "", "normal":
+		return 0, nil
+	case "high":
+		return 1, nil
+	}
+	return 0, core.Faultf(core.CodeUsage, "priority %q: expected low, normal or high", word)
+}
