@@ -82,7 +82,11 @@ func helpUsage(b *strings.Builder, path []*cli.Command) {
 func helpCommandPage(b *strings.Builder, path []*cli.Command) {
 	c := path[len(path)-1]
 	helpUsage(b, path)
-	fmt.Fprintf(b, "\n%s\n", c.Description)
+	intro, details := c.Description, ""
+	if len(c.Flags) > 0 && strings.Count(intro, "\n") > maxIntroLines {
+		intro, details = splitDescription(path)
+	}
+	fmt.Fprintf(b, "\n%s\n", intro)
 	if len(c.Subcommands) > 0 {
 		b.WriteString("\nSubcommands:\n")
 		helpCommands(b, c.Subcommands)
@@ -91,7 +95,36 @@ func helpCommandPage(b *strings.Builder, path []*cli.Command) {
 		fmt.Fprintf(b, "\n%s:\n", cmp.Or(title, "Flags"))
 		helpFlags(b, flags)
 	})
+	if details != "" {
+		fmt.Fprintf(b, "\n%s\n", details)
+	}
 	b.WriteString("\nhb help lists the flags that all commands have.\n")
+}
+
+// maxIntroLines is the longest description that the help prints whole before the flags.
+const maxIntroLines = 16
+
+// splitDescription returns the first paragraph and examples of a command, and the other paragraphs.
+func splitDescription(path []*cli.Command) (intro, details string) {
+	name, paragraphs := fullName(path), strings.Split(path[len(path)-1].Description, "\n\n")
+	example := slices.IndexFunc(paragraphs, func(p string) bool {
+		return strings.HasPrefix(p, "    "+name) || strings.HasPrefix(p, "    id=$("+name)
+	})
+	if example < 0 { // it may need another command first
+		example = slices.IndexFunc(paragraphs, func(p string) bool { return strings.Contains(p, "\n    "+name) })
+	}
+	n := 1
+	if len(paragraphs) > 1 && (example == 1 || strings.HasSuffix(paragraphs[0], ":")) {
+		n = 2 // the next paragraph completes the sentence
+	}
+	intro = strings.Join(paragraphs[:n], "\n\n")
+	if example >= n {
+		intro += "\n\nExamples:\n\n" + paragraphs[example]
+		if paragraphs[example-1] == "Examples:" && example == len(paragraphs)-1 { // no text refers to them
+			paragraphs = paragraphs[:example-1]
+		}
+	}
+	return intro, strings.Join(paragraphs[n:], "\n\n")
 }
 
 func fullName(path []*cli.Command) string {

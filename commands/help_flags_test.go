@@ -44,3 +44,20 @@ func TestFlagsNameTheirDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpLeadsWithTheFlagsAndLosesNoText(t *testing.T) {
+	for _, path := range allPaths() {
+		var b strings.Builder
+		helpCommandPage(&b, path)
+		c := path[len(path)-1]
+		before, _, _ := strings.Cut(b.String(), ":\n  -")
+		if n := strings.Count(before, "\n"); len(c.Flags) > 0 && n > 40 {
+			t.Errorf("the flags of %s begin at line %d", fullName(path), n)
+		}
+		for paragraph := range strings.SplitSeq(c.Description, "\n\n") {
+			if !strings.Contains(b.String(), paragraph) {
+				t.Errorf("the help of %s lacks %q", fullName(path), paragraph)
+			}
+		}
+	}
+}

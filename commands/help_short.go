@@ -59,20 +59,8 @@ func appSummary(app *cli.App) string {
 func helpSummary(b *strings.Builder, path []*cli.Command) {
 	c, name := path[len(path)-1], fullName(path)
 	helpUsage(b, path)
-	paragraphs := strings.Split(c.Description, "\n\n")
-	intro := paragraphs[0]
-	example := slices.IndexFunc(paragraphs, func(p string) bool { return strings.HasPrefix(p, "    "+name) })
-	if example < 0 { // it may need another command first
-		example = slices.IndexFunc(paragraphs, func(p string) bool { return strings.Contains(p, "\n    "+name) })
-	}
-	// A colon introduces the next paragraph, without which the sentence is not whole.
-	if example == 1 || len(paragraphs) > 1 && strings.HasSuffix(intro, ":") {
-		intro += "\n\n" + paragraphs[1]
-	}
+	intro, _ := splitDescription(path)
 	fmt.Fprintf(b, "\n%s\n", intro)
-	if example > 1 {
-		fmt.Fprintf(b, "\nExamples:\n\n%s\n", paragraphs[example])
-	}
 	if len(c.Subcommands) > 0 {
 		b.WriteString("\nSubcommands:\n")
 		helpCommands(b, c.Subcommands)

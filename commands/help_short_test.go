@@ -22,7 +22,7 @@ func TestShortHelpFitsTwoScreens(t *testing.T) {
 			if n := strings.Count(text, "\n"); n > shortHelpLines {
 				t.Errorf("%s -h has %d lines, want at most %d:\n%s", name, n, shortHelpLines, text)
 			}
-			if strings.Contains(text, "has the full text") && !strings.Contains(text, "\n    "+name) {
+			if strings.Contains(text, "has the full text") && !strings.Contains(text, "\n    "+name) && !strings.Contains(text, "=$("+name) {
 				t.Errorf("%s -h has no example:\n%s", name, text)
 			}
 			if commonFlags[name] != nil {

@@ -23,11 +23,15 @@ func SubmitCommand() *cli.Command {
 		Usage:     "run a command on the best member, without waiting for it",
 		UsageText: "hb submit [FLAGS] -- CMD...\nhb submit [FLAGS] --script FILE [-- ARG...]\nhb submit [FLAGS] NAME [-- ARG...]",
 		ArgsUsage: "NAME",
-		Description: `Stores a task in the replicated log, and prints the task's ID once a majority of
-the voters has the task on disk. From then on the cluster takes care of it: the
-member that should finish it first runs it, and if that member fails, another
-one runs it again (unless you give --once). hb logs prints its output, hb tasks
-wait waits for it, and hb run does all this in one command.
+		Description: `Stores a task in the replicated log, and prints its ID:
+
+    id=$(hb submit -- uname -a)
+    hb tasks wait $id
+    hb logs $id
+
+hb run does all three in one command. hb submit returns once a majority of the
+voters has the task on disk. The member that should finish it first runs it, and
+if that member fails, another one runs it again (unless you give --once).
 
 --fold, --keep-order, --last-attempt and --no-truncate work only with --wait.
 Without it the task remembers --fetch, and hb fetch ID copies those files later.
@@ -39,7 +43,7 @@ an unknown task, name or member; 75 if the cluster has no room for more tasks
 now, or with --no-queue if all members that may run it are down; 77 if no member
 may run it. With --wait the exit codes are those of hb run.
 
-Examples:
+With --key a script can repeat the command without making a second task:
 
     hb submit --key report-$(date +%F) --retries 3 -- df -h /`,
 		Flags:  taskopt.Flags(taskopt.Submit),
