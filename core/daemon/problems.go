@@ -6,6 +6,7 @@ import (
 	"hb/core/api"
 	"hb/core/control"
 	"hb/core/problems"
+	"hb/core/tasks/runnerd"
 )
 
 // watchProblems keeps the node's list of problems until the node ends.
@@ -13,6 +14,7 @@ func (d *daemon) watchProblems() {
 	m, o := &d.problems, &d.options
 	m.Log, m.DataDir, m.Service, m.Syncs = d.logger.line, o.Config.Node.Data, o.Notify != nil, d.writer.LogSyncs()
 	m.Delays = func() (paused, slack time.Duration) { return time.Duration(d.figures.paused.Load()), d.slack.get() }
+	m.ServiceLimits = runnerd.ServiceLimits
 	if o.Reload != nil {
 		m.Config = o.Reload.Watch
 	}

@@ -65,6 +65,7 @@ var Kinds = []Kind{
 	{"config", api.Warning, Local, "", "hb.toml or a file in hb.d has a fault, or is gone. The node keeps its settings, but would not start with them again.", "correct what hb config check prints, and reload the node"},
 	{"config-reload", api.Note, Local, "", "hb.toml or hb.d has changes that a reload would apply.", "systemctl reload hb.service, or send hb node a SIGHUP"},
 	{"config-restart", api.Note, Local, "", "hb.toml or hb.d has changes that only a restart applies.", "stop the node and start it again"},
+	{"service-limits", api.Note, Local, "", "Limits on hb.service bind only the node, since tasks run in a scope beside it.", "limit a slice instead: see hb-operations(7)"},
 	{"tasks-user", api.Warning, Local, "unable", "The node cannot run tasks that it defines: their user does not exist, or there are too many.", "correct the tasks in hb.toml, and reload the node"},
 
 	{"paused", api.Warning, Job, "", "The cluster was restored with --paused.", "let tasks start: hb resume --cluster"},

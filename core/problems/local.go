@@ -25,6 +25,8 @@ type Machine struct {
 	// Service reports that systemd runs the node, whose process is PID.
 	Service bool
 	PID     int
+	// ServiceLimits names the limits on that service which do not reach tasks.
+	ServiceLimits []string
 	// Free is how many bytes are left for the data directory, or nil if that is unknown.
 	Free *uint64
 	// Sync is the mean of the recent syncs if most were slow, and Synced when the last one ended.
@@ -111,6 +113,9 @@ func (j *judge) config() {
 	if len(m.Reload) > 0 {
 		j.add("config-reload", s.Name, "the configuration of %s has changes that need a reload: %s", s.Name, hostlist.Some(m.Reload)).
 			fix("apply them, on %s: %s", s.Name, map[bool]string{true: "systemctl reload hb.service", false: fmt.Sprint("kill -HUP ", m.PID)}[m.Service])
+	}
+	if len(m.ServiceLimits) > 0 {
+		j.add("service-limits", s.Name, "the service of %s has limits that miss its tasks: %s", s.Name, hostlist.Some(m.ServiceLimits))
 	}
 	for _, u := range s.Unable {
 		if p := j.add("tasks-user", cmp.Or(cmp.Or(u.Tasks...), s.Name), "%s", u.Text()); u.Remedy != "" {

@@ -102,6 +102,7 @@ var incidents = []struct {
 	{"config", "hb.toml:3", func(f *Facts) { f.Machine.ConfigFault = "hb.toml:3" }},
 	{"config-reload", "kill -HUP 7", func(f *Facts) { f.Machine = Machine{PID: 7, Reload: []string{"tasks.x"}} }},
 	{"config-restart", "systemctl restart", func(f *Facts) { f.Machine = Machine{Service: true, Restart: []string{"node.bind"}} }},
+	{"service-limits", "slice", func(f *Facts) { f.Machine = Machine{Service: true, ServiceLimits: []string{"MemoryMax"}} }},
 	{"tasks-user", "on a: useradd x", func(f *Facts) { f.Status.Unable = []api.Unable{{Remedy: "useradd x"}} }},
 	{"paused", "hb resume --cluster", func(f *Facts) { f.Status.Paused = true }},
 	{"task-unplaced", "hb resume c", func(f *Facts) {

@@ -29,6 +29,7 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	if err := cmp.Or(o.readFiles(job), o.readCommand(job)); err != nil {
 		return nil, err
 	}
+	o.warnOfShellLines(c)
 	if o.Each != "" {
 		if err := o.addLines(c, job); err != nil || len(job.Lines) == 0 {
 			return job, err

@@ -146,7 +146,7 @@ func (o *Options) table() []group {
 			{name: "reboot", field: &o.Reboot, in: Run | Submit,
 				usage: "with --drain: reboot each member, after the command if there is one; [node] reboot in hb.toml sets how"},
 			{name: "check", field: &o.Check, in: Run | Submit,
-				usage: "with --drain: go on to the next member only if `COMMAND`, split at spaces, succeeds on this one; it is repeated for a minute, and only --time-limit ends one that hangs"},
+				usage: "with --drain: go on to the next member only if `COMMAND` succeeds on this one: a defined task, or a line as for hb lock --check; it is repeated for a minute, and only --time-limit ends one that hangs"},
 		}},
 		{"What hb does", []option{
 			{name: "wait", field: &o.Wait, in: Submit,

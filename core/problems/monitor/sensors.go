@@ -31,6 +31,8 @@ type Sensors struct {
 	Syncs   *metric.Histogram
 	// Delays returns how long the node has stood still in all, and its present slack.
 	Delays func() (paused, slack time.Duration)
+	// ServiceLimits, unless nil, returns the value for problems.Machine.
+	ServiceLimits func() []string
 
 	mu      sync.Mutex
 	state   problems.Machine
@@ -104,11 +106,15 @@ func (s *Sensors) machine() problems.Machine {
 
 func (s *Sensors) readFiles() {
 	drift := s.Config.Drift()
+	var limits []string
+	if s.ServiceLimits != nil {
+		limits = s.ServiceLimits()
+	}
 	usage, err := space.Of(s.DataDir)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := &s.state
-	m.Service, m.PID, m.Free = s.Service, os.Getpid(), nil
+	m.Service, m.PID, m.ServiceLimits, m.Free = s.Service, os.Getpid(), limits, nil
 	m.ConfigPath, m.ConfigFault, m.Reload, m.Restart = drift.Path, drift.Fault, drift.Reload, drift.Restart
 	if err == nil && usage.Total.Bytes > 0 {
 		m.Free = new(uint64(usage.Free.Bytes))

@@ -42,7 +42,7 @@ func Settings() string {
 }
 
 // ServiceLimits returns the limits on this process's service that do not reach its tasks, by the
-// names of systemd's settings.
+// names of systemd's settings. It omits TasksMax, which systemd sets by default.
 func ServiceLimits() (names []string) {
 	if !Apart() {
 		return nil
@@ -53,7 +53,7 @@ func ServiceLimits() (names []string) {
 	}
 	for _, limit := range [][2]string{
 		{"MemoryMax", "memory.max"}, {"MemoryHigh", "memory.high"}, {"CPUQuota", "cpu.max"},
-		{"AllowedCPUs", "cpuset.cpus"}, {"TasksMax", "pids.max"}, {"IO limits", "io.max"},
+		{"AllowedCPUs", "cpuset.cpus"}, {"IO limits", "io.max"},
 	} {
 		if value := words(dir, limit[1]); len(value) > 0 && value[0] != "max" {
 			names = append(names, limit[0])

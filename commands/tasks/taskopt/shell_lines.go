@@ -1,0 +1,23 @@
+package taskopt
+
+import (
+	"os"
+	"strings"
+
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core/text/shellwords"
+)
+
+// warnOfShellLines warns of lines for a shell that members will take for the names of programs.
+// A caller who waits for the task gets the same hint when it fails.
+func (o *Options) warnOfShellLines(c *console.Console) {
+	if hint := render.ShellHint(o.Command); hint != "" && !o.Wait && o.Script == "" && o.Defined == "" {
+		if _, err := os.Stat(o.Command[0]); err != nil {
+			c.Warn("no shell reads the command, so members will look for a program called "+render.ShellWord(o.Command[0]), hint)
+		}
+	}
+	if !strings.Contains(o.OnFailure, " ") && shellwords.Syntax([]string{o.OnFailure}) != "" {
+		c.Warn("--on-failure names a program, and no shell reads it", "a shell runs a line that contains a space")
+	}
+}
