@@ -136,10 +136,30 @@ func (h *Tasks) find(q ledger.Query) ([]*wire.Task, error) {
 			}
 			var t *wire.Task
 			t, malformed = r.task()
-			return malformed == nil && (!q.Matches(t) || yield(t))
+			matches := malformed == nil && q.Matches(t)
+			if matches && q.NeedsElement(t) {
+				matches, malformed = h.hasElementOn(&q, t)
+			}
+			return malformed == nil && (!matches || yield(t))
 		})
 	})
 	return list, cmp.Or(failed, malformed)
+}
+
+// hasElementOn reports whether an element of t ran on the nodes of a query.
+func (h *Tasks) hasElementOn(q *ledger.Query, t *wire.Task) (bool, error) {
+	r := elementReader{db: h.db, of: t}
+	for n := 1; n <= int(t.Elements); n++ {
+		for _, node := range q.Nodes {
+			switch e, err := r.readIfOn(n, uint64(node)); {
+			case errors.Is(err, errPartMissing): // t has just been deleted
+				return false, nil
+			case err != nil || q.RanOnNodes(e):
+				return err == nil, err
+			}
+		}
+	}
+	return false, nil
 }
 
 // scanIDs yields the heads of the tasks whose IDs are in the query's range, in the query's order.

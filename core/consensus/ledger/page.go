@@ -30,7 +30,7 @@ type Query struct {
 	Newest bool
 	// Before, unless it is zero, is where the list ends.
 	Before Cursor
-	// Status, Name, Schedule and Nodes (one of them, of the last attempt) are what tasks must
+	// Status, Name, Schedule and Nodes (one of them, of the last attempt, also of an element) are what tasks must
 	// have; empty for anything. Held tasks are not Queued here.
 	Status   []string
 	Name     string
@@ -59,14 +59,22 @@ func (q *Query) wants(status, name string) bool {
 	return (len(q.Status) == 0 || slices.Contains(q.Status, status)) && (q.Name == "" || q.Name == name)
 }
 
-// Matches reports whether a task belongs to the list.
+// Matches reports whether a task belongs to the list, apart from what NeedsElement leaves open.
 func (q *Query) Matches(t *wire.Task) bool {
-	n := len(t.Attempts)
 	return t.N == 0 && q.HasID(t.Id) && q.wants(Shown(t), t.Spec.Name) && q.Covers(t.SubmittedNanos) &&
 		(q.Before == Cursor{} || CursorOf(t).compare(q.Before) < 0) &&
 		(q.Schedule == "" || q.Schedule == t.Schedule) &&
 		(q.By == "" || AskedBy(t.By, q.By) || t.Spec.GetBy() == q.By) &&
-		(len(q.Nodes) == 0 || n > 0 && slices.Contains(q.Nodes, core.NodeID(t.Attempts[n-1].Node)))
+		(len(q.Nodes) == 0 || q.RanOnNodes(t) || q.NeedsElement(t))
+}
+
+// NeedsElement reports whether t belongs to the list only if one of its elements RanOnNodes.
+func (q *Query) NeedsElement(t *wire.Task) bool { return len(q.Nodes) > 0 && t.Elements > 0 }
+
+// RanOnNodes reports whether the last attempt of a task or an element was on one of Nodes.
+func (q *Query) RanOnNodes(t *wire.Task) bool {
+	n := len(t.GetAttempts())
+	return n > 0 && slices.Contains(q.Nodes, core.NodeID(t.Attempts[n-1].Node))
 }
 
 // enough reports whether the matches fill a page and show whether another follows.
@@ -133,15 +141,28 @@ func (v View) Find(q Query) []*wire.Task {
 		order = slices.Backward(v[from:])
 	}
 	return q.Collect(func(yield func(*wire.Task) bool) {
-		for _, k := range order {
+		for i, k := range order {
 			if p := k.past; p != nil && (p.submitted.n > 0 || !q.HasID(p.id[:]) || !q.wants(p.status, p.spec.Name)) {
 				continue // without unpacking it
 			}
-			if t := k.record(); q.Matches(t) && !yield(t) {
+			if t := k.record(); q.Matches(t) && (!q.NeedsElement(t) || v[from+i:].hasElementOn(&q)) && !yield(t) {
 				return
 			}
 		}
 	})
+}
+
+// hasElementOn reports whether an element of the first task of v ran on the nodes of a query.
+func (v View) hasElementOn(q *Query) bool {
+	for t := range v.All() {
+		if CursorOf(t) != v[0].cursor() {
+			break
+		}
+		if q.RanOnNodes(t) {
+			return true
+		}
+	}
+	return false
 }
 
 // All yields every record, a task before its elements.
