@@ -16,8 +16,8 @@ const shortHelpLines = 48
 // commonFlags lists the flags that -h shows for commands with too many flags
 // to show them all.
 var commonFlags = map[string][]string{
-	"hb run":              {"on", "where", "need", "after", "retries", "once", "time-limit", "env", "script", "stdin", "send", "fetch", "each", "all", "parallel", "fold", "dry-run"},
-	"hb submit":           {"on", "where", "need", "after", "at", "in", "retries", "once", "time-limit", "key", "env", "script", "each", "all", "wait"},
+	"hb run":              {"on", "where", "need", "after", "retries", "once", "time-limit", "here", "script", "stdin", "send", "fetch", "each", "all", "parallel", "dry-run"},
+	"hb submit":           {"on", "where", "need", "after", "at", "in", "retries", "once", "time-limit", "key", "here", "script", "each", "all", "wait"},
 	"hb schedule add":     {"tz", "event", "overlap", "replace", "on", "where", "once", "time-limit", "on-failure"},
 	"hb simulate balance": {"policy", "members", "slots", "speeds", "sizes", "estimates", "needs", "seed", "csv", "plot"},
 	"hb lock":             {"nonblock", "wait", "conflict-exit-code", "lease", "address", "check", "list"},

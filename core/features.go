@@ -100,4 +100,5 @@ const (
 	FeaturesNotices     Features = 8 // a large cluster sends notices of all entries, so members may wait for the next one
 	FeaturesStarts      Features = 8 // a command that cannot start is tried elsewhere; attempts say that they were lost, or killed for memory
 	FeaturesUsage       Features = 9 // a result says whether its figures cover all processes
+	FeaturesBatch       Features = 9 // tasks have a umask and a grace period, and may be urgent; a list counts what never ran
 )

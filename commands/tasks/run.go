@@ -35,11 +35,20 @@ allow_exec = true or its node runs with --dev. If no member does, hb refuses
 CMD. Other users can see CMD, and by default also --env, --key and --script:
 keep passwords in secrets (hb help set).
 
+A shared directory: with --here CMD runs in your current directory, with your
+umask and those of these variables that you have set:
+
+` + taskopt.HereVariables + `
+
+--env NAME passes on another. Unless OMP_NUM_THREADS is set, --need cpus sets it,
+rounded up. If a member lacks the directory, up to three others try. To write
+there, tasks usually need run_as = "submitter" in hb.toml: see hb-batch(7).
+
 Tasks by name: hb run NAME runs the command that members define under
 [tasks.NAME] in hb.toml, on one of these members, as the user and within the
 limits that the definition gives. If the definition has args = true, each ARG is
-added to the command. --env and --cwd are not allowed. hb tasks defined lists
-the names.
+added to the command. --here, --env and --cwd are not allowed. hb tasks defined
+lists the names.
 
 Order: a task with --after starts once the tasks that it names have succeeded.
 If one of them does not succeed, hb cancels the task, and with it the tasks that
@@ -136,9 +145,11 @@ start a process that stays, like a server, define a task with keep_children =
 true in hb.toml(5). Setuid programs such as sudo and sendmail get no privileges,
 unless allow_setuid there allows it.
 
-With --json hb prints only the record of the task, once the task has ended. With
---all or --array the record has the stdout and stderr of each element, up to 1
-MiB each; "truncated" is true if there was more.
+With --json hb prints only the record of the task, once the task has ended. It has
+the last 4 KiB of each stream; "tail_truncated" is true if there may be more.
+With --all or --array the record has the stdout and stderr of each element, up
+to 1 MiB each; "truncated" is true if there was more. After --timeout it has
+what has arrived by then.
 
 Signals: the first ^C cancels the task and waits for its end; the second ends hb
 at once and leaves the task alone. Either way hb ends by SIGINT (130), so that a

@@ -82,6 +82,9 @@ func scheduleFromFlags(c *call.Call) (_ *schedule.Definition, err error) {
 	if o.Command = c.Rest; len(c.Words) > 0 {
 		o.Defined = c.Words[0]
 	}
+	if err := o.Inherit(); err != nil {
+		return nil, err
+	}
 	return o.define(c.Console())
 }
 

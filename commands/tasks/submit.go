@@ -59,6 +59,9 @@ func runSubmit(c *call.Call, wait bool) (err error) {
 	if len(c.Words) > 0 {
 		o.Defined = c.Words[0]
 	}
+	if err := o.Inherit(); err != nil {
+		return err
+	}
 	job, err := o.Job(c.Console())
 	if err != nil {
 		return err

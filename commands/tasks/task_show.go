@@ -166,7 +166,7 @@ func printElements(c *call.Call, t *api.Task) error {
 		table.Rows = append(table.Rows, []string{"", m.Node, "not reached: " + m.Why, ""})
 	}
 	if crowd {
-		if _, err := fmt.Fprintf(c.Stdout, "\n%d of %d elements succeeded\n", well, len(t.Elements)); err != nil {
+		if _, err := fmt.Fprintf(c.Stdout, "\n%d of %d elements succeeded\n", well, max(len(t.Elements), int(t.Array))); err != nil {
 			return err
 		}
 	}

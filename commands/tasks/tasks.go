@@ -11,6 +11,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/render"
+	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -53,7 +54,7 @@ Examples:
 exits 125 if hb does not know the result, or if --timeout ends first. While the
 cluster has no leader, it waits for one. ^C ends the waiting, never the task.
 Of several tasks it waits for all, and exits with the code of the first that did
-not succeed.
+not succeed. On a terminal it shows the progress of a task with elements.
 
 Examples:
 
@@ -62,8 +63,8 @@ Examples:
 				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "all open tasks that `USER`, or USER@MEMBER, submitted, and those of USER that another retried or started"}},
 				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
 running task and its child processes get SIGTERM, and SIGKILL if they have not
-ended after five seconds; hb tasks wait waits for that. If a task has already
-ended in another way, hb exits 1.
+ended after five seconds or their --grace; hb tasks wait waits for that. If a
+task has already ended in another way, hb exits 1.
 
 --by cancels every task of a user that has not ended, and prints their IDs. The
 user's schedules go on: hb schedule pause stops those.
@@ -75,10 +76,10 @@ Examples:
 			definedCommand(),
 			deleteCommand(),
 			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskRetry),
-				Flags: []cli.Flag{
+				Flags: append([]cli.Flag{
 					&cli.BoolFlag{Name: "failed", Usage: "only the elements that did not succeed, and the members where it failed or that it did not reach"},
 					&cli.StringFlag{Name: "only", Usage: "only the elements ID.N whose N is in `LIST`, like 3,7-9, whatever their result; with --failed, those too"},
-				},
+				}, taskopt.Flags(taskopt.Retry)...),
 				Description: retryHelp + `
 
 Examples:
@@ -100,7 +101,7 @@ const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is 
     unknown      its member failed, and hb may not run it again (--once)
 
 A task with several elements (--all, --array, --each) is running until all have
-ended.
+ended. For these a last column, DONE, says how many of them have run.
 
 If a schedule has submitted some of the tasks, a column SCHEDULE names it; -o plain
 has no such column.
@@ -111,7 +112,7 @@ func listFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "status", Usage: "only tasks of this `STATUS`; may be repeated, or a list"},
 		&cli.StringFlag{Name: "name", Usage: "only tasks called `NAME`"},
-		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`"},
+		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`, or have an element that does"},
 		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted or owns, on any member, or USER@MEMBER on that one; also prints who it was"},
 		&cli.StringFlag{Name: "schedule", Usage: "only tasks that the schedule `NAME` submitted"},
 		&cli.StringFlag{Name: "since", Usage: "only tasks submitted at `TIME` or later"},
@@ -209,6 +210,9 @@ func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
 	if slices.ContainsFunc(list.Tasks, labelled) { // the name says more than the start of the command
 		t.Drop[slices.Index(t.Drop, 1)] = slices.Index(t.Header, "COMMAND")
 	}
+	if goesOn || list.Next != nil || slices.ContainsFunc(list.Tasks, func(t api.TaskRow) bool { return t.Progress != nil }) {
+		t.Header = append(t.Header, "DONE")
+	}
 	when := c.Console().ListTime
 	var records []any
 	for _, task := range list.Tasks {
@@ -222,6 +226,9 @@ func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
 		})
 		if by {
 			t.Rows[len(t.Rows)-1] = append(t.Rows[len(t.Rows)-1], render.Text(task.By))
+		}
+		if p := task.Progress; p != nil {
+			t.Rows[len(t.Rows)-1] = append(t.Rows[len(t.Rows)-1], fmt.Sprintf("%d/%d", p.Done, p.Total))
 		}
 		if scheduled {
 			t.Rows[len(t.Rows)-1] = slices.Insert(t.Rows[len(t.Rows)-1], 2, render.Text(task.Schedule))

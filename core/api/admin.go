@@ -37,6 +37,17 @@ type RetryBody struct {
 	Failed bool   `json:"failed"` // only those of its elements that have
 	// Elements are run again too, whatever their result; the others are not.
 	Elements []uint32 `json:"elements,omitempty"`
+	// Change replaces options of the task. Only its owner and administrators may give it.
+	Change *RetryChange `json:"change,omitempty"`
+}
+
+// RetryChange has new values for fields of a Spec. Those that are missing stay as they were.
+type RetryChange struct {
+	TimeLimit   *float64 `json:"time_limit_seconds,omitempty"`
+	Need        []string `json:"need,omitempty"` // replaces only the amounts that it names; NAME=0 removes one
+	Priority    string   `json:"priority,omitempty"`
+	Parallel    *uint32  `json:"parallel,omitempty"`
+	MaxFailures int32    `json:"max_failures,omitempty"`
 }
 
 // TransferBody is the body of POST /v1/leader/transfer.

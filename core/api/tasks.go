@@ -102,7 +102,15 @@ type EndedElement struct {
 	// EndedChildren is how many processes the element had left running; hb ended them.
 	EndedChildren uint32 `json:"ended_children,omitempty"`
 	// Unlimited are the limits that the member could not enforce, by their keys in hb.toml.
-	Unlimited []string `json:"unlimited,omitempty"`
+	Unlimited   []string `json:"unlimited,omitempty"`
+	OutOfMemory bool     `json:"out_of_memory,omitempty"` // as in Result
+}
+
+// Progress counts the elements of a task.
+type Progress struct {
+	Total  uint32 `json:"total"`
+	Done   uint32 `json:"done"`   // have ended, apart from those that were given up before they ran
+	Failed uint32 `json:"failed"` // of Done
 }
 
 // Thing is something that tasks can reserve on a member: bytes of mem, cpus, or pieces of

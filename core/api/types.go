@@ -233,6 +233,14 @@ type Spec struct {
 	Place *Target `json:"place"`
 	// Fetch is stored with the task once all members run hb 0.3, and ignored before.
 	Fetch *FetchPlan `json:"fetch,omitempty"`
+	// Here runs the command with Umask, and sets OMP_NUM_THREADS to the processors of Need unless
+	// Env has it. hb run --here also fills in Cwd and Env. Like Grace and Urgent, it needs hb 0.6.
+	Here  bool   `json:"here,omitempty"`
+	Umask uint32 `json:"umask,omitempty"`
+	// Grace is the time between SIGTERM and SIGKILL, as far as the member allows; 0: the default.
+	Grace float64 `json:"grace_seconds,omitempty"`
+	// Urgent lets the task start although all slots are taken. It is for administrators.
+	Urgent bool `json:"urgent,omitempty"`
 }
 
 // Blob is the answer of POST /v1/files: bytes that members store for tasks.
@@ -381,13 +389,19 @@ type Task struct {
 	// KeyHolder is the task that holds the exclusive key for which this one waits.
 	KeyHolder string `json:"key_holder,omitempty"`
 
-	Array       uint32 `json:"array,omitempty"` // as in Spec
-	Parallel    uint32 `json:"parallel,omitempty"`
-	MaxFailures int32  `json:"max_failures,omitempty"`
-	SkipDown    bool   `json:"skip_down,omitempty"`
-	Rerun       bool   `json:"rerun,omitempty"`
-	NoQueue     bool   `json:"no_queue,omitempty"`
-	NoTruncate  bool   `json:"no_truncate,omitempty"`
+	Array       uint32  `json:"array,omitempty"` // as in Spec
+	Parallel    uint32  `json:"parallel,omitempty"`
+	MaxFailures int32   `json:"max_failures,omitempty"`
+	SkipDown    bool    `json:"skip_down,omitempty"`
+	Rerun       bool    `json:"rerun,omitempty"`
+	NoQueue     bool    `json:"no_queue,omitempty"`
+	NoTruncate  bool    `json:"no_truncate,omitempty"`
+	Here        bool    `json:"here,omitempty"`
+	Umask       uint32  `json:"umask,omitempty"`
+	Grace       float64 `json:"grace_seconds,omitempty"`
+	Urgent      bool    `json:"urgent,omitempty"`
+
+	Progress *Progress `json:"progress,omitempty"` // of a task with elements
 }
 
 // Attempt is one attempt to run a task on a member.
@@ -422,6 +436,10 @@ type Result struct {
 	CPUComplete bool `json:"cpu_complete,omitempty"`
 	// MemoryComplete reports that MaxRSS is of all processes together, and not of the largest.
 	MemoryComplete bool `json:"memory_complete,omitempty"`
+	// TailTruncated says that the tails may not be the whole output, for whatever reason.
+	// Truncated is false if the output was merely longer than a tail.
+	TailTruncated bool `json:"tail_truncated"`
+	OutOfMemory   bool `json:"out_of_memory,omitempty"` // the kernel killed it for lack of memory
 }
 
 // Tasks is the shape hb.tasks/1: tasks from the part of the log that this node has
@@ -455,8 +473,9 @@ type TaskRow struct {
 	After      []string   `json:"after"` // the tasks that it waits for, or waited for
 	AfterEnded []string   `json:"after_ended"`
 	At         *time.Time `json:"at"`
-	By         *string    `json:"by"`       // as in Task
-	Schedule   *string    `json:"schedule"` // as in Task
+	By         *string    `json:"by"`                 // as in Task
+	Schedule   *string    `json:"schedule"`           // as in Task
+	Progress   *Progress  `json:"progress,omitempty"` // as in Task
 }
 
 // Output is the shape hb.output/1: a piece of a task's output. The last line of the stream

@@ -99,3 +99,9 @@ func Remedy(u api.Unable) string {
 	}
 	return u.Remedy
 }
+
+// CountsUnstarted reports whether the reason of a task counts the elements that never started. It
+// does not while some member is older than hb 0.6.
+func CountsUnstarted(t *api.Task) bool {
+	return t.Reason != nil && strings.Contains(*t.Reason, " never started")
+}

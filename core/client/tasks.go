@@ -93,7 +93,14 @@ func (c *Client) Retry(ctx context.Context, id string, failed bool) (*api.Submit
 // RetryElements is like Retry, but runs only the given elements, whatever their result, and with
 // failed also those that have failed.
 func (c *Client) RetryElements(ctx context.Context, id string, failed bool, elements []uint32) (*api.Submitted, error) {
-	body := api.RetryBody{Task: api.MintTask().String(), Failed: failed, Elements: elements}
+	return c.RetryWith(ctx, id, api.RetryBody{Failed: failed, Elements: elements})
+}
+
+// RetryWith is like RetryElements, and can also change options of the task, which needs hb 0.6.
+func (c *Client) RetryWith(ctx context.Context, id string, body api.RetryBody) (*api.Submitted, error) {
+	if body.Task == "" {
+		body.Task = api.MintTask().String()
+	}
 	return c.submit(ctx, taskPath(id, "/retry"), body.Task, body)
 }
 

@@ -50,6 +50,8 @@ type Node struct {
 	AllowExec bool
 	// AllowSetuid lets the programs of all tasks gain rights from their files.
 	AllowSetuid bool
+	// MaxGrace bounds the --grace of commands.
+	MaxGrace time.Duration
 	// RunAs is whom such commands run as: RunAsShared or RunAsSubmitter.
 	RunAs string
 	// RunOnce says that no task of the cluster is run a second time by itself, unless

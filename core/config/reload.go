@@ -12,7 +12,7 @@ import (
 // node started.
 func (k key) live() bool {
 	switch k.path() {
-	case "node.has", "node.slots", "node.allow_exec", "node.allow_setuid", "node.run_as", "node.run_once", "node.reboot", "socket.read", "socket.output", "socket.submit", "socket.admin", "socket.owners_only",
+	case "node.has", "node.slots", "node.allow_exec", "node.allow_setuid", "node.max_grace", "node.run_as", "node.run_once", "node.reboot", "socket.read", "socket.output", "socket.submit", "socket.admin", "socket.owners_only",
 		"node.tags", "cluster.seeds", "copy.into":
 		return true
 	}

@@ -28,6 +28,8 @@ type Task struct {
 	Idempotent, CalledIdempotent bool
 	// TimeLimit ends an attempt; 0: nothing does.
 	TimeLimit time.Duration
+	// Grace is the time between SIGTERM and SIGKILL; 0: the default.
+	Grace time.Duration
 	// Memory is in bytes, like "512M"; CPU in percent of one processor;
 	// Processes and Files count. Empty and 0: no limit.
 	Memory                string
@@ -88,6 +90,9 @@ func taskKeys(name string) []key {
 		{section, "time_limit", period, `"0s"`, `a duration up to 365d, like "4h" or "2d"; "0s" for none`, between(0, 365*24*time.Hour),
 			"Time after which an attempt to run the task is ended.",
 			func(c *Config) any { return &at(c).TimeLimit }},
+		{section, "grace", period, `"0s"`, `a duration up to 1d, like "2m"; "0s" for the usual five seconds`, between(0, 24*time.Hour),
+			"Time between SIGTERM and SIGKILL when the task is cancelled or reaches its time limit. --grace can only shorten it.",
+			func(c *Config) any { return &at(c).Grace }},
 		{section, "memory", text, `""`, `a number of bytes with K, M, G or T, like "512M"`, maybe(checkMemory),
 			"Most memory that the task may use, swap included. If it needs more, all its processes are killed. Without a memory controller for its cgroup there is no limit, and hb status says so.",
 			func(c *Config) any { return &at(c).Memory }},

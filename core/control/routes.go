@@ -198,49 +198,6 @@ func (s server) cancel(r *http.Request) (any, error) {
 	return s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Cancel{Task: id} })
 }
 
-// retry submits a task that has ended once more.
-func (s server) retry(r *http.Request) (any, error) {
-	var want api.RetryBody
-	if err := decode(r, &want); err != nil {
-		return nil, err
-	}
-	id, err := pathTask(r)
-	if err != nil {
-		return nil, err
-	}
-	as := MintTask()
-	if want.Task != "" {
-		if as, err = core.ParseTaskID(want.Task); err != nil {
-			return nil, core.Faultf(core.CodeUsage, "%v", err)
-		}
-	}
-	if err := s.mayRetry(r.Context(), id); err != nil {
-		return nil, err
-	}
-	if want.Failed || len(want.Elements) > 0 {
-		t, err := one[*wire.Task](r.Context(), s, tasks.Get{Task: id})
-		if err != nil {
-			return nil, err
-		}
-		spec, err := s.onlyFailed(r.Context(), t, want)
-		if err != nil {
-			return nil, err
-		}
-		shared, err := s.safe(r.Context(), spec)
-		if err != nil {
-			return nil, err
-		}
-		again := tasks.Submit{Task: as, Spec: spec}
-		if want.Failed { // chosen elements alone say nothing about the run
-			again.Schedule = t.Schedule
-		}
-		v, err := one[tasks.Submitted](r.Context(), s, again)
-		return shared.submitted(v), err
-	}
-	v, err := one[tasks.Submitted](r.Context(), s, tasks.Retry{Task: id, As: as})
-	return submittedOf(v), err
-}
-
 func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (*Task, error) {
 	id, err := pathTask(r)
 	if err != nil {
@@ -251,6 +208,9 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 		return nil, s.explainMissing(r, err)
 	}
 	out := taskOf(forCaller(r.Context(), s.withTails(r.Context(), t)), s.namesIn(r.Context(), t), s.running(r.Context(), t))
+	if shown := out.Result; shown != nil && shown.StdoutTail+shown.StderrTail == "" && len(t.Result.StdoutTail)+len(t.Result.StderrTail) > 0 {
+		shown.TailTruncated = true // hidden from this caller
+	}
 	_ = addWaiting(r.Context(), s, t, out) // without a leader nobody knows why
 	if t.Elements > 0 && !t.Held {
 		if out.Elements, err = s.elements(r.Context(), t, out.Result); err != nil {

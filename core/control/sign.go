@@ -16,6 +16,9 @@ import (
 // its submitter.
 func (s server) sign(ctx context.Context, spec *wire.Spec) error {
 	c := callerOf(ctx)
+	if spec.Urgent && c.Right < Admin {
+		return core.Faultf(core.CodeDenied, "%s may not use --urgent: only administrators may", c.title()).WithHint("--priority high takes one of the next free slots")
+	}
 	if spec.By != "" {
 		return nil
 	}
@@ -58,11 +61,14 @@ func (c Caller) groupsAmong(lists [][]string) (groups []string) {
 }
 
 // mayRepeat returns an error if running a spec again, with the rights of its submitter, could
-// start a named task that the caller may not start.
+// start an urgent or named task that the caller may not start.
 func (s server) mayRepeat(ctx context.Context, spec *wire.Spec) error {
 	c := callerOf(ctx)
 	if c.Right >= Admin {
 		return nil
+	}
+	if spec.GetUrgent() {
+		return core.Faultf(core.CodeDenied, "%s may not repeat a task with --urgent: only administrators may", c.title())
 	}
 	lists, err := s.whoLists(ctx, spec)
 	caller := &wire.Spec{By: c.name(), Groups: c.groupsAmong(lists)}

@@ -20,6 +20,7 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		Weight: s.Weight, NoQueue: s.NoQueue, Prefer: s.Prefer, Exclusive: s.Exclusive,
 		Array: s.Array, All: s.All, Parallel: s.Parallel, MaxFailures: s.MaxFailures, SkipDown: s.SkipDown,
 		Stdin: s.Stdin, OnFailure: s.OnFailure, Rerun: s.Rerun, NoTruncate: s.NoTruncate,
+		Here: s.Here, Umask: s.Umask, Urgent: s.Urgent,
 	}
 	var fault *core.Fault
 	if out.Files, fault = blobFrom(s.Files); fault != nil {
@@ -55,17 +56,11 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 	if out.TimeLimitNanos, fault = nanosOf("a time limit of", s.TimeLimit); fault != nil {
 		return nil, fault
 	}
-	switch {
-	case math.IsNaN(s.Weight) || s.Weight < 0 || s.Weight > 1e9:
-		return nil, core.Faultf(core.CodeUsage, "weight %v: expected the number of seconds that the task should take", s.Weight)
-	case s.Array > ledger.MostElements(out):
-		return nil, core.Faultf(core.CodeUsage, "%d elements: at most %d are allowed", s.Array, ledger.MostElements(out))
-	case s.Array > 0 && s.All, s.All && s.On != "":
-		return nil, core.Faultf(core.CodeUsage, "a task runs on all members, on one of them, or as an array: choose one")
-	case s.MaxFailures < -1:
-		return nil, core.Faultf(core.CodeUsage, "max_failures %d: expected a number from 0, or -1 for no limit", s.MaxFailures)
-	case s.Prefer != "" && s.Prefer != "idle":
-		return nil, core.Faultf(core.CodeUsage, "prefer %q: expected idle", s.Prefer)
+	if out.GraceNanos, fault = nanosOf("a grace period of", s.Grace); fault != nil {
+		return nil, fault
+	}
+	if fault = checkRanges(s, out); fault != nil {
+		return nil, fault
 	}
 	if fault := nameOf(out); fault != nil {
 		return nil, fault
@@ -87,6 +82,27 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 	return out, nil
 }
 
+// checkRanges returns an error for a value that is out of range, or excludes another.
+func checkRanges(s *Spec, out *wire.Spec) *core.Fault {
+	switch {
+	case math.IsNaN(s.Weight) || s.Weight < 0 || s.Weight > 1e9:
+		return core.Faultf(core.CodeUsage, "weight %v: expected the number of seconds that the task should take", s.Weight)
+	case s.Array > ledger.MostElements(out):
+		return core.Faultf(core.CodeUsage, "%d elements: at most %d are allowed", s.Array, ledger.MostElements(out))
+	case s.Array > 0 && s.All, s.All && s.On != "":
+		return core.Faultf(core.CodeUsage, "a task runs on all members, on one of them, or as an array: choose one")
+	case s.MaxFailures < -1:
+		return core.Faultf(core.CodeUsage, "max_failures %d: expected a number from 0, or -1 for no limit", s.MaxFailures)
+	case s.Prefer != "" && s.Prefer != "idle":
+		return core.Faultf(core.CodeUsage, "prefer %q: expected idle", s.Prefer)
+	case s.Umask > 0o777 || s.Umask != 0 && !s.Here:
+		return core.Faultf(core.CodeUsage, "umask %#o: expected at most 0777, together with here", s.Umask)
+	case s.Here && len(s.Argv) == 0:
+		return core.Faultf(core.CodeUsage, "here is only for commands")
+	}
+	return nil
+}
+
 // specFrom is the inverse of specOf.
 func specFrom(w *wire.Spec) Spec {
 	return Spec{
@@ -99,6 +115,7 @@ func specFrom(w *wire.Spec) Spec {
 		Need: needWords(w.Need), AtMost: atMostWords(w.AtMost),
 		After: taskIDs(w.After), AfterEnded: taskIDs(w.AfterEnded), At: wallTime(w.AtNanos),
 		Files: blobOf(w.Files), Input: blobOf(w.Input), Items: blobOf(w.Items), Place: placeOf(w.Place),
+		Here: w.Here, Umask: w.Umask, Grace: time.Duration(w.GraceNanos).Seconds(), Urgent: w.Urgent,
 	}
 }
 
@@ -134,6 +151,8 @@ func setOptions(t *Task, spec *wire.Spec) {
 	t.Fetch = fetchPlanOf(spec.GetFetch())
 	t.Array, t.Parallel, t.MaxFailures = spec.GetArray(), spec.GetParallel(), spec.GetMaxFailures()
 	t.SkipDown, t.Rerun, t.NoQueue, t.NoTruncate = spec.GetSkipDown(), spec.GetRerun(), spec.GetNoQueue(), spec.GetNoTruncate()
+	t.Here, t.Umask, t.Urgent = spec.GetHere(), spec.GetUmask(), spec.GetUrgent()
+	t.Grace = time.Duration(spec.GetGraceNanos()).Seconds()
 }
 
 // nanosOf reads a duration in seconds.

@@ -22,7 +22,7 @@ func specWith(name string) Spec {
 		At: wallTime(int64(time.Hour)), Files: blob, Input: blob, Items: blob, Place: &api.Target{To: "/x"},
 		Fetch: &api.FetchPlan{Paths: []string{"a"}, Exclude: []string{"b"}},
 	}
-	spec := Spec{Name: "x", Argv: []string{"x"}}
+	spec := Spec{Name: "x", Argv: []string{"x"}, Here: name == "Umask"}
 	if name == "Args" || name == "Place" {
 		spec.Argv, spec.Files = nil, blob
 	}

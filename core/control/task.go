@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/node/tasks"
 	"hb/core/node/work"
@@ -41,6 +42,7 @@ func taskOf(t *wire.Task, who names, runs work.RunsView) *Task {
 		Result:      resultOf(t.Result),
 		Chain:       list(t.Chain),
 		By:          text(t.By),
+		Progress:    progressOf(t),
 	}
 	setOptions(out, ledger.StepSpec(t))
 	for _, m := range t.Missing {
@@ -80,6 +82,20 @@ func attemptOf(a *wire.Attempt, who names) Attempt {
 	return out
 }
 
+// progressOf counts the elements of a task. It returns nil for a task without any.
+func progressOf(t *wire.Task) *api.Progress {
+	if t.Elements == 0 {
+		return nil
+	}
+	return &api.Progress{Total: max(t.Elements, t.GetSpec().GetArray()), Done: t.Done - t.Skipped, Failed: t.Failed}
+}
+
+// tailTruncated reports whether the tails of a result may lack some output. The result does not
+// say whether a full tail was cut.
+func tailTruncated(r *wire.Result) bool {
+	return r.Truncated || r.OutputLost != "" || max(len(r.StdoutTail), len(r.StderrTail)) >= ledger.KeepTail
+}
+
 func resultOf(r *wire.Result) *Result {
 	if r == nil {
 		return nil
@@ -94,7 +110,9 @@ func resultOf(r *wire.Result) *Result {
 		OutputLost: text(r.OutputLost),
 		Unlimited:  append([]string{}, r.Unlimited...),
 
-		EndedChildren: r.EndedChildren, CPUComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete,
+		EndedChildren: r.EndedChildren,
+		TailTruncated: tailTruncated(r),
+		OutOfMemory:   r.OutOfMemory || r.MemoryExhausted, CPUComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete,
 	}
 }
 
@@ -133,7 +151,8 @@ func tasksOf(v tasks.ListView, who names, runs work.RunsView) Tasks {
 			Exit:      exitOf(t),
 
 			After: taskIDs(t.GetSpec().GetAfter()), AfterEnded: taskIDs(t.GetSpec().GetAfterEnded()), At: wallTime(t.GetSpec().GetAtNanos()),
-			By: text(t.By),
+			By:       text(t.By),
+			Progress: progressOf(t),
 		}
 		if n := len(t.Attempts); n > 0 {
 			last := t.Attempts[n-1]

@@ -10381,11 +10381,16 @@ type Spec struct {
 	NoTruncate bool      `protobuf:"varint,481,opt,name=no_truncate,json=noTruncate,proto3" json:"no_truncate,omitempty"` // it is held back where its output has no room, as long as somebody reads that; since feature level 5
 	// What the submitter's machine says about the submitter. Like by, it is no part of what is
 	// run. Since feature level 6.
-	Admin         bool       `protobuf:"varint,620,opt,name=admin,proto3" json:"admin,omitempty"`                             // an administrator
-	Groups        []string   `protobuf:"bytes,621,rep,name=groups,proto3" json:"groups,omitempty"`                            // those of the submitter's groups that a Definition.who names
-	OwnersOnly    bool       `protobuf:"varint,622,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // its key and its end mean nothing to other users' tasks and schedules
-	Fetch         *FetchPlan `protobuf:"bytes,970,opt,name=fetch,proto3" json:"fetch,omitempty"`                              // no part of what is run; since feature level 6
-	Pool          string     `protobuf:"bytes,1400,opt,name=pool,proto3" json:"pool,omitempty"`                               // it runs on the workers of this pool; since feature level 9
+	Admin      bool       `protobuf:"varint,620,opt,name=admin,proto3" json:"admin,omitempty"`                             // an administrator
+	Groups     []string   `protobuf:"bytes,621,rep,name=groups,proto3" json:"groups,omitempty"`                            // those of the submitter's groups that a Definition.who names
+	OwnersOnly bool       `protobuf:"varint,622,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // its key and its end mean nothing to other users' tasks and schedules
+	Fetch      *FetchPlan `protobuf:"bytes,970,opt,name=fetch,proto3" json:"fetch,omitempty"`                              // no part of what is run; since feature level 6
+	Pool       string     `protobuf:"bytes,1400,opt,name=pool,proto3" json:"pool,omitempty"`                               // it runs on the workers of this pool; since feature level 9
+	// Since feature level 9:
+	Here          bool   `protobuf:"varint,1350,opt,name=here,proto3" json:"here,omitempty"` // it has the umask below, and as many OpenMP threads as processors
+	Umask         uint32 `protobuf:"varint,1351,opt,name=umask,proto3" json:"umask,omitempty"`
+	GraceNanos    int64  `protobuf:"varint,1352,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"` // between SIGTERM and SIGKILL; 0: the member's default
+	Urgent        bool   `protobuf:"varint,1353,opt,name=urgent,proto3" json:"urgent,omitempty"`                           // it may run in addition to a member's slots
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10726,6 +10731,34 @@ func (x *Spec) GetPool() string {
 		return x.Pool
 	}
 	return ""
+}
+
+func (x *Spec) GetHere() bool {
+	if x != nil {
+		return x.Here
+	}
+	return false
+}
+
+func (x *Spec) GetUmask() uint32 {
+	if x != nil {
+		return x.Umask
+	}
+	return 0
+}
+
+func (x *Spec) GetGraceNanos() int64 {
+	if x != nil {
+		return x.GraceNanos
+	}
+	return 0
+}
+
+func (x *Spec) GetUrgent() bool {
+	if x != nil {
+		return x.Urgent
+	}
+	return false
 }
 
 // FetchPlan is where the submitter wants a task's results (core/fetch).
@@ -13274,6 +13307,7 @@ type Task struct {
 	ReleasedNanos  int64                  `protobuf:"varint,155,opt,name=released_nanos,json=releasedNanos,proto3" json:"released_nanos,omitempty"` // when it ceased to be held; 0: it never was
 	By             string                 `protobuf:"bytes,156,opt,name=by,proto3" json:"by,omitempty"`                                             // who asked for it: USER@MEMBER; since feature level 5
 	KeepNanos      int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`             // how long after its end it expires; 0: as its spec says, or the default; since feature level 6
+	Skipped        uint32                 `protobuf:"varint,1350,opt,name=skipped,proto3" json:"skipped,omitempty"`                                 // of a parent: how many of done were cancelled in the queue; since feature level 9
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -13500,6 +13534,13 @@ func (x *Task) GetBy() string {
 func (x *Task) GetKeepNanos() int64 {
 	if x != nil {
 		return x.KeepNanos
+	}
+	return 0
+}
+
+func (x *Task) GetSkipped() uint32 {
+	if x != nil {
+		return x.Skipped
 	}
 	return 0
 }
@@ -14241,6 +14282,10 @@ type RunnerExec struct {
 	AllowSetuid   bool                   `protobuf:"varint,900,opt,name=allow_setuid,json=allowSetuid,proto3" json:"allow_setuid,omitempty"`    // it runs without no_new_privs
 	RawCwd        []byte                 `protobuf:"bytes,1500,opt,name=raw_cwd,json=rawCwd,proto3" json:"raw_cwd,omitempty"`                   // replaces cwd, for a name that is not UTF-8
 	PublicName    string                 `protobuf:"bytes,1501,opt,name=public_name,json=publicName,proto3" json:"public_name,omitempty"`       // replaces argv[0] in Result.error, which all users can read
+	HasUmask      bool                   `protobuf:"varint,1350,opt,name=has_umask,json=hasUmask,proto3" json:"has_umask,omitempty"`            // otherwise it inherits the runner's
+	Umask         uint32                 `protobuf:"varint,1351,opt,name=umask,proto3" json:"umask,omitempty"`
+	GraceNanos    int64                  `protobuf:"varint,1352,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"` // between SIGTERM and SIGKILL; 0: the default
+	Warning       string                 `protobuf:"bytes,1353,opt,name=warning,proto3" json:"warning,omitempty"`                          // is added to its error output
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14383,6 +14428,34 @@ func (x *RunnerExec) GetRawCwd() []byte {
 func (x *RunnerExec) GetPublicName() string {
 	if x != nil {
 		return x.PublicName
+	}
+	return ""
+}
+
+func (x *RunnerExec) GetHasUmask() bool {
+	if x != nil {
+		return x.HasUmask
+	}
+	return false
+}
+
+func (x *RunnerExec) GetUmask() uint32 {
+	if x != nil {
+		return x.Umask
+	}
+	return 0
+}
+
+func (x *RunnerExec) GetGraceNanos() int64 {
+	if x != nil {
+		return x.GraceNanos
+	}
+	return 0
+}
+
+func (x *RunnerExec) GetWarning() string {
+	if x != nil {
+		return x.Warning
 	}
 	return ""
 }
@@ -14574,6 +14647,7 @@ type RunnerTerminate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fence         uint64                 `protobuf:"varint,1,opt,name=fence,proto3" json:"fence,omitempty"`
 	GraceNanos    int64                  `protobuf:"varint,2,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`
+	MayExtend     bool                   `protobuf:"varint,1350,opt,name=may_extend,json=mayExtend,proto3" json:"may_extend,omitempty"` // RunnerExec.grace_nanos counts even if it is longer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14620,6 +14694,13 @@ func (x *RunnerTerminate) GetGraceNanos() int64 {
 		return x.GraceNanos
 	}
 	return 0
+}
+
+func (x *RunnerTerminate) GetMayExtend() bool {
+	if x != nil {
+		return x.MayExtend
+	}
+	return false
 }
 
 type RunnerRead struct {
@@ -15742,7 +15823,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xac\t\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\x93\n" +
+	"\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -15796,7 +15878,16 @@ const file_hb_proto_rawDesc = "" +
 	"ownersOnly\x12$\n" +
 	"\x05fetch\x18\xca\a \x01(\v2\r.hb.FetchPlanR\x05fetch\x12\x13\n" +
 	"\x04pool\x18\xf8\n" +
-	" \x01(\tR\x04poolJ\x04\b4\x105J\x04\b5\x106\"r\n" +
+	" \x01(\tR\x04pool\x12\x13\n" +
+	"\x04here\x18\xc6\n" +
+	" \x01(\bR\x04here\x12\x15\n" +
+	"\x05umask\x18\xc7\n" +
+	" \x01(\rR\x05umask\x12 \n" +
+	"\vgrace_nanos\x18\xc8\n" +
+	" \x01(\x03R\n" +
+	"graceNanos\x12\x17\n" +
+	"\x06urgent\x18\xc9\n" +
+	" \x01(\bR\x06urgentJ\x04\b4\x105J\x04\b5\x106\"r\n" +
 	"\tFetchPlan\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x18\n" +
 	"\aexclude\x18\x02 \x03(\tR\aexclude\x12\x1d\n" +
@@ -16034,7 +16125,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\x80\x06\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\x9b\x06\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -16067,7 +16158,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x0ereleased_nanos\x18\x9b\x01 \x01(\x03R\rreleasedNanos\x12\x0f\n" +
 	"\x02by\x18\x9c\x01 \x01(\tR\x02by\x12\x1e\n" +
 	"\n" +
-	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanosJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
+	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanos\x12\x19\n" +
+	"\askipped\x18\xc6\n" +
+	" \x01(\rR\askippedJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -16118,7 +16211,7 @@ const file_hb_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\tR\bsettings\"J\n" +
 	"\vRunnerAdopt\x12'\n" +
 	"\battempts\x18\x01 \x03(\v2\v.hb.StartedR\battempts\x12\x12\n" +
-	"\x04node\x18\x02 \x01(\x06R\x04node\"\xd1\x03\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\"\xc3\x04\n" +
 	"\n" +
 	"RunnerExec\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
@@ -16139,7 +16232,16 @@ const file_hb_proto_rawDesc = "" +
 	"\fallow_setuid\x18\x84\a \x01(\bR\vallowSetuid\x12\x18\n" +
 	"\araw_cwd\x18\xdc\v \x01(\fR\x06rawCwd\x12 \n" +
 	"\vpublic_name\x18\xdd\v \x01(\tR\n" +
-	"publicName\"H\n" +
+	"publicName\x12\x1c\n" +
+	"\thas_umask\x18\xc6\n" +
+	" \x01(\bR\bhasUmask\x12\x15\n" +
+	"\x05umask\x18\xc7\n" +
+	" \x01(\rR\x05umask\x12 \n" +
+	"\vgrace_nanos\x18\xc8\n" +
+	" \x01(\x03R\n" +
+	"graceNanos\x12\x19\n" +
+	"\awarning\x18\xc9\n" +
+	" \x01(\tR\awarning\"H\n" +
 	"\n" +
 	"RunnerUser\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\rR\x03uid\x12\x10\n" +
@@ -16153,11 +16255,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x05files\x18\x04 \x01(\rR\x05files\"9\n" +
 	"\vRunnerRenew\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x14\n" +
-	"\x05until\x18\x02 \x01(\x03R\x05until\"H\n" +
+	"\x05until\x18\x02 \x01(\x03R\x05until\"h\n" +
 	"\x0fRunnerTerminate\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x1f\n" +
 	"\vgrace_nanos\x18\x02 \x01(\x03R\n" +
-	"graceNanos\"\x84\x01\n" +
+	"graceNanos\x12\x1e\n" +
+	"\n" +
+	"may_extend\x18\xc6\n" +
+	" \x01(\bR\tmayExtend\"\x84\x01\n" +
 	"\n" +
 	"RunnerRead\x12\x16\n" +
 	"\x06ticket\x18\x01 \x01(\x04R\x06ticket\x12\x14\n" +

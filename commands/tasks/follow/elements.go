@@ -22,12 +22,13 @@ const maxDocumentOutput = 1 << 20
 
 // elementPrinter prints the output of elements line by line, each prefixed with its label.
 type elementPrinter struct {
-	c       *console.Console
-	fold    bool
-	rolling bool // the elements are the steps of a rolling run
-	logs    bool // JSON has each piece instead of a document, and failures are not reported
-	all     map[uint32]*element
-	remarks remarks
+	c        *console.Console
+	fold     bool
+	rolling  bool // the elements are the steps of a rolling run
+	logs     bool // JSON has each piece instead of a document, and failures are not reported
+	all      map[uint32]*element
+	remarks  remarks
+	failures failures
 }
 
 // element is the state of one element's output.
@@ -37,6 +38,7 @@ type element struct {
 	partial [2][]byte  // the unfinished line of each stream
 	kept    keptOutput // for --fold and JSON
 	failure string     // for --fold
+	ended   bool       // all its output has arrived
 }
 
 // keptOutput holds the standard output and error of an element.
@@ -79,11 +81,18 @@ func Label(task *api.Task, e *api.Element) string {
 func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error {
 	p := &elementPrinter{c: r.console, fold: r.Fold, rolling: r.Turns != nil}
 	end, err := r.print(ctx, task, p)
-	if err == nil {
-		err = p.summarize(end.Task)
-	}
 	if err != nil {
+		record := r.recordAfterTimeout(ctx, task.ID)
+		if record != nil {
+			err = cmp.Or(p.summarize(record), err)
+		}
+		return lateError(ctx, task.ID, record, err)
+	}
+	if err := p.summarize(end.Task); err != nil {
 		return waitError(ctx, task.ID, err)
+	}
+	if !p.rolling {
+		p.failures.note(r.console, end.Task)
 	}
 	if !end.Task.All {
 		r.noteProblems(ctx, task.ID)
@@ -192,6 +201,8 @@ func (p *elementPrinter) flush() error {
 
 // ended reports an element that has not succeeded.
 func (p *elementPrinter) ended(e *element, event client.TaskEvent) {
+	e.ended = true
+	p.failures.addTask(event.Task)
 	e.kept.truncated = e.kept.truncated || event.Incomplete
 	p.remarks.addTask(event.Task)
 	switch failure := p.failure(event.Task); {
@@ -260,9 +271,10 @@ func (p *elementPrinter) document(task *api.Task) any {
 		Elements []withOutput `json:"elements"`
 	}{Task: task}
 	for _, e := range task.Elements {
-		row := withOutput{Element: e}
+		row := withOutput{Element: e, outputFields: outputFields{Truncated: !api.IsFinal(task.Status)}}
 		if printed := p.all[e.N]; printed != nil {
 			row.outputFields = printed.kept.fields()
+			row.Truncated = row.Truncated || !printed.ended
 		}
 		doc.Elements = append(doc.Elements, row)
 	}

@@ -96,7 +96,11 @@ func exitError(t *api.Task) error {
 	case t.Status == "timed-out" && t.Result != nil && t.Result.Error != nil:
 		return core.Faultf(core.Code(*t.Exit), "task %s reached its time limit before it started: %s", t.ID, *t.Result.Error)
 	case t.Status == "timed-out":
-		return core.Faultf(core.Code(*t.Exit), "task %s reached its time limit and was ended", t.ID)
+		fault := core.Faultf(core.Code(*t.Exit), "task %s reached its time limit and was ended", t.ID)
+		if line, changes := failuresOf(t).retryLine(t); changes {
+			fault.Hint = line
+		}
+		return fault
 	case t.Status == "cancelled":
 		return core.Faultf(core.Code(*t.Exit), "task %s was cancelled%s", t.ID, whyCancelled(t))
 	case t.Result != nil && t.Result.Error != nil && core.Code(*t.Exit) == core.CodeTaskLost: // not the command's fault

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"hb/commands/console"
@@ -23,20 +22,19 @@ type linePrinter struct {
 	fetcher  Fetcher
 	kept     keptOutput // of the current line, for JSON
 
-	done, failed, started int
-	remarks               remarks
-	repeated              bool // some line had more than one attempt
-	cannotRun             bool // the command of some line could not be executed
+	started   int
+	remarks   remarks
+	repeated  bool // some line had more than one attempt
+	cannotRun bool // the command of some line could not be executed
 
-	begun, running time.Time  // when hb began to wait, and the first line that has ended to run
-	mutex          sync.Mutex // guards bar and the counters against the ticker
-	bar            *console.Bar
+	failures failures
+	*progress
 }
 
 func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	c := r.console
-	p := &linePrinter{c: c, id: task.ID, job: r.job, fetcher: r.Fetcher, bar: c.NewBar(), begun: time.Now()}
-	stop := p.startTicker()
+	p := &linePrinter{c: c, id: task.ID, job: r.job, fetcher: r.Fetcher, progress: newProgress(c, len(r.job.Lines))}
+	stop := p.startTicker(nil)
 	beside, notes := *r, *c
 	notes.Stderr, beside.console = p, &notes
 	end, err := beside.print(ctx, task, p)
@@ -77,20 +75,12 @@ func LineLabel(job *client.Job, n uint32) string {
 func (p *linePrinter) label(n uint32) string { return LineLabel(p.job, n) }
 func (p *linePrinter) flush() error          { return nil }
 
-// Write writes to the standard error in the place of the bar.
-func (p *linePrinter) Write(b []byte) (int, error) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	p.bar.Clear()
-	return p.c.Stderr.Write(b)
-}
-
 func (p *linePrinter) event(ctx context.Context, e client.TaskEvent) error {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	switch {
 	case e.Kind == client.CaughtUp:
-		p.showProgress()
+		p.show()
 	case e.Kind == client.ElementEnded:
 		return p.ended(ctx, e.Line)
 	case e.Kind == client.Printed && p.c.IsJSON():
@@ -126,6 +116,7 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 		p.started++
 	}
 	p.remarks.add(e.EndedChildren, e.Unlimited)
+	p.failures.add(e.Status, e.OutOfMemory, string(e.Stderr))
 	p.repeated = p.repeated || e.Attempt > 1
 	p.cannotRun = p.cannotRun || e.Error != nil
 	if p.running.IsZero() && e.Started != nil && e.Ended != nil {
@@ -158,57 +149,16 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 	return nil
 }
 
-// startTicker updates the bar every second, also while no line ends. stop erases the bar.
-func (p *linePrinter) startTicker() (stop func()) {
-	if !p.bar.Visible() {
-		return func() {}
-	}
-	quit := make(chan struct{})
-	go func() {
-		for {
-			select {
-			case <-time.After(time.Second):
-				p.mutex.Lock()
-				p.showProgress()
-				p.mutex.Unlock()
-			case <-quit:
-				return
-			}
-		}
-	}()
-	return func() {
-		quit <- struct{}{}
-		p.bar.Clear()
-	}
-}
-
-// showProgress draws the bar, with an estimate of the remaining time.
-func (p *linePrinter) showProgress() {
-	if !p.bar.Visible() || time.Since(p.begun) < console.BarDelay {
-		return
-	}
-	all := len(p.job.Lines)
-	text := fmt.Sprintf("%d of %d", p.done, all)
-	if p.failed > 0 {
-		text += fmt.Sprintf(", %d failed", p.failed)
-	}
-	if !p.running.IsZero() {
-		left := time.Duration(float64(time.Since(p.running)) / float64(p.done) * float64(all-p.done))
-		text += ", " + render.Duration(left) + " left"
-	}
-	p.bar.Show(float64(p.done)/float64(all), text)
-}
-
 // summarize says what has failed, and how to run that again.
 func (p *linePrinter) summarize(task *api.Task) {
 	if p.c.IsJSON() || task.Status == api.Succeeded || p.started == 0 { // the exit code's message says why
 		return
 	}
 	unstarted := ""
-	if n := len(p.job.Lines) - p.started; n > 0 {
+	if n := len(p.job.Lines) - p.started; n > 0 && !client.CountsUnstarted(task) {
 		unstarted = fmt.Sprintf(", and %d never started", n)
 	}
-	hint := "hb task retry --failed " + p.id
+	hint, _ := p.failures.retryLine(task)
 	if p.cannotRun && render.IsShellLine(task.Argv) { // GNU parallel would have started a shell
 		line := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(task.Argv[0])
 		hint = "a line for a shell needs one: sh -c " + render.CommandLine([]string{line, "sh", "{}"})
@@ -216,4 +166,5 @@ func (p *linePrinter) summarize(task *api.Task) {
 		hint = p.fetcher.Hint(hint)
 	}
 	p.c.Notef("hb: %s%s\nhint: %s", render.Safe(render.Text(task.Reason)), unstarted, render.Safe(hint))
+	p.failures.noteUser(p.c, task)
 }

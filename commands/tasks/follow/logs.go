@@ -55,7 +55,7 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 	task := cl.Attach(record)
 	var p printer = plainPrinter{c}
 	if task.HasLines() {
-		p = &linePrinter{c: c, id: task.ID, elements: record.Elements, bar: new(console.Bar)}
+		p = &linePrinter{c: c, id: task.ID, elements: record.Elements, progress: &progress{bar: new(console.Bar)}}
 	} else if task.HasElements() {
 		p = &elementPrinter{c: c, logs: true}
 	}

@@ -224,8 +224,13 @@ func streamOf(c *console.Console, index int) io.Writer {
 
 func (r *run) followSingle(ctx context.Context, task *client.TaskHandle) error {
 	end, err := r.print(ctx, task, plainPrinter{r.console})
+	return r.finishSingle(ctx, task, end, err)
+}
+
+// finishSingle reports the result of print for a task that is followed as a whole.
+func (r *run) finishSingle(ctx context.Context, task *client.TaskHandle, end client.TaskEvent, err error) error {
 	if err != nil {
-		return waitError(ctx, task.ID, err)
+		return lateError(ctx, task.ID, r.recordAfterTimeout(ctx, task.ID), err)
 	}
 	if r.console.IsJSON() {
 		if err := render.JSON(r.console.Stdout, end.Task); err != nil {
@@ -238,14 +243,9 @@ func (r *run) followSingle(ctx context.Context, task *client.TaskHandle) error {
 		notes.print(r.console)
 	}
 	noteKilled(r.console, end.Task)
+	failuresOf(end.Task).note(r.console, end.Task)
 	if end.Task.Status != api.Succeeded || len(end.Task.Attempts) > 1 {
 		r.noteProblems(ctx, task.ID)
 	}
 	return r.exitErrorWithOutput(end.Task, !end.Incomplete)
-}
-
-// Wait waits for the end of a task, and returns its exit code as an error.
-func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string) error {
-	r := &run{console: c, client: cl, noOutput: true}
-	return r.followSingle(ctx, cl.Attach(&api.Task{ID: id}))
 }

@@ -1,19 +1,23 @@
 package taskopt
 
 import (
+	"regexp"
 	"strings"
 
 	"hb/commands/call"
+	"hb/commands/console"
 	"hb/core/api"
 	"hb/core/wire"
 )
 
 // readNeeds parses --need and --at-most.
-func (o *Options) readNeeds(spec *api.Spec) error {
+func (o *Options) readNeeds(c *console.Console, spec *api.Spec) error {
 	spec.Need, spec.AtMost = nil, nil
-	for _, list := range o.Need {
-		for word := range strings.SplitSeq(list, ",") {
-			spec.Need = append(spec.Need, strings.TrimSpace(word))
+	for _, word := range splitNeeds(o.Need) {
+		if word == wire.Memory+"=0" {
+			c.Warn("--need mem=0 reserves no memory, and sets no limit", "in Slurm it means all memory of a machine; give an amount, like mem=16G")
+		} else if !strings.HasSuffix(word, "=0") {
+			spec.Need = append(spec.Need, word)
 		}
 	}
 	for _, list := range o.AtMost {
@@ -26,6 +30,17 @@ func (o *Options) readNeeds(spec *api.Spec) error {
 		return call.Usagef("--at-most %v", err)
 	}
 	return nil
+}
+
+// splitNeeds splits the values of --need, and writes each amount of zero, like 0M or 0.0, as 0.
+func splitNeeds(lists []string) (words []string) {
+	for _, list := range lists {
+		zero := regexp.MustCompile(`(?i)=0+(\.0+)?([KMGT]i?)?B?$`)
+		for word := range strings.SplitSeq(list, ",") {
+			words = append(words, zero.ReplaceAllString(strings.TrimSpace(word), "=0"))
+		}
+	}
+	return words
 }
 
 // keyLimits splits a list like db=5,net=2. A key may have a comma itself, as in a,b=5.

@@ -20,7 +20,10 @@ import (
 func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	job := &client.Job{Spec: o.Spec, Script: o.Script, OwnDirectory: len(o.Send)+len(o.Fetch) > 0}
 	spec := &job.Spec
-	if err := cmp.Or(o.readElements(spec), o.readNeeds(spec), o.readOrder(spec)); err != nil {
+	if o.Given["grace"] {
+		spec.Grace = max(spec.Grace, 0.001) // in the API, 0 is the default
+	}
+	if err := cmp.Or(o.readElements(spec), o.readNeeds(c, spec), o.readOrder(spec)); err != nil {
 		return nil, err
 	}
 	if spec.At, err = o.startTime(time.Now()); err != nil {
@@ -38,6 +41,8 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	if err := job.Prepare(); err != nil {
 		return job, err
 	}
+	o.warnOfPlaceholders(c)
+	o.warnOfDirectives(c, job)
 	for _, files := range append([][]client.File{job.Send}, job.LineFiles...) {
 		if warning := bundle.SlashWarning(files); warning != "" {
 			c.Notef("hb: %s", render.Safe(warning))

@@ -40,6 +40,7 @@ type Commands uint8
 const (
 	Run Commands = 1 << iota
 	Submit
+	Retry
 	Schedule // hb schedule add, and the file of hb schedule apply
 
 	common = Run | Submit | Schedule
@@ -77,7 +78,7 @@ func (o *Options) table() []group {
 				usage: "run on `NODE` (a name, an ID, or @leader), or as with --all on each of a list like web[1-3],db; implies --once"},
 			{name: "where", field: &o.Where, in: common, shown: places{60, 20, 20},
 				usage: "run only on members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
-			{name: "need", field: &o.Need, in: common, shown: places{210, 180, 110}, commas: true,
+			{name: "need", field: &o.Need, in: common | Retry, shown: places{210, 180, 110}, commas: true,
 				usage: "reserve `NAME=AMOUNT` on the member that runs it, like gpu=1,mem=16G,cpus=4, and wait until one has that free"},
 		}},
 		{"When it starts", []option{
@@ -89,8 +90,10 @@ func (o *Options) table() []group {
 				usage: "start at `TIME` on the local clock: 22:00, '2026-03-01 22:00', '22:00 Europe/Berlin'"},
 			{name: "in", field: &o.In, in: Run | Submit,
 				usage: "start after `DURATION`"},
-			{name: "priority", field: &o.Priority, in: common, shown: places{160, 130, 80}, stored: storedPriority,
+			{name: "priority", field: &o.Priority, in: common | Retry, shown: places{160, 130, 80}, stored: storedPriority,
 				usage: "low, normal (default) or high; one `LEVEL` higher counts like ten minutes of waiting"},
+			{name: "urgent", field: &o.Urgent, in: Run | Submit, shown: places{165, 0, 0},
+				usage: "for administrators: start it even if all slots are taken; a member runs up to four such tasks in addition"},
 			{name: "exclusive", field: &o.Exclusive, in: common, shown: places{200, 170, 100},
 				usage: "run only one task with this `KEY` at a time in the cluster; if its member fails, the next task waits until the lease of 10 s has ended"},
 			{name: "at-most", field: &o.AtMost, in: common, shown: places{220, 190, 120}, commas: true,
@@ -101,18 +104,22 @@ func (o *Options) table() []group {
 				usage: "if it fails, run it again, up to `N` times, on another member if possible"},
 			{name: "once", field: &o.Once, in: common, shown: places{130, 90, 30},
 				usage: "never run it again: if its member fails, its result is unknown"},
-			{name: "time-limit", field: (*Seconds)(&o.TimeLimit), in: common, shown: places{250, 120, 50},
+			{name: "time-limit", field: (*Seconds)(&o.TimeLimit), in: common | Retry, shown: places{250, 120, 50},
 				usage: "end each attempt after `DURATION` (--timeout only limits how long hb waits)"},
+			{name: "grace", field: (*Seconds)(&o.Grace), in: common, shown: places{255, 125, 55},
+				usage: "when it is cancelled or reaches its time limit, wait `DURATION` between SIGTERM and SIGKILL (default: 5s; at most the member's max_grace)"},
 			{name: "on-failure", field: &o.OnFailure, in: common, shown: places{240, 210, 230},
 				usage: "if it fails, run `COMMAND`: a program or task name, which gets the name, status and ID of the failed task as arguments, or a command line, which finds them in $1, $2 and $3"},
 			{name: "key", field: &o.Key, in: Run | Submit, shown: places{40, 0, 0},
 				usage: "submit it only once: if you repeat the command with the same `KEY`, it means the same task"},
 		}},
 		{"Input, files and environment", []option{
+			{name: "here", field: &o.Here, in: Run | Submit, shown: places{275, 0, 0},
+				usage: "run it in your current, shared directory, with your umask, PATH, venv and locale"},
 			{name: "env", field: &o.Env, in: common, keepSpace: true, shown: places{260, 220, 60}, label: "environment",
-				usage: "set the environment variable `K=V`; may be repeated"},
+				usage: "set the environment variable `K=V`, or with K alone pass on yours; may be repeated"},
 			{name: "cwd", field: &o.Cwd, in: common, shown: places{270, 230, 70}, label: "directory",
-				usage: "run it in `DIR` instead of /"},
+				usage: "run it in `DIR` instead of /; a relative one starts at your current directory"},
 			{name: "script", field: &o.Script, in: common,
 				usage: "run the local script `FILE` (-: stdin), with the words after -- as its arguments"},
 			{name: "stdin", field: &o.Stdin, in: common,
@@ -131,9 +138,9 @@ func (o *Options) table() []group {
 				usage: "run on each member that is up now; implies --once"},
 			{name: "array", field: &o.Array, in: common, shown: places{90, 50, 180}, stored: storedArray,
 				usage: "run `1-N` elements, each with its number in HB_ARRAY_INDEX"},
-			{name: "parallel", field: &o.Parallel, in: common, shown: places{100, 60, 190},
+			{name: "parallel", field: &o.Parallel, in: common | Retry, shown: places{100, 60, 190},
 				usage: "with --each, --all or --array: run at most `N` at once"},
-			{name: "max-failures", field: &o.MaxFailures, in: common, shown: places{110, 70, 200}, stored: storedMaxFailures,
+			{name: "max-failures", field: &o.MaxFailures, in: common | Retry, shown: places{110, 70, 200}, stored: storedMaxFailures,
 				usage: "start no more elements after `N` failures, a number or the word all (default: all; with --parallel but without --each: 1)"},
 			{name: "null", short: "0", field: &o.Null, in: common,
 				usage: "with --each: lines end with a zero byte, as find -print0 writes them"},

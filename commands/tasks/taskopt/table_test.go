@@ -10,7 +10,7 @@ func TestEveryFieldOfASpecHasARow(t *testing.T) {
 	derived := map[string]string{ // fields that Job computes, and from what
 		"Task": "a new ID", "Argv": "the command", "Args": "the command", "Escaped": "the command", "Place": "hb copy",
 		"Name": "--name", "Array": "--array", "Items": "--each", "MaxFailures": "--max-failures", "At": "--at",
-		"Stdin": "--stdin", "Input": "--stdin", "Files": "--send", "Fetch": "--fetch",
+		"Stdin": "--stdin", "Input": "--stdin", "Files": "--send", "Fetch": "--fetch", "Umask": "--here",
 	}
 	o := new(Options)
 	rows := o.rows()

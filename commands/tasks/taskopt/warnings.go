@@ -8,6 +8,7 @@ import (
 
 	"hb/commands/console"
 	"hb/core/items"
+	"hb/core/text/hostlist"
 )
 
 // shellCode returns the index of the word that a shell runs as code, as in
@@ -44,5 +45,39 @@ func warnOfParallelHabits(c *console.Console, words []string) {
 		c.Warn("the shell reads each line as code: a space, a quote or a ; in a line changes the command", `pass the line as an argument: sh -c 'COMMAND "$1"' sh {}`)
 	case code == len(words)-1 && !slices.ContainsFunc(words, items.Marked) && regexp.MustCompile(`\$\{?[1@*]`).MatchString(words[code]):
 		c.Warn("the shell gets the line as $0, and $1 is empty", "give the shell a name first: sh -c 'COMMAND' sh {}")
+	}
+}
+
+// warnOfPlaceholders warns of placeholders that hb leaves as they are, so that all elements
+// would use the same name.
+func (o *Options) warnOfPlaceholders(c *console.Console) {
+	if o.Each == "" && o.Array == "" && !o.All && !hostlist.IsList(o.On) {
+		return
+	}
+	warn := func(where, pattern, hint string, words ...string) {
+		if m := regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(words, "\n")); m != nil {
+			c.Warn(m[1]+" in "+where+" stays as it is", hint)
+		}
+	}
+	const marks = `(?:^|[^$])(\{(?:#|\.|/|//|/\.)?\})`
+	variable := "$HB_NODE"
+	if o.Each != "" {
+		variable = "$HB_ARRAY_ITEM"
+	} else if o.Array != "" {
+		variable = "$HB_ARRAY_INDEX"
+	}
+	warn("--env", marks, `set it in a shell: -- sh -c 'NAME="`+variable+`" COMMAND'`, o.Env...)
+	warn("--cwd", marks, `change it in a shell: -- sh -c 'cd "`+variable+`" && COMMAND'`, o.Cwd)
+	warn("--name, --key, --exclusive or --at-most", marks, "all elements share these; submit a task for each value", append([]string{o.Label, o.Key, o.Exclusive}, o.AtMost...)...)
+	inShell := `a shell has ` + variable + `: -- sh -c 'COMMAND "` + variable + `"'`
+	hasOwnMarks := regexp.MustCompile(`\b(find|xargs|parallel|fd)\s`).MatchString(strings.Join(o.Command, " "))
+	if o.Each == "" && !hasOwnMarks {
+		warn("the command", marks, "only --each fills it in; "+inShell, o.Command...)
+	}
+	if o.Array != "" {
+		warn("the command", `[-_./](%[aAj])(?:[-_./\n]|$)`, inShell, o.Command...)
+	}
+	if shellCode(o.Command) < 0 {
+		warn("the command", `(\$\{?HB_(?:ARRAY_\w+|NODE)\}?)`, "only "+inShell, o.Command...)
 	}
 }

@@ -164,6 +164,9 @@ func (s *State) endQueued(o *Outcome, parent *entry, p *wire.Task, why string) {
 		s.tasks.set(e, t)
 		o.Also = append(o.Also, t)
 		p.Done++
+		if s.features >= core.FeaturesBatch {
+			p.Skipped++
+		}
 	}
 }
 
@@ -177,7 +180,7 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 		case p.Status == Cancelling:
 			status, reason = Cancelled, p.Reason
 		case p.Failed > 0:
-			status, reason = Failed, fmt.Sprintf("%d of %d did not succeed", p.Failed, max(p.Elements, p.Spec.Array))
+			status, reason = Failed, failureSummary(p, s.features)
 		case unreached:
 			status, reason = Failed, fmt.Sprintf("%d members were not reached", len(p.Missing))
 		}
@@ -195,6 +198,17 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 	if IsFinal(p.Status) {
 		s.afterFailure(o, p)
 	}
+}
+
+// failureSummary returns the reason of a task of which some elements have failed.
+func failureSummary(p *wire.Task, level core.Features) string {
+	total := max(p.Elements, p.Spec.Array)
+	unstarted := p.Skipped + total - p.Elements
+	if level < core.FeaturesBatch || unstarted == 0 || !gaveUp(p) {
+		return fmt.Sprintf("%d of %d did not succeed", p.Failed, total)
+	}
+	return fmt.Sprintf("%d of %d did not succeed: %d failed, and %d never started because --max-failures is %d",
+		p.Failed+unstarted, total, p.Failed, unstarted, FailureLimit(p.Spec))
 }
 
 // cancelElements asks for the end of all elements.

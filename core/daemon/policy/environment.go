@@ -34,6 +34,11 @@ func variablesOf(u *user.User) []string {
 // of its user, its own, and hb's.
 func Environment(g *wire.Grant, own, user []string, name string, id core.NodeID) []string {
 	env := []string{"PATH=" + cleanPath, "LANG=C.UTF-8", "SHELL=/bin/sh"}
+	for _, has := range g.Has {
+		if g.Spec.GetHere() && has.Name == wire.Processors { // in thousandths
+			env = append(env, "OMP_NUM_THREADS="+strconv.FormatUint((has.Amount+999)/1000, 10))
+		}
+	}
 	for _, kv := range slices.Concat(user, own) {
 		key, _, _ := strings.Cut(kv, "=")
 		env = SetVariable(env, key, kv)

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -13,11 +14,13 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"hb/core"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/linux"
 	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
+	"hb/core/tasks/supervise"
 	"hb/core/wire"
 )
 
@@ -42,6 +45,8 @@ type Policy struct {
 	once           bool           // no task of the cluster is run a second time by itself
 	reboot         []string       // what reboots this machine; empty: nothing
 
+	maxGrace time.Duration // of commands
+
 	// submitters is nil unless commands run as their submitters.
 	submitters   *submitters
 	unknownUsers []string
@@ -61,7 +66,7 @@ func New(o *Options, log func(bool, string)) Policy {
 	d := Policy{
 		allowExec: o.Config.Node.AllowExec || o.Dev, copyDirs: o.Config.Copy.Into, byName: map[string]*definition{}, has: o.Has,
 		once: o.Config.Node.RunOnce, reboot: o.Config.Node.Reboot, setuid: o.Config.Node.AllowSetuid,
-		owner: linux.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly,
+		owner: linux.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly, maxGrace: o.Config.Node.MaxGrace,
 	}
 	if o.Config.Output.Keep != ledger.DefaultKeep {
 		d.keep = o.Config.Output.Keep
@@ -125,6 +130,8 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 			as = p.submitters.account(spec.By, p.defaultAccount)
 		}
 		e.Argv, e.Cwd, e.Stdin, e.User = ByteSlices(spec.Argv), spec.Cwd, spec.Stdin, as.User
+		e.HasUmask, e.Umask = spec.Here, spec.Umask
+		limitGrace(e, spec, p.maxGrace, "max_grace under [node]")
 		if !utf8.ValidString(spec.Cwd) {
 			e.Cwd, e.RawCwd = "", []byte(spec.Cwd)
 		}
@@ -142,6 +149,8 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 	}
 	e.Argv, e.Stdin, e.User = ByteSlices(slices.Concat(def.Command, spec.Args)), spec.Stdin, def.as.User
 	e.KeepChildren, e.AllowSetuid = def.KeepChildren, p.setuid || def.AllowSetuid
+	e.GraceNanos = int64(def.Grace)
+	limitGrace(e, spec, cmp.Or(def.Grace, supervise.KillAfter), "grace under [tasks."+spec.Name+"]")
 	if limit := int64(def.TimeLimit); limit > 0 && (e.LimitNanos == 0 || limit < e.LimitNanos) {
 		e.LimitNanos = limit
 	}
@@ -156,6 +165,16 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 		as.Env = SetVariable(as.Env, name, kv)
 	}
 	return as, as.memberError()
+}
+
+// limitGrace gives e the grace period of a spec, if it has one, up to the limit that key sets.
+func limitGrace(e *wire.RunnerExec, spec *wire.Spec, limit time.Duration, key string) {
+	if spec.GraceNanos > 0 {
+		e.GraceNanos = min(spec.GraceNanos, int64(limit))
+	}
+	if spec.GraceNanos > int64(limit) {
+		e.Warning = fmt.Sprintf("--grace was limited to %s, by %s in the member's hb.toml", core.FormatDuration(limit), key)
+	}
 }
 
 // Secrets returns the keys of the secrets that a spec's definition asks for.
@@ -259,6 +278,9 @@ func (d *definition) digest() uint64 {
 	}
 	if d.AllowSetuid {
 		said = append(said, " allow_setuid"...)
+	}
+	if d.Grace > 0 {
+		said = fmt.Appendf(said, " grace %v", d.Grace)
 	}
 	if len(d.Need) > 0 {
 		said = fmt.Appendf(said, " %q", d.Need)

@@ -76,6 +76,12 @@ func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
 		return cluster.Unsupported("how to go over the members in turns")
 	case ledger.Waits(spec) && level < core.FeaturesOrder:
 		return cluster.Unsupported("how tasks wait for others, or for a time")
+	case (spec.GetHere() || spec.GetUmask() != 0) && level < core.FeaturesBatch:
+		return cluster.Unsupported("--here")
+	case spec.GetGraceNanos() != 0 && level < core.FeaturesBatch:
+		return cluster.Unsupported("--grace")
+	case spec.GetUrgent() && level < core.FeaturesBatch:
+		return cluster.Unsupported("--urgent")
 	case len(spec.GetAmong()) > 0 && level < core.FeaturesItems:
 		return cluster.Unsupported("how to run a task on some of all members")
 	}

@@ -147,17 +147,22 @@ type Retry struct {
 }
 
 func (p *Part) handleRetry(id uint64, q Retry, t *wire.Task) {
-	spec, fault := RetrySpec(t)
+	spec, fault := WholeRetrySpec(t)
 	if fault != nil {
 		p.clients.Reply(id, fault)
 		return
 	}
-	if spec.Turns != nil {
-		f := core.Faultf(core.CodeNo, "task %s went over the members one after the other, and cannot start again with all of them", ledger.Name(t))
-		p.clients.Reply(id, f.WithHint("hb task retry --failed %s continues with the remaining members", ledger.Name(t)))
-		return
-	}
 	p.handleSubmit(id, Submit{Task: q.As, Spec: spec, Schedule: t.Schedule})
+}
+
+// WholeRetrySpec is like [RetrySpec], but refuses a rolling run, which can only be continued.
+func WholeRetrySpec(t *wire.Task) (*wire.Spec, *core.Fault) {
+	spec, fault := RetrySpec(t)
+	if spec.GetTurns() != nil {
+		f := core.Faultf(core.CodeNo, "task %s went over the members one after the other, and cannot start again with all of them", ledger.Name(t))
+		return nil, f.WithHint("hb task retry --failed %s continues with the remaining members", ledger.Name(t))
+	}
+	return spec, fault
 }
 
 // RetrySpec returns the spec with which t is submitted again. It has no key, which would

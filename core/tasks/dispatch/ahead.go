@@ -30,7 +30,7 @@ const (
 // mayBeAhead reports whether a task may be given to a member that has no slot for it yet: it is
 // known to be short, and may run again if it is lost.
 func mayBeAhead(spec *wire.Spec, l estimate.Length) bool {
-	return !spec.GetOnce() && !spec.Leased() && len(spec.GetNeed()) == 0 && l.Seconds > 0 && l.Seconds*l.Risk <= aheadShort.Seconds() &&
+	return !spec.GetOnce() && !spec.GetUrgent() && !spec.Leased() && len(spec.GetNeed()) == 0 && l.Seconds > 0 && l.Seconds*l.Risk <= aheadShort.Seconds() &&
 		(l.Runs >= aheadRuns || spec.GetWeight() > 0)
 }
 

@@ -16,6 +16,8 @@ const (
 	// reservePerUser is how many of them one user may have, each for another job. An alarm that
 	// hangs thus blocks neither other users nor its owner's other alarm.
 	reservePerUser = 2
+	// urgentSlots is how many urgent tasks a member runs in addition to its slots and its alarms.
+	urgentSlots = 4
 )
 
 // isAlarm reports whether a task is a failure hook, or belongs to a schedule that waits for a
@@ -32,12 +34,12 @@ func isAlarm(l *ledger.State, t *wire.Task) bool {
 	return slices.Contains([]string{ledger.EndFailed, ledger.JobOverdue, ledger.JobRecovered, "agreed-down"}, kind)
 }
 
-// fillReserve assigns the alarms for which no slot was free. Users take turns, however many slots
-// they hold: the one whose jobs hang has the most.
+// fillReserve assigns the alarms and urgent tasks for which no slot was free. Users take turns, however
+// many slots they hold: the one whose jobs hang has the most.
 func (m *Machine) fillReserve(now core.Instant) {
 	var lanes []*lane
 	for _, l := range m.queue.order {
-		if l.tasks.len() > 0 && l.tasks.first().alarm {
+		if l.tasks.len() > 0 && (l.tasks.first().alarm || l.tasks.first().spec.Urgent) {
 			lanes = append(lanes, l)
 		}
 	}
@@ -58,7 +60,7 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 	}
 	p, only := l.place, m.only(l.place)
 	hosts := m.filter(func(h *host) bool {
-		return h.reserveAdmits(l.job) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(p.spec, h.row.Offer), nil)
+		return h.reserveAdmits(l.job, p.spec.Urgent) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(p.spec, h.row.Offer), nil)
 	})
 	h := m.draw(prefer(hosts, func(h *host) bool { return !slices.Contains(p.tried, h.id) }))
 	if h == nil {
@@ -67,24 +69,31 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 	w := l.take()
 	delete(m.queue.in, w.id)
 	t, _ := m.opt.Ledger().Task(w.id)
-	c := m.plan(now, p, w.id, ledger.NextAttempt(t), h, "a slot of the reserve for alarms")
-	c.GetAssign().Reserve, m.plans[w.id].reserve = true, true
+	why := "a slot of the reserve for alarms"
+	if w.spec.Urgent {
+		why = "an extra slot for --urgent"
+	}
+	c := m.plan(now, p, w.id, ledger.NextAttempt(t), h, why)
+	c.GetAssign().Reserve, m.plans[w.id].reserve, m.plans[w.id].urgent = true, true, w.spec.Urgent
 	m.put(Propose{c})
 	return true
 }
 
-// reserveAdmits reports whether a job may take a slot of the host's reserve.
-func (h *host) reserveAdmits(job *jobShare) bool {
+// reserveAdmits reports whether a job may take a slot of the host's reserve for alarms, or for urgent tasks.
+func (h *host) reserveAdmits(job *jobShare, urgent bool) bool {
 	var holders []*jobShare
 	for _, g := range h.runs {
-		if g.reserve {
+		if g.reserve && g.spec.Urgent == urgent {
 			holders = append(holders, g.job)
 		}
 	}
 	for _, p := range h.plans {
-		if p.reserve {
+		if p.reserve && p.urgent == urgent {
 			holders = append(holders, p.job)
 		}
+	}
+	if urgent {
+		return len(holders) < urgentSlots
 	}
 	if len(holders) >= reserveSlots || slices.Contains(holders, job) {
 		return false

@@ -205,6 +205,7 @@ type plan struct {
 	parent  core.TaskID    // of an element
 	job     *jobShare
 	reserve bool // it takes a slot of the reserve for alarms
+	urgent  bool // or, with reserve, one for urgent tasks
 	series  exclude.Job
 	// expected is how many seconds it should take there, infinite if nobody knows.
 	expected float64

@@ -37,6 +37,9 @@ func groupOf(w waiting) string {
 	if spec.Leased() {
 		named += "\x06"
 	}
+	if spec.Urgent {
+		named += "\x08"
+	}
 	if w.alarm {
 		named += "\x07"
 	}

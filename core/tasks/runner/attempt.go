@@ -35,6 +35,7 @@ const (
 	byItself cause = iota
 	byKill
 	byStop
+	bySuperseded // its grant is closed, so the task may already run elsewhere
 )
 
 // grace is how long an attempt has between SIGTERM and SIGKILL.
@@ -384,7 +385,9 @@ func (m *Machine) done(a *attempt) *wire.Done {
 func (m *Machine) killed(now core.Instant, k *wire.Kill) {
 	f := core.Fence(k.GetFence())
 	if a, ok := m.find(f); ok {
-		if !k.Unstarted {
+		if len(k.Task) == 0 && !k.Unstarted {
+			m.kill(now, a, bySuperseded)
+		} else if !k.Unstarted {
 			m.kill(now, a, byKill)
 		} else if a.phase <= starting && a.cause == byItself {
 			m.giveBack(a, "it was asked back before it began")
@@ -442,7 +445,7 @@ func (m *Machine) kill(now core.Instant, a *attempt, why cause) {
 		m.giveBack(a, "it was ended before it began")
 	case a.phase == reporting:
 		m.report(now, a)
-	case a.cause != byItself, a.phase == ending:
+	case a.cause != byItself && (a.cause != byKill || why == byKill), a.phase == ending: // another cause cuts a kill's grace short
 	default:
 		a.cause = why // of starting and adopting: when there is news of it
 		switch {
@@ -456,7 +459,7 @@ func (m *Machine) kill(now core.Instant, a *attempt, why cause) {
 
 // terminate ends what runs, for the cause that is noted.
 func (m *Machine) terminate(a *attempt) {
-	m.order(&wire.ToRunner_Terminate{Terminate: &wire.RunnerTerminate{Fence: uint64(a.fence), GraceNanos: int64(a.cause.grace())}})
+	m.order(&wire.ToRunner_Terminate{Terminate: &wire.RunnerTerminate{Fence: uint64(a.fence), GraceNanos: int64(a.cause.grace()), MayExtend: a.cause == byKill}})
 }
 
 // giveBack gives an attempt back, if it has not started.

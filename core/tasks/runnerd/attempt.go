@@ -106,6 +106,9 @@ func (a *attempt) run() {
 			a.note(result, hint)
 		}
 	}
+	if a.exec.Warning != "" && !result.Unstarted {
+		a.note(result, "hb: "+a.exec.Warning+"\n")
+	}
 	result.EndedNanos = time.Now().UnixNano()
 	if hasDir {
 		a.disk.release(a, result)

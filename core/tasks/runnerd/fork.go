@@ -2,6 +2,7 @@ package runnerd
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"runtime"
 	"syscall"
@@ -23,10 +24,17 @@ type process struct {
 	helper *os.File
 }
 
-// fork makes a process whose timers may be so late, and that ends with this one: its
+// inherited has the settings that a process takes from the thread that forks it.
+type inherited struct {
+	slack    time.Duration // how late its timers may be
+	hasUmask bool
+	umask    int
+}
+
+// fork makes a process that ends with this one: its
 // parent-death signal comes when the thread that made it ends, and none of this process's
 // threads does before, since no goroutine ends while it is bound to one.
-func fork(path string, argv []string, attr *syscall.ProcAttr, slack time.Duration) (p *process, err error) {
+func fork(path string, argv []string, attr *syscall.ProcAttr, t inherited) (p *process, err error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if unix.Gettid() == os.Getpid() {
@@ -34,7 +42,7 @@ func fork(path string, argv []string, attr *syscall.ProcAttr, slack time.Duratio
 		elsewhere := make(chan struct{})
 		go func() {
 			defer close(elsewhere)
-			p, err = fork(path, argv, attr, slack)
+			p, err = fork(path, argv, attr, t)
 		}()
 		<-elsewhere
 		return p, err
@@ -44,24 +52,32 @@ func fork(path string, argv []string, attr *syscall.ProcAttr, slack time.Duratio
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return nil, err
 	}
-	return forkHere(path, argv, attr, slack)
+	return forkHere(path, argv, attr, t)
 }
 
 // fork starts the process of an attempt, with no_new_privs unless its order allows setuid.
 func (a *attempt) fork(path string, argv []string, attr *syscall.ProcAttr) (p *process, err error) {
+	t := inherited{a.slack, a.exec.HasUmask, int(a.exec.Umask)}
 	a.oom.gate.Fork(func() {
 		if a.exec.AllowSetuid {
-			a.clean.do(func() { p, err = forkHere(path, argv, attr, a.slack) })
+			a.clean.do(func() { p, err = forkHere(path, argv, attr, t) })
 		} else {
-			p, err = fork(path, argv, attr, a.slack)
+			p, err = fork(path, argv, attr, t)
 		}
 	})
 	return p, err
 }
 
 // forkHere forks on the calling thread, to which the goroutine must be locked.
-func forkHere(path string, argv []string, attr *syscall.ProcAttr, slack time.Duration) (p *process, err error) {
-	linux.SetTimerSlack(slack)
+func forkHere(path string, argv []string, attr *syscall.ProcAttr, t inherited) (p *process, err error) {
+	linux.SetTimerSlack(t.slack)
+	switch {
+	case !t.hasUmask:
+	case unix.Unshare(unix.CLONE_FS) == nil: // otherwise all threads share the umask
+		defer unix.Umask(unix.Umask(t.umask))
+	default: // containers forbid unshare
+		path, argv = "/bin/sh", append([]string{"sh", "-c", fmt.Sprintf(`umask %o; exec "$0" "$@"`, t.umask), path}, argv[1:]...)
+	}
 	pidfd := -1
 	attr.Sys.Pdeathsig, attr.Sys.PidFD = syscall.SIGKILL, &pidfd
 	pid, err := syscall.ForkExec(path, argv, attr)

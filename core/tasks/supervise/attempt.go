@@ -28,17 +28,18 @@ type attempt struct {
 	started *wire.Started    // nil before it is a process
 	result  *wire.Result     // nil before it has ended
 
-	tellAt  core.Instant  // when the daemon is to hear that it runs; Never: it was told
-	limit   time.Duration // 0: none
-	limitAt core.Instant  // Never before it is a process
-	until   core.Instant  // its lease; 0: none
-	cause   cause
-	earlier cause         // the cause before its lease expired
-	kill    core.Instant  // when SIGKILL is due
-	grace   time.Duration // until kill, once it is a process
-	stray   bool          // no daemon knows it
-	abreast int           // it begins when fewer run; 0: it did not wait
-	untold  bool          // its end
+	tellAt   core.Instant  // when the daemon is to hear that it runs; Never: it was told
+	limit    time.Duration // 0: none
+	limitAt  core.Instant  // Never before it is a process
+	until    core.Instant  // its lease; 0: none
+	cause    cause
+	earlier  cause         // the cause before its lease expired
+	kill     core.Instant  // when SIGKILL is due
+	grace    time.Duration // until kill, once it is a process
+	ownGrace time.Duration // from its order; 0: none
+	stray    bool          // no daemon knows it
+	abreast  int           // it begins when fewer run; 0: it did not wait
+	untold   bool          // its end
 }
 
 // due is when a running attempt needs attention.
@@ -54,6 +55,15 @@ func (a *attempt) due() core.Instant {
 		due = core.Earlier(due, a.until)
 	}
 	return due
+}
+
+// graceFor returns the time between SIGTERM and SIGKILL. The attempt's own replaces the usual one
+// if it is shorter, or may extend it.
+func (a *attempt) graceFor(usual time.Duration, mayExtend bool) time.Duration {
+	if a.ownGrace > 0 && (mayExtend || a.ownGrace < usual) {
+		return a.ownGrace
+	}
+	return usual
 }
 
 // leaseOver says that an attempt must not be there any more.

@@ -6,7 +6,7 @@
 // anything, the runner process, and what has to happen in time even without a
 // daemon is decided there, by this machine:
 //
-//	the time limit     counted from the start; SIGTERM, KillAfter later SIGKILL
+//	the time limit     counted from the start; SIGTERM, and SIGKILL after its grace or KillAfter
 //	a wish to end it   SIGTERM, SIGKILL after the grace that came with the wish
 //	its lease          SIGKILL when it is over, again and again until it is gone
 //	no daemon          see below

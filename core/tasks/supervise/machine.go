@@ -186,7 +186,7 @@ func (m *Machine) ordered(now core.Instant, o wire.RunnerOrder) {
 		}
 	case *wire.ToRunner_Terminate:
 		if a := m.find(core.Fence(o.Terminate.GetFence())); a != nil {
-			m.terminate(now, a, byWish, time.Duration(o.Terminate.GetGraceNanos()))
+			m.terminate(now, a, byWish, a.graceFor(time.Duration(o.Terminate.GetGraceNanos()), o.Terminate.GetMayExtend()))
 		}
 	case *wire.ToRunner_Adopt:
 		m.adopt(now, o.Adopt.GetAttempts())
@@ -214,7 +214,7 @@ func (m *Machine) life(now core.Instant, ev Event) {
 		m.stopping = true
 		m.recallAll()
 		for _, a := range m.attempts {
-			m.terminate(now, a, byStop, StopGrace)
+			m.terminate(now, a, byStop, a.graceFor(StopGrace, false))
 		}
 	}
 }
@@ -239,6 +239,7 @@ func (m *Machine) exec(now core.Instant, e *wire.RunnerExec) {
 		return
 	}
 	a := &attempt{fence: f, exec: e, limit: time.Duration(e.GetLimitNanos()), until: core.Instant(e.GetUntil()), kill: core.Never, limitAt: core.Never, tellAt: core.Never}
+	a.ownGrace = time.Duration(e.GetGraceNanos())
 	m.attempts = slices.Insert(m.attempts, at, a)
 	switch {
 	case m.stopping || m.quitting != core.Never:
@@ -307,7 +308,7 @@ func (m *Machine) lookAtDue(now core.Instant) {
 		case now >= a.kill:
 			m.kill(now, a, a.cause)
 		default:
-			m.terminate(now, a, byLimit, KillAfter)
+			m.terminate(now, a, byLimit, a.graceFor(KillAfter, true))
 		}
 	}
 	if m.gone != core.Never && now >= m.leaveAt() {

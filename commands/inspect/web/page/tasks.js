@@ -30,7 +30,7 @@ function taskRow() {
     say(parts.status, t.status)
     say(parts.command, t.command)
     set(parts.command, 'title', t.command)
-    say(parts.where, [t.node, exitWords(t.exit)].filter(Boolean).join(' · '))
+    say(parts.where, [t.node, t.progress && `${t.progress.done} of ${t.progress.total}`, exitWords(t.exit)].filter(Boolean).join(' · '))
     say(parts.when, !t.submitted ? '' : open.includes(t.status) ? lasting(t.submitted) : ago(t.ended ?? t.submitted))
   }]
 }

@@ -1,0 +1,84 @@
+package follow
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"hb/commands/console"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/wire"
+)
+
+// failures records why a task or its elements have failed, where an option can help.
+type failures struct{ timedOut, outOfMemory, denied bool }
+
+func (f *failures) add(status string, outOfMemory bool, stderr string) {
+	f.timedOut = f.timedOut || status == api.TimedOut
+	f.outOfMemory = f.outOfMemory || outOfMemory
+	f.denied = f.denied || status == api.Failed && strings.Contains(stderr, "ermission denied")
+}
+
+// failuresOf returns the failures that the record of a task shows.
+func failuresOf(t *api.Task) (f failures) {
+	f.addTask(t)
+	for _, e := range t.Elements {
+		f.add(e.Status, false, "")
+	}
+	return f
+}
+
+func (f *failures) addTask(t *api.Task) {
+	r := cmp.Or(t.Result, &api.Result{})
+	f.add(t.Status, r.OutOfMemory, r.StderrTail)
+}
+
+// retryLine returns the command that runs the failed parts of t again, with twice the limits that
+// they have reached. changes reports whether it has any such option.
+func (f failures) retryLine(t *api.Task) (line string, changes bool) {
+	flags := ""
+	if f.timedOut && t.TimeLimit != nil {
+		flags += " --time-limit " + core.FormatDuration(time.Duration(2**t.TimeLimit*float64(time.Second)))
+	}
+	if f.outOfMemory {
+		need := wire.Memory + "=SIZE"
+		for _, word := range t.Need {
+			if a, err := wire.ParseAmount(word); err == nil && a.Name == wire.Memory {
+				a.Amount *= 2
+				need = a.Word()
+			}
+		}
+		flags += " --need " + need
+	}
+	if p := t.Progress; p != nil && p.Done < p.Total && t.Status == api.Failed && !t.All {
+		flags += " --max-failures all"
+	}
+	line = "hb task retry"
+	if t.All || t.Array > 0 || t.Items != nil {
+		line += " --failed"
+	}
+	id, _, _ := strings.Cut(t.ID, ".")
+	return line + flags + " " + id, flags != ""
+}
+
+// note prints why a task has failed, and a remedy, where its exit code and output do not say it.
+func (f failures) note(c *console.Console, t *api.Task) {
+	if c.IsJSON() || t.Status != api.Failed {
+		return
+	}
+	line, changes := f.retryLine(t)
+	if stopped := t.Progress != nil && t.Progress.Done < t.Progress.Total; (changes || stopped) && t.Reason != nil {
+		c.Warn(*t.Reason, line)
+	} else if changes {
+		c.Notef("hint: %s", line)
+	}
+	f.noteUser(c, t)
+}
+
+// noteUser explains a "Permission denied" in the submitter's own directory.
+func (f failures) noteUser(c *console.Console, t *api.Task) {
+	if f.denied && t.Here {
+		c.Notef(`hint: tasks have your rights only on members with run_as = "submitter" under [node] in hb.toml`)
+	}
+}

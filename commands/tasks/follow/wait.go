@@ -1,0 +1,80 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"hb/commands/console"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/text/hostlist"
+)
+
+// Wait waits for the end of a task, and returns its exit code as an error. On a terminal it shows
+// the progress of a task with elements.
+func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string) error {
+	p, notes := newProgress(c, 0), *c
+	notes.Stderr = p
+	polling, cancel := context.WithCancel(ctx)
+	stop := p.startTicker(func() {
+		page, err := cl.TaskPage(polling, client.TaskQuery{IDPrefix: id, Newest: 1})
+		if err != nil || len(page.Tasks) == 0 {
+			return
+		}
+		now := page.Tasks[0].Progress
+		if now == nil {
+			cancel()
+			return
+		}
+		p.mutex.Lock()
+		defer p.mutex.Unlock()
+		p.done, p.failed, p.total = int(now.Done), int(now.Failed), int(now.Total)
+		if p.running.IsZero() && p.done > 0 {
+			p.running, p.doneBefore = time.Now(), p.done
+		}
+	})
+	r, task := &run{console: &notes, client: cl, noOutput: true}, cl.Attach(&api.Task{ID: id})
+	end, err := r.print(ctx, task, plainPrinter{c})
+	cancel()
+	stop()
+	r.console = c
+	return r.finishSingle(ctx, task, end, err)
+}
+
+// recordAfterTimeout returns the current record of a task if ctx has passed its deadline, and the
+// node answers at once. Otherwise it returns nil.
+func (r *run) recordAfterTimeout(ctx context.Context, id string) *api.Task {
+	if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	task, err := r.client.Task(ctx, id)
+	if err != nil {
+		return nil
+	}
+	return task
+}
+
+// lateError is like waitError, but names the members on which a task for all has not ended.
+// The record may be nil.
+func lateError(ctx context.Context, id string, record *api.Task, err error) error {
+	err = waitError(ctx, id, err)
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok || record == nil || !record.All {
+		return err
+	}
+	var late []string
+	for _, e := range record.Elements {
+		if !api.IsFinal(e.Status) && e.Node != nil {
+			late = append(late, *e.Node+" ("+e.Status+")")
+		}
+	}
+	if slices.Sort(late); len(late) > 0 {
+		fault.Message += " on " + hostlist.Some(slices.Compact(late))
+	}
+	return fault
+}
