@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -259,6 +260,9 @@ func printVoters(c *call.Call, v *api.Voters) error {
 		if c.Format == "table" { // scripts may match the node's words
 			why = strings.NewReplacer("stands by: all places are taken", "standby: there are enough voters",
 				"stands by: an even number would survive no more", "standby: one more voter would add no fault tolerance").Replace(why)
+		}
+		if c.Format == "table" && slices.ContainsFunc(v.Members, func(o api.Voter) bool { return o.Name == m.Name && o.ID != m.ID }) {
+			why = "ID " + m.ID + "; " + why // commands need it
 		}
 		t.Rows = append(t.Rows, []string{
 			m.Name, m.Role, render.Text(m.Match), render.Text(m.Applied), render.Text(m.Agreed), since, render.Text(m.Zone), m.Wish, why,

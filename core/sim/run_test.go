@@ -73,6 +73,29 @@ func TestWithoutFaultsNothingIsLostOrRunTwice(t *testing.T) {
 	}
 }
 
+func TestWithoutFaultsOnlyADrainedLeaderHandsOver(t *testing.T) {
+	w := startCluster(t, 26, 5)
+	pass(t, w, 5*time.Second)
+	w.crowd, w.lockers = newCrowd(w), newLockers(w)
+	w.crowd.enter(w.options.Clients)
+	w.lockers.enter(w.options.Clients / 2)
+	leader, term, drained := w.Leader(), w.referee.leaders.latest, false
+	end := w.Now() + 40*time.Second
+	until(t, w, time.Minute, func() bool {
+		m, _ := w.referee.ledger.Member(w.referee.who[leader])
+		for _, step := range w.referee.ledger.QueuedTasks() { // a rolling run hands over before it drains
+			drained = drained || step.Spec.Turns != nil && step.Target == m.Row.Id
+		}
+		if drained = drained || m.Drained; w.referee.leaders.latest != term && w.Leader() >= 0 {
+			if !drained {
+				t.Errorf("n%d has given up term %d without a drain", leader+1, term)
+			}
+			leader, term, drained = w.Leader(), w.referee.leaders.latest, false
+		}
+		return w.Now() >= end
+	})
+}
+
 func TestWhoWatchesChangesNothing(t *testing.T) {
 	o := Options{Seed: 12, Time: 20 * time.Second, Faults: AllFaults()}
 	unwatched := simulate(t, o)

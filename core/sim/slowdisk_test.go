@@ -161,10 +161,15 @@ func TestALeaderIsReplacedOnSlowDisks(t *testing.T) {
 					w.Ask(voters[0], lifecycle.TransferLeader{To: w.Node(voters[1]).ID()})
 				}
 				limit := 3*s + 5*slices.Max(syncs)
-				if slices.Min(syncs) == 0 || len(syncs) > 3 { // a fast voter times out once; four may split the vote
-					limit *= 3
+				if slices.Min(syncs) == 0 { // a fast voter has yet to learn how slow the others are
+					limit *= 2
 				}
-				until(t, w, limit, func() bool { return w.referee.log.term() > term })
+				began := w.Now()
+				until(t, w, 3*(3*s+5*slices.Max(syncs)), func() bool { return w.referee.log.term() > term })
+				// Four voters may split the vote, by chance. Only that excuses a longer wait, and it costs a term.
+				if split := len(syncs) > 3 && w.referee.log.term() > term+1; w.Now()-began > limit && !split {
+					t.Errorf("term %d began after %v, want %v", w.referee.log.term(), w.Now()-began, limit)
+				}
 				if how == "transfer" && slices.Min(syncs) > 0 && (w.Leader() != voters[1] || w.referee.log.term() != term+1) {
 					t.Errorf("n%d leads term %d, want n%d in %d", w.Leader()+1, w.referee.log.term(), voters[1]+1, term+1)
 				}

@@ -19,7 +19,7 @@ type Move struct {
 func (p *plan) moves(target int) (moves []Move) {
 	added, removed := p.added(), p.removed()
 	for i, to := range added {
-		text := fmt.Sprintf("%s gets a vote: the cluster is set to %d voters (hb voters set or hb voters demote %[1]s prevents this)", to.Name, target)
+		text := fmt.Sprintf("%s gets a vote: the cluster is set to %d voters (hb voters set or hb voters demote %s prevents this)", to.Name, target, p.ref(to))
 		if i < len(removed) {
 			text = p.describeSwap(removed[i], to)
 		} else if len(p.next) == 2 {
@@ -33,7 +33,7 @@ func (p *plan) moves(target int) (moves []Move) {
 		case from.Left:
 			why = "it has left"
 		case from.Wish >= Demoted:
-			why = "it is demoted or leaves (hb voters auto " + from.name() + " ends a demotion)"
+			why = "it is demoted or leaves (hb voters auto " + p.ref(from) + " ends a demotion)"
 		case len(p.old) == 2:
 			why = p.next[0].name() + " has taken it over (hb voters promote chooses the only voter)"
 		case len(p.next) < target:
@@ -46,9 +46,17 @@ func (p *plan) moves(target int) (moves []Move) {
 
 func (c *candidate) name() string { return cmp.Or(c.Name, c.Raft.String()) }
 
+// ref returns how a command names a member: by its ID if another has the same name.
+func (p *plan) ref(c *candidate) string {
+	if slices.ContainsFunc(p.all, func(o *candidate) bool { return o.Name == c.Name && o.Node != c.Node && !o.Left }) {
+		return c.Node.String()
+	}
+	return c.name()
+}
+
 func (p *plan) describeSwap(from, to *candidate) string {
 	if from.Node == to.Node {
-		return fmt.Sprintf("%s votes again: it had lost its log, and has copied it (hb voters demote %[1]s prevents this)", to.Name)
+		return fmt.Sprintf("%s votes again: it had lost its log, and has copied it (hb voters demote %s prevents this)", to.Name, p.ref(to))
 	}
 	why, setting := p.reason(from, to)
 	return fmt.Sprintf("%s takes the vote of %s: %s (hb voters %s prevents this)", to.Name, from.name(), why, setting)
@@ -56,7 +64,7 @@ func (p *plan) describeSwap(from, to *candidate) string {
 
 // reason returns why a vote moves, and the arguments of hb voters that prevent it.
 func (p *plan) reason(from, to *candidate) (why, setting string) {
-	name, refuse, keep := from.name(), "demote "+to.Name, "promote "+from.name()
+	name, refuse, keep := from.name(), "demote "+p.ref(to), "promote "+p.ref(from)
 	before, after := p.cost(p.old), p.cost(p.next)
 	switch {
 	case from.Left:
@@ -68,7 +76,7 @@ func (p *plan) reason(from, to *candidate) (why, setting string) {
 	case from.failed:
 		return name + " is down", refuse
 	case to.Wish == Promoted:
-		return to.Name + " is promoted", "auto " + to.Name
+		return to.Name + " is promoted", "auto " + p.ref(to)
 	case from.Ephemeral && !to.Ephemeral:
 		return name + " joined with --forget-after", keep
 	case from.Intermittent && !to.Intermittent:

@@ -61,6 +61,8 @@ func TestChoose(t *testing.T) {
 		{"promoted voters stay", "X! X! Y z", 3, "123", ""},
 		{"no vote for the demoted, new or impaired", "X X Y z/ z? z%", 3, "123", ""},
 		{"an unhealthy voter stops moves", "X X Y- z", 3, "123", ""},
+		{"so does an impaired one", "X X Y% z", 3, "123", ""},
+		{"or a second intermittent one", "V V V V~- V~- v", 5, "12345", ""},
 		{"even its own", "X X- Y z", 3, "123", ""},
 		{"unless it is intermittent", "V V~- V v", 3, "134", "down several times"},
 		{"no zone is not another zone", "X X X v", 3, "123", ""},
@@ -162,6 +164,97 @@ func TestMovesEndAndKeepAWorkingMajority(t *testing.T) {
 	})
 }
 
+func count(s set, is func(*candidate) bool) int { return len(s.filter(is)) }
+
+// fatalZone returns the zone whose loss would cost the quorum, or "".
+func fatalZone(s set) string {
+	for _, lost := range s {
+		if lost.Zone != "" && count(s, func(c *candidate) bool { return c.Zone != lost.Zone }) <= len(s)/2 {
+			return lost.Zone
+		}
+	}
+	return ""
+}
+
+// flaws ranks a set of healthy voters that all have zones, as the package comment says.
+func flaws(s, all set) []int {
+	home := map[string]int{}
+	for _, c := range all {
+		home[c.Zone] += btoi(!c.Ephemeral && !c.Intermittent)
+	}
+	zone, neighbours := fatalZone(s), 0
+	for _, a := range s {
+		neighbours += count(s, func(b *candidate) bool { return a.Zone == b.Zone })
+	}
+	return []int{
+		btoi(count(s, func(c *candidate) bool { return c.Ephemeral && c.Wish != Promoted }) > len(s)/2),
+		-count(s, func(c *candidate) bool { return c.Wish == Promoted }),
+		count(s, func(c *candidate) bool { return c.Ephemeral }),
+		count(s, func(c *candidate) bool { return c.Intermittent }),
+		btoi(zone != ""),
+		btoi(zone != "" && count(all, func(c *candidate) bool { return home[c.Zone] > home[zone] }) > 0),
+		neighbours,
+	}
+}
+
+func TestNoMoveThatCanWaitMakesTheClusterLessSafe(t *testing.T) {
+	unwell := func(c *candidate) bool { return !c.Up || !c.steady || c.Impaired }
+	intermittent := func(c *candidate) bool { return c.Intermittent }
+	rapid.Check(t, func(t *rapid.T) {
+		n := rapid.SampledFrom([]int{3, 5, 7}).Draw(t, "voters")
+		all := draw(t, n, "xxyzv", rapid.SampledFrom([]string{"~", "~!", "~%", "~~-", "~?+"}).Draw(t, "marks"))
+		settle(t, all, n, func(p plan) {
+			wrong := ""
+			switch promoted := func(c *candidate) bool { return c.Wish == Promoted }; {
+			case len(p.next) != n:
+				wrong = "changes the number of voters"
+			case count(p.next, promoted) > count(p.old, promoted): // a wish does not wait
+			case count(p.next, promoted) < count(p.old, promoted):
+				wrong = "takes a promoted member's vote"
+			case len(p.added()) != 1:
+				wrong = "moves several votes"
+			case count(p.next, unwell) > 0:
+				wrong = "leaves an unhealthy voter"
+			case count(p.next, intermittent) > count(p.old, intermittent):
+				wrong = "adds an intermittent voter"
+			case fatalZone(p.old) == "" && p.old.inZone("") == 0 && fatalZone(p.next) != "" && count(p.next, intermittent) == count(p.old, intermittent):
+				wrong = "gives a zone the majority"
+			}
+			if wrong != "" {
+				t.Fatalf("%v becomes %v, which %s", p.old, p.next, wrong)
+			}
+		})
+	})
+}
+
+func TestAChangeWaitsForAMajorityOfTheNextVoters(t *testing.T) {
+	var members []Member
+	for _, m := range parse("V V V V# V#") {
+		members = append(members, m.Member)
+	}
+	c, r := NewController(1, time.Minute), Raft{Voters: []core.RaftID{1, 2, 3, 4, 5}, Last: 7, Match: map[core.RaftID]uint64{}}
+	c.SetMembers(0, members, 3, nil)
+	if a := c.Step(0, r); !a.Probe {
+		t.Fatalf("got %+v, want a probe", a)
+	}
+	r.Last++
+	for _, id := range []core.RaftID{4, 5, 2} {
+		r.Match[id] = r.Last
+		c.Answered(1, id)
+		if a := c.Step(1, r); (len(a.Remove) > 0) != (id == 2) {
+			t.Errorf("after the answer of %d: %+v", id, a)
+		}
+	}
+}
+
+func TestAdviceNamesANamesakeByItsID(t *testing.T) {
+	all := parse("V V V_ v")
+	all[3].Name = all[2].Name
+	if p := choose(all, 3, true); !strings.Contains(p.moves(3)[0].Text, "demote "+all[3].Node.String()) {
+		t.Error(p.moves(3))
+	}
+}
+
 func TestHealthyMembersEndAtTheBestOfAllSets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, marks := rapid.SampledFrom([]int{3, 5, 7}).Draw(t, "voters"), rapid.SampledFrom([]string{"", "!$~"}).Draw(t, "marks")
@@ -171,7 +264,7 @@ func TestHealthyMembersEndAtTheBestOfAllSets(t *testing.T) {
 			if bits.OnesCount(mask) != n {
 				continue
 			}
-			if other := all.filter(func(c *candidate) bool { return mask>>(c.Raft-1)&1 == 1 }); p.cost(other).less(p.cost(p.next)) {
+			if other := all.filter(func(c *candidate) bool { return mask>>(c.Raft-1)&1 == 1 }); slices.Compare(flaws(other, all), flaws(p.next, all)) < 0 {
 				t.Fatalf("the moves end at %v, but %v is better", p.next, other)
 			}
 		}

@@ -5,14 +5,14 @@ import "slices"
 // A plan is the next set of voters.
 type plan struct {
 	*ranking
-	old, next set
-	optional  bool // the change can wait
+	all, old, next set
+	optional       bool // the change can wait
 }
 
 // choose plans the next voters among all members, of which the earlier wins a tie. It
 // considers a move that can wait only if rested is set.
 func choose(all set, target int, rested bool) plan {
-	p := plan{ranking: newRanking(all), old: all.filter(func(c *candidate) bool { return c.voter })}
+	p := plan{ranking: newRanking(all), all: all, old: all.filter(func(c *candidate) bool { return c.voter })}
 	pool := all.filter((*candidate).eligible)
 	if !slices.ContainsFunc(pool, func(c *candidate) bool { return !c.failed }) && len(p.old.filter((*candidate).leaving)) > 0 {
 		p.next = p.old.filter(isLeader) // all that work want to go, but one must stay
