@@ -27,8 +27,9 @@ type probe struct {
 	ask    core.Instant // when the target is asked again
 	asked  int          // how often it was
 	end    core.Instant
-	// owing are the helpers that have answered nothing yet.
+	// owing are the helpers that have answered nothing yet, and nacks counts the answers.
 	owing []core.NodeID
+	nacks int
 	// tainted says that the time to the ack is no round trip: it was asked
 	// twice, or this process stood still meanwhile.
 	tainted bool
@@ -99,6 +100,7 @@ func (s *swim) acked(now core.Instant, ack *wire.Packet) {
 func (s *swim) nacked(nack *wire.Packet) {
 	for _, p := range s.probes {
 		if p.nonce == nack.Nonce {
+			p.nacks++
 			p.owing = slices.DeleteFunc(p.owing, func(id core.NodeID) bool { return id == nack.From })
 		}
 	}
@@ -182,7 +184,11 @@ func (s *swim) pingAgain(p *probe) {
 func (s *swim) failed(p *probe) {
 	row, known := s.table.Get(p.target.ID)
 	if !p.prompted {
-		s.slower(len(p.owing))
+		// If most helpers have answered, the others have probably failed with the target.
+		// To slow down for them would delay the confirmations when a rack fails.
+		if len(p.owing) >= p.nacks {
+			s.slower(len(p.owing))
+		}
 		if !known || row.Status == core.Alive || row.Accuser == s.self {
 			s.slower(1) // else others have found the same: it is not this node
 		}
