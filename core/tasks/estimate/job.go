@@ -20,6 +20,8 @@ const (
 	minSeconds = 0.01
 	// usualNoise is the noise of a job whose runs count half as much as those of an exact one.
 	usualNoise = 0.1
+	// slowedBy is how many times longer than expected two runs must take to show that their member has slowed.
+	slowedBy = 1.5
 	// Evidence lasts for evidenceRuns times the length of a run, and at most maxEvidence.
 	evidenceRuns = 10
 	maxEvidence  = time.Hour
@@ -91,6 +93,7 @@ type Model struct {
 type job struct {
 	length  Length
 	runs    []run
+	total   int       // how many there ever were
 	noise   []float64 // by how much successive runs on one member differed, as logarithms
 	on      map[*Member]recent
 	expires core.Instant // the latest of those
@@ -106,6 +109,8 @@ type run struct {
 type recent struct {
 	seconds        []float64
 	ended, expires core.Instant
+	lastTwo        [2]float64 // as in a run
+	number         int        // the job's total at the last
 }
 
 // secondsOn returns the job's last runs on a member at its present speed.
@@ -152,6 +157,19 @@ func (m *Model) Length(k Key) Length {
 		return l
 	}
 	return Length{Seconds: max(0, k.weight), Risk: 1.25, Own: k.weight > 0}
+}
+
+// Slowed returns how many times longer than expected a job's last two runs on a member took, or 1.
+// The learned factor misses this if the job, like a schedule, runs only on the best member. The
+// result expires after jobRuns more runs, so that the member is tried again.
+func (m *Model) Slowed(k Key, member *Member) float64 {
+	if j := m.find(k.Job); j != nil {
+		on := j.on[member]
+		if by := min(on.lastTwo[0], on.lastTwo[1]) / member.factor() / j.length.Seconds; by > slowedBy && j.total-on.number < jobRuns {
+			return by
+		}
+	}
+	return 1
 }
 
 // Typical returns the seconds that tasks of any job have lately taken, or 0. It is shown for a
@@ -204,7 +222,9 @@ func (m *Model) Record(ended core.Instant, k Key, member *Member, result *wire.R
 	} else {
 		m.entries++
 	}
-	j.on[member] = recent{push(before, seconds, memberRuns), ended, ended.Add(evidenceRuns * min(took, maxEvidence/evidenceRuns))}
+	j.on[member] = recent{push(before, seconds, memberRuns), ended, ended.Add(evidenceRuns * min(took, maxEvidence/evidenceRuns)),
+		[2]float64{j.on[member].lastTwo[1], r.seconds}, j.total}
+	j.total++
 	j.expires = max(j.expires, j.on[member].expires)
 	if took.Seconds() >= minSeconds {
 		j.rate(r)
