@@ -101,4 +101,6 @@ const (
 	FeaturesStarts      Features = 8 // a command that cannot start is tried elsewhere; attempts say that they were lost, or killed for memory
 	FeaturesUsage       Features = 9 // a result says whether its figures cover all processes
 	FeaturesBatch       Features = 9 // tasks have a umask and a grace period, and may be urgent; a list counts what never ran
+	FeaturesFlapping    Features = 9 // the directory counts the losses of a member, and schedules fire once for them
+	FeaturesKeepGoing   Features = 9 // a drain skips waiting elements of --skip-down; an edited @every keeps its rhythm; bad lines make no list hopeless
 )

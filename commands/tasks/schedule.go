@@ -104,6 +104,8 @@ As in a crontab, a day must match one of the two day fields if both are
 restricted, but both fields if either begins with *: '0 5 */100,1-7 * tue' is
 the first Tuesday of the month.
 
+An edited @every schedule keeps its rhythm, unless the interval changes.
+
 Time zones: cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names
 another zone. When the clocks change, a line with * as minute or hour keeps its
 interval. Any other line runs once for each of its times: a time that is skipped
@@ -129,7 +131,8 @@ these events only for the jobs of its own owner, even an administrator's.
 hb-jobs(7) has recipes for mail and webhooks.
 agreed-down means that a member is down for any reason except a restart from
 which it returns in time. agreed-down:crash,overdue selects reasons; hb help
-events lists them.
+events lists them. If a member's link fails again within 10 minutes of its
+return, neither agreed-down nor agreed-up fires, unless it then stays away.
 
 Lines: with --each every task runs once for each line of FILE, as in hb help run.
 hb reads FILE when you add the schedule, and the cluster keeps its lines. For

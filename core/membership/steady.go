@@ -178,3 +178,18 @@ func (m *Machine) Calm() time.Duration { return calm * m.period }
 func (s Steadiness) String() string {
 	return [...]string{Steady: "steady", Wavering: "wavering", Unsteady: "unsteady"}[s]
 }
+
+// probation is for how many periods a member must stay alive that was accused repeatedly before it
+// was found dead.
+const probation = 5
+
+// Recovered reports whether a member that was dead, and has refuted that, can be trusted to stay.
+// After a single accusation, as in a partition, it is at once. A lossy link brings several.
+func (m *Machine) Recovered(now core.Instant, row member.Row) bool {
+	u := m.unrest[row.ID]
+	if u == nil || m.quiet(now, u) {
+		return true
+	}
+	times, _ := m.recent(now, u)
+	return !u.unsteady && (times < waveringAfter || now.Sub(row.Since) >= probation*m.period || m.troubled(now))
+}

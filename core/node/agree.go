@@ -20,12 +20,13 @@ import (
 // own table says into commands, one at a time. Who came or left on its own wish
 // is taken as it is; whether a silent member is down is decided by core/membership/agree.
 type agreement struct {
-	flying int          // commands on their way
-	look   core.Instant // when to compare again at the latest
-	begun  core.Instant // when it began to lead
-	lapses core.Instant // when to look next for members that were down for too long
-	filter *agree.Machine
-	asks   map[uint64]core.NodeID // the filter's open questions, by ticket
+	flying  int          // commands on their way
+	look    core.Instant // when to compare again at the latest
+	begun   core.Instant // when it began to lead
+	resumed core.Instant // when the cluster last had a leader again after an outage of all
+	lapses  core.Instant // when to look next for members that were down for too long
+	filter  *agree.Machine
+	asks    map[uint64]core.NodeID // the filter's open questions, by ticket
 }
 
 // Why a member is not up.
@@ -45,6 +46,28 @@ const agreeEvery = time.Second
 func (n *Node) beginAgreement() {
 	n.agreement.filter, n.agreement.asks = agree.New(n.self.Period), map[uint64]core.NodeID{}
 	n.agreement.look, n.agreement.begun = n.now, n.now
+}
+
+// After outageOfAll without a leader, members that return within straggleTime were merely late.
+const outageOfAll, straggleTime = 5 * time.Second, 30 * time.Second
+
+// leaderHeard records word of a leader, given when there last was any.
+func (a *agreement) leaderHeard(now, last core.Instant, newTerm bool) {
+	if newTerm && last != 0 && now.Sub(last) >= outageOfAll {
+		a.resumed = now
+	}
+}
+
+// excuseStragglers gives the uptime of a leader that has just started if all the members were put
+// down only as an outage of all ended. The ledger then holds it against none of them.
+func (a *agreement) excuseStragglers(v cluster.View, up *wire.MemberUp) {
+	since := v.Now().Sub(a.resumed)
+	if a.resumed != 0 && since < straggleTime && !slices.ContainsFunc(up.Rows, func(r *wire.Row) bool {
+		m, _ := v.Ledger().Member(core.NodeID(r.Id))
+		return m.GetState() != ledger.Down || m.Row.Instance != r.Instance || v.ClusterWall()-m.SinceNanos > int64(since+time.Second)
+	}) {
+		up.UptimeNanos = min(up.UptimeNanos, int64(time.Second))
+	}
 }
 
 // agreeSoon has the leader compare the table with the ledger in this step.
@@ -88,6 +111,7 @@ func (n *Node) agree() {
 		return true
 	})
 	if len(up.Rows) > 0 {
+		n.agreement.excuseStragglers(n.view, up)
 		n.proposeAgreed(&wire.Command{Body: &wire.Command_MemberUp{MemberUp: up}})
 	}
 	if len(left.Ids) > 0 {
@@ -214,7 +238,7 @@ func (n *Node) stale(m *wire.Agreed, row member.Row) bool {
 	case m.State == ledger.Down && m.Reason == ledger.Unreachable:
 		return n.paths.Confirmed(row.ID)
 	case m.State == ledger.Down:
-		return !cluster.Graceful(m.Reason)
+		return !cluster.Graceful(m.Reason) && n.membership.Recovered(n.now, row)
 	case m.State == ledger.Left:
 		return false // comes back with a newer instance only
 	}
@@ -227,11 +251,20 @@ func (n *Node) stale(m *wire.Agreed, row member.Row) bool {
 // long as its unit has to start.
 const overdueAfter = 5 * time.Minute
 
-// overdue are the members that have taken longer.
+// overdue are the members that have taken longer, and those that flapped and now stay away.
 func (n *Node) overdue() *wire.MemberDown {
 	late := &wire.MemberDown{Reason: ledger.Overdue}
 	for _, m := range n.view.Workers().AndMembers() {
-		if m.State == ledger.Down && m.Reason == reasonRestart && !n.view.ClockPending() && n.view.ClusterWall() >= m.SinceNanos+int64(overdueAfter) {
+		if m.State != ledger.Down || n.view.ClockPending() {
+			continue
+		}
+		dead, wall := time.Duration(0), n.view.ClusterWall()
+		if row, ok := n.membership.Table().Get(core.NodeID(m.Row.Id)); !ok { // a worker
+			dead = time.Duration(wall - m.SinceNanos)
+		} else if !row.Living() {
+			dead = n.now.Sub(row.Since)
+		}
+		if m.Reason == reasonRestart && wall >= m.SinceNanos+int64(overdueAfter) || ledger.LossLasts(m, wall, dead) {
 			late.Ids, late.Instances = append(late.Ids, m.Row.Id), append(late.Instances, m.Row.Instance)
 		}
 	}

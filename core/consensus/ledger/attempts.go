@@ -118,6 +118,11 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 
 func (s *State) queueAgain(o *Outcome, e *entry, t *wire.Task, why string) {
 	t.Status, t.Reason = Queued, why
+	if m := s.members[core.NodeID(t.Target)]; m.GetEvict() && skips(s, m, t) {
+		skipElement(s, o, e, t)
+		o.Task = t
+		return
+	}
 	if m, ok := s.members[core.NodeID(t.Target)]; t.Target != 0 && (!ok || m.State != Up && !inTurns(t)) {
 		s.unreached(o, e, t, Down)
 		o.Task = t

@@ -70,6 +70,7 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 	} else if old.State != Left {
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
 		m.Outages, m.Absence, m.Move = outagesAfter(old, s.wall, s.features), absenceOnReturn(old, s.wall, leaderUptime), old.Move
+		m.Losses = lossesOnUp(o, old, row, leaderUptime)
 		if m.TurnState = proto.CloneOf(old.TurnState); m.TurnState != nil && row.Instance > old.Row.Instance {
 			m.TurnState.Rebooting = false
 		}
@@ -110,6 +111,12 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 	}
 	for i, id := range c.Ids {
 		old, known := s.members[core.NodeID(id)]
+		if c.Reason == Overdue && old.GetLosses() != nil { // it may have returned since this was proposed
+			if old.Losses.Deferred {
+				fireDeferred(s, o, old)
+			}
+			continue
+		}
 		late := known && old.State == Down && old.Reason == Restart && c.Reason == Overdue && s.features >= core.FeaturesDownDetails
 		if !known || old.Row.Instance != c.Instances[i] || old.State == Left || old.State == state && !late {
 			continue
@@ -122,6 +129,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 			m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
 			m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
 			m.Absence, m.Move, m.OwnDrain = absenceAt(old, s.wall), old.Move, old.OwnDrain
+			m.Losses = lossesOnDown(s, o, old, c.Reason)
 		}
 		s.setMember(m)
 		o.Members = append(o.Members, m)
@@ -153,6 +161,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 		return
 	case old.Drained == c.On && old.Evict == c.Evict && (len(c.Turn) == 0 || bytes.Equal(c.Turn, old.Turn)):
 		s.redrain(o, old, c)
+		skipDrained(s, o, s.members[core.NodeID(c.Node)])
 		return
 	}
 	if len(c.Turn) > 0 {
@@ -163,6 +172,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 	m := &wire.Agreed{
 		Row: old.Row, State: old.State, Reason: old.Reason, SinceNanos: old.SinceNanos, Index: s.applied, Outages: old.Outages,
 		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn, TurnState: s.turnStateAfter(old, c), Absence: old.Absence, Move: old.Move,
+		Losses: old.Losses,
 	}
 	s.expectBack(o, c)
 	if c.On && len(c.Turn) == 0 {
@@ -176,6 +186,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 	if m.Drained != old.Drained {
 		o.Events = append(o.Events, drainEvent(o, m, c.Turn))
 	}
+	skipDrained(s, o, m)
 }
 
 // drainEvent tells that a member is drained now, or is not any more, and for whom: for

@@ -108,8 +108,8 @@ func (s *State) waitsForJob(sc *wire.Schedule, ev jobEvent) bool {
 // answerEvents makes the tasks of the schedules that wait for what a command has
 // said of members.
 func (s *State) answerEvents(o *Outcome) {
-	for _, ev := range o.Events {
-		if !slices.Contains([]string{"agreed-up", "agreed-down", Drained, Resumed}, ev.Kind) {
+	for _, ev := range slices.Concat(o.deferred, o.Events) {
+		if !slices.Contains([]string{"agreed-up", "agreed-down", Drained, Resumed}, ev.Kind) || slices.Contains(o.muted, ev.Subject) {
 			continue
 		}
 		for _, sc := range s.Schedules() {

@@ -39,6 +39,9 @@ type Outcome struct {
 	// Events are for `hb events`, in order.
 	Events []Event
 
+	muted    []string // members whose Events fire no schedule (flapping.go)
+	deferred []Event  // earlier events that fire schedules now
+
 	ended []*wire.Task // the final records that the command has brought about
 	made  uint64       // how many tasks schedules have made of that, and of its events
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -166,6 +167,9 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	if known {
 		want.Task, want.FiredNanos, want.Fired, want.Skipped, want.Paused = old.Task, old.FiredNanos, old.Fired, old.Skipped, old.Paused
 		want.Ended = old.Ended
+		if every := interval(want); every > 0 && every == interval(old) && s.features >= core.FeaturesKeepGoing {
+			want.LastNanos = min(old.LastNanos, s.wall)
+		}
 	}
 	s.inheritState(want, old)
 	s.keepSchedule(want)
@@ -402,4 +406,12 @@ func FiringID(name string, order uint64, at int64) core.TaskID {
 func scheduledID(millis int64, what string) core.TaskID {
 	sum := sha256.Sum256([]byte(what))
 	return core.MintTaskID(millis, [10]byte(sum[:10]))
+}
+
+// interval returns the duration of an @every schedule, or 0.
+func interval(sc *wire.Schedule) (every time.Duration) {
+	if words := strings.Fields(sc.Cron); len(words) == 2 && words[0] == "@every" {
+		every, _ = core.ParseDuration(words[1]) // the leader has checked it
+	}
+	return every
 }

@@ -14,7 +14,7 @@ import (
 const (
 	// maxStarts is on how many members a command that cannot be executed is tried.
 	maxStarts = 4
-	// hopeless is how many elements must have failed, with no success, for the others to be tried
+	// hopeless is how many elements must have failed to start, with no success, for the others to be tried
 	// on one member only.
 	hopeless = 16
 )
@@ -51,7 +51,9 @@ func mayStartElsewhere(s *State, t *wire.Task) bool {
 		return false
 	}
 	if t.N > 0 {
-		if p, _ := s.Task(core.TaskID(t.Parent)); p.GetFailed() >= hopeless && p.Failed == p.Done {
+		p, _ := s.Task(core.TaskID(t.Parent))
+		ran := s.features >= core.FeaturesKeepGoing && (p.GetWorst() < 125 || p.GetWorst() > int32(core.CodeNotFound)) // bad lines say nothing of the command
+		if p.GetFailed() >= hopeless && p.Failed == p.Done && !ran {
 			return false
 		}
 	}

@@ -185,6 +185,9 @@ func (p *Part) memberView(row member.Row) MemberView {
 		if v.Status == core.Left && m.State == ledger.Left {
 			v.Since = m.SinceNanos // the table has it only since this node started
 		}
+		if ledger.FlappingFor(m, p.view.ClusterWall()) > 0 {
+			v.Flapping = int(m.Losses.Count)
+		}
 		if run, stopped := p.view.Ledger().StoppedRun(m); stopped {
 			v.StoppedRun = run.String()
 		}

@@ -1,0 +1,51 @@
+package ledger
+
+import (
+	"slices"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// skips reports whether a queued element of --all --skip-down gives up its member for a drain. The
+// steps of a rolling run do not, and a drain by such a run is brief.
+func skips(s *State, m *wire.Agreed, t *wire.Task) bool {
+	return s.features >= core.FeaturesKeepGoing && t.Target == m.Row.Id && t.Spec.SkipDown && !inTurns(t) && settingsOf(m).Drained
+}
+
+// skipDrained ends the elements that wait for a drained member, and would hold up their schedule.
+func skipDrained(s *State, o *Outcome, m *wire.Agreed) {
+	var waiting []*entry
+	for e := range s.tasks.queued.each() {
+		if skips(s, m, e.task) {
+			waiting = append(waiting, e)
+		}
+	}
+	for _, e := range waiting {
+		if e.status() == Queued {
+			skipElement(s, o, e, revise(e.task))
+		}
+	}
+}
+
+// skipElement cancels an element, and lists its member as left out. That is no failure, unless the
+// element has failed before, or a schedule's task would succeed without having run anywhere.
+func skipElement(s *State, o *Outcome, e *entry, t *wire.Task) {
+	parent, name := s.lookup(t.Parent), s.nameOf(core.NodeID(t.Target))
+	p, left := revise(parent.task), parent.task.Elements
+	for _, m := range p.Missing {
+		if m.SinceNanos > p.SubmittedNanos {
+			left--
+		}
+	}
+	if t.Failures > 0 || left == 1 && p.Schedule != "" {
+		s.unreached(o, e, t, Drained)
+		return
+	}
+	s.seal(o, t, Cancelled, "left out: "+name+" is drained", nil)
+	s.tasks.set(e, t)
+	o.Also = append(o.Also, t)
+	p.Done++
+	p.Missing = append(slices.Clone(p.Missing), &wire.Missing{Node: t.Target, Name: name, Why: Drained, SinceNanos: s.wall})
+	s.endParent(o, parent, p)
+}
