@@ -79,7 +79,29 @@ func causeOf(sent core.Cause, text *string) core.Cause {
 }
 
 // WaitingCause returns the cause of t.Waiting. For older nodes it is derived from the text.
-func WaitingCause(t *api.Task) core.Cause { return causeOf(t.WaitingCause, t.Waiting) }
+func WaitingCause(t *api.Task) core.Cause {
+	cause := causeOf(t.WaitingCause, t.Waiting)
+	switch { // a leader before hb 0.6 calls these other
+	case cause != core.CauseOther:
+	case KeyHolder(t) != "":
+		return core.CauseKey
+	case strings.HasPrefix(*t.Waiting, "--at-most "):
+		return core.CauseAtMost
+	case strings.Contains(*t.Waiting, " has no free slot"), strings.Contains(*t.Waiting, " that may run it are taken"), strings.HasPrefix(*t.Waiting, "needs "):
+		return core.CauseNoSlot
+	}
+	return cause
+}
+
+// KeyHolder returns t.KeyHolder. For older nodes it is derived from t.Waiting.
+func KeyHolder(t *api.Task) string {
+	if t.KeyHolder == "" && t.Waiting != nil {
+		if words := strings.Fields(*t.Waiting); len(words) > 3 && words[0] == "task" && words[2] == "holds" {
+			return words[1]
+		}
+	}
+	return t.KeyHolder
+}
 
 // ReasonCause returns the cause of t.Reason. For older nodes it is derived from the text.
 func ReasonCause(t *api.Task) core.Cause { return causeOf(t.ReasonCause, t.Reason) }

@@ -24,7 +24,9 @@ func TestTheTextDecidesOnlyIfTheNodeSendsNoCause(t *testing.T) {
 		"cancelled by root@a":                    core.CauseCancelled,
 		"out: the task has left no such file":    core.CauseNoSuchFile,
 		"task x, which it waited for, cancelled": core.CauseOther,
-		"b has no free slot":                     core.CauseOther,
+		"b has no free slot":                     core.CauseNoSlot,
+		`task x holds "db"`:                      core.CauseKey,
+		"--at-most db: 2 run already":            core.CauseAtMost,
 	} {
 		if got := WaitingCause(&api.Task{Waiting: &text}); got != want {
 			t.Errorf("%q from an older node: got %q, want %q", text, got, want)

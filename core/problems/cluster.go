@@ -172,6 +172,10 @@ func (j *judge) fitness(m *api.Member) {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).
 			because("its disk is full, read-only or hangs, or it cannot start processes; %s", j.margin(m)).fix("see which, on %s: hb status", m.Name)
 	}
+	if m.Flapping > 0 {
+		j.about(m, "member-flapping", "%s was lost %d times in a row", m.Name, m.Flapping).because("its network loses packets, or its node stalls").
+			fix("find the cause, on %s: hb doctor", m.Name)
+	}
 	if i := slices.IndexFunc(s.Impaired, func(i api.Impaired) bool { return i.ID == m.ID }); i >= 0 {
 		j.about(m, "member-impaired", "%s %s", m.Name, s.Impaired[i].Reason).fix("find the cause, on %s: hb doctor", m.Name)
 	}

@@ -2,7 +2,6 @@ package problems
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +13,7 @@ import (
 )
 
 // LongWait is how long a task may be queued before hb asks why.
-const LongWait = time.Minute
+const LongWait = dispatch.LongWait
 
 // waiting reports queued tasks, unless they merely wait for their turn in a batch.
 func (j *judge) waiting() {
@@ -40,10 +39,10 @@ func (j *judge) waiting() {
 			if waited < time.Hour {
 				p.Severity = api.Note
 			}
-		case dispatch.AtLimit(why) && waited >= time.Hour:
+		case t.WaitingCause == core.CauseAtMost && waited >= time.Hour:
 			p = j.add("key-wait", t.ID, "%s (%s) waits for a key", name, t.ID).fix("see what holds it: hb tasks --status running")
 			p.Severity = api.Note
-		case t.Schedule != nil && dispatch.LacksSlot(why) && !j.explained["schedule "+name]:
+		case t.Schedule != nil && t.WaitingCause == core.CauseNoSlot && !j.explained["schedule "+name]:
 			p = j.add("schedule-late", name, "schedule %s waits for a slot for task %s", name, t.ID)
 		default:
 			continue
@@ -57,15 +56,12 @@ func (j *judge) waiting() {
 // unplaced reports a task that no member may run, with a remedy for the first member that could.
 func (j *judge) unplaced(t *api.Task, name string) *problem {
 	p := j.add("task-unplaced", t.ID, "%s (%s) cannot start", name, t.ID)
-	for _, c := range t.Candidates {
-		tag, lacks := strings.CutPrefix(text(c.Why), "not ")
-		switch {
-		case strings.HasPrefix(text(c.Why), "drained"):
-			p.Remedy = nil // better than to tag another member
-			p.fix("let %s take tasks again: hb resume %[1]s", c.Node)
-		case len(p.Remedy) == 0 && lacks && slices.Contains(t.Where, tag) && regexp.MustCompile(`^\w[\w.-]*=[\w./:-]+$`).MatchString(tag): // safe to paste
-			p.fix("if it should run there, on %s: hb tag %s", c.Node, tag)
-		}
+	if i := slices.IndexFunc(t.Candidates, func(c api.Candidate) bool { return c.Obstacle == core.CauseDrained }); i >= 0 {
+		p.fix("let %s take tasks again: hb resume %[1]s", t.Candidates[i].Node)
+	} else if i := slices.IndexFunc(t.Candidates, func(c api.Candidate) bool { return c.Obstacle == core.CauseDown }); i >= 0 {
+		p.fix("%s", j.start(t.Candidates[i].Node))
+	} else {
+		p.fix("see what keeps it from each member: hb task show %s", t.ID)
 	}
 	return p.fix("if it is not needed: hb task cancel %s", t.ID)
 }
@@ -93,11 +89,12 @@ func (j *judge) schedules() {
 			s.SkippedSince = s.Skipped
 		}
 		run := "run it now: hb schedule run " + s.Name
+		if !s.Paused && s.SkippedSince > 0 && HasOpenTask(&s) {
+			add("schedule-skipped", "is skipped").because("task %s has not ended; runs skipped: %d", *s.Task, s.SkippedSince).fix("if it hangs: hb task cancel %s", *s.Task)
+		}
 		switch e := s.Ended; {
 		case s.Paused:
 			run = "it is paused: hb schedule resume " + s.Name + " && hb schedule run " + s.Name
-		case s.SkippedSince > 0 && HasOpenTask(&s):
-			add("schedule-skipped", "is skipped").because("task %s has not ended; runs skipped: %d", *s.Task, s.SkippedSince).fix("if it hangs: hb task cancel %s", *s.Task)
 		case e != nil && e.Status != api.Succeeded && e.Status != api.Cancelled:
 			add("schedule-failed", "has failed").because("task %s ended as %s, exit %d", e.Task, e.Status, e.Exit).fix("see its output: hb logs %s", s.Name).fix("%s", run).Since = e.At
 		case s.Failing:
@@ -121,7 +118,9 @@ func (j *judge) services() {
 	}
 	for _, f := range j.Failing {
 		p := j.add(f.Kind, f.Task, "%s", f.What).fix("see its attempts: hb task show %s", f.Task)
-		if f.Kind == "member-fails" {
+		if f.Unproven {
+			p.Severity, p.Subject = api.Note, f.Node
+		} else if f.Kind == "member-fails" {
 			p.fix("keep tasks away from it: hb drain %s", f.Node).Subject = f.Node
 		}
 	}

@@ -106,16 +106,18 @@ var incidents = []struct {
 	{"tasks-user", "on a: useradd x", func(f *Facts) { f.Status.Unable = []api.Unable{{Remedy: "useradd x"}} }},
 	{"paused", "hb resume --cluster", func(f *Facts) { f.Status.Paused = true }},
 	{"task-unplaced", "hb resume c", func(f *Facts) {
-		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Schedule: new("s"), Candidates: []api.Candidate{{Node: "c", Why: new("drained")}}})
+		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Schedule: new("s"), Candidates: []api.Candidate{{Node: "c", Obstacle: core.CauseDrained}}})
 		f.Schedules = []api.Schedule{{Name: "s", Task: new("t1"), SkippedSince: 3, Overdue: true}}
 	}},
-	{"task-unplaced", "on b: hb tag role=db", func(f *Facts) {
-		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Where: []string{"role=db"}, Candidates: []api.Candidate{{Node: "b", Why: new("not role=db")}}})
+	{"task-unplaced", "on c", func(f *Facts) {
+		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Candidates: []api.Candidate{{Node: "b", Why: new("drained")}, {Node: "c", Obstacle: core.CauseDown}}})
 	}},
-	{"task-unplaced", "[if it is not needed", func(f *Facts) {
-		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Where: []string{"a=$(b)"}, Candidates: []api.Candidate{{Why: new("not a=$(b)")}}})
+	{"task-unplaced", "[see what keeps it", func(f *Facts) {
+		f.wait(time.Hour, "", api.Task{WaitingCause: core.CauseNoMember, Where: []string{"role=db"}, Candidates: []api.Candidate{{Why: new("not role=db")}}})
 	}},
-	{"key-wait", `"df -h" (t1) waits`, func(f *Facts) { f.wait(time.Hour, "--at-most db: 2 run already", api.Task{}) }},
+	{"key-wait", `"df -h" (t1) waits`, func(f *Facts) {
+		f.wait(time.Hour, "--at-most db: 2 run already", api.Task{WaitingCause: core.CauseAtMost})
+	}},
 	{"key-wait", "warning", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Hour) }},
 	{"key-wait", "note", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Minute) }},
 	{"key-wait", "waits for the key", func(f *Facts) { // one problem for all that wait
@@ -125,10 +127,12 @@ var incidents = []struct {
 	{"", "a key whose holder waits behind a batch", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = &api.Task{} }},
 	{"", "a key that is passed on", func(f *Facts) { f.wait(time.Hour, "", api.Task{}).Holder = f.holder(time.Second) }},
 	{"", "a batch", func(f *Facts) {
-		f.wait(time.Hour, "a has no free slot", api.Task{})
+		f.wait(time.Hour, "a has no free slot", api.Task{WaitingCause: core.CauseNoSlot})
 		f.Status.Tasks.Assigned, f.Members[0].Stress = 4, new(1000)
 	}},
-	{"schedule-late", "no free slot", func(f *Facts) { f.wait(time.Hour, "a has no free slot", api.Task{Schedule: new("s")}) }},
+	{"schedule-late", "no free slot", func(f *Facts) {
+		f.wait(time.Hour, "a has no free slot", api.Task{WaitingCause: core.CauseNoSlot, Schedule: new("s")})
+	}},
 	{"schedule-skipped", "cancel t2", func(f *Facts) { f.Schedules = []api.Schedule{{Task: new("t2"), SkippedSince: 1}} }},
 	{"", "a retried run", func(f *Facts) {
 		f.Schedules = []api.Schedule{{SkippedSince: 1, Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t2", Status: api.Succeeded}, Runs: []api.ScheduleRun{{Task: "t1"}}}}
@@ -142,6 +146,10 @@ var incidents = []struct {
 		f.Schedules = []api.Schedule{{Last: new(f.Now.AddDate(0, 0, 20)), Next: []time.Time{f.Now}}}
 	}},
 	{"member-fails", "hb drain c", func(f *Facts) { f.Failing = []api.TaskProblem{{Kind: "member-fails", Node: "c"}} }},
+	{"member-fails", "note", func(f *Facts) { f.Failing = []api.TaskProblem{{Kind: "member-fails", Unproven: true}} }},
+	{"member-flapping", "lost 3 times", func(f *Facts) { f.Members[2].Flapping = 3 }},
+	{"credentials-end", "critical", func(f *Facts) { f.Status.Certified = new(f.Now.Add(71 * time.Hour)) }},
+	{"credentials-end", "warning", func(f *Facts) { f.Status.Certified = new(f.Now.Add(73 * time.Hour)) }},
 	{"task-lost", "show t1", func(f *Facts) { f.Failing = []api.TaskProblem{{Kind: "task-lost", Task: "t1"}} }},
 	{"run-stopped", "hb resume b", func(f *Facts) { f.Members[1].StoppedRun = "t1" }},
 	{"lock-vacant", "only c", func(f *Facts) { f.Locks = []api.LockRecord{{Name: "db", LastHolder: "c"}} }},
@@ -188,5 +196,21 @@ func TestManyOfAKindShareALine(t *testing.T) {
 	}
 	if got := Fold(Judge(f).Problems); len(got) != 2 || got[0].What != "dead: w0 (and 199 more: w[1-199])" {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestTheMostSevereComesFirst(t *testing.T) {
+	f := healthy()
+	f.Members[2].Status, f.Status.Paused, f.Locks = "suspect", true, []api.LockRecord{{Name: "db"}}
+	if got := Judge(f).Problems; len(got) != 3 || got[0].Severity != api.Critical || got[2].Severity != api.Note {
+		t.Error(got)
+	}
+}
+
+func TestAScheduleThatOverlapsStillCountsAsFailed(t *testing.T) {
+	f := healthy()
+	f.Schedules = []api.Schedule{{Task: new("t2"), SkippedSince: 1, Failing: true}}
+	if got := Judge(f).All(); len(got) != 2 || got[1].Code != "schedule-failed" {
+		t.Error(got)
 	}
 }

@@ -19,7 +19,7 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 		return answer
 	}
 	if q.Spec == nil {
-		answer.Problems = p.dispatcher.Problems(p.view.Now())
+		answer.Problems, answer.Stalled = p.dispatcher.Problems(p.view.Now()), p.dispatcher.Stalled()
 		return answer
 	}
 	state := p.view.Ledger()
@@ -39,7 +39,7 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 			e.Waits, e.Cause = why, cause
 		}
 	}
-	answer.Waits, answer.WaitsCause = e.Waits, string(e.Cause)
+	answer.Waits, answer.WaitsCause, answer.Holder = e.Waits, string(e.Cause), e.Holder
 	answer.Once = state.OnceBy(q.Spec)
 	for i := range e.Candidates {
 		answer.Candidates = append(answer.Candidates, candidateToWire(&e.Candidates[i]))
@@ -52,5 +52,6 @@ func candidateToWire(c *dispatch.Candidate) *wire.Candidate {
 		Node: uint64(c.Node), Name: c.Name, Slots: uint32(c.Slots), Busy: uint32(c.Busy), Known: c.Known,
 		Stress: uint32(c.Stress), OthersPermille: uint32(c.OthersPermille), Slowness: c.Slowness,
 		CompletionNanos: int64(c.Completion), Cost: c.Cost, Why: c.Why, FreeMemoryMib: c.FreeMemoryMiB, Evidence: c.Evidence,
+		Obstacle: string(c.Obstacle),
 	}
 }

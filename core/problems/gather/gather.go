@@ -13,7 +13,6 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/problems"
-	"hb/core/tasks/dispatch"
 )
 
 // A Node answers like a [client.Client].
@@ -106,9 +105,10 @@ func Facts(ctx context.Context, n Node, mode Mode) (*problems.Facts, error) {
 	if all, err := n.Locks(ctx); ok(f, err) {
 		f.Locks = all.Locks
 	}
+	var stalled []string
 	if t := s.Tasks; asks && (mode != Routine || t.Queued+t.Assigned > 0 || t.Ended[api.Failed]+t.Ended[api.Succeeded] > 0) {
 		if all, err := n.TaskProblems(ctx); ok(f, err) {
-			f.Failing = all.Problems
+			f.Failing, stalled = all.Problems, all.Stalled
 		}
 	}
 	if asks && s.Tasks.Queued > 0 {
@@ -118,6 +118,9 @@ func Facts(ctx context.Context, n Node, mode Mode) (*problems.Facts, error) {
 				addWaiting(ctx, n, f, f.Schedules[i].Name, 1)
 			}
 		}
+	}
+	for _, element := range stalled {
+		addStalled(ctx, n, f, element)
 	}
 	return f, nil
 }
@@ -140,13 +143,33 @@ func addWaiting(ctx context.Context, n Node, f *problems.Facts, schedule string,
 			continue
 		}
 		if t, err := n.Task(ctx, row.ID); ok(f, err) && t.Waiting != nil {
-			t.WaitingCause, t.Submitted = client.WaitingCause(t), row.Submitted
-			w := problems.Waiting{Task: t}
-			if id := dispatch.KeyHolder(*t.Waiting); id != "" {
-				w.Holder, err = n.Task(ctx, id)
-				ok(f, err)
-			}
-			f.Waiting = append(f.Waiting, w)
+			t.Submitted = row.Submitted
+			add(ctx, n, f, t)
 		}
 	}
+}
+
+// addStalled adds a list or an array, which waits for the same reason as its element.
+func addStalled(ctx context.Context, n Node, f *problems.Facts, element string) {
+	t, err := n.Task(ctx, element)
+	if !ok(f, err) || t.Waiting == nil || t.Submitted == nil {
+		return
+	}
+	t.ID, _, _ = strings.Cut(element, ".")
+	if parent, err := n.Task(ctx, t.ID); ok(f, err) {
+		t.Name, t.Schedule = parent.Name, parent.Schedule
+		add(ctx, n, f, t)
+	}
+}
+
+// add adds a waiting task, with the holder of its key.
+func add(ctx context.Context, n Node, f *problems.Facts, t *api.Task) {
+	t.WaitingCause = client.WaitingCause(t)
+	w := problems.Waiting{Task: t}
+	if id := client.KeyHolder(t); id != "" {
+		if holder, err := n.Task(ctx, id); ok(f, err) {
+			w.Holder = holder
+		}
+	}
+	f.Waiting = append(f.Waiting, w)
 }

@@ -45,6 +45,9 @@ type round struct {
 	origin        core.Instant // when it began
 	first         int          // the number in the ID of its first task
 	ended, failed int
+	// lateTicks delays each tick by this share of the time since lastEntry, so that quiet hours are cheap.
+	lateTicks float64
+	lastEntry core.Instant
 }
 
 // sent is a grant on its way or at its member, and when it was sent.
@@ -108,7 +111,7 @@ func (c *Case) founded() []*wire.Command {
 	slices.SortFunc(has, byName)
 	for i := range c.Members {
 		id := uint64(i + 1)
-		up.Rows = append(up.Rows, &wire.Row{Id: id, Name: "m" + core.NodeID(id).String(), Instance: 1, Features: uint32(core.FeaturesNow)})
+		up.Rows = append(up.Rows, &wire.Row{Id: id, Name: memberName(i), Instance: 1, Features: uint32(core.FeaturesNow)})
 		all = append(all, &wire.Command{Proposer: id, Body: &wire.Command_Offer{Offer: &wire.Offer{Node: id, Free: true, Has: has}}})
 	}
 	return all
@@ -117,6 +120,9 @@ func (c *Case) founded() []*wire.Command {
 // next lets the earliest of all that is to come happen.
 func (l *leader) next() {
 	due := l.machine.Next()
+	if l.lateTicks > 0 {
+		due = max(due, l.now.Add(scaled(l.now.Sub(l.lastEntry), l.lateTicks)))
+	}
 	if len(l.agenda.items) > 0 && l.agenda.items[0].at <= due {
 		h := heap.Pop(&l.agenda).(happening)
 		l.now = max(l.now, h.at)
@@ -206,6 +212,7 @@ func (l *leader) sync() {
 }
 
 func (l *leader) apply(commands []*wire.Command) {
+	l.lastEntry = l.now
 	outcomes := l.ledger.Apply(l.ledger.Applied()+1, &wire.Entry{WallNanos: int64(l.now), Commands: commands})
 	for _, o := range outcomes {
 		if o.Command.GetFinish() == nil || o.Task.Final == 0 {
@@ -229,6 +236,8 @@ func (l *leader) tell(ev dispatch.Event) {
 			l.propose(f.Command)
 		case dispatch.Grant:
 			l.grant(f)
+		case dispatch.Kill:
+			l.at(l.now.Add(hopTime), func() { l.giveBack(f) })
 		}
 	}
 }
@@ -243,6 +252,15 @@ func (l *leader) grant(g dispatch.Grant) {
 	k := int(g.Node) - 1
 	l.waiting[k] = append(l.waiting[k], sent{g.Grant, l.now.Sub(l.origin)})
 	l.begin(k)
+}
+
+// giveBack refuses a task that is asked back, unless it has started.
+func (l *leader) giveBack(k dispatch.Kill) {
+	waiting := &l.waiting[k.Node-1]
+	if i := slices.IndexFunc(*waiting, func(s sent) bool { return s.grant.Fence == k.Kill.Fence }); i >= 0 {
+		*waiting = slices.Delete(*waiting, i, i+1)
+		l.tell(dispatch.Refused{Node: k.Node, Task: core.TaskID(k.Kill.Task), Fence: core.Fence(k.Kill.Fence)})
+	}
 }
 
 // begin starts what a member has a slot for.

@@ -24,6 +24,7 @@
 //
 // A Scenario breaks these assumptions: its tasks wait instead of computing, one program has very
 // different lengths, or a member is broken. scripts/bench runs the same scenarios on real nodes.
+// A Mix is generated from a seed, and judges how the dispatcher treats failures.
 //
 // # What it is compared with
 //

@@ -123,7 +123,23 @@ func (m *Machine) askBack(now core.Instant, h *host, waiting []core.Fence) {
 		if g == nil || g.taken != 0 || !h.row.Drained && now < g.given.Add(aheadLate) {
 			continue
 		}
-		g.recalled = true
-		m.put(Kill{h.id, &wire.Kill{Task: t.Id, Fence: uint64(f), Instance: ledger.OpenAttempt(t).Instance, Reason: "it waits", Unstarted: true}})
+		m.recall(g, t)
 	}
+}
+
+// recallFailing asks back the tasks that a member got ahead of time, once it fails their job.
+func (m *Machine) recallFailing(ended *grant) {
+	if !m.failures.Failing(ended.series) || m.failures.Works(ended.series, ended.node) {
+		return
+	}
+	for _, g := range m.byID[ended.node].runs {
+		if t, open := m.opt.Ledger().OpenGrant(g.fence); open && g.series == ended.series && !g.begun && !g.recalled {
+			m.recall(g, t)
+		}
+	}
+}
+
+func (m *Machine) recall(g *grant, t *wire.Task) {
+	g.recalled = true
+	m.put(Kill{g.node, &wire.Kill{Task: t.Id, Fence: uint64(g.fence), Instance: ledger.OpenAttempt(t).Instance, Reason: "it waits", Unstarted: true}})
 }

@@ -62,6 +62,7 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 	hosts := m.filter(func(h *host) bool {
 		return h.reserveAdmits(l.job, p.spec.Urgent) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(p.spec, h.row.Offer), nil)
 	})
+	hosts = prefer(hosts, func(h *host) bool { return now >= h.steady })
 	h := m.draw(prefer(hosts, func(h *host) bool { return !slices.Contains(p.tried, h.id) }))
 	if h == nil {
 		return false

@@ -13,7 +13,7 @@ import (
 const (
 	// mostTried bounds how many members are remembered of one task.
 	mostTried = 16
-	// elsewhereFor is how long a task that is tried again waits for a member that has not had it.
+	// elsewhereFor is how long a task that has failed waits for a member that has not had it.
 	elsewhereFor = 5 * time.Second
 )
 
@@ -41,6 +41,9 @@ func bringsFiles(s *wire.Spec) bool {
 // seriesOf returns the job for which a task's failures count, or zero.
 func (m *Machine) seriesOf(t *wire.Task) exclude.Job {
 	job := exclude.Job{User: t.Spec.By, Name: t.Spec.Name, Schedule: t.Schedule}
+	if len(t.Spec.Argv) > 0 {
+		job.Program = t.Spec.Argv[0]
+	}
 	if t.N > 0 {
 		parent, _ := m.opt.Ledger().Task(core.TaskID(t.Parent))
 		if job.Schedule = parent.GetSchedule(); job.Schedule == "" {
@@ -52,39 +55,46 @@ func (m *Machine) seriesOf(t *wire.Task) exclude.Job {
 	return job
 }
 
-// running reports whether a host has a task of a job.
-func (h *host) running(job exclude.Job) bool {
-	return job != exclude.Job{} && (slices.ContainsFunc(h.runs, func(g *grant) bool { return g.series == job }) ||
-		slices.ContainsFunc(h.plans, func(p *plan) bool { return p.series == job }))
-}
-
-// avoid decides which members a task is kept from now: those that fail its job, and as many of
-// those that had it as leave somebody to run it soon.
-func (m *Machine) avoid(now core.Instant, p *placement) {
-	p.passed, p.suspects = nil, nil
-	waited := now.Sub(p.since)
-	if !p.pinned() && m.failures.Failing(p.series) {
-		var able []core.NodeID
-		for _, h := range m.filter(func(h *host) bool { return h.usable() && p.unfit(h) == "" }) {
-			able = append(able, h.id)
-		}
-		p.suspects = m.failures.Suspects(now, p.series, able, func(id core.NodeID) bool { return m.byID[id].running(p.series) })
-		for i, s := range p.suspects {
-			if s.Trial && (len(p.tried) == 0 || waited >= exclude.MaxWait) { // a retry may be the task's last
-				p.suspects[i].Excluded = false
+// suspects returns the members that are held back from a task's job.
+func (m *Machine) suspects(now core.Instant, p *placement) []exclude.Suspect {
+	if !m.failures.Failing(p.series) {
+		return nil
+	}
+	var able []exclude.Member
+	for _, h := range m.filter(func(h *host) bool { return h.usable() && !p.shuns(h) && p.unfit(h) == "" }) {
+		member := exclude.Member{ID: h.id}
+		for _, g := range h.runs {
+			if g.series == p.series && g.begun {
+				member.Starts = append(member.Starts, g.since)
 			}
 		}
+		if slices.ContainsFunc(h.plans, func(o *plan) bool { return o.series == p.series }) {
+			member.Starts = append(member.Starts, now)
+		}
+		able = append(able, member)
+	}
+	return m.failures.Suspects(now, p.series, able)
+}
+
+// avoid decides which members a task is kept from now: those that flap or fail its job, and as many
+// of those that had it as leave another to run it soon.
+func (m *Machine) avoid(now core.Instant, p *placement) {
+	if p.passed, p.suspects, p.steadyAt = nil, nil, 0; p.pinned() {
+		return
+	}
+	m.shunFlapping(now, p)
+	p.suspects = m.suspects(now, p)
+	waited := now.Sub(p.since)
+	for i, s := range p.suspects { // a retry may be the task's last, and is no trial
+		retry := !s.Excused && len(p.tried) > 0 && (!p.unstarted || slices.Contains(p.tried, s.Last.Member))
+		p.suspects[i].Paused = s.Paused || retry && (waited < exclude.MaxWait || s.Proven && p.unstarted && len(p.tried) == 1)
 	}
 	soon := func(h *host) bool {
-		switch {
-		case !h.usable() || p.objection(h) != "":
-			return false
-		case m.fits(p, h):
-			return true
-		case p.unstarted:
-			return waited < elsewhereFor || waited < exclude.MaxWait && (h.running(p.series) || m.failures.Works(p.series, h.id))
+		if p.unstarted && waited < exclude.MaxWait {
+			return h.usable() && p.unfit(h) == "" && !slices.Contains(p.passed, h.id)
 		}
-		return m.roomIn(now, h, ledger.NeedOn(p.spec, h.row.Offer))+waited.Seconds() <= elsewhereFor.Seconds()
+		return h.usable() && p.objection(h) == "" &&
+			(m.fits(p, h) || m.roomIn(now, h, ledger.NeedOn(p.spec, h.row.Offer))+waited.Seconds() <= elsewhereFor.Seconds())
 	}
 	for p.passed = p.tried; len(p.passed) > 0 && !slices.ContainsFunc(m.hosts, soon); {
 		p.passed = p.passed[:len(p.passed)-1]
@@ -93,5 +103,5 @@ func (m *Machine) avoid(now core.Instant, p *placement) {
 
 // avoids reports whether a member has room for a task that is kept from it.
 func (m *Machine) avoids(p *placement) bool {
-	return len(p.passed)+len(p.suspects) > 0 && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.fits(p, h) && p.unfit(h) == "" })
+	return (len(p.passed)+len(p.suspects) > 0 || p.steadyAt != 0) && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.fits(p, h) && p.unfit(h) == "" })
 }

@@ -340,8 +340,8 @@ func TestATaskThatWaitsSaysWhy(t *testing.T) {
 		task := d.task(n)
 		if got := d.Explain(d.now, task.Spec, core.TaskID(task.Id)).Waits; !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("task %d: %q, not %q", n, got, want)
-		} else if LacksSlot(got) != (n == 4) {
-			t.Errorf("LacksSlot(%q) = %v", got, LacksSlot(got))
+		} else if cause := d.Explain(d.now, task.Spec, tid(n)).Cause; (cause == core.CauseNoSlot) != (n == 4) {
+			t.Errorf("%q has the cause %v", got, cause)
 		}
 	}
 }
@@ -359,8 +359,8 @@ func TestAnElementForOneMemberWaitsForThatOne(t *testing.T) {
 		want := map[string]string{ledger.Queued: "web2 has no free slot"}[e.Status]
 		if got := d.Explain(d.now, e.Spec, core.TaskID(e.Id)).Waits; got != want {
 			t.Errorf("the %s element: %q, not %q", e.Status, got, want)
-		} else if LacksSlot(got) != (e.Status == ledger.Queued) {
-			t.Errorf("LacksSlot(%q) = %v", got, LacksSlot(got))
+		} else if cause := d.Explain(d.now, e.Spec, core.TaskID(e.Id)).Cause; (cause == core.CauseNoSlot) != (e.Status == ledger.Queued) {
+			t.Errorf("%q has the cause %v", got, cause)
 		}
 	}
 }

@@ -46,13 +46,13 @@ func (m *Machine) choose(now core.Instant, p *placement, skip func(*host) bool) 
 		return h
 	}
 	hosts := m.filter(func(h *host) bool { return m.takes(p, h) && (skip == nil || !skip(h)) })
-	hosts = prefer(hosts, func(h *host) bool { return p.suspect(h).Failures == 0 })
+	hosts = prefer(hosts, func(h *host) bool { return p.suspect(h).Failures == 0 || p.suspect(h).Excused })
 	hosts = prefer(hosts, func(h *host) bool { return h.known })
 	hosts = least(hosts, func(h *host) float64 { return max(1, h.memoryUse(now, p.spec)) })
 	if p.idle {
 		return m.draw(least(hosts, (*host).strain))
 	}
-	hosts = least(hosts, func(h *host) float64 { return h.factor(p.length) })
+	hosts = least(hosts, func(h *host) float64 { return h.factor(p.length) * m.model.Slowed(p.key, h.speed) })
 	hosts = least(hosts, (*host).cost)
 	return m.draw(least(hosts, func(h *host) float64 { return h.memoryUse(now, p.spec) }))
 }

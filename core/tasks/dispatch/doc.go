@@ -92,7 +92,8 @@
 // anew if it is still wanted: Apply refuses whichever copy comes second.
 // A task that failed or was lost waits before its next attempt (backoff.go), and then goes to a
 // member that has not had it, if one is free soon. A member that fails a job's tasks in a row is
-// kept from that job (avoid.go, core/tasks/exclude).
+// held back from that job (avoid.go, core/tasks/exclude), and one that is lost again and again from
+// all jobs (flapping.go).
 //
 // # Members that come back
 //

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -30,6 +29,8 @@ type Explanation struct {
 	Waits string
 	// Cause classifies Waits.
 	Cause core.Cause
+	// Holder is the task that holds its exclusive key, if any.
+	Holder string
 }
 
 // Candidate is a member as the choice sees it.
@@ -54,6 +55,8 @@ type Candidate struct {
 	Cost float64
 	// Why says what keeps the task from starting there now; empty for nothing.
 	Why string
+	// Obstacle is set if it could run the task, were it not down or drained.
+	Obstacle core.Cause
 	// FreeMemoryMiB is what it reports, and Evidence how the job has lately fared there.
 	FreeMemoryMiB uint32
 	Evidence      string
@@ -79,7 +82,7 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 		c := Candidate{
 			Node: h.id, Name: h.name, Slots: h.slots(), Busy: h.busy(), Known: h.known,
 			Stress: int(h.load.Stress), OthersPermille: int(h.load.BusyPermille), Slowness: h.speed.Slowness(), Why: m.against(p, h, only),
-			FreeMemoryMiB: h.load.FreeMemoryMiB, Evidence: m.evidence(now, p, h),
+			FreeMemoryMiB: h.load.FreeMemoryMiB, Evidence: m.evidence(now, p, h), Obstacle: m.obstacle(p, h, only),
 		}
 		switch {
 		case c.Why != "":
@@ -94,8 +97,11 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	m.forgetEstimates()
 	if waits {
 		e.Waits, e.Cause = m.waits(now, p, t, e.Candidates)
-		if i := slices.IndexFunc(p.suspects, func(s exclude.Suspect) bool { return s.Excluded }); i >= 0 {
-			e.Waits += "; " + m.byID[p.suspects[i].Member].name + " fails this job's tasks"
+		if e.Cause != core.CauseBackoff {
+			e.Waits += m.keptFrom(p, t)
+		}
+		if holder, held := m.opt.Ledger().Holder(t.Spec.Exclusive); held {
+			e.Holder = ledger.Name(holder)
 		}
 	}
 	h, r := m.pick(now, p)
@@ -122,21 +128,30 @@ func (m *Machine) evidence(now core.Instant, p *placement, h *host) string {
 	return ""
 }
 
-var lacksSlot = regexp.MustCompile(`^(\S+ has no free slot|all \d+ slots of |needs )`)
-
-// LacksSlot reports whether a task waits for this reason because its members are full. Such
-// reasons have no core.Cause of their own.
-func LacksSlot(reason string) bool { return lacksSlot.MatchString(reason) }
-
-// AtLimit reports whether a task waits for this reason because of --at-most.
-func AtLimit(reason string) bool { return strings.HasPrefix(reason, "--at-most ") }
-
-// KeyHolder returns the task that a reason names as the holder of an exclusive key, or "".
-func KeyHolder(reason string) (task string) {
-	if _, err := fmt.Sscanf(reason, "task %s holds %q", &task, new(string)); err != nil {
-		return ""
+// obstacle returns why a host gets no tasks, if it could run this one otherwise.
+func (m *Machine) obstacle(p *placement, h, only *host) core.Cause {
+	switch {
+	case p.target != 0 && h.id != p.target, p.on != "" && h != only, !ledger.MeantFor(p.spec, h.row.Row), ledger.Unfit(p.spec, h.row.Offer) != "":
+	case h.state == ledger.Down:
+		return core.CauseDown
+	case h.usable() && (h.row.Evict || h.row.Drained && p.target == 0 && p.unfit(h) != ""):
+		return core.CauseDrained
 	}
-	return task
+	return ""
+}
+
+// keptFrom names the free members that a waiting task is kept from, as the end of a sentence.
+func (m *Machine) keptFrom(p *placement, t *wire.Task) (text string) {
+	if i := slices.IndexFunc(p.suspects, func(s exclude.Suspect) bool { return s.Paused }); i >= 0 {
+		text += fmt.Sprintf("; %s is held back after failures of this job", m.byID[p.suspects[i].Last.Member].name)
+	}
+	if i := slices.IndexFunc(m.hosts, p.shuns); i >= 0 {
+		text += fmt.Sprintf("; %s was lost again and again", m.hosts[i].name)
+	}
+	if p.unstarted && len(p.passed) > 0 {
+		text += "; it " + t.Reason
+	}
+	return text
 }
 
 // waits says why a task waits.
@@ -145,10 +160,10 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		return "a task from before the restore or recovery may hold its key for a few more seconds", core.CauseOther
 	}
 	if holder, held := m.opt.Ledger().Holder(t.Spec.Exclusive); held {
-		return fmt.Sprintf("task %s holds %q", ledger.Name(holder), t.Spec.Exclusive), core.CauseOther
+		return fmt.Sprintf("task %s holds %q", ledger.Name(holder), t.Spec.Exclusive), core.CauseKey
 	}
 	if key, n := m.opt.Ledger().Crowded(t.Spec, nil); key != "" {
-		return fmt.Sprintf("--at-most %s: %d run already", key, n), core.CauseOther
+		return fmt.Sprintf("--at-most %s: %d run already", key, n), core.CauseAtMost
 	}
 	if m.kept.task != core.TaskID(t.Id) && m.reservedFrom(t.Spec) {
 		return fmt.Sprintf("its key is reserved for task %s, which has waited longer", m.kept.task), core.CauseOther
@@ -169,7 +184,7 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		if m.kept.task == core.TaskID(t.Id) {
 			short += "; " + m.kept.host.name + " is kept for it, and begins nothing that would be in its way"
 		}
-		return short + m.aheadOf(t), core.CauseOther
+		return short + m.aheadOf(t), core.CauseNoSlot
 	}
 	may, free, slots, last := 0, 0, 0, ""
 	objections := map[string][]string{}
@@ -185,12 +200,14 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		}
 	}
 	switch {
+	case may == 0 && len(p.suspects) > 0:
+		return "the members that may run it pause", core.CauseOther
 	case may == 0:
 		return "no member may run it now: " + objectionsText(objections, p, m.only(p)), core.CauseNoMember
 	case free == 0 && may == 1:
-		return last + " has no free slot" + m.aheadOf(t), core.CauseOther
+		return last + " has no free slot" + m.aheadOf(t), core.CauseNoSlot
 	case free == 0:
-		return fmt.Sprintf("all %d slots of the %d members that may run it are taken", slots, may) + m.aheadOf(t), core.CauseOther
+		return fmt.Sprintf("all %d slots of the %d members that may run it are taken", slots, may) + m.aheadOf(t), core.CauseNoSlot
 	}
 	return "other tasks go first, or a faster member will soon be free" + m.aheadOf(t), core.CauseOther
 }

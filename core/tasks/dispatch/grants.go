@@ -229,7 +229,7 @@ func (m *Machine) held(now core.Instant, ev Held) {
 			m.wakeAt(g, max(now, g.sent.Add(Resend+m.opt.Overload.Slack())))
 		}
 		if g.runsSince, g.runs = ev.Begun[g.fence]; g.runs {
-			m.started(h, g)
+			m.started(now, h, g)
 		}
 	}
 	m.askBack(now, h, ev.Waiting)

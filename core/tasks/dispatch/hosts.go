@@ -27,6 +27,7 @@ type host struct {
 	missed    bool         // it did not start an attempt, and has started none since
 	refusals  int          // attempts in a row that it gave back unasked
 	arrived   core.Instant // since when this leader knows its present run to be up
+	steady    core.Instant // when it no longer counts as flapping
 	open      int          // its open grants in the ledger
 	plans     []*plan      // assignments to it that were not applied yet
 	wide      int          // slots that these take besides one each
@@ -109,7 +110,8 @@ func (m *Machine) hostFor(now core.Instant, row *wire.Agreed) *host {
 		h.suspected, h.lost = true, true
 	}
 	h.name, h.state, h.row = row.Row.Name, row.State, row
-	m.largest = nil
+	h.steady = now.Add(ledger.FlappingFor(row, m.opt.Wall()))
+	m.largest, m.allSteady = nil, max(m.allSteady, h.steady)
 	return h
 }
 

@@ -185,6 +185,8 @@ type Machine struct {
 	starts core.Instant // when grants are next checked for having started
 	again  core.Instant // when tasks that wait for a better member are weighed anew
 
+	allSteady core.Instant // the latest host.steady
+
 	model      *estimate.Model
 	firstRuns  map[estimate.Key]*grant // an early one of the open grants of each job
 	failures   exclude.Tracker

@@ -164,6 +164,6 @@ func (m *Machine) worthALook(l *lane) bool {
 	if l.key.needs == "" || l.tasks.len() == 0 {
 		return true
 	}
-	l.place.waiting, l.place.passed, l.place.suspects = l.tasks.first(), nil, nil
+	l.place.waiting, l.place.passed, l.place.suspects, l.place.steadyAt = l.tasks.first(), nil, nil, 0
 	return m.anywhere(l.place)
 }

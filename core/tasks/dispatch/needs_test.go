@@ -56,8 +56,8 @@ func TestTasksGoWhereThereIsWhatTheyNeedAndTheOthersWait(t *testing.T) {
 	}
 	if got := d.Explain(d.now, gpus(1), tid(5)).Waits; got != "needs 1 gpu: 2 of 2 gpu taken on web1, 1 of 1 gpu taken on web2" {
 		t.Errorf("it waits because it %s", got)
-	} else if !LacksSlot(got) {
-		t.Errorf("LacksSlot(%q) = false", got)
+	} else if cause := d.Explain(d.now, gpus(1), tid(5)).Cause; cause != "no-slot" {
+		t.Errorf("%q has the cause %v", got, cause)
 	}
 	d.submit(6, &wire.Spec{Name: "plain", Argv: []string{"plain"}})
 	if d.settle(); d.on(6) == 0 {

@@ -20,6 +20,7 @@ type placement struct {
 	length   estimate.Length
 	passed   []core.NodeID     // those of tried that it is kept from
 	suspects []exclude.Suspect // sorted by member
+	steadyAt core.Instant      // unless zero, it is kept from the members that flap then
 }
 
 func (m *Machine) placementOf(now core.Instant, w waiting) *placement {
@@ -36,7 +37,7 @@ func (p *placement) pinned() bool { return p.on != "" || p.target != 0 }
 
 // suspect returns what speaks against a host for its failures, or zero.
 func (p *placement) suspect(h *host) (s exclude.Suspect) {
-	if i, ok := slices.BinarySearchFunc(p.suspects, h.id, func(s exclude.Suspect, id core.NodeID) int { return cmp.Compare(s.Member, id) }); ok {
+	if i, ok := slices.BinarySearchFunc(p.suspects, h.id, func(s exclude.Suspect, id core.NodeID) int { return cmp.Compare(s.Last.Member, id) }); ok {
 		s = p.suspects[i]
 	}
 	return s
@@ -53,7 +54,9 @@ func (p *placement) objection(h *host) string {
 		return "drained with --kill-after, until hb resume"
 	case p.target != 0:
 		return ""
-	case p.suspect(h).Excluded:
+	case p.shuns(h):
+		return "was lost again and again"
+	case p.suspect(h).Paused:
 		return fmt.Sprintf("failed %d tasks of this job in a row", p.suspect(h).Failures)
 	case slices.Contains(p.passed, h.id):
 		return "had it before, and others have not"

@@ -1,8 +1,6 @@
 package dispatch
 
 import (
-	"fmt"
-	"slices"
 	"time"
 
 	"hb/core"
@@ -12,13 +10,8 @@ import (
 	"hb/core/wire"
 )
 
-const (
-	// relearn is how many ended tasks a new leader learns from.
-	relearn = 4096
-	// reportLosses is from how many losses in a row a task is among the Problems.
-	reportLosses = 3
-	maxProblems  = 100 // of each kind
-)
+// relearn is how many ended tasks a new leader learns from.
+const relearn = 4096
 
 // learnFinish learns from the result of an open grant.
 func (m *Machine) learnFinish(now core.Instant, o *ledger.Outcome) {
@@ -31,14 +24,47 @@ func (m *Machine) learnFinish(now core.Instant, o *ledger.Outcome) {
 		return
 	}
 	m.model.Record(now, g.key, m.byID[g.node].speed, r)
-	result := exclude.Result{Task: g.task, Member: g.node, Took: time.Duration(r.EndedNanos - r.StartedNanos)}
-	if !r.Good() {
+	result := exclude.Result{Task: g.task, Member: g.node, Spec: g.spec, Started: g.since, Hung: r.TimedOut}
+	if r.Good() {
+		m.forgive(g, o.Task)
+	} else {
 		result.Failure = ledger.Ending(r)
-	} else if g.spec.On != "" { // somebody has checked a repair
-		m.failures.Withdraw(g.spec.By, g.spec.Name, g.node)
 	}
-	if r.Good() || g.spec.On == "" && !g.spec.All {
+	if r.Good() || g.spec.On == "" && !g.spec.All && !isAlarm(m.opt.Ledger(), o.Task) {
 		m.failures.Record(now, g.series, result)
+		m.recallFailing(g)
+	}
+	if !r.Unstarted {
+		m.vindicate(now, g, o.Task, r.Good())
+	}
+}
+
+// forgive clears a member after a success there. One with --on checks a repair, and counts for the
+// user's jobs of that name or program; an administrator's counts for all users. The first of a list
+// counts for the lists that have ended.
+func (m *Machine) forgive(g *grant, t *wire.Task) {
+	check := g.spec.On != "" && t.Schedule == ""
+	if check || !g.series.List.IsZero() && !m.failures.Works(g.series, g.node) {
+		m.failures.Forgive(g.node, func(j exclude.Job) bool {
+			same := j.Name == g.spec.Name || len(g.spec.Argv) > 0 && j.Program == g.spec.Argv[0]
+			return same && (j.User == g.spec.By || ledger.ByAdmin(g.spec)) && (check || m.hasEnded(j))
+		})
+	}
+}
+
+// hasEnded reports whether a job is a list that has ended.
+func (m *Machine) hasEnded(j exclude.Job) bool {
+	list, ok := m.opt.Ledger().Task(j.List)
+	return !j.List.IsZero() && (!ok || ledger.IsFinal(list.Status))
+}
+
+// vindicate counts a task that has started, or succeeded, against the members on which it did not.
+func (m *Machine) vindicate(now core.Instant, g *grant, t *wire.Task, succeeded bool) {
+	for _, a := range t.Attempts {
+		if unstarted := a.Result.GetUnstarted(); core.NodeID(a.Node) != g.node && (unstarted || succeeded && a.Outcome == ledger.Ended) {
+			failure := exclude.Result{Task: g.task, Member: core.NodeID(a.Node), Started: now.Add(time.Duration(a.GrantedNanos - m.opt.Wall()))}
+			m.failures.Vindicate(now, g.series, failure, unstarted)
+		}
 	}
 }
 
@@ -52,42 +78,4 @@ func (m *Machine) learnAgain(now core.Instant) {
 			}
 		}
 	}
-}
-
-// Problems returns the members that fail a job that succeeds elsewhere, and the open tasks that are
-// lost, or hang at their start, again and again.
-func (m *Machine) Problems(now core.Instant) (list []*wire.TaskProblem) {
-	l := m.opt.Ledger()
-	for _, f := range slices.Backward(m.failures.Findings(now)) {
-		h, job, task := m.byID[f.Last.Member], f.Job.Name, f.Last.Task.String()
-		if t, ok := l.Task(f.Last.Task); ok {
-			task = ledger.Name(t)
-		} else if !f.Job.List.IsZero() {
-			task = f.Job.List.String()
-		}
-		if f.Job.Schedule != "" {
-			job = "schedule " + f.Job.Schedule
-		}
-		if h.state == ledger.Up && !h.row.Drained && len(list) < maxProblems {
-			list = append(list, &wire.TaskProblem{Kind: "member-fails", Task: task, Node: h.name,
-				What: fmt.Sprintf("%s failed %d tasks of %s in a row (%s), while other members succeed", h.name, f.Failures, job, f.Last.Failure)})
-		}
-	}
-	most := len(list) + maxProblems
-	for _, t := range slices.Concat(l.OpenGrants(), l.QueuedTasks()) {
-		n, last := losses(t, m.opt.Wall())
-		if n < reportLosses || len(list) == most {
-			continue
-		}
-		p := &wire.TaskProblem{Kind: "task-lost", Task: ledger.Name(t), Node: core.NodeID(last.Node).String()}
-		if h := m.byID[core.NodeID(last.Node)]; h != nil {
-			p.Node = h.name
-		}
-		p.What = fmt.Sprintf("task %s (%s) was lost %d times in a row, last on %s", p.Task, t.Spec.Name, n, p.Node)
-		if last.Result.GetUnstarted() {
-			p.What = fmt.Sprintf("task %s (%s) cannot start on %s: %s", p.Task, t.Spec.Name, p.Node, last.Result.Error)
-		}
-		list = append(list, p)
-	}
-	return list
 }

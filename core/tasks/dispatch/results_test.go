@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
 
@@ -52,18 +53,18 @@ func TestAFailingMemberIsKeptOnlyFromThatJob(t *testing.T) {
 		d.place(n, backup(""))
 		d.fail(n)
 	}
-	if at := d.place(3, backup("")); at != 1 || len(d.Problems(d.now)) > 0 {
+	if at := d.place(3, backup("")); at != 1 {
 		t.Fatalf("the third is on %d, with %v", at, d.Problems(d.now))
 	}
 	d.endWith(3, took(time.Second))
-	if p := d.Problems(d.now); len(p) != 1 || p[0].What != "web2 failed 2 tasks of backup in a row (exit 1), while other members succeed" {
+	if p := d.Problems(d.now); len(p) != 1 || !p[0].Unproven || !strings.HasPrefix(p[0].What, "web2 failed 2 tasks of backup in a row (exit 1)") {
 		t.Errorf("problems: %v", p)
 	}
 	got := []uint64{d.place(4, backup("")), d.place(5, backup("")), d.place(6, job()), d.place(7, backup("web2")), d.place(8, backup("", "parity=even"))}
 	if !slices.Equal(got, []uint64{1, 0, 2, 2, 2}) {
 		t.Fatalf("the tasks are on %v", got)
 	}
-	if e := d.Explain(d.now, backup(""), tid(5)); !strings.Contains(e.Waits, "web2 fails") || e.Candidates[1].Evidence != "2 failed" {
+	if e := d.Explain(d.now, backup(""), tid(5)); !strings.Contains(e.Waits, "web2 is held back") || e.Candidates[1].Evidence != "2 failed" {
 		t.Errorf("%+v", e)
 	}
 	if d.endWith(7, took(time.Second)); d.on(5) != 2 || len(d.Problems(d.now)) > 0 {
@@ -102,11 +103,14 @@ func TestAMissingCommandEndsAlthoughTheOthersAreFull(t *testing.T) {
 	d := newCurrentDesk(t, 1, 1)
 	d.place(2, jobOn("web2"))
 	d.place(1, job())
-	for range 2 {
-		d.again(1)
-		d.endWith(1, &wire.Result{Exit: 127, Unstarted: true})
+	missing := &wire.Result{Exit: 127, Unstarted: true}
+	d.endWith(1, missing)
+	d.after(exclude.MaxWait - time.Second)
+	if d.settle(); d.on(1) != 0 {
+		t.Fatal("it does not wait for web2")
 	}
-	if d.task(1).Status != ledger.Failed || d.now.Sub(0) > elsewhereFor+time.Second {
+	d.again(1)
+	if d.endWith(1, missing); d.task(1).Status != ledger.Failed {
 		t.Errorf("at %v: %v", d.now, d.task(1))
 	}
 }
@@ -152,5 +156,59 @@ func TestFreeMemoryOrdersMembersAndExcludesNone(t *testing.T) {
 	s.Need = []*wire.Amount{{Name: wire.Memory, Amount: 4 << 30}}
 	if got := []uint64{d.place(1, s), d.place(2, s), d.place(3, s)}; !slices.Equal(got, []uint64{2, 3, 1}) {
 		t.Errorf("the tasks are on %v", got)
+	}
+}
+
+func TestASuccessWithOnEndsAProvenFault(t *testing.T) {
+	d := newCurrentDesk(t, 1, 9)
+	d.place(9, jobOn("web1"))
+	for n := 1; n <= 2; n++ {
+		d.place(n, &wire.Spec{Name: "backup", Argv: []string{"job"}, By: "alice"})
+		d.endWith(n, &wire.Result{Exit: 127, Unstarted: true})
+	}
+	d.endWith(9, took(time.Second))
+	d.fail(1) // but it has started
+	for n, user := range []string{"bob", "root"} {
+		if p := d.Problems(d.now); len(p) != 1 || p[0].Unproven {
+			t.Fatalf("before the success of %s: %v", user, p)
+		}
+		s := jobOn("web2")
+		s.By, s.Admin = user, user == "root"
+		d.place(3+n, s)
+		d.endWith(3+n, took(time.Second))
+	}
+	if p := d.Problems(d.now); len(p) > 0 {
+		t.Error(p)
+	}
+}
+
+func TestAStalledArrayNamesTheMemberThatCouldHelp(t *testing.T) {
+	d := newCurrentDesk(t, 1, 1)
+	s := jobOn("", "parity=even")
+	s.Array = 3
+	d.apply(down(2, 1), &wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: 1, On: true}}})
+	if d.submit(1, s); len(d.Stalled()) > 0 {
+		t.Error("it has stalled at once")
+	}
+	d.after(2 * LongWait)
+	d.submit(2, job())
+	e := d.Explain(d.now, s, ledger.ElementID(tid(1), 1))
+	if len(d.Stalled()) != 1 || e.Cause != core.CauseNoMember || e.Candidates[0].Obstacle != "" || e.Candidates[1].Obstacle != core.CauseDown {
+		t.Errorf("%v: %+v", d.Stalled(), e)
+	}
+}
+
+func TestAFlappingMemberGetsOnlyWhatNoOtherMayRun(t *testing.T) {
+	d := newCurrentDesk(t, 1, 9)
+	for range 2 {
+		d.apply(down(2, 1))
+		d.boot(2, 1, 9)
+	}
+	d.after(time.Second)
+	if got := []uint64{d.place(1, job()), d.place(2, job()), d.place(3, jobOn("web2")), d.place(4, jobOn("", "parity=even"))}; !slices.Equal(got, []uint64{1, 0, 2, 2}) {
+		t.Fatalf("the tasks are on %v", got)
+	}
+	if at, after := d.again(2); at != 2 || after < 59*time.Second {
+		t.Errorf("it is on %d after %v", at, after)
 	}
 }

@@ -2,6 +2,7 @@ package exclude
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,76 +12,100 @@ import (
 
 var list = Job{Name: "job", List: core.TaskID{1}}
 
-// play records results on members a, b and c: a capital is a failure.
-func play(t *Tracker, job Job, results string) core.Instant {
+const tick = time.Millisecond
+
+// play records results on members a, b and c, of tasks that run one after the other. A capital is a
+// failure, and a dot waits for MaxWait.
+func play(t *Tracker, job Job, results string) (now core.Instant) {
 	for i, c := range results {
-		r := Result{Task: core.TaskID{byte(i)}, Member: core.NodeID(c | ' ')}
-		if c < 'a' {
+		r := Result{Task: core.TaskID{byte(i), byte(i >> 8)}, Member: core.NodeID(c | ' '), Started: now + 1}
+		if now = now.Add(tick); c < 'a' {
 			r.Failure = "exit 1"
 		}
-		t.Record(core.Instant(i+1), job, r)
+		if c == '.' {
+			now = now.Add(MaxWait)
+		} else {
+			t.Record(now, job, r)
+		}
 	}
-	return core.Instant(len(results))
+	return now
 }
 
-func TestWhoIsKeptFromAJob(t *testing.T) {
+// paused returns the members that get no task. Those in running got one at started.
+func paused(t *Tracker, now core.Instant, running string, started core.Instant) (names string) {
+	var members []Member
+	for _, c := range "abc" {
+		members = append(members, Member{core.NodeID(c), slices.Repeat([]core.Instant{started}, strings.Count(running, string(c)))})
+	}
+	for _, s := range t.Suspects(now, list, members) {
+		if s.Paused {
+			names += string(rune(s.Last.Member))
+		}
+	}
+	return names
+}
+
+func TestWhoIsHeldBack(t *testing.T) {
 	for name, c := range map[string]struct {
-		results  string
-		after    time.Duration
-		idle     bool // no member runs the job
-		kept     string
-		findings int
+		results, running string
+		after            time.Duration
+		want             string
 	}{
-		"one failure":               {results: "Cab"},
-		"the others still run":      {results: "CC", after: 50 * time.Second, kept: "c"},
-		"the others do not run it":  {results: "CC", after: waitIdle, idle: true},
-		"all fail":                  {results: "CCAAB"},
-		"most fail":                 {results: "CCBB", kept: "bc"},
-		"most fail, one is silent":  {results: "CCBB", after: waitMost},
-		"most fail, one succeeds":   {results: "CCBBa", kept: "bc", findings: 2},
-		"a trial after successes":   {results: "CCabab", findings: 1},
-		"a trial after a pause":     {results: "CCa", after: firstTrial, findings: 1},
-		"the next trial is later":   {results: "CCababCabababab", after: 59 * time.Second, kept: "c", findings: 1},
-		"but not without end":       {results: "CCaCaCaCaCa", after: MaxWait, findings: 1},
-		"a success clears":          {results: "CCac"},
-		"it breaks later":           {results: "abcCCCa", kept: "c", findings: 1},
-		"all break later":           {results: "abcCCCAAABBB"},
-		"the job often fails":       {results: "AaBbaaCCCa"},
-		"the finding does not last": {results: "CCa", after: reportFor},
+		"one failure":              {"Cab", "", 0, ""},
+		"two":                      {"CC", "", time.Second - 1, "c"},
+		"the first pause is over":  {"CC", "", time.Second, ""},
+		"a round counts once":      {"CCCCCCCC", "", time.Second, ""},
+		"the pause doubles":        {"CC.C.C", "", 4*time.Second - 1, "c"},
+		"and no more":              {"CC.C.C", "", 4 * time.Second, ""},
+		"up to a bound":            {strings.Repeat(".C", 99), "", MaxWait, ""},
+		"a success ends it":        {"CCac", "", 0, ""},
+		"an outage ends":           {"abcCCAABBa", "", 0, ""},
+		"all fail":                 {"abcCCAABB", "", 0, ""},
+		"all that have room fail":  {"CCBB", "", 0, ""},
+		"most fail, one succeeds":  {"CCBBa", "", 0, "bc"},
+		"most fail, one runs on":   {"CCBB", "a", 9 * tick, "bc"},
+		"the job often fails":      {"AaBbaaCCCa", "", 0, ""},
+		"an outage is no habit":    {strings.Repeat("a", 99) + strings.Repeat("ABC", 99) + "abcCC", "", 0, "c"},
+		"old failures are dropped": {"CC......aaaaaaaaC", "", 0, ""},
 	} {
 		var tracker Tracker
-		now, kept := play(&tracker, list, c.results).Add(c.after), ""
-		for _, s := range tracker.Suspects(now, list, []core.NodeID{'a', 'b', 'c'}, func(id core.NodeID) bool { return id == 'a' && !c.idle }) {
-			if s.Excluded && (!s.Trial || !strings.Contains(c.results, "a")) { // without a success, see how long it waits
-				kept += string(rune(s.Member))
-			}
+		now := play(&tracker, list, c.results)
+		if got := paused(&tracker, now.Add(c.after), c.running, now); got != c.want {
+			t.Errorf("%s: %q pause, want %q", name, got, c.want)
 		}
-		if found := tracker.Findings(now); kept != c.kept || len(found) != c.findings {
-			t.Errorf("%s: kept from %q, with %v", name, kept, found)
-		}
-		if alone := tracker.Suspects(now, list, []core.NodeID{'c'}, func(core.NodeID) bool { return false }); len(alone) > 0 {
-			t.Errorf("%s: the last member is %v", name, alone)
+		if alone := tracker.Suspects(now, list, []Member{{ID: 'c'}}); len(alone) > 0 {
+			t.Errorf("%s: the only member is %v", name, alone)
 		}
 	}
 }
 
-func TestEvidenceExpires(t *testing.T) {
-	for results, age := range map[string]time.Duration{"CCa": maxAge, "CCaaaaaaaa": forgetAfter} {
+func TestOneTrialRunsAtATime(t *testing.T) {
+	var tracker Tracker
+	now := play(&tracker, list, "CC.")
+	if paused(&tracker, now, "c", now) != "c" || paused(&tracker, now.Add(time.Second), "c", now) != "" {
+		t.Error("want the next trial once the first has outlived the failures and the pause")
+	}
+}
+
+func TestARetryDoesNotCountAgainstTheMember(t *testing.T) {
+	var tracker Tracker
+	play(&tracker, list, "C")
+	if got := paused(&tracker, play(&tracker, list, "C"), "", 0); got != "" {
+		t.Errorf("%q pause", got)
+	}
+}
+
+func TestBlameNeedsProof(t *testing.T) {
+	for results, want := range map[string]bool{
+		"CCCCCCCC" + strings.Repeat("ab", 99): false,
+		strings.Repeat("CaAab", 12):           false,
+		strings.Repeat("Cababab", 7):          true,
+	} {
 		var tracker Tracker
 		now := play(&tracker, list, results)
-		for i, after := range []time.Duration{age - time.Second, age} {
-			if s := tracker.Suspects(now.Add(after), list, []core.NodeID{'a', 'c'}, func(core.NodeID) bool { return false }); len(s) != 1-i {
-				t.Errorf("%s, after %v: %v", results, after, s)
-			}
+		if found := tracker.Findings(now); len(found) != 1 || found[0].Proven != want || len(tracker.Findings(now.Add(reportFor))) > 0 {
+			t.Errorf("%s: %v", results, found)
 		}
-	}
-}
-
-func TestASuccessInTheNextListWithdrawsTheFinding(t *testing.T) {
-	var tracker Tracker
-	now := play(&tracker, list, "CCa")
-	if play(&tracker, Job{Name: "job", List: core.TaskID{2}}, "c"); len(tracker.Findings(now)) > 0 {
-		t.Error(tracker.Findings(now))
 	}
 }
 
@@ -89,7 +114,15 @@ func TestTheEvidenceIsBounded(t *testing.T) {
 	for i := range 3 * maxJobs {
 		play(&tracker, Job{Name: fmt.Sprint(i)}, "C")
 	}
-	if len(tracker.jobs) > maxJobs || len(tracker.findings) > maxJobs {
-		t.Errorf("%d jobs, %d findings", len(tracker.jobs), len(tracker.findings))
+	if len(tracker.jobs) > maxJobs {
+		t.Errorf("%d jobs", len(tracker.jobs))
+	}
+}
+
+func TestALongTaskEndsAStreakBeforeItSucceeds(t *testing.T) {
+	var tracker Tracker
+	now := play(&tracker, list, strings.Repeat("C.", 12))
+	if paused(&tracker, now.Add(outlast), "c", now) != "c" || paused(&tracker, now.Add(2*outlast), "c", now) != "" {
+		t.Error("want the pause to end once the task has far outlasted the failures")
 	}
 }

@@ -30,7 +30,7 @@ type balanceRow struct {
 	bound        time.Duration
 }
 
-// balance runs the scenarios of core/sim/balance, each on a new cluster.
+// balance runs the scenarios and ten generated workloads of core/sim/balance, each on a new cluster.
 func (b *bench) balance(ctx context.Context) (rows []row, err error) {
 	if _, err := exec.LookPath("parallel"); err != nil {
 		return nil, errors.New("GNU parallel is not installed")
@@ -45,6 +45,16 @@ func (b *bench) balance(ctx context.Context) (rows []row, err error) {
 			return rows, fmt.Errorf("%s: %w", s.Name, err)
 		}
 		all, rows = append(all, r), append(rows, r.rows()...)
+	}
+	for _, m := range realMixes() {
+		if !b.parts.MatchString(m.String()) {
+			continue
+		}
+		r, err := b.balanceMix(ctx, m)
+		if err != nil {
+			return rows, fmt.Errorf("%v: %w", m, err)
+		}
+		rows = append(rows, r)
 	}
 	if b.plot != "" {
 		err = os.WriteFile(b.plot, balanceChart(all), 0o644)

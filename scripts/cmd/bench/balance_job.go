@@ -16,7 +16,8 @@ import (
 // machine, so the program itself is slower, or fails, according to $HB_NODE.
 type balanceJob struct {
 	balance.Scenario
-	dir string
+	dir   string
+	slots int // of each member
 }
 
 // faultyMember is the name of the member that has the scenario's fault.
@@ -27,7 +28,7 @@ func newBalanceJob(under string, s balance.Scenario) (*balanceJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &balanceJob{s, dir}
+	j := &balanceJob{s, dir, balance.ScenarioSlots}
 	return j, errors.Join(os.Mkdir(filepath.Dir(j.program()), 0o755), os.WriteFile(j.program(), []byte(j.script()), 0o755), j.writeStat(1))
 }
 
@@ -66,7 +67,7 @@ func (j *balanceJob) script() string {
 
 // prepare sets up a node. The faulty one may get mounts of its own.
 func (j *balanceJob) prepare(i *instance) {
-	i.flags = []string{"--slots", strconv.Itoa(balance.ScenarioSlots)}
+	i.flags = []string{"--slots", strconv.Itoa(j.slots)}
 	mounts := map[balance.Fault]string{balance.Busy: `--bind "$0/stat" /proc/stat`, balance.Missing: `-t tmpfs none "$0/bin"`}
 	if mount := mounts[j.Fault]; mount != "" && i.name == faultyMember {
 		i.instead = append([]string{

@@ -1,0 +1,91 @@
+package dispatch
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+const (
+	// LongWait is how long a task may be queued before hb asks why.
+	LongWait = time.Minute
+	// reportLosses is from how many losses in a row a task is among the Problems.
+	reportLosses = 3
+	maxProblems  = 100 // of each kind
+	maxStalled   = 20  // lists, besides those of schedules
+)
+
+// HeldBack returns the members that are held back from a job. Once a list has ended, it omits those
+// whose failures may have been a few adjacent bad lines.
+func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
+	for _, f := range slices.Backward(m.failures.Findings(now)) {
+		h, job, task := m.byID[f.Last.Member], f.Job.Name, f.Last.Task.String()
+		p := &placement{waiting: waiting{spec: f.Last.Spec, traits: traits{series: f.Job}}}
+		if p.suspects = m.suspects(now, p); p.suspect(h).Failures == 0 || !f.Proven && f.Apart == 0 && m.hasEnded(f.Job) {
+			continue
+		}
+		if t, ok := m.opt.Ledger().Task(f.Last.Task); ok {
+			task = ledger.Name(t)
+		} else if !f.Job.List.IsZero() {
+			task = f.Job.List.String()
+		}
+		if f.Job.Schedule != "" {
+			job = "schedule " + f.Job.Schedule
+		}
+		verdict := "and is held back from that job; the tasks may be at fault"
+		if f.Proven {
+			verdict = "while other members succeed"
+		}
+		what := fmt.Sprintf("%s failed %d tasks of %s in a row (%s), %s", h.name, f.Failures, job, f.Last.Failure, verdict)
+		if list = append(list, &wire.TaskProblem{Kind: "member-fails", Task: task, Node: h.name, What: what, Unproven: !f.Proven}); len(list) == maxProblems {
+			break
+		}
+	}
+	return list
+}
+
+// Stalled returns one element of each list, array or task for all members that has been queued for
+// LongWait, unless it merely waits for the slots of its running siblings.
+func (m *Machine) Stalled() (elements []string) {
+	l, seen, until := m.opt.Ledger(), map[core.TaskID]bool{}, m.opt.Wall()-int64(LongWait)
+	for _, t := range l.QueuedTasks() {
+		if t.N == 0 || came(t) > until || t.Spec.Turns != nil || seen[core.TaskID(t.Parent)] {
+			continue
+		}
+		id := core.TaskID(t.Parent)
+		seen[id] = true
+		parent, _ := l.Task(id)
+		stalled := l.Running(id)+m.flying[id] == 0 || t.Target != 0 || t.Spec.Exclusive != ""
+		if stalled && (len(elements) < maxStalled || parent.GetSchedule() != "" && len(elements) < maxProblems) {
+			elements = append(elements, ledger.Name(t))
+		}
+	}
+	return elements
+}
+
+// Problems returns the members that are HeldBack, and the open tasks that are lost, or hang at their
+// start, again and again.
+func (m *Machine) Problems(now core.Instant) []*wire.TaskProblem {
+	l, list := m.opt.Ledger(), m.HeldBack(now)
+	most := len(list) + maxProblems
+	for _, t := range slices.Concat(l.OpenGrants(), l.QueuedTasks()) {
+		n, last := losses(t, m.opt.Wall())
+		if n < reportLosses || len(list) == most {
+			continue
+		}
+		p := &wire.TaskProblem{Kind: "task-lost", Task: ledger.Name(t), Node: core.NodeID(last.Node).String()}
+		if h := m.byID[core.NodeID(last.Node)]; h != nil {
+			p.Node = h.name
+		}
+		p.What = fmt.Sprintf("task %s (%s) was lost %d times in a row, last on %s", p.Task, t.Spec.Name, n, p.Node)
+		if last.Result.GetUnstarted() {
+			p.What = fmt.Sprintf("task %s (%s) cannot start on %s: %s", p.Task, t.Spec.Name, p.Node, last.Result.Error)
+		}
+		list = append(list, p)
+	}
+	return list
+}
