@@ -19,7 +19,7 @@ var examplesDeb = flag.String("examples", "", "run the manual's examples with th
 // examplePrograms are the Debian packages that the examples use. They are installed on the
 // test's machines, not on this one.
 const examplePrograms = "bsd-mailx ca-certificates cron curl dpkg-dev exim4-daemon-light gcc jq libc6-dev make " +
-	"nginx-light openssh-server openssl postgresql-15 rsync"
+	"nginx-light openssh-server openssl postgresql-15 rsync snakemake ansible-core prometheus"
 
 // stepTimeout is how long a step may take. The longest compiles hb.
 const stepTimeout = 10 * time.Minute
@@ -33,14 +33,21 @@ func TestExamplesRun(t *testing.T) {
 		t.Fatal("the machines need root")
 	}
 	files := t.TempDir()
+	shared, err := os.MkdirTemp("/mnt", "hb-shared-") // the machines have their own /tmp and /var
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(shared) })
 	prepare := exec.Command("bash", "-ec", `
 		mkdir -p "$1/debian/partial"
 		apt-get install -qy --download-only --no-install-recommends --no-upgrade \
 			-o Debug::NoLocking=1 -o Dir::Cache::archives="$1/debian" `+examplePrograms+`
 		cp "$2" "$1/hb.deb"
+		echo "$3" >"$1/shared"
+		echo "${HB_DASK-}" >"$1/dask"
 		cp testdata/steps.bash ../../man/hb-operations.7.md "$1"
 		go env GOROOT GOCACHE GOMODCACHE >"$1/go.env"
-		tar -C ../.. -cf "$1/source.tar" go.mod go.sum main.go commands core netutil`, "bash", files, *examplesDeb)
+		tar -C ../.. -cf "$1/source.tar" go.mod go.sum main.go commands core netutil`, "bash", files, *examplesDeb, shared)
 	if out, err := prepare.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -92,6 +99,9 @@ func newLab(t *testing.T, files string) *lab {
 }
 
 func (l *lab) runSection(t *testing.T, s section) {
+	if s.name == "Dask" && os.Getenv("HB_DASK") == "" {
+		t.Skip("SKIPPED: HB_DASK names no Python environment with dask-jobqueue, so that recipe is NOT tested")
+	}
 	began := time.Now()
 	for _, st := range s.steps {
 		switch st.who {

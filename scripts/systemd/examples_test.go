@@ -21,6 +21,7 @@ type page struct {
 var pages = []page{
 	{name: "README", path: "../../README.md"},
 	{name: "hb-jobs", path: "../../man/hb-jobs.7.md"},
+	{name: "hb-batch", path: "../../man/hb-batch.7.md"},
 	{name: "hb-operations", path: "../../man/hb-operations.7.md", consoleRuns: true},
 	{name: "hb-security", path: "../../man/hb-security.7.md"},
 }

@@ -103,3 +103,31 @@ source_tree() {
 
 # task_in FILE prints the first task ID in a file.
 task_in() { grep -oE '\b[0-9a-v]{26}\b' "$1" | sed -n 1p; }
+
+# project NAME enters a directory that all machines share.
+project() { mkdir -p "/srv/shared/$1" && cd "/srv/shared/$1"; }
+
+# background EXAMPLE starts an example in a process group of its own, as a terminal would.
+background() {
+	rm -f job.exit
+	# shellcheck disable=SC2016 # the inner shell expands it
+	setsid -f env --default-signal=INT bash -c 'echo $$ >job.pid; trap : INT; bash -ec "$0"; echo $? >job.exit' "$1" >job.log 2>&1 </dev/null
+}
+
+# outcome waits for the end of that example, and prints its exit code.
+outcome() {
+	timeout 300 sh -c 'until test -s job.exit; do sleep 0.3; done' || true
+	tail -n 40 job.log >&2
+	cat job.exit
+}
+
+# idle fails if some task has not ended.
+idle() { same '' "$(hb tasks --status queued,held,assigned,running,cancelling -o plain)"; }
+
+# interrupt types Ctrl-C at that example, and fails if it leaves a task behind.
+interrupt() {
+	exits 1 idle >/dev/null
+	kill -INT -- "-$(cat job.pid)"
+	outcome
+	soon idle
+}
