@@ -147,13 +147,13 @@ func asUsage(_ *cli.Context, err error, _ bool) error { return call.Usagef("%v",
 
 // Main runs a command line and returns its exit code.
 func Main(version string, args []string) int {
-	if len(args) > 1 && args[1] == runnerd.Word { // a node starts that, people don't
+	if len(args) > 1 && args[1] == runnerd.Word { // started by a node
 		return runnerd.Main(args[2:])
 	}
-	if len(args) > 1 && args[1] == proc.Word { // hb lock and the runner do
+	if len(args) > 1 && args[1] == proc.Word { // started by hb lock and the runner
 		return proc.Main(args[2:])
 	}
-	if len(args) == 3 && args[1] == doctor.CanaryWord { // hb doctor does
+	if len(args) == 3 && args[1] == doctor.CanaryWord { // started by hb doctor
 		doctor.Canary(args[2])
 		return 0
 	}
@@ -162,7 +162,7 @@ func Main(version string, args []string) int {
 
 func run(app *cli.App, args []string) int {
 	line, err := cmdline.Arrange(app, args)
-	if err != nil || len(line.Path) == 0 { // what is said then may be about any command
+	if err != nil || len(line.Path) == 0 { // the error or help may name any command
 		app = withAllCommands(app)
 		line, err = cmdline.Arrange(app, args)
 	}

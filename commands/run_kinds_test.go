@@ -106,3 +106,13 @@ func checkRunJSON(t *testing.T, stdout string, runs int) {
 		t.Errorf("the JSON has the output of %d runs, want %d: %s", found, runs, stdout)
 	}
 }
+
+func TestWaitShowsTheProgressOfAnArray(t *testing.T) {
+	t.Parallel()
+	node := clienttest.Start(t, "--slots", "2")
+	id, err := exec.Command("hb", "--socket", node.Socket, "submit", "--array", "1-3", "--", "sh", "-c", "test $HB_ARRAY_INDEX != 3 || exec sleep 100").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	startOnTerminal(t, node.Socket, "xterm", 80, 24, "task", "wait", strings.TrimSpace(string(id))).until("67 %  2 of 3")
+}

@@ -14,14 +14,13 @@ import (
 // Call is one invocation of a command.
 type Call struct {
 	*cli.Context
-	// Words are the arguments; behind those behind "--", dashed whether there
-	// was one.
+	// Words are the arguments before "--", and Rest those after it.
 	Words, Rest []string
 	HasDashes   bool
 	// Format is table, plain, json or jsonl.
 	Format string
 	Quiet  bool
-	// Stdout fails with a fault; stderr is for people.
+	// Stdout discards its output with --quiet. Its write errors are faults.
 	Stdout, Stderr io.Writer
 }
 

@@ -260,7 +260,7 @@ func membersTable(c *call.Call, list *api.Members) *render.Table {
 		Paint:  4,
 	}
 	equipped := slices.ContainsFunc(list.Members, func(m api.Member) bool { return render.Resources(m.Has) != "" })
-	if equipped { // else all that there is to need is in use by nobody
+	if equipped { // otherwise no resource is worth a column
 		t.Header, t.Shrink, t.Drop = append(t.Header, "HAS"), append(t.Shrink, 11), append(t.Drop, 11)
 	}
 	for _, m := range list.Members {

@@ -40,7 +40,7 @@ type demo struct {
 type demoNode struct {
 	name, socket, log string
 	cmd               *exec.Cmd
-	ended             chan struct{} // closed when it has
+	ended             chan struct{} // closed when the process has exited
 }
 
 // marker is a variable in the environment of every process of a demo, tasks

@@ -57,7 +57,7 @@ func runInit(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	_ = checkMachine(s.Call, s.data) // records it
+	_ = checkMachine(s.Call, s.data) // records this machine as the owner
 	if err := s.writeConfig(); err != nil {
 		return err
 	}

@@ -137,7 +137,7 @@ func runNode(c *call.Call) error {
 	ends := []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGUSR1}
 	if _, explicit := c.ConfigPath(); explicit || !dev {
 		o.Reload = reloadOnHangup(c, conf)
-	} else if !signal.Ignored(syscall.SIGHUP) { // nohup's work
+	} else if !signal.Ignored(syscall.SIGHUP) { // ignored by nohup
 		ends = append(ends, syscall.SIGHUP)
 	}
 	ctx, stop := untilSignal(c.Context.Context, ends)

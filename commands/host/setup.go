@@ -30,7 +30,7 @@ import (
 type setup struct {
 	*call.Call
 	conf *config.Config
-	// path is where hb.toml is, or is to be; there says that it is.
+	// path is the location of hb.toml, and there reports whether the file exists.
 	path  string
 	there bool
 	// name and data are the node's, with their defaults.
@@ -188,7 +188,7 @@ func (s *setup) writeConfig() error {
 	}
 	mode := fs.FileMode(0o755)
 	if os.Geteuid() != 0 {
-		mode = 0o700 // what is in a user's ~/.config is nobody else's, says the XDG specification
+		mode = 0o700 // the XDG specification makes ~/.config private
 	}
 	err := os.MkdirAll(filepath.Dir(s.path), mode)
 	if err == nil {

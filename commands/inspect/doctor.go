@@ -57,7 +57,7 @@ Examples:
 			&cli.StringFlag{Name: "name", Usage: "with --token: the `NAME` that this machine would join with (default: the host's name)"},
 			&cli.StringFlag{Name: "data", Usage: "check the data directory `DIR`"},
 			&cli.BoolFlag{Name: "wrong", Usage: "print only what is not ok"},
-			// What follows is as hb join was given it.
+			// The remaining arguments are those of hb join.
 			&cli.StringSliceFlag{Name: "bind", Usage: "check whether a node can listen on `IP:PORT`, as with hb join --bind; may be repeated"},
 			&cli.StringSliceFlag{Name: "advertise", Usage: "check the `ADDRESS` as that of hb join --advertise"},
 			&cli.StringSliceFlag{Name: "interface", Usage: "check the network interface `IF` as that of hb join --interface; may be repeated"},

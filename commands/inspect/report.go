@@ -177,7 +177,7 @@ func redactedLog(ctx context.Context, cl *client.Client) (any, error) {
 	from := commit - min(commit, reportEntries)
 	entries := []*api.Entry{}
 	err = call.ReadLog(ctx, cl, from, false, func(*client.GapError) {}, func(e *api.Entry) error {
-		if e.Kind == "commands" { // the others' text is of hb's own making
+		if e.Kind == "commands" { // other entries contain no text from users
 			e.Text = ""
 		}
 		for i := range e.Commands {

@@ -141,7 +141,7 @@ func runEvents(c *call.Call) error {
 	if err := readCursor(file, &q); err != nil {
 		return err
 	}
-	if q.Since != "0" || q.After != (client.Place{}) { // where a file says, nothing is too old
+	if q.Since != "0" || q.After != (client.Place{}) { // a cursor file overrides the start time
 		span.Since = time.Time{}
 	}
 	q.Begun = func(cursor string, at client.Place) error { return writeCursor(file, cursor, at) }

@@ -263,7 +263,8 @@ type Element struct {
 	// Started is when the leader gave a step to its member. Only steps have it.
 	Started *time.Time `json:"started,omitempty"`
 	// Ended is when the log recorded the end of a step that has started.
-	Ended *time.Time `json:"ended,omitempty"`
+	Ended       *time.Time `json:"ended,omitempty"`
+	OutOfMemory bool       `json:"out_of_memory,omitempty"` // as in Result
 }
 
 // Missing is a member that a task for all members could not reach.
@@ -402,80 +403,6 @@ type Task struct {
 	Urgent      bool    `json:"urgent,omitempty"`
 
 	Progress *Progress `json:"progress,omitempty"` // of a task with elements
-}
-
-// Attempt is one attempt to run a task on a member.
-type Attempt struct {
-	N       uint32     `json:"n"`
-	Fence   string     `json:"fence"`
-	Node    string     `json:"node"`
-	Started *time.Time `json:"started"`
-	Ended   *time.Time `json:"ended"`
-	Exit    *int       `json:"exit"`
-	Signal  *int       `json:"signal"`
-	Outcome *string    `json:"outcome"`
-	Error   *string    `json:"error"`
-	Why     *string    `json:"why"` // why the leader chose this node
-	Has     []Share    `json:"has"` // what it has reserved on the node
-}
-
-// Result is what the log stores of a task's output and use of resources.
-type Result struct {
-	StdoutTail string  `json:"stdout_tail"`
-	StderrTail string  `json:"stderr_tail"`
-	Truncated  bool    `json:"truncated"`
-	CPU        float64 `json:"cpu_seconds"`
-	MaxRSS     *int64  `json:"max_rss_bytes"` // of a list, the largest of its elements; null: too short to measure
-	Error      *string `json:"error"`
-	OutputLost *string `json:"output_lost"` // why the end of its output is missing
-	// Unlimited are the limits that the member could not enforce, by their keys in hb.toml.
-	Unlimited []string `json:"unlimited"`
-	// EndedChildren is how many processes the task had left running; hb ended them.
-	EndedChildren uint32 `json:"ended_children"`
-	// CPUComplete reports that CPU includes detached processes.
-	CPUComplete bool `json:"cpu_complete,omitempty"`
-	// MemoryComplete reports that MaxRSS is of all processes together, and not of the largest.
-	MemoryComplete bool `json:"memory_complete,omitempty"`
-	// TailTruncated says that the tails may not be the whole output, for whatever reason.
-	// Truncated is false if the output was merely longer than a tail.
-	TailTruncated bool `json:"tail_truncated"`
-	OutOfMemory   bool `json:"out_of_memory,omitempty"` // the kernel killed it for lack of memory
-}
-
-// Tasks is the shape hb.tasks/1: tasks from the part of the log that this node has
-// applied, oldest first.
-type Tasks struct {
-	Schema string    `json:"schema"`
-	Tasks  []TaskRow `json:"tasks"`
-	// Next is the value of ?after= for the next page; null on the last.
-	Next *string `json:"next"`
-	// Incomplete reports that the node is still fetching older records from other members, so
-	// ended tasks may be missing.
-	Incomplete bool `json:"incomplete,omitempty"`
-	// Lacks says which older records the node has lost, or deleted before their time; absent if none.
-	Lacks string `json:"lacks,omitempty"`
-}
-
-// TaskRow is a task in a list; node and attempt are those of its last attempt.
-type TaskRow struct {
-	ID        string     `json:"id"`
-	Name      string     `json:"name"`
-	Argv      []string   `json:"argv"`
-	Args      []string   `json:"args"`
-	Status    string     `json:"status"`
-	Key       *string    `json:"key"`
-	Node      *string    `json:"node"`
-	Attempt   *uint32    `json:"attempt"`
-	Submitted *time.Time `json:"submitted"`
-	Ended     *time.Time `json:"ended"`
-	Exit      *int       `json:"exit"`
-
-	After      []string   `json:"after"` // the tasks that it waits for, or waited for
-	AfterEnded []string   `json:"after_ended"`
-	At         *time.Time `json:"at"`
-	By         *string    `json:"by"`                 // as in Task
-	Schedule   *string    `json:"schedule"`           // as in Task
-	Progress   *Progress  `json:"progress,omitempty"` // as in Task
 }
 
 // Output is the shape hb.output/1: a piece of a task's output. The last line of the stream

@@ -71,7 +71,7 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 	if len(again) == 0 && begun == spec.Array {
 		return nil, nothingFailed(id, !slices.ContainsFunc(v.Tasks, mayRun))
 	}
-	return spec, s.onlyItems(ctx, spec, again, begun)
+	return spec, onlyItems(ctx, s.backend, spec, again, begun)
 }
 
 // nothingFailed says of a task why none of it is run again.
@@ -109,8 +109,8 @@ func lastResult(t *wire.Task) *wire.Result {
 
 // onlyItems gives an array the items of some of its elements, and of all from the first that
 // was never begun.
-func (s server) onlyItems(ctx context.Context, spec *wire.Spec, some []*wire.Task, begun uint32) error {
-	f, is := s.backend.(Files)
+func onlyItems(ctx context.Context, b Backend, spec *wire.Spec, some []*wire.Task, begun uint32) error {
+	f, is := b.(Files)
 	if !is {
 		return errKeepsNone
 	}

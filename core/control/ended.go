@@ -48,7 +48,7 @@ func endedOf(t *wire.Task, who names) EndedElement {
 	if r := t.Result; r != nil {
 		e.Started, e.Error, e.Stdout, e.Stderr = wallTime(r.StartedNanos), text(r.Error), r.StdoutTail, r.StderrTail
 		e.EndedChildren, e.Unlimited = r.EndedChildren, r.Unlimited
-		e.Truncated, e.OutOfMemory = tailTruncated(r), r.OutOfMemory || r.MemoryExhausted
+		e.Truncated, e.OutOfMemory = tailTruncated(r), outOfMemory(r)
 	}
 	return e
 }

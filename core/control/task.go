@@ -96,6 +96,8 @@ func tailTruncated(r *wire.Result) bool {
 	return r.Truncated || r.OutputLost != "" || max(len(r.StdoutTail), len(r.StderrTail)) >= ledger.KeepTail
 }
 
+func outOfMemory(r *wire.Result) bool { return r.GetOutOfMemory() || r.GetMemoryExhausted() }
+
 func resultOf(r *wire.Result) *Result {
 	if r == nil {
 		return nil
@@ -112,7 +114,7 @@ func resultOf(r *wire.Result) *Result {
 
 		EndedChildren: r.EndedChildren,
 		TailTruncated: tailTruncated(r),
-		OutOfMemory:   r.OutOfMemory || r.MemoryExhausted, CPUComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete,
+		OutOfMemory:   outOfMemory(r), CPUComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete,
 	}
 }
 
@@ -167,7 +169,7 @@ func tasksOf(v tasks.ListView, who names, runs work.RunsView) Tasks {
 func elementsOf(v tasks.ListView, who names, runs work.RunsView) []Element {
 	out := []Element{}
 	for _, t := range v.Tasks {
-		e := Element{N: t.N, Status: wordOf(t, runs), Exit: exitOf(t), Step: text(ledger.StepName(t))}
+		e := Element{N: t.N, Status: wordOf(t, runs), Exit: exitOf(t), Step: text(ledger.StepName(t)), OutOfMemory: outOfMemory(t.Result)}
 		if e.Step != nil && len(t.Attempts) > 0 {
 			e.Started, e.Ended = wallTime(t.Attempts[0].GrantedNanos), wallTime(t.EndedNanos)
 		}

@@ -24,7 +24,7 @@ func (f *failures) add(status string, outOfMemory bool, stderr string) {
 func failuresOf(t *api.Task) (f failures) {
 	f.addTask(t)
 	for _, e := range t.Elements {
-		f.add(e.Status, false, "")
+		f.add(e.Status, e.OutOfMemory, "")
 	}
 	return f
 }

@@ -71,8 +71,12 @@ func (o *Options) warnOfPlaceholders(c *console.Console) {
 	warn("--name, --key, --exclusive or --at-most", marks, "all elements share these; submit a task for each value", append([]string{o.Label, o.Key, o.Exclusive}, o.AtMost...)...)
 	inShell := `a shell has ` + variable + `: -- sh -c 'COMMAND "` + variable + `"'`
 	hasOwnMarks := regexp.MustCompile(`\b(find|xargs|parallel|fd)\s`).MatchString(strings.Join(o.Command, " "))
-	if o.Each == "" && !hasOwnMarks {
+	switch {
+	case o.Each != "" || hasOwnMarks:
+	case o.Array != "":
 		warn("the command", marks, "only --each fills it in; "+inShell, o.Command...)
+	default: // on all members, a {} that is no part of a path is probably JSON
+		warn("the command", `[-_./](\{#?\})`, "only --each fills it in; "+inShell, o.Command...)
 	}
 	if o.Array != "" {
 		warn("the command", `[-_./](%[aAj])(?:[-_./\n]|$)`, inShell, o.Command...)

@@ -1,0 +1,24 @@
+package follow
+
+import (
+	"testing"
+
+	"hb/core/api"
+)
+
+func TestTheRetryLineRaisesTheLimitsThatWereReached(t *testing.T) {
+	killed := &api.Result{OutOfMemory: true}
+	for want, task := range map[string]*api.Task{
+		"ID":                 {Status: api.TimedOut}, // the limit is in hb.toml
+		"--need mem=1G ID":   {Result: killed, Need: []string{"gpu=1", "mem=512M"}},
+		"--need mem=SIZE ID": {Result: killed},
+		"--failed --time-limit 3h --need mem=4G ID": {
+			Array: 2, TimeLimit: new(5400.0), Need: []string{"mem=2G"}, Elements: []api.Element{{Status: api.TimedOut}, {OutOfMemory: true}},
+		},
+	} {
+		task.ID = "ID"
+		if got, _ := failuresOf(task).retryLine(task); got != "hb task retry "+want {
+			t.Errorf("got %q, want the arguments %q", got, want)
+		}
+	}
+}
