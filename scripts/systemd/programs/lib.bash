@@ -45,7 +45,7 @@ start_node() {
 }
 
 # as_service ARG... runs a command as a service of the user hb. It is what hb is compared with.
-as_service() { systemd-run -q --collect --pipe --wait --uid hb -E LANG -p IgnoreSIGPIPE=no "$@"; }
+as_service() { systemd-run -q --collect --pipe --wait --uid hb -E LANG -E HOME=/ -p IgnoreSIGPIPE=no "$@"; }
 
 summarize() {
 	echo "$passed passed, $failed failed"
