@@ -94,6 +94,7 @@ func Serve(o Options) error {
 	if r.elder != nil {
 		r.hearElder()
 	}
+	r.step(supervise.Went{Relaying: r.elder != nil}) // the wait for a daemon begins only now
 	go r.accept()
 	r.serve()
 	return nil

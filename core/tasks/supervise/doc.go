@@ -45,7 +45,7 @@
 //
 // Without a daemon the attempts go on for Options.Linger; then all are ended,
 // and the process with them. Without attempts, or for its first daemon, it waits
-// only IdleLinger. If the
+// only IdleLinger, unless it relays for another runner process. If the
 // data directory is gone (Homeless), nobody will ever come: everything ends at
 // once.
 //

@@ -320,6 +320,8 @@ func (m *Machine) lookAtDue(now core.Instant) {
 func (m *Machine) leaveAt() core.Instant {
 	linger := m.opt.Linger
 	switch {
+	case !m.met && m.relaying:
+		linger = max(linger, IdleLinger)
 	case !m.met:
 		linger = IdleLinger
 	case len(m.attempts) == 0 && !m.relaying:
