@@ -233,7 +233,7 @@ func TestTasksAreAsPunctualAsTheyAreToldWhateverThreadMakesThem(t *testing.T) {
 		defer r.Close()
 		p, err := fork("/bin/cat", []string{"cat", "/proc/self/timerslack_ns"}, &syscall.ProcAttr{
 			Files: []uintptr{0, w.Fd(), 2}, Sys: &syscall.SysProcAttr{},
-		}, 70*time.Microsecond)
+		}, inherited{slack: 70 * time.Microsecond})
 		w.Close()
 		if err != nil {
 			t.Error(err)
