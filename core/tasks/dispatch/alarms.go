@@ -59,12 +59,19 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 		return false
 	}
 	p, only := l.place, m.only(l.place)
+	if !p.alarm {
+		m.avoid(now, p)
+		p.passed = nil // the preference below covers these
+	}
 	hosts := m.filter(func(h *host) bool {
 		return h.reserveAdmits(l.job, p.spec.Urgent) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(p.spec, h.row.Offer), nil)
 	})
 	hosts = prefer(hosts, func(h *host) bool { return now >= h.steady })
 	h := m.draw(prefer(hosts, func(h *host) bool { return !slices.Contains(p.tried, h.id) }))
 	if h == nil {
+		if len(p.suspects) > 0 || p.steadyAt != 0 {
+			m.again = min(m.again, now.Add(lookAgain))
+		}
 		return false
 	}
 	w := l.take()

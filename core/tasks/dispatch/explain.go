@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/exclude"
@@ -130,8 +132,13 @@ func (m *Machine) evidence(now core.Instant, p *placement, h *host) string {
 
 // obstacle returns why a host gets no tasks, if it could run this one otherwise.
 func (m *Machine) obstacle(p *placement, h, only *host) core.Cause {
+	resumed := h.row
+	if h.row.Drained {
+		resumed = proto.CloneOf(h.row)
+		resumed.Drained = false
+	}
 	switch {
-	case p.target != 0 && h.id != p.target, p.on != "" && h != only, !ledger.MeantFor(p.spec, h.row.Row), ledger.Unfit(p.spec, h.row.Offer) != "":
+	case p.target != 0 && h.id != p.target, p.on != "" && h != only, ledger.Objection(p.spec, resumed) != "":
 	case h.state == ledger.Down:
 		return core.CauseDown
 	case h.usable() && (h.row.Evict || h.row.Drained && p.target == 0 && p.unfit(h) != ""):
