@@ -37,14 +37,12 @@ func (b *bench) batch(ctx context.Context) ([]row, error) {
 			rows = append(rows, row{load.name + ", Slurm", "SKIPPED: " + why, "", true})
 			continue
 		}
-		for _, tuning := range slurmTunings() {
-			peer, err := b.batchOnSlurm(ctx, load, tuning[1])
-			if err != nil {
-				return nil, err
-			}
-			ratio := peer.Seconds() / own.Seconds()
-			rows = append(rows, row{load.name + ", Slurm " + tuning[0], fmt.Sprintf("%s, %.1f times hb's", short(peer), ratio), "5 times", ratio >= 5})
+		peer, err := b.batchOnSlurm(ctx, load)
+		if err != nil {
+			return nil, err
 		}
+		ratio := peer.Seconds() / own.Seconds()
+		rows = append(rows, row{load.name + ", Slurm", fmt.Sprintf("%s, %.1f times hb's", short(peer), ratio), "5 times", ratio >= 5})
 	}
 	return rows, nil
 }
@@ -61,12 +59,12 @@ func (b *bench) batchOnHb(ctx context.Context, load batchLoad) (time.Duration, e
 	return b.timeBatch(ctx, load.jobs, load.hb, "HB="+b.hb, "HB_SOCKET="+nodes[0].socket())
 }
 
-func (b *bench) batchOnSlurm(ctx context.Context, load batchLoad, parameters string) (time.Duration, error) {
+func (b *bench) batchOnSlurm(ctx context.Context, load batchLoad) (time.Duration, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var s slurm
 	defer s.exited.Wait()
 	defer cancel()
-	if err := s.start(ctx, b.dir, parameters); err != nil {
+	if err := s.start(ctx, b.dir); err != nil {
 		return 0, err
 	}
 	took, err := b.timeBatch(ctx, load.jobs, load.slurm, s.env)

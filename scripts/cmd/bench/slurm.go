@@ -15,7 +15,8 @@ import (
 )
 
 // slurmConf follows Slurm's High Throughput Computing Administration Guide. It leaves out
-// task/affinity, because the nodes share their processors.
+// task/affinity, because the nodes share their processors. It has no scheduling delays: those of
+// the guide's example suit thousands of slots, and would fill these only every 20 seconds.
 const slurmConf = `ClusterName=bench
 SlurmctldHost=localhost
 SlurmctldPort=6810-6813
@@ -35,25 +36,16 @@ JobCompType=jobcomp/none
 MinJobAge=5
 PriorityType=priority/basic
 SchedulerType=sched/builtin
-SchedulerParameters=%[2]s
+SchedulerParameters=batch_sched_delay=0,sched_min_interval=0
 SelectType=select/cons_tres
 SelectTypeParameters=CR_CPU
 ProctrackType=proctrack/pgid
 TaskPlugin=task/none
 MpiDefault=none
 SlurmdParameters=config_overrides
-NodeName=n[1-%[3]d] NodeHostname=localhost Port=[6821-682%[3]d] CPUs=%[4]d
+NodeName=n[1-%[2]d] NodeHostname=localhost Port=[6821-682%[2]d] CPUs=%[3]d
 PartitionName=all Nodes=ALL Default=YES
 `
-
-// slurmTunings returns names and SchedulerParameters. The guide's example suits many slots, so
-// one without its delays is measured too.
-func slurmTunings() [][2]string {
-	return [][2]string{
-		{"as in its guide", "batch_sched_delay=20,partition_job_depth=500,sched_max_job_start=200,sched_min_interval=2000000"},
-		{"without delays", "batch_sched_delay=0,sched_min_interval=0"},
-	}
-}
 
 // slurmUnavailable returns why Slurm cannot run here, or "".
 func slurmUnavailable() string {
@@ -76,7 +68,7 @@ type slurm struct {
 }
 
 // start runs the daemons until ctx ends, and waits until they take jobs.
-func (s *slurm) start(ctx context.Context, parent, parameters string) (err error) {
+func (s *slurm) start(ctx context.Context, parent string) (err error) {
 	if s.dir, err = os.MkdirTemp(parent, "slurm"); err != nil {
 		return err
 	}
@@ -84,7 +76,7 @@ func (s *slurm) start(ctx context.Context, parent, parameters string) (err error
 	s.env = "SLURM_CONF=" + in("slurm.conf")
 	err = errors.Join(
 		ip("address replace 127.0.0.2/8 dev lo\n"), // with 127.0.0.1 alone, Slurm's getaddrinfo finds no IPv4
-		os.WriteFile(in("slurm.conf"), fmt.Appendf(nil, slurmConf, s.dir, parameters, batchMembers, batchSlots), 0o644),
+		os.WriteFile(in("slurm.conf"), fmt.Appendf(nil, slurmConf, s.dir, batchMembers, batchSlots), 0o644),
 		os.WriteFile(in("key"), []byte(rand.Text()+rand.Text()), 0o600))
 	if err != nil {
 		return err
