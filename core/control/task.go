@@ -45,6 +45,9 @@ func taskOf(t *wire.Task, who names, runs work.RunsView) *Task {
 		Progress:    progressOf(t),
 	}
 	setOptions(out, ledger.StepSpec(t))
+	if out.Result != nil && t.Elements > 0 {
+		out.Result.TailTruncated = true // only the elements have output
+	}
 	for _, m := range t.Missing {
 		out.Missing = append(out.Missing, Missing{Node: m.Name, Why: m.Why, Since: wallTime(m.SinceNanos)})
 	}

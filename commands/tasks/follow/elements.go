@@ -278,5 +278,8 @@ func (p *elementPrinter) document(task *api.Task) any {
 		}
 		doc.Elements = append(doc.Elements, row)
 	}
+	if task.Result != nil {
+		task.Result.TailTruncated = slices.ContainsFunc(doc.Elements, func(e withOutput) bool { return e.Truncated })
+	}
 	return doc
 }

@@ -110,6 +110,11 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	if r.host != nil {
 		h = m.choose(now, p, func(h *host) bool { return m.provenSlower(now, p, h, r, now) })
 	}
+	if h == nil && spec.Urgent {
+		h = m.draw(m.filter(func(h *host) bool {
+			return h.reserveAdmits(nil, true) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(spec, h.row.Offer), nil)
+		}))
+	}
 	if h != nil {
 		e.Choice = h.id
 	}
