@@ -52,7 +52,12 @@ func (m *Machine) choose(now core.Instant, p *placement, skip func(*host) bool) 
 	if p.idle {
 		return m.draw(least(hosts, (*host).strain))
 	}
-	hosts = least(hosts, func(h *host) float64 { return h.factor(p.length) * m.model.Slowed(p.key, h.speed) })
+	hosts = least(hosts, func(h *host) float64 {
+		if p.n > 0 { // two long lines of a list say nothing of their member
+			return h.factor(p.length)
+		}
+		return h.factor(p.length) * m.model.Slowed(p.key, h.speed)
+	})
 	hosts = least(hosts, (*host).cost)
 	return m.draw(least(hosts, func(h *host) float64 { return h.memoryUse(now, p.spec) }))
 }
