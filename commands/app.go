@@ -193,6 +193,7 @@ func run(app *cli.App, args []string) int {
 		return int(core.CodeUsage)
 	default:
 		warn()
+		dropUnusedFlags(line.Path[0], line.Args)
 		err = app.RunContext(context.Background(), line.Args)
 	}
 	code := inspect.CheckExitCode(line, app.Writer, err, console.Report(app.ErrWriter, err, quiet))
@@ -200,6 +201,19 @@ func run(app *cli.App, args []string) int {
 		console.RaiseInterrupt()
 	}
 	return code
+}
+
+// dropUnusedFlags removes the flags of hb run and hb submit that the arranged args do not have.
+// The library runs a regexp for each pair of flags, which would take a quarter of a submit's time.
+// These flags have no defaults, so a missing one reads as unset.
+func dropUnusedFlags(c *cli.Command, args []string) {
+	if c.Name != "run" && c.Name != "submit" {
+		return
+	}
+	c.Flags = slices.DeleteFunc(c.Flags, func(f cli.Flag) bool {
+		flag := "--" + f.Names()[0]
+		return !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, flag) })
+	})
 }
 
 func isQuiet(args []string) bool {
