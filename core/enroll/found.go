@@ -49,6 +49,8 @@ func Found(f Founding) (*Founded, error) {
 	own, err := pki.Load(f.Data)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
+	} else if err == nil && own.IsWorker() {
+		return nil, errWorker(f.Data)
 	}
 	st, found, err := store.OpenDir(f.Data)
 	var busy *core.Fault

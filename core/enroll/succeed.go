@@ -42,6 +42,9 @@ func (f Succession) Succeed(s *ledger.State) (*Founded, error) {
 	if f.Node == 0 {
 		f.Node = keys.Public().NodeID()
 	}
+	if own, err := pki.Load(f.Data); err == nil && own.IsWorker() {
+		return nil, errWorker(f.Data)
+	}
 	out := &Founded{}
 	holder, first, err := f.establish(s.Cluster(), f.Node, keys, out)
 	if err != nil {
@@ -61,4 +64,8 @@ func (f Succession) holds(s *ledger.State, keys *pki.Keys) bool {
 	c, _ := s.Credential(own.Identity.Node)
 	_, err = pki.OpenAuthority(s.Authority(), c.GetAuthority(), keys)
 	return err == nil
+}
+
+func errWorker(data string) error {
+	return core.Faultf(core.CodeBadInput, "%s belongs to a worker, which cannot become a member", data).WithHint("run hb leave first, or move that directory away")
 }

@@ -22,6 +22,9 @@ func buildNode(h *host) (machine, error) {
 	if r.Doubt != nil {
 		restored.DoubtTerm, restored.DoubtIndex = r.Doubt.Term, r.Doubt.Index
 	}
+	if h.isWorker() {
+		return h.buildWorker(restored, luck), nil
+	}
 	if r.Identity == nil && h.i == 0 && h.w.referee.ledger == nil {
 		id, snap := node.Found("sim", h.w.options.Voters, luck)
 		if h.w.options.Sealed {

@@ -20,6 +20,8 @@ func describeEvent(ev node.Event) string {
 		return fmt.Sprintf("datagram from %s, %d bytes, kind %x", e.From, len(e.Data), head(e.Data))
 	case node.Frame:
 		return "frame " + describeFrame(e.Data)
+	case node.WorkerFrame:
+		return "frame " + describeFrame(e.Data)
 	case node.Asked:
 		return clip(fmt.Sprintf("asked %d %T %v", e.ID, e.Body, e.Body))
 	case node.RunnerAnswer:
@@ -39,6 +41,8 @@ func describeEffect(eff node.Effect) string {
 		return fmt.Sprintf("beacon, %d bytes", len(e.Data))
 	case node.SendFrame:
 		return fmt.Sprintf("frame to %s %s", e.To, describeFrame(e.Data))
+	case node.SendToWorker:
+		return fmt.Sprintf("frame to %s %s", e.Node, describeFrame(e.Data))
 	case node.Append:
 		return fmt.Sprintf("append %d:%s", e.Seq, describeRecords(e.Records))
 	case node.Journal:

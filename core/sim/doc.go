@@ -39,6 +39,7 @@
 // snapshots are made, sent and installed. Some runs end with the loss of all hosts,
 // and go on from a backup (disaster.go); in the others members leave (operator.go).
 // A second cluster then loses its majority, or has its disks put back (drill.go).
+// A third has workers, of which one lies (pool.go).
 //
 // In some runs broken, lossy or long links (link.go) stay when the other faults end.
 // Work must finish while they last, and one leader must stay (liveness.go).

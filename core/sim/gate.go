@@ -39,7 +39,7 @@ func (s *stream) lets(stranger bool) bool {
 		s.from.later(time.Millisecond, node.StreamLost{To: s.to.addr})
 		return false
 	}
-	if s.to.barred[s.ids[0]] && s.to.up() && s.to.life == s.life[1] {
+	if s.to.barred[s.ids[0]] && !s.from.isWorker() && s.to.up() && s.to.life == s.life[1] {
 		w := s.from.w
 		from, to, lives := s.from, s.to, s.life
 		w.after(w.network.delay(), func() { to.deliver(lives[1], node.Knocked{Peer: s.ids[0]}) })

@@ -33,6 +33,8 @@ type Options struct {
 	// Tokens lets only the founder in from the beginning: the others need a join
 	// token (admission.Enroll) before they start. It takes Sealed.
 	Tokens bool
+	// Workers is how many of the last hosts are workers (workers.go). It takes Sealed, and is not for Run.
+	Workers int
 	// Voters is how many nodes vote; default 3.
 	Voters int
 	// Cores is how many processor cores all hosts share (cpu.go); by default nothing
@@ -50,7 +52,8 @@ type Options struct {
 	// Lasting is the chance, in percent, that some links stay broken when the faults
 	// end, and work must finish all the same (liveness.go).
 	Lasting int
-	// Drills has Run end with a recovery or a rollback of a second cluster (drill.go).
+	// Drills has Run end with a recovery or a rollback of a second cluster (drill.go), and every
+	// second seed with a third that has workers (pool.go).
 	Drills bool
 	// Clients is how many clients work during Run; default 4.
 	Clients int

@@ -42,7 +42,9 @@ func (h *host) perform(eff node.Effect) {
 		h.resolve()
 	case node.Reply:
 		h.reply(e)
-	case node.SetRoute: // for calls, which the simulator does not have
+	case node.SendToWorker:
+		h.sendToWorker(e)
+	case node.SetRoute, node.AnswerCall, node.DisconnectWorker: // for calls, which the simulator does not have
 	case node.Bar:
 		h.bar(e.Node)
 	case node.SaveCertificate:
@@ -68,7 +70,7 @@ func plainOf(e node.SendDatagram) []byte {
 func (h *host) resolve() {
 	var seeds node.Seeds
 	for _, other := range h.w.hosts[:min(3, len(h.w.hosts))] {
-		if other != h {
+		if other != h && !other.isWorker() {
 			seeds.Addrs = append(seeds.Addrs, other.addr)
 		}
 	}

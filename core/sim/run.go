@@ -50,6 +50,9 @@ func Run(o Options) (Report, error) {
 	if err == nil && o.Drills {
 		err = drill(o, &report)
 	}
+	if err == nil && o.Drills && o.Seed%4 < 2 {
+		err = poolDrill(o, &report)
+	}
 	return report, err
 }
 

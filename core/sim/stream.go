@@ -217,7 +217,11 @@ func (n *network) arrive(s *stream, l *lane) {
 	if l == &s.there {
 		s.spoken = n.w.now
 		n.answered(s)
-		s.to.deliver(s.life[1], node.Frame{From: ephemeral(s.from), Peer: s.ids[0], Data: next.data})
+		if f := (node.Frame{From: ephemeral(s.from), Peer: s.ids[0], Data: next.data}); s.from.isWorker() {
+			s.to.deliver(s.life[1], node.WorkerFrame(f))
+		} else {
+			s.to.deliver(s.life[1], f)
+		}
 	} else {
 		s.from.deliver(s.life[0], node.Frame{From: s.to.addr, Peer: s.ids[1], Data: next.data})
 	}

@@ -128,6 +128,10 @@ func (w *World) letIn(body []byte) []byte {
 	}
 	for i, h := range w.hosts {
 		h.vaultOf()
+		if h.isWorker() {
+			l.Credentials = append(l.Credentials, h.workerCredential())
+			continue
+		}
 		for n := range lives {
 			l.Credentials = append(l.Credentials, &wire.Credential{
 				Node: w.identityOf(i, n).Node, Name: h.name, SignKey: make([]byte, 32), WrapKey: h.vault.public(),

@@ -125,6 +125,10 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 	defer st.Close()
 	last, term, epoch := s.Index, s.Term, s.Ledger.Epoch()
 	id := found.Identity
+	if id.GetWorker() != nil {
+		return nil, core.Faultf(core.CodeBadInput, "%s belongs to a worker, which cannot become a member", files.Path("")).
+			WithHint("move that directory away, or name another with --data")
+	}
 	if id != nil && len(id.Cluster) > 0 {
 		if cluster := s.Ledger.Cluster(); core.ClusterID(id.Cluster) != cluster {
 			return nil, core.Faultf(core.CodeBadInput, "%s is a snapshot of cluster %s (%v); %s belongs to %s (%x)", s.Where,

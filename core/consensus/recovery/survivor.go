@@ -57,7 +57,7 @@ func Look(files store.FS) (*Survivor, error) {
 	}
 	defer st.Close()
 	s := &Survivor{Where: files.Path(""), Identity: found.Identity, Remarks: found.Remarks}
-	if found.Identity == nil || len(found.Identity.Cluster) != len(core.ClusterID{}) {
+	if found.Identity == nil || found.Identity.Worker != nil || len(found.Identity.Cluster) != len(core.ClusterID{}) {
 		return nil, core.Faultf(core.CodeBadInput, "%s is not the data directory of a member", s.Where)
 	}
 	if found.Damaged != nil {

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -153,6 +154,11 @@ func KeptSeeds(data string) []string {
 	text, _ := os.ReadFile(filepath.Join(data, dirName, seedName))
 	if at, err := netip.ParseAddrPort(string(bytes.TrimSpace(text))); err == nil { // a name is a seed already
 		return []string{at.String()}
+	}
+	if _, _, err := net.SplitHostPort(string(bytes.TrimSpace(text))); err == nil {
+		if own, err := Load(data); err == nil && own.IsWorker() { // it may know no other way to its cluster
+			return []string{string(bytes.TrimSpace(text))}
+		}
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ var networkMutants = []mutant{
 	{"a broken link is kept secret", []change{{
 		"core/node/fitness/health.go",
 		"len(report.Links) > 0 || impaired || ",
-		"len(report.Members) > 0 || ",
+		"impaired || ",
 	}}},
 	{"a task waits for a member that does not start it", []change{{
 		"core/tasks/dispatch/start.go",

@@ -29,11 +29,17 @@ func NewCA(t *testing.T, cluster core.ClusterID) *CA {
 // Member issues credentials to a node of a cluster, at the given time.
 func (a *CA) Member(id core.NodeID, cluster core.ClusterID, made time.Time) *pki.Credentials {
 	a.t.Helper()
+	return a.Issue(pki.RoleMember, id, cluster, made)
+}
+
+// Issue is like Member for any role.
+func (a *CA) Issue(role pki.Role, id core.NodeID, cluster core.ClusterID, made time.Time) *pki.Credentials {
+	a.t.Helper()
 	keys, err := pki.NewKeys(rand.Reader)
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	der, err := a.Sign(pki.Identity{Cluster: cluster, Node: id, Role: pki.RoleMember, Name: "n"}, keys.Public(), made)
+	der, err := a.Sign(pki.Identity{Cluster: cluster, Node: id, Role: role, Name: "n"}, keys.Public(), made)
 	if err != nil {
 		a.t.Fatal(err)
 	}

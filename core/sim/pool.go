@@ -1,0 +1,124 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node"
+	"hb/core/node/status"
+	"hb/core/node/tasks"
+	"hb/core/node/values"
+	"hb/core/wire"
+)
+
+// poolMembers is the number of members in a cluster with workers.
+const poolMembers = 3
+
+// newPool returns a running cluster of poolMembers voters and some workers.
+func newPool(o Options, workers int) *World {
+	w := New(Options{Seed: o.Seed, Nodes: poolMembers + workers, Workers: workers, Sealed: true, Trace: o.Trace})
+	w.Start(len(w.hosts))
+	for i := range poolMembers {
+		w.insist(i, status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "voters", N: poolMembers}, {Kind: "workers", N: uint64(workers)}}})
+	}
+	return w
+}
+
+// poolDrill runs tasks on two honest workers and a liar while machines and links fail. It adds its
+// hash to r.
+func poolDrill(o Options, r *Report) error {
+	w := newPool(o, 3)
+	defer w.Close()
+	w.insist(0, values.Set{Command: &wire.SetValue{Key: "app/url", Value: []byte(private)}})
+	w.insist(0, values.Set{Command: &wire.SetValue{Key: "password", Value: []byte(private)}, Secret: true})
+	luck := w.chance("pool")
+	var submits []*Call
+	for range 12 {
+		for range 3 {
+			submits = append(submits, w.Ask(luck.IntN(poolMembers), tasks.Submit{Task: w.mintTask(), Spec: poolTask(luck)}))
+		}
+		_ = w.For(time.Duration(luck.Int64N(int64(2 * time.Second)))) // the world keeps an error
+		poolFault(w, luck)
+	}
+	ended := func() bool { return w.referee.ledger.Open() == 0 }
+	if w.For(maxPoolFault) == nil && !w.advance(ended, 3*patience) {
+		w.fail("every acknowledged task ends", "with workers: %v %v", w.referee.ledger.OpenGrants(), w.referee.ledger.QueuedTasks())
+	}
+	checkPool(w, submits)
+	if r.Hash ^= w.Hash(); w.broken != nil {
+		w.broken.Replay = replayCommand(o.withDefaults())
+	}
+	return w.Err()
+}
+
+func poolTask(luck *rand.Rand) *wire.Spec {
+	runs := time.Duration(luck.Int64N(int64(2 * time.Second))).String()
+	spec := &wire.Spec{Name: "job", Argv: []string{Work, runs, "out=" + private}, Pool: honestPool}
+	switch luck.IntN(8) {
+	case 0:
+		spec.Pool = ""
+	case 1:
+		spec.Pool, spec.Argv = liarPool, spec.Argv[:2]
+	case 2:
+		spec.Once = true
+	case 3, 4:
+		spec.Exclusive = "key"
+	case 5:
+		spec.Array, spec.Argv[1] = 10, "5ms"
+	case 6:
+		spec = &wire.Spec{Name: "steal", Pool: liarPool}
+	}
+	return spec
+}
+
+// maxPoolFault is the longest fault of poolDrill. It exceeds a lease and a worker's timeout.
+const maxPoolFault = 16 * time.Second
+
+func poolFault(w *World, luck *rand.Rand) {
+	i, lasts := luck.IntN(len(w.hosts)), maxPoolFault>>luck.IntN(6)
+	switch luck.IntN(9) {
+	case 0:
+		w.Kill(i)
+	case 1:
+		w.PowerCut(i)
+	case 2:
+		w.Pause(i, lasts)
+	case 3:
+		w.ShutdownToRestart(i)
+	case 4:
+		w.Shutdown(i)
+	case 5:
+		w.KillRunner(i)
+	case 6:
+		for member := range poolMembers {
+			w.Cut(i, member)
+			w.after(lasts, func() { w.network.unblock(i, member) })
+		}
+	}
+	for _, delay := range []time.Duration{lasts, maxPoolFault + time.Second, time.Minute} { // a stop takes its time
+		w.after(delay, func() { w.Restart(i) })
+	}
+}
+
+// checkPool checks that the liar has changed nothing but its own row and attempts.
+func checkPool(w *World, submits []*Call) {
+	state := w.referee.ledger
+	w.referee.check("the ledger is sound", ledger.Check(state))
+	for _, c := range submits {
+		if a, ok := c.Answer().(tasks.Submitted); ok {
+			if t := w.Task(a.Task); t.GetStatus() != ledger.Succeeded && !t.GetSpec().GetOnce() {
+				w.fail("a task that may run again succeeds", "%v", t)
+			}
+		}
+	}
+	for _, h := range w.hosts[:len(w.hosts)-1] {
+		if m, _ := state.Member(core.NodeID(w.identityOf(h.i, 0).Node)); m.GetDrained() || m.GetOffer().GetRunOnce() {
+			w.fail("a worker changes only its own row", "%v", m)
+		}
+	}
+	if n := len(state.DatagramKey().GetWraps()); n > poolMembers*lives || len(state.Members()) != poolMembers {
+		w.fail("no worker gets a key or a place among the members", "%d copies of the key; members %v", n, state.Members())
+	}
+}
