@@ -1,6 +1,7 @@
 package call
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
 )
 
@@ -26,9 +28,16 @@ func (c *Call) reportWaiting(ctx context.Context, cl *client.Client, conditions 
 	if err != nil {
 		return // the client says itself that the node is away
 	}
+	if s.Role == api.RoleWorker {
+		fmt.Fprintf(c.Stderr, "hb: waiting for %s: %s\n", strings.Join(conditions, " "), cmp.Or(render.Text(s.Plight), s.Unfit, "the leader has not recorded this worker yet"))
+		return
+	}
 	leader := "no leader"
 	if s.Leader.ID != nil {
 		leader = "leader " + render.Text(s.Leader.Name)
+	}
+	if s.Workers > 0 {
+		leader += fmt.Sprintf(", workers: %d", s.WorkersAlive)
 	}
 	fmt.Fprintf(c.Stderr, "hb: waiting for %s: %d of %d members are alive, voters: %d, %s (hb members shows more)\n",
 		strings.Join(conditions, " "), s.MembersAlive, s.Members, len(s.Voters), leader)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -30,6 +31,7 @@ node has not started (hb members --status pending).
 
 hb revokes the join token that the member used, because it may still be on its
 disk. Machines that have yet to join need another token (hb token create).
+hb also names the tokens that are still valid: the member may have created them.
 
 The member's disk still holds keys: wipe it. If someone may have read it, give
 the cluster's secrets new values (hb help keys). If the member was ever a voter,
@@ -75,7 +77,8 @@ func runForget(c *call.Call) error {
 		if hint != "" {
 			fmt.Fprintln(c.Stderr, hint)
 		}
-		for _, t := range tokensOf(ctx, cl) {
+		after := tokensOf(ctx, cl)
+		for _, t := range after {
 			i := slices.IndexFunc(before, func(b api.Token) bool { return b.ID == t.ID })
 			if i < 0 || before[i].State == "revoked" || t.State != "revoked" {
 				continue
@@ -85,19 +88,35 @@ func runForget(c *call.Call) error {
 			}
 			host.WarnPending(c, t)
 		}
+		if hint != "" { // it was a member, and so could create tokens
+			warnValidTokens(c, after)
+		}
 	}
 	var fault *core.Fault
 	if !errors.As(err, &fault) || fault.Code != core.CodeUnheard {
 		return err
 	}
 	list, askErr := cl.Members(ctx)
-	if askErr != nil || !slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == c.Words[0] && m.Status == "left" }) {
+	if askErr != nil || !slices.ContainsFunc(list.All(), func(m api.Member) bool { return m.Name == c.Words[0] && m.Status == "left" }) {
 		return err
 	}
 	if !c.Quiet {
 		fmt.Fprintf(c.Stderr, "hb: %s had already left\n", render.Safe(c.Words[0]))
 	}
 	return nil
+}
+
+// warnValidTokens names the tokens with which a forgotten member might come back.
+func warnValidTokens(c *call.Call, tokens []api.Token) {
+	var lines []string
+	for _, t := range tokens {
+		if t.State == "good" {
+			lines = append(lines, "hb token revoke "+t.ID)
+		}
+	}
+	if len(lines) > 0 {
+		fmt.Fprintf(c.Stderr, "hint: it may know the join tokens that are still valid; to revoke them: %s\n", strings.Join(lines, "; "))
+	}
 }
 
 // tokensOf returns the cluster's join tokens, or nil if they cannot be read.

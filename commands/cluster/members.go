@@ -56,6 +56,10 @@ is pending. It is no member yet, but holds its name and can become one at any
 time, until hb forget removes it. hb names pending machines below the table, and
 lists them with --status pending. In JSON they are in "pending".
 
+Workers (hb help token create) follow the members, with the role worker and
+their POOL. They choose their own names and tags, so scripts get them only on
+request: in JSON they are in "workers", and other formats need --workers.
+
 --agreed shows what the majority agrees on: up, down or left. A quorum confirms
 that the list is current; without one the exit code is 106. With --stale hb asks
 no quorum: the list is what this node knows, and stderr says how old that may
@@ -68,12 +72,13 @@ Examples:
 
     hb members --status alive --tag disk=big`,
 		Flags: call.GroupFlags([][2]string{
-			{"Which members", "status tag all"},
+			{"Which members", "status tag workers all"},
 			{"What the majority agrees on", "agreed stale"},
 			{"Watching", "watch count for no-reconnect"},
 		}, append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "status", Usage: "only members of this `STATUS`; may be repeated, or a list"},
 			&cli.StringSliceFlag{Name: "tag", KeepSpace: true, Usage: "only members with this tag `K=V`; may be repeated"},
+			&cli.BoolFlag{Name: "workers", Usage: "only workers"},
 			&cli.BoolFlag{Name: "all", Usage: "on a terminal: list all members, however many there are"},
 			&cli.BoolFlag{Name: "agreed", Usage: "show what the majority agrees on instead of what this node observes"},
 			&cli.BoolFlag{Name: "stale", Usage: "with --agreed: do not ask a quorum"},
@@ -129,7 +134,7 @@ func runMembers(c *call.Call) error {
 	for _, word := range c.Words {
 		named := func(m api.Member) bool { return matches(word, &m) }
 		switch pending := slices.ContainsFunc(list.Pending, named); {
-		case slices.ContainsFunc(list.Members, named), pending && wantsPending(c):
+		case slices.ContainsFunc(list.All(), named), pending && wantsPending(c):
 		case pending:
 			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("it was let in, but has not started: hb members --status pending")
 		default:
@@ -179,6 +184,7 @@ func shownStatus(c *call.Call, m api.Member) string {
 
 // filterMembers removes the members that the arguments do not select.
 func filterMembers(c *call.Call, list *api.Members) {
+	list.Members, list.Workers = list.All(), nil
 	if wantsPending(c) {
 		list.Members = append(list.Members, list.Pending...)
 	}
@@ -187,7 +193,11 @@ func filterMembers(c *call.Call, list *api.Members) {
 	}
 	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
 		status := shownStatus(c, m)
-		return status == "" ||
+		hidden := m.Pool != "" && !m.Self && c.Format != "table" && c.Format != "json"
+		if c.Bool("workers") {
+			hidden = m.Pool == ""
+		}
+		return status == "" || hidden ||
 			len(c.Words) > 0 && !slices.ContainsFunc(c.Words, func(word string) bool { return matches(word, &m) }) ||
 			c.IsSet("status") && !slices.Contains(c.List("status"), status) ||
 			!hasTags(m.Tags, c.StringSlice("tag"))
@@ -276,6 +286,12 @@ func membersTable(c *call.Call, list *api.Members) *render.Table {
 	if c.Format != "plain" { // scripts count its columns
 		addContacts(t, list.Members, time.Now())
 	}
+	if slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Pool != "" }) {
+		t.Header = append(t.Header, "POOL")
+		for i, m := range list.Members {
+			t.Rows[i] = append(t.Rows[i], m.Pool)
+		}
+	}
 	return t
 }
 
@@ -312,7 +328,10 @@ func printMembers(c *call.Call, list *api.Members, notes []string) error {
 	for _, m := range list.Members {
 		records = append(records, render.Record("hb.member/1", m))
 	}
-	if err := c.Print(list, records, t); err != nil || c.Format != "table" || c.Quiet {
+	doc, isWorker := *list, func(m api.Member) bool { return m.Pool != "" && !m.Self }
+	doc.Members = slices.DeleteFunc(slices.Clone(list.Members), isWorker)
+	doc.Workers = slices.DeleteFunc(slices.Clone(list.Members), func(m api.Member) bool { return !isWorker(m) })
+	if err := c.Print(&doc, records, t); err != nil || c.Format != "table" || c.Quiet {
 		return err
 	}
 	if rest != "" {

@@ -38,7 +38,7 @@ func notableMembers(list *api.Members) (few []api.Member, unwell int) {
 	for _, m := range list.Members {
 		ill := problems.Rank(m) > 0
 		unwell += count(ill)
-		if ill || m.Self || m.Role != "member" || m.Status == "left" {
+		if ill || m.Self || m.Role != "member" && m.Pool == "" || m.Status == "left" {
 			few = append(few, m)
 		}
 	}

@@ -89,13 +89,8 @@ func statusPage(s *api.Status) [][2]string {
 			page = append(page, [2]string{"  to do", remedy})
 		}
 	}
+	page = append(page, roleRows(s, leader)...)
 	page = append(page, [][2]string{
-		{"members", fmt.Sprintf("%d alive of %d", s.MembersAlive, s.Members)},
-		{"role", s.Role},
-		{"leader", leader},
-		{"voters", votersLine(s)},
-		{"log", fmt.Sprintf("applied %s, committed %s", render.Index(s.Applied), render.Index(s.Commit))},
-		{"detector", s.Detector},
 		{"stress", fmt.Sprintf("%d of 1000", s.Stress)},
 		{"uptime", core.FormatDuration(time.Duration(s.Uptime * float64(time.Second)).Round(time.Second))},
 	}...)
@@ -121,6 +116,24 @@ func statusPage(s *api.Status) [][2]string {
 		page = append(page, [2]string{"features", fmt.Sprintf("level %d of %d, held back by %s", f.Cluster, f.Here, hostlist.Some(f.HeldBackBy))})
 	}
 	return page
+}
+
+// roleRows returns the rows about the node's place in its cluster.
+func roleRows(s *api.Status, leader string) [][2]string {
+	if s.Role == api.RoleWorker {
+		return [][2]string{{"role", render.Role(s.Role, s.Pool)}, {"leader", leader}, {"tasks", strconv.Itoa(s.Tasks.Assigned)}}
+	}
+	rows := [][2]string{{"members", fmt.Sprintf("%d alive of %d", s.MembersAlive, s.Members)}}
+	if s.Workers > 0 {
+		rows = append(rows, [2]string{"workers", fmt.Sprintf("%d alive of %d", s.WorkersAlive, s.Workers)})
+	}
+	return append(rows, [][2]string{
+		{"role", s.Role},
+		{"leader", leader},
+		{"voters", votersLine(s)},
+		{"log", fmt.Sprintf("applied %s, committed %s", render.Index(s.Applied), render.Index(s.Commit))},
+		{"detector", s.Detector},
+	}...)
 }
 
 // problemLabel returns a problem's start and code, to be printed after its text.

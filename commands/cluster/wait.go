@@ -26,6 +26,7 @@ func WaitCommand() *cli.Command {
     quorum          a majority of the voters answers
     healthy         a quorum answers, and hb status says healthy
     members=N       at least N members are alive
+    workers=N       at least N workers are up; they do not count as members
     voters=N        the cluster has at least N voters
     applied=INDEX   this node has applied the log up to INDEX
     gone=NODE       the majority agrees that NODE (a name or an ID) is down, or

@@ -10,6 +10,7 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
 	"hb/core/linux"
 	"hb/core/trust/pki"
@@ -77,6 +78,11 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	g.lookAtTasks()
 	g.lookAtSharing(ctx)
 	g.lookAtLinks()
+	if g.facts.Worker = g.isWorker(); g.facts.Worker { // it has no port, and uses no UDP
+		g.Config.Discover.Beacons, g.facts.Firewall = false, findFirewall(ctx)
+		g.facts.Doors = g.tryConnections(ctx, g.doors())
+		return g.facts
+	}
 	g.lookAtPorts()
 	if g.lookAtAddress(); g.facts.OnLoopback() {
 		g.Config.Discover.Beacons = false // as for the node itself
@@ -97,6 +103,16 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	}
 	g.facts.Counters = readCounters().since(before, time.Since(began), g.port())
 	return g.facts
+}
+
+// isWorker reports whether this machine is a worker, or is about to become one.
+func (g *gathering) isWorker() bool {
+	if n := g.facts.Node; n != nil && n.Status != nil {
+		return n.Status.Role == api.RoleWorker
+	} else if g.own != nil {
+		return g.own.IsWorker()
+	}
+	return g.Token != nil && g.Token.Worker && g.Host != ""
 }
 
 func together(all ...func()) {

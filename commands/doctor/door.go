@@ -34,6 +34,11 @@ func (g *gathering) doors() (list []judge.Door) {
 	for _, seed := range g.Config.Cluster.Seeds {
 		list = append(list, judge.Door{Addr: seed, Seed: true})
 	}
+	if g.facts.Worker && len(list) == 0 {
+		for _, seed := range pki.KeptSeeds(g.Data) {
+			list = append(list, judge.Door{Addr: seed, Seed: true})
+		}
+	}
 	if g.own == nil { // members without credentials let nobody in
 		return list
 	}

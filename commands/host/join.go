@@ -39,7 +39,8 @@ func JoinCommand() *cli.Command {
 		Description: `Makes this machine a member of a cluster. The token comes from hb init or hb
 token create on a member. With it hb join asks a member for credentials, and
 writes them and hb.toml. To hide the token from other users of this machine,
-pass it on stdin (-), in a file (@FILE) or in HB_JOIN_TOKEN.
+pass it on stdin (-), in a file (@FILE) or in HB_JOIN_TOKEN. A token that was
+created with --worker makes it a worker instead (hb help token create).
 
 HOST:PORT is the member to ask; without :PORT it is port 7117. If you name no
 member, hb join asks the [cluster] seeds of hb.toml, or finds a member by
@@ -242,12 +243,17 @@ func (s *setup) printJoined(got *enroll.Admitted, isNew bool) {
 		s.notef("this machine's log was too old for the cluster, and is set aside in %s", s.data)
 	}
 	if got.Before {
-		s.notef("%s (%v) is already a member of the cluster %v", id.Name, id.Node, id.Cluster)
+		s.notef("%s (%v) is already a %s of the cluster %v", id.Name, id.Node, id.Role, id.Cluster)
+	} else if got.Credentials.IsWorker() {
+		s.notef("%s (%v) joined the cluster %v as a worker; its certificate renews itself", id.Name, id.Node, id.Cluster)
 	} else {
 		s.notef("%s (%v) joined the cluster %v; its certificate renews itself", id.Name, id.Node, id.Cluster)
 	}
 	if lost := s.restoreCommands(got.Replaced); len(lost) > 0 {
 		s.Warn("the replaced member had settings that this one lacks", "to restore them: "+strings.Join(lost, "; "))
+	}
+	if got.Ignored != nil {
+		s.Warn("this worker keeps its rights, because "+got.Ignored.Message, got.Ignored.Hint)
 	}
 	if got.Doubt != nil {
 		fmt.Fprintf(s.Stderr, "this is what the files here say; the cluster did not confirm it: %s\n", render.Safe(got.Doubt.Message)) // also with --quiet
@@ -280,7 +286,7 @@ func (s *setup) restoreCommands(old *wire.MemberSettings) (commands []string) {
 // file, and the node learns of the named member only from it.
 func (s *setup) suggestSeeds(got *enroll.Admitted) {
 	asked, seeds := got.By, s.conf.Cluster.Seeds
-	if !s.there || len(s.Words) == 0 || asked == "" || len(seeds) > 0 && !got.LogAside || slices.Contains(seeds, asked) {
+	if !s.there || got.Credentials.IsWorker() || len(s.Words) == 0 || asked == "" || len(seeds) > 0 && !got.LogAside || slices.Contains(seeds, asked) {
 		return
 	}
 	how := "if the node does not find the cluster by broadcast"
@@ -293,7 +299,7 @@ func (s *setup) suggestSeeds(got *enroll.Admitted) {
 // adoptCluster stores the cluster's settings and seeds in the configuration.
 func (s *setup) adoptCluster(got *enroll.Admitted) error {
 	if s.there && !s.isGenerated() {
-		if s.conf.Detector.Kind != got.Detector {
+		if s.conf.Detector.Kind != got.Detector && !got.Credentials.IsWorker() {
 			return core.Faultf(core.CodeBadInput, "%s has [detector] kind = %q, and the cluster's is %q", s.path, s.conf.Detector.Kind, got.Detector).
 				WithHint("change it there; the machine has its credentials: then start hb node")
 		}
@@ -364,19 +370,23 @@ func findToken(file []byte, err error) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	before, token, found := strings.Cut(string(b), pki.TokenPrefix)
+	prefix := pki.TokenPrefix
+	if strings.Contains(string(b), pki.WorkerPrefix) {
+		prefix = pki.WorkerPrefix
+	}
+	before, token, found := strings.Cut(string(b), prefix)
 	if !found || !strings.ContainsAny(before, `"'=`) {
 		return string(b), nil
 	}
 	if end := strings.IndexAny(token, "\"'\r\n"); end >= 0 {
 		token = token[:end]
 	}
-	return pki.TokenPrefix + token, nil
+	return prefix + token, nil
 }
 
 // isTokenArg reports whether an argument is a token, or names its source.
 func isTokenArg(word string) bool {
-	return word == "-" || strings.HasPrefix(word, "@") || strings.HasPrefix(word, pki.TokenPrefix)
+	return word == "-" || strings.HasPrefix(word, "@") || strings.HasPrefix(word, pki.TokenPrefix) || strings.HasPrefix(word, pki.WorkerPrefix)
 }
 
 // WithPorts adds the default port to the hosts that have none.

@@ -54,14 +54,30 @@ member first, if there is one. A forgotten machine that comes back joins again
 by itself, as a new member, if the token is still good: it keeps the token with
 its credentials.
 
+With --worker, machines join as workers of POOL. Root on a member controls the
+whole cluster; a worker only runs tasks. It has no log, no vote and no open
+port, so it may be behind NAT, but it must reach the TCP port of every member.
+It gets the tasks with --pool POOL. With --any-task it also gets those without
+--pool, except hb copy, --on, --all and hooks. Its hb.toml must allow them.
+
+On a worker, hb status, check, doctor, members, wait ready, tag, drain, resume
+and leave concern that machine, and hb get reads what --values allows. Other
+requests to its node exit 77, also in tasks. To change a worker's rights, run hb
+join there with another token of its pool.
+
 Examples:
 
     hb token create --ttl 1h --uses 3 >token
-    hb token create --ttl 365d --forget-after 24h >token`,
+    hb token create --ttl 365d --forget-after 24h >token
+  hb token create --worker spot --secret db-password --values app/ >token`,
 				Flags: []cli.Flag{
 					&cli.DurationFlag{Name: "ttl", Value: enroll.FirstToken, Usage: "the token expires after `DURATION` (default: 1d)"},
 					&cli.DurationFlag{Name: "forget-after", Usage: "forget members that joined with it once they are down for `DURATION` (default: never)"},
 					&cli.UintFlag{Name: "uses", Usage: "at most `N` machines can join with it (default: any number)"},
+					&cli.StringFlag{Name: "worker", Usage: "machines join as workers of `POOL`, not as members"},
+					&cli.BoolFlag{Name: "any-task", Usage: "these workers also get tasks without --pool"},
+					&cli.StringSliceFlag{Name: "secret", KeepSpace: true, Usage: "their tasks may get the secret `KEY`; may be repeated"},
+					&cli.StringSliceFlag{Name: "values", KeepSpace: true, Usage: "they may read the values whose keys begin with `PREFIX`; may be repeated"},
 				}},
 			{Name: "list", Usage: "list the join tokens", Action: call.PlainAction(0, runTokenList), Description: tokenHelp + `
 
@@ -89,6 +105,7 @@ const tokenHelp = `Lists the join tokens:
     STATE     good, expired, revoked or "used up"
     FORGETS   how long a member that joined with it can be down before the cluster
               forgets it (only shown if a token has --forget-after)
+  WORKER   the pool and the rights of a token for workers (likewise)
 
 The cluster stores only hashes of the tokens, so it cannot show them again.`
 
@@ -102,6 +119,10 @@ func runTokenCreate(c *call.Call) error {
 	case ttl <= 0 || ttl > ledger.MaxTokenLife:
 		return call.Usagef("--ttl must be from 1s to %dd", ledger.MaxTokenLife/(24*time.Hour))
 	}
+	rights, err := workerRights(c)
+	if err != nil {
+		return err
+	}
 	ctx, cl, done, err := c.Connect()
 	if err != nil {
 		return err
@@ -114,7 +135,7 @@ func runTokenCreate(c *call.Call) error {
 	}
 	all, err := cl.AddToken(ctx, api.NewToken{
 		ID: token.ID(), Hash: hex.EncodeToString(token.Hash()), TTL: ttl.Seconds(), Uses: uint32(uses),
-		ForgetAfter: c.Duration("forget-after").Seconds(),
+		ForgetAfter: c.Duration("forget-after").Seconds(), Worker: rights,
 	})
 	if err != nil {
 		return err
@@ -122,6 +143,9 @@ func runTokenCreate(c *call.Call) error {
 	for _, t := range all.Tokens {
 		if t.ID != token.ID() {
 			continue
+		}
+		if token.Worker = t.Worker != nil; rights != nil && !token.Worker { // its secret is never shown
+			return core.Faultf(core.CodeConfig, "the node runs an hb without workers").WithHint("restart it")
 		}
 		token.CA, token.Expiry = pki.FingerprintOf(all.Authority), t.Expires
 		if c.IsJSON() {
@@ -161,6 +185,10 @@ func printTokens(c *call.Call, all *api.Tokens) error {
 	if forgets {
 		t.Header = append(t.Header, "FORGETS")
 	}
+	pools := slices.ContainsFunc(all.Tokens, func(t api.Token) bool { return t.Worker != nil })
+	if pools {
+		t.Header = append(t.Header, "WORKER")
+	}
 	var records []any
 	for _, token := range all.Tokens {
 		expires := token.Expires.Local().Format(time.DateTime)
@@ -174,6 +202,9 @@ func printTokens(c *call.Call, all *api.Tokens) error {
 		row := []string{token.ID, expires, used, token.State}
 		if forgets {
 			row = append(row, formatForgetAfter(token.ForgetAfter))
+		}
+		if pools {
+			row = append(row, rightsText(token.Worker))
 		}
 		t.Rows = append(t.Rows, row)
 		records = append(records, render.Record("hb.token/1", token))
@@ -224,4 +255,35 @@ func WarnPending(c *call.Call, t api.Token) {
 	}
 	fmt.Fprintf(c.Stderr, "hb: let in by token %s, but not started: %s\n", t.ID, render.Safe(hostlist.Some(names)))
 	fmt.Fprintln(c.Stderr, "hint: such a machine can still become a member; hb forget NODE keeps it out, and hb members --status pending lists all")
+}
+
+// workerRights returns the rights that the flags give to workers, or nil for a token for members.
+func workerRights(c *call.Call) (*api.WorkerRights, error) {
+	if c.IsSet("worker") {
+		return &api.WorkerRights{Pool: c.String("worker"), AnyTask: c.Bool("any-task"), Secrets: c.StringSlice("secret"), Values: c.StringSlice("values")}, nil
+	}
+	for _, flag := range []string{"any-task", "secret", "values"} {
+		if c.IsSet(flag) {
+			return nil, call.Usagef("--%s needs --worker POOL: members have all rights", flag)
+		}
+	}
+	return nil, nil
+}
+
+// rightsText returns the words after --worker that give these rights.
+func rightsText(r *api.WorkerRights) string {
+	if r == nil {
+		return ""
+	}
+	words := []string{r.Pool}
+	if r.AnyTask {
+		words = append(words, "--any-task")
+	}
+	for _, key := range r.Secrets {
+		words = append(words, "--secret", key)
+	}
+	for _, prefix := range r.Values {
+		words = append(words, "--values", prefix)
+	}
+	return render.CommandLine(words)
 }

@@ -136,7 +136,7 @@ func collectCheck(ctx context.Context, c *call.Call, cl *client.Client, limits c
 	if err != nil {
 		return nil, err
 	}
-	s := (&check.Facts{List: list, Members: members.Members, Disk: freeDiskMiB(c), Now: time.Now()}).Apply(limits)
+	s := (&check.Facts{List: list, Members: members.All(), Disk: freeDiskMiB(c), Now: time.Now()}).Apply(limits)
 	if c.IsSet("lock") && list.Status.Leader.ID != nil {
 		locks, err := cl.Locks(ctx)
 		if err != nil {

@@ -13,7 +13,7 @@ type pattern struct{ looks, by string }
 func patterns() []pattern {
 	return []pattern{
 		{`(?s)-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----.*?(-----END [A-Z0-9 ]*PRIVATE KEY-----|\z)`, redacted}, // private keys
-		{`\bhb1_[0-9A-Za-z]+`, redacted}, // join tokens
+		{`\bhb[12]_[0-9A-Za-z]+`, redacted},                                                                                                                              // join tokens
 		{`\b([a-zA-Z][a-zA-Z0-9+.-]*://[^\s:/@"]*:)[^\s@/"]+@`, "${1}" + redacted + "@"},                                                                                 // passwords in addresses
 		{`(?i)((?:authorization|proxy-authorization|cookie|set-cookie)["']?\s*[=:]\s*)[^\n"]+`, "${1}" + redacted},                                                       // HTTP headers
 		{`(?i)\b(bearer|basic) +[A-Za-z0-9+/=._~-]{8,}`, "${1} " + redacted},                                                                                             // their values

@@ -178,3 +178,11 @@ func Number(n *int) string {
 	}
 	return strconv.Itoa(*n)
 }
+
+// Role formats the role of a member, or the role and pool of a worker.
+func Role(role, pool string) string {
+	if pool == "" {
+		return role
+	}
+	return role + " (" + pool + ")"
+}

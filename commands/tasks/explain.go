@@ -45,7 +45,7 @@ func namedCandidates(c *call.Call, cl *client.Client, list string, all []api.Can
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range members.Members {
+	for _, m := range members.All() {
 		if slices.Contains(words, m.ID) || m.Role == "leader" && slices.Contains(words, "@leader") {
 			words = append(words, m.Name)
 		}

@@ -62,7 +62,7 @@ func warnOfUnknownTags(c *call.Call, cl *client.Client, where []string) {
 		if err != nil {
 			return // the request that follows reports it
 		}
-		if slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Tags[tag] != "" }) {
+		if slices.ContainsFunc(list.All(), func(m api.Member) bool { return m.Tags[tag] != "" }) {
 			continue
 		}
 		hint := "hb members shows the tags"

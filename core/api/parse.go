@@ -10,13 +10,13 @@ import (
 )
 
 // ConditionForms lists the conditions of GET /v1/wait that every node knows. Since hb 0.5 there
-// is also healthy.
+// is also healthy, and since 0.6 workers=N.
 const ConditionForms = "ready, leader, quorum, members=N, voters=N, applied=INDEX or gone=NODE"
 
 // Condition is a state of the cluster that a client can wait for.
 type Condition struct {
-	Kind string // ready, leader, quorum, healthy, members, voters, applied or gone
-	N    uint64 // for members, voters and applied
+	Kind string // ready, leader, quorum, healthy, members, workers, voters, applied or gone
+	N    uint64 // for members, workers, voters and applied
 	Node string // a name or an ID, for gone
 }
 
@@ -27,7 +27,7 @@ func ParseCondition(s string) (Condition, error) {
 	switch kind {
 	case "ready", "leader", "quorum", "healthy":
 		ok = !hasValue
-	case "members", "voters", "applied":
+	case "members", "workers", "voters", "applied":
 		n, err := strconv.ParseUint(value, 10, 64)
 		c.N, ok = n, err == nil
 	case "gone":

@@ -19,6 +19,8 @@ type Token struct {
 	// Pending are the machines that it let in but whose node has not started; absent if there
 	// are none. They can still become members after it has expired or was revoked.
 	Pending []Named `json:"pending,omitempty"`
+	// Worker is absent if it admits members.
+	Worker *WorkerRights `json:"worker,omitempty"`
 }
 
 // Tokens is the answer to requests about join tokens.
@@ -40,4 +42,6 @@ type NewToken struct {
 	// ForgetAfter is after how many seconds of being down a member that joined with it is
 	// forgotten; 0: never automatically.
 	ForgetAfter float64 `json:"forget_after_seconds"`
+	// Worker makes it a token for workers.
+	Worker *WorkerRights `json:"worker,omitempty"`
 }

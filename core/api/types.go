@@ -11,6 +11,9 @@ type Members struct {
 	Schema  string   `json:"schema"`
 	Cluster Cluster  `json:"cluster"`
 	Members []Member `json:"members"`
+	// Workers are the machines that only run tasks; absent if there are none. They choose their own
+	// names and tags. A worker lists only itself, and does so among the members.
+	Workers []Member `json:"workers,omitempty"`
 	// Pending are the machines that were let in but whose node has not started; absent if
 	// there are none. Their status is pending.
 	Pending []Member `json:"pending,omitempty"`
@@ -30,9 +33,10 @@ type Member struct {
 	ID      string  `json:"id"`
 	Name    string  `json:"name"`
 	Address *string `json:"address"`
-	Status  string  `json:"status"` // alive, suspect, dead, left, unreachable, pending
-	Agreed  *string `json:"agreed"` // up, down, left
-	Role    string  `json:"role"`   // leader, voter, learner, member
+	Status  string  `json:"status"`         // alive, suspect, dead, left, unreachable, pending
+	Agreed  *string `json:"agreed"`         // up, down, left
+	Role    string  `json:"role"`           // leader, voter, learner, member, worker
+	Pool    string  `json:"pool,omitempty"` // of a worker
 	Self    bool    `json:"self"`
 	Drained bool    `json:"drained"`
 	// Flapping is how often the member was lost lately, while it gets only tasks that no other may run.
@@ -112,6 +116,9 @@ type Status struct {
 	Uptime       float64  `json:"uptime_seconds"`
 	MembersAlive int      `json:"members_alive"`
 	Members      int      `json:"members"`
+	Workers      int      `json:"workers,omitempty"` // they do not count as members
+	WorkersAlive int      `json:"workers_alive,omitempty"`
+	Pool         string   `json:"pool,omitempty"` // of this node, if it is a worker
 	Tasks        Work     `json:"tasks"`
 	Unable       []Unable `json:"unable"` // tasks that this node's hb.toml defines, but that it cannot run
 	// Unconfined is why tasks run without cgroups on this node; null: they have them.

@@ -90,7 +90,7 @@ func downMember(ctx context.Context, c *Client, task *api.Task) string {
 		return ""
 	}
 	name := task.Attempts[len(task.Attempts)-1].Node
-	for _, m := range members.Members {
+	for _, m := range members.All() {
 		if m.Name == name && (m.Status == "dead" || m.Status == "unreachable") {
 			return name
 		}
@@ -138,6 +138,9 @@ func (c *Client) whyLost(ctx context.Context, task *api.Task, none bool) string 
 	}
 	if link := brokenLinkTo(ctx, c, task); link != "" {
 		return link + ": try again on another member"
+	}
+	if task.Pool != "" {
+		return "the worker has deleted it, or cannot connect to this member"
 	}
 	return whyMissing(task, none, time.Now())
 }

@@ -26,7 +26,7 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 	if fault != nil {
 		return nil, fault
 	}
-	view, err := one[status.MembersView](ctx, s, status.GetMembers{})
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{Workers: true})
 	if err != nil {
 		return nil, core.Faultf(core.CodeBusy, "cannot list the members: %v", err)
 	}

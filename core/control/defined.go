@@ -14,7 +14,7 @@ import (
 
 // defined lists what the members define, as the log has it.
 func (s server) defined(r *http.Request) (any, error) {
-	view, err := one[status.MembersView](r.Context(), s, status.GetMembers{})
+	view, err := one[status.MembersView](r.Context(), s, status.GetMembers{Workers: true})
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/metric"
 	"hb/core/node"
@@ -44,7 +45,13 @@ func (s server) families(ctx context.Context) ([]metric.Family, error) {
 	if err != nil {
 		return nil, err
 	}
-	families := append(clusterFigures(&v), nodeFigures(&v)...)
+	families := clusterFigures(&v)
+	if st := &v.Status; st.Role == api.RoleWorker { // it knows only whether it has a leader
+		families = families[:1]
+	} else if st.WorkersUp+st.WorkersDown > 0 {
+		families = append(families, metric.By("hb_workers", "Workers by what the log says of them.", "gauge", "state", []string{"up", "down"}, map[string]int{"up": st.WorkersUp, "down": st.WorkersDown}))
+	}
+	families = append(families, nodeFigures(&v)...)
 	families = append(families, serviceMetrics(v.LockRecords)...)
 	families = append(families, scheduleMetrics(v.ScheduleRecords, time.Now())...)
 	families = append(families, stateMachineMetrics(v.Status.StateMachines)...)

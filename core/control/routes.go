@@ -27,7 +27,8 @@ func (s server) members(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	v, err := one[status.MembersView](r.Context(), s, status.GetMembers{Agreed: agreed})
+	v, err := one[status.MembersView](r.Context(), s, status.GetMembers{Agreed: agreed, Workers: true})
+	addWorkerLoads(r.Context(), s, &v)
 	return membersOf(v), err
 }
 

@@ -159,7 +159,7 @@ func one[T any](ctx context.Context, s server, q node.Request) (T, error) {
 
 // known asks who there is. A node that cannot say leaves nobody.
 func (s server) known(ctx context.Context) status.MembersView {
-	view, err := one[status.MembersView](ctx, s, status.GetMembers{})
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{Workers: true})
 	if err != nil {
 		return status.MembersView{}
 	}

@@ -75,7 +75,11 @@ func list(s []string) []string {
 func membersOf(v status.MembersView) Members {
 	out := Members{Schema: "hb.members/1", Cluster: clusterOf(v.Cluster), Members: []Member{}, Isolated: v.Isolated}
 	for i := range v.Members {
-		out.Members = append(out.Members, memberOf(&v.Members[i]))
+		if m := memberOf(&v.Members[i]); m.Pool != "" && !m.Self {
+			out.Workers = append(out.Workers, m)
+		} else {
+			out.Members = append(out.Members, m)
+		}
 	}
 	for i := range v.Pending {
 		m := memberOf(&v.Pending[i])
@@ -102,6 +106,7 @@ func memberOf(v *status.MemberView) Member {
 		Status:     v.Status.String(),
 		Agreed:     text(v.Agreed),
 		Role:       v.Role,
+		Pool:       v.Pool,
 		Self:       v.Self,
 		Drained:    v.Drained,
 		StoppedRun: v.StoppedRun, Flapping: v.Flapping,
@@ -174,6 +179,7 @@ func statusOf(v status.View, members status.MembersView) Status {
 	for _, id := range v.Voters {
 		out.Voters = append(out.Voters, Named{ID: known(id.String(), true), Name: text(who[id])})
 	}
+	out.Workers, out.WorkersAlive, out.Pool = v.WorkersUp+v.WorkersDown, v.WorkersUp, v.Pool
 	out.EphemeralMajority, out.Fallbacks = v.Faults.EphemeralMajority, v.Faults.Fallbacks
 	out.ZoneMajority = known(api.ZoneVotes{Zone: v.MajorityZone, Votes: v.MajorityVotes}, v.MajorityZone != "")
 	out.RoundTrip, out.WrongClocks = v.RoundTrip.Seconds(), wrongClocksOf(v.Faults.Clocks)

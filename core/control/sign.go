@@ -38,7 +38,7 @@ func (s server) whoLists(ctx context.Context, spec *wire.Spec) (lists [][]string
 	if !named && spec.GetOnFailure() == "" {
 		return nil, nil
 	}
-	view, err := one[status.MembersView](ctx, s, status.GetMembers{})
+	view, err := one[status.MembersView](ctx, s, status.GetMembers{Workers: true})
 	for i := range view.Members {
 		for _, d := range view.Members[i].Offer.GetTasks() {
 			started := named && d.Name == spec.GetName() || d.Name == spec.GetOnFailure()

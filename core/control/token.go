@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/node/admission"
 	"hb/core/wire"
@@ -45,6 +46,12 @@ func (s server) addToken(r *http.Request) (any, error) {
 		return nil, core.Faultf(core.CodeUsage, "members cannot be forgotten after %v, because a machine needs longer to restart: must be at least %v", core.FormatDuration(time.Duration(after)), core.FormatDuration(least))
 	}
 	create := &wire.CreateToken{Id: id, Hash: hash, TtlNanos: int64(want.TTL * float64(time.Second)), Uses: want.Uses, ForgetAfterNanos: after}
+	if w := want.Worker; w != nil {
+		create.Worker = &wire.WorkerRights{Pool: w.Pool, AnyTask: w.AnyTask, Secrets: w.Secrets, Values: w.Values}
+		if err := ledger.CheckRights(create.Worker); err != nil {
+			return nil, core.Faultf(core.CodeUsage, "%v", err)
+		}
+	}
 	return s.changeToken(r, &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}})
 }
 
@@ -68,6 +75,9 @@ func shownTokens(v admission.TokensView) Tokens {
 			ID: hex.EncodeToString(t.Id), Created: time.Unix(0, t.CreatedNanos).UTC(), Expires: time.Unix(0, t.ExpiresNanos).UTC(),
 			Used: t.Used, State: "good", ForgetAfter: known(time.Duration(t.ForgetAfterNanos).Seconds(), t.ForgetAfterNanos != 0),
 			Pending: pending[string(t.Id)],
+		}
+		if w := t.Worker; w != nil {
+			shown.Worker = &api.WorkerRights{Pool: w.Pool, AnyTask: w.AnyTask, Secrets: list(w.Secrets), Values: list(w.Values)}
 		}
 		if t.Uses > 0 {
 			shown.Uses = &t.Uses

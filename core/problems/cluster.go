@@ -43,6 +43,8 @@ func (j *judge) leader() {
 		}
 	case s.Health != "no-quorum":
 		return
+	case s.Role == api.RoleWorker:
+		p = j.add("no-quorum", "", "%s", text(s.Plight)).because("without a leader a worker gets no tasks")
 	case j.onlyCutOff():
 		j.add("no-quorum", "", "no leader: %s has no TCP connection to enough voters, although they are alive", s.Name).
 			because("a firewall or a route probably drops its packets; the other members may be fine").fix("find out where, on %s: hb doctor", s.Name)
@@ -205,6 +207,8 @@ func Rank(m api.Member) int {
 func (j *judge) margin(m *api.Member) string {
 	if m.Role == "member" {
 		return "it has no vote"
+	} else if m.Role == api.RoleWorker {
+		return "it is a worker"
 	}
 	spare := j.Status.VotersToSpare(j.Members)
 	effect := map[int]string{-1: "that is no majority, so the cluster has stopped", 0: "if one more fails, the cluster stops"}[max(spare, -1)]

@@ -11,6 +11,8 @@ import (
 // Facts is what is known of a machine. A nil or empty part was not looked at, or
 // could not be.
 type Facts struct {
+	// Worker reports that the machine is a worker. The facts about its ports and addresses are then absent.
+	Worker bool
 	// Version is this hb's, User whoever asks, Now the machine's clock.
 	Version string
 	Root    bool

@@ -25,6 +25,8 @@ func (f *Facts) problems(own []Finding) (found []Finding) {
 		return nil
 	case n.Fault != "":
 		return []Finding{bad("node-fault", "the node does not report its status: %s", n.Fault).mend(cmp.Or(n.Hint, f.nodeLog()))}
+	case f.Worker && n.Status.Leader.ID != nil:
+		found = append(found, ok("cluster", "%s: worker in the pool %s, leader %s", value(n.Status.Cluster.Name), n.Status.Pool, value(n.Status.Leader.Name)))
 	case !f.cut() && n.Status.Health != "no-quorum":
 		s := n.Status
 		found = append(found, ok("cluster", "%s: %s, %d of %d members alive, leader %s", value(s.Cluster.Name), s.Health, s.MembersAlive, s.Members, value(s.Leader.Name)))

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"hb/commands/render"
+	"hb/core/api"
 	"hb/core/problems"
 )
 
@@ -73,7 +74,11 @@ func (v *Facts) counts() map[string]float64 {
 func (v *Facts) figures() (list []figure) {
 	s, values, status, unable := v.List.Status, v.counts(), map[string]int{}, 0
 	for _, m := range v.Members {
-		status[m.Status]++
+		if m.Pool == "" || m.Self {
+			status[m.Status]++
+		} else if status["worker"]++; m.Status == "dead" { // living workers must not make up for members
+			status["dead"]++
+		}
 	}
 	for _, u := range s.Unable {
 		if unable += len(u.Tasks); u.Free {
@@ -90,13 +95,13 @@ func (v *Facts) figures() (list []figure) {
 		values[name] = float64(n)
 	}
 	values["disk"], values["certificate"] = math.Floor(v.Disk), math.Floor(cmp.Or(s.Certified, &v.Now).Sub(v.Now).Hours()/24)
-	unknown := map[string]bool{"lag": err != nil || err2 != nil, "certificate": s.Certified == nil, "disk": v.Disk < 0, "replicas": len(s.StateMachines) == 0}
+	unknown := map[string]bool{"spare": s.Role == api.RoleWorker, "lag": err != nil || err2 != nil, "certificate": s.Certified == nil, "disk": v.Disk < 0, "replicas": len(s.StateMachines) == 0}
 	for _, f := range allFigures {
 		if f.Value = values[f.Name]; !unknown[f.Name] {
 			list = append(list, f)
 		}
 	}
-	list[0].most = len(v.Members) - status["left"]
+	list[0].most = len(v.Members) - status["left"] - status["worker"]
 	return list
 }
 

@@ -133,6 +133,11 @@ func (v *Facts) describe() string {
 	if s.Health == "isolated" { // an isolated node suspects no member, so its count is stale
 		text = fmt.Sprintf("%s: the state of the other members is unknown", render.Text(s.Cluster.Name))
 	}
+	if s.Role == api.RoleWorker {
+		text = render.Text(s.Cluster.Name) + ": " + render.Role(s.Role, s.Pool)
+	} else if s.Workers > 0 {
+		text += fmt.Sprintf(", %d of %d workers", s.WorkersAlive, s.Workers)
+	}
 	if s.Leader.Name != nil {
 		text += ", leader " + *s.Leader.Name
 	}

@@ -47,7 +47,7 @@ func (f *filter) foot() string {
 
 // keeps reports whether a member is shown.
 func (f *filter) keeps(m *api.Member) bool {
-	row := strings.ToLower(strings.Join([]string{m.Name, m.ID, render.Text(m.Address), statusWords(m), m.Role, render.Text(m.Version), render.Tags(m.Tags)}, " "))
+	row := strings.ToLower(strings.Join([]string{m.Name, m.ID, render.Text(m.Address), statusWords(m), render.Role(m.Role, m.Pool), render.Text(m.Version), render.Tags(m.Tags)}, " "))
 	for word := range strings.FieldsSeq(strings.ToLower(f.text)) {
 		if !strings.Contains(row, word) {
 			return false

@@ -124,7 +124,7 @@ func (v *View) table() *render.Table {
 			trip = ""
 		}
 		t.Rows = append(t.Rows, []string{
-			m.Name, m.ID, render.Text(m.Address), statusWords(&m), clock(m.Since, v.at), m.Role, v.stress(m), render.Pad(trip, 6), render.Pad(render.Slots(m.Tasks), 5), render.Pad(v.lag(m), 5),
+			m.Name, m.ID, render.Text(m.Address), statusWords(&m), clock(m.Since, v.at), render.Role(m.Role, m.Pool), v.stress(m), render.Pad(trip, 6), render.Pad(render.Slots(m.Tasks), 5), render.Pad(v.lag(m), 5),
 			render.Text(m.Version), render.Tags(m.Tags),
 		})
 	}

@@ -70,6 +70,7 @@ func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 	}
 	tasks := &api.Tasks{}
 	if v.c.Form == "table" {
+		list.Members = list.All()
 		if page, err := cl.TaskPage(ctx, client.TaskQuery{Newest: tasksShown}); err == nil {
 			tasks = page
 		}

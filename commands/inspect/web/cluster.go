@@ -60,7 +60,7 @@ func (p *source) look(ctx context.Context, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.Members, g.Spare = members.Members, g.Status.VotersToSpare(members.Members)
+	g.Members, g.Spare = members.All(), g.Status.VotersToSpare(members.Members)
 	q := client.EventQuery{Since: g.Cursor, Kinds: render.StoredEventKinds()}
 	err = p.client.Events(ctx, q, func(e *api.Event, _ client.Place) error {
 		g.Cursor = e.Cursor

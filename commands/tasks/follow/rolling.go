@@ -25,7 +25,7 @@ func noteDrained(ctx context.Context, c *console.Console, cl *client.Client, tas
 		console.Report(c.Stderr, err, c.Quiet)
 		return
 	}
-	for _, m := range members.Members {
+	for _, m := range members.All() {
 		stopped := slices.ContainsFunc(task.Elements, func(e api.Element) bool {
 			return render.Text(e.Node) == m.Name && e.Status != "succeeded"
 		})

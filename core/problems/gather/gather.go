@@ -78,7 +78,10 @@ func Facts(ctx context.Context, n Node, mode Mode) (*problems.Facts, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &problems.Facts{Now: time.Now(), Status: s, Members: members.Members}
+	f := &problems.Facts{Now: time.Now(), Status: s, Members: members.All()}
+	if s.Role == api.RoleWorker {
+		return f, nil
+	}
 	votes := s.Role == "leader" || s.Role == "voter"
 	asks := mode != Routine || votes || s.Members <= largeCluster
 	// A voter knows of its quorum. An overloaded node would take a late answer for none.

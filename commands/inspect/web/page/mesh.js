@@ -47,7 +47,7 @@ function picture({ names, trips }) {
 
 // showMesh shows what probing has found.
 export function showMesh(place, mesh, members) {
-  const dead = members.filter((m) => m.status === 'dead').map((m) => m.name)
+  const dead = members.filter((m) => m.status === 'dead' && !m.pool).map((m) => m.name)
   const down = dead.length ? ` ${dead.length > 5 ? `${dead.length} members` : dead.join(', ')} ${dead.length === 1 ? 'is' : 'are'} down.` : ''
   if (mesh.names.length < 2) {
     place.replaceChildren(el('p', { class: 'none' }, `There is no other member to reach.${down}`))
