@@ -32,6 +32,7 @@ type transfer struct {
 
 	top     *os.Root
 	topPath string
+	isFile  bool                  // the target is a file, so top is the directory around it
 	dirs    map[string]*directory // those that the bundle has named, or that files need
 	opened  []*directory          // those that exist here, parents first
 
@@ -112,6 +113,9 @@ func (x *transfer) entry(e *bundle.Entry) error {
 	if err != nil {
 		return err
 	}
+	if x.isFile {
+		return core.Faultf(core.CodeBadInput, "the member has sent %s after the file %s", e.Name, x.target.Path)
+	}
 	if e.Mode.IsDir() && x.dirs[name] == nil {
 		x.dirs[name] = &directory{name: name, mode: e.Mode, modified: e.Modified}
 	}
@@ -142,6 +146,7 @@ func (x *transfer) onlyFile(e *bundle.Entry) error {
 	if x.top != nil || !e.Mode.IsRegular() || e.SameAs != "" {
 		return core.Faultf(core.CodeBadInput, "%s is neither a file nor a directory", x.target.Path)
 	}
+	x.isFile = true
 	to := x.target.To
 	if info, err := os.Stat(to); err == nil && info.IsDir() {
 		to += "/" + path.Base(x.target.Path)
