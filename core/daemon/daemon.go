@@ -164,6 +164,8 @@ func (d *daemon) carry(f node.Effect) {
 		d.writer.SaveSnapshot(f)
 	case node.Archive:
 		d.results.Archive(f)
+	case node.KeepOutput:
+		d.group.Go(func() { d.results.Records().KeepOutput(f.Fence, f.Job, f.Expires) })
 	case node.Recall:
 		d.results.Recall(f)
 	case node.DecodeSnapshot:

@@ -24,6 +24,12 @@ type (
 		Node core.NodeID
 		Key  [32]byte
 	}
+	// KeepOutput tells a worker's driver when the output of an attempt expires, in Unix nanoseconds.
+	KeepOutput struct {
+		Fence   core.Fence
+		Job     string
+		Expires int64
+	}
 	// AnswerCall makes a worker connect to the member with this key, and serve its call.
 	AnswerCall struct {
 		To   netip.AddrPort
@@ -36,6 +42,7 @@ func (WorkerFrame) event()       {}
 func (SendToWorker) effect()     {}
 func (DisconnectWorker) effect() {}
 func (AnswerCall) effect()       {}
+func (KeepOutput) effect()       {}
 
 type workersHost struct{ n *Node }
 

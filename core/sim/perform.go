@@ -42,6 +42,7 @@ func (h *host) perform(eff node.Effect) {
 		h.resolve()
 	case node.Reply:
 		h.reply(e)
+	case node.KeepOutput: // workers sweep nothing here
 	case node.SendToWorker:
 		h.sendToWorker(e)
 	case node.SetRoute, node.AnswerCall, node.DisconnectWorker: // for calls, which the simulator does not have

@@ -2,7 +2,9 @@ package worker
 
 import (
 	"maps"
+	"math"
 	"slices"
+	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -20,6 +22,7 @@ type attempts struct {
 	written, synced uint64 // numbers of the journal's writes
 
 	files   map[core.Fence]*wire.Spec   // of the attempts that have fetched any
+	keeps   map[uint64]*wire.Spec       // by fence, of those with --keep that have not ended
 	secrets map[string]*wire.TaskSecret // kept only while there are attempts
 	reads   map[uint64]*wire.WorkerCall // pulls that wait for the runner process, by ticket
 }
@@ -33,14 +36,34 @@ func (w *Worker) newRunner(journal []*wire.Record, doubtful core.Instance) {
 		Boot: w.opts.Boot, Node: w.opts.ID, Instance: w.instance, Slots: w.opts.Slots, Has: w.opts.Offer.GetHas(), Doubtful: doubtful,
 	}, journal)
 	w.work = attempts{
-		Agent: work.NewAgent(agentHost{w}, r), runner: r,
+		Agent: work.NewAgent(agentHost{w}, r), runner: r, keeps: map[uint64]*wire.Spec{},
 		files: map[core.Fence]*wire.Spec{}, secrets: map[string]*wire.TaskSecret{}, reads: map[uint64]*wire.WorkerCall{},
+	}
+	for _, record := range journal {
+		if g := record.GetIntent().GetGrant(); r.Holds(core.Fence(g.GetFence())) {
+			w.work.noteKeep(g)
+		}
+	}
+}
+
+// noteKeep remembers the --keep of a grant, which may be nil. That of an element counts from the end
+// of the whole task, of which a worker does not hear, so it never shortens the usual time.
+func (a *attempts) noteKeep(g *wire.Grant) {
+	spec := g.GetSpec()
+	if keep := time.Duration(spec.GetKeepNanos()); keep > ledger.DefaultKeep || keep > 0 && spec.Array == 0 && !spec.All {
+		a.keeps[g.Fence] = spec
 	}
 }
 
 func (w *Worker) advanceAttempts() {
 	a := &w.work
 	a.AdvanceRunner()
+	for _, f := range slices.Sorted(maps.Keys(a.keeps)) {
+		if spec, wall := a.keeps[f], int64(w.now.Add(w.clock)); !a.runner.Holds(core.Fence(f)) {
+			w.put(node.KeepOutput{Fence: core.Fence(f), Job: spec.Name, Expires: wall + min(spec.KeepNanos, math.MaxInt64-wall)})
+			delete(a.keeps, f)
+		}
+	}
 	maps.DeleteFunc(a.files, func(f core.Fence, _ *wire.Spec) bool { return !a.runner.Holds(f) })
 	if len(a.secrets) > 0 && !a.HasAttempts() {
 		clear(a.secrets)
@@ -125,6 +148,7 @@ func (h agentHost) Perform(f runner.Effect) {
 		h.w.work.written = f.Seq
 		h.w.put(node.Journal(f))
 	case runner.Order:
+		h.w.work.noteKeep(f.Grant)
 		h.w.put(node.RunnerOrder(f))
 	case runner.Fetch:
 		h.w.work.files[core.Fence(f.Grant.Fence)] = f.Grant.Spec

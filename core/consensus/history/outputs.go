@@ -103,6 +103,13 @@ func (h *Tasks) indexOutputs(t *wire.Task, by owner) error {
 	}
 }
 
+// KeepOutput records when an output expires whose task has no record here, as on a worker.
+func (h *Tasks) KeepOutput(f core.Fence, job string, expires int64) {
+	var b Batch
+	b.Put(outputsBucket, binary.BigEndian.AppendUint64(nil, uint64(f)), owner{expires: expires, written: true, job: job}.encode())
+	h.db.Write(&b)
+}
+
 // leftNothing reports whether the last attempt of a task is known to have left nothing on disk.
 func leftNothing(t *wire.Task) bool {
 	r := t.Result

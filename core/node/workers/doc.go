@@ -10,8 +10,8 @@
 //
 // Invariants:
 //   - A frame counts only if the ledger has a worker with the ID and key of its connection.
-//   - A worker proposes nothing. For its row, offer and drain the leader proposes at a bounded
-//     rate, and for each of its attempts one result.
+//   - A worker proposes nothing. For its row, offer and drain, and the attempts that it gives back,
+//     the leader proposes at a bounded rate, and for each other attempt one result.
 //   - No field that this program does not know reaches the log, where it would stop every member.
 //   - A worker gets only its own grants, and the secrets and values that its token lists.
 package workers

@@ -66,9 +66,13 @@ func (p *Part) handleInSession(s *session, e *wire.Envelope) error {
 			return nil
 		}
 	case *wire.Envelope_Refused:
+		if !p.holds(s.id, body.Refused.Fence) || !s.returns.take(p.view.Now(), returnRate) {
+			return nil
+		}
 		body.Refused.Reason = cleanText(body.Refused.Reason)
 	case *wire.Envelope_Done:
-		if !p.acceptResult(s.id, body.Done) {
+		r := body.Done.Result
+		if !p.acceptResult(s.id, body.Done) || (r.Lost || r.Cancelled || r.Unstarted) && !s.returns.take(p.view.Now(), returnRate) {
 			return nil
 		}
 	}

@@ -14,12 +14,15 @@ const (
 	reportRate             // heartbeats and lists of attempts
 	leaseRate              // renewals of leases, one of which precedes each exclusive attempt
 	valueRate              // reads of values
+	returnRate             // attempts that are given back or cut short, and so granted again
 )
 
 func (r rate) limits() (burst int, interval time.Duration) {
 	switch r {
 	case entryRate:
 		return 20, 3 * time.Second
+	case returnRate:
+		return 2048, 100 * time.Millisecond
 	case leaseRate:
 		return 1000, 2 * time.Millisecond
 	}

@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -31,7 +32,7 @@ type session struct {
 	heard     core.Instant
 	proposing int // open proposals
 
-	entries, reports, leases, values bucket
+	entries, reports, leases, values, returns bucket
 }
 
 // A run is the part of a session that ends when the worker's node restarts.
@@ -43,6 +44,7 @@ type run struct {
 	revision uint64
 	profile  *wire.WorkerProfile // cleaned; nil until it has come
 	rejected string              // why the last profile was replaced by an empty one
+	refused  string              // why the ledger has refused it since
 
 	// The row and credential for which the ledger was last found to have the profile.
 	row        *wire.Agreed
@@ -135,7 +137,7 @@ func (p *Part) missing(s *session) (commands []*wire.Command) {
 		commands = append(commands, &wire.Command{Body: &wire.Command_Offer{Offer: offer}})
 	}
 	if commands == nil {
-		s.row, s.credential = m, c
+		s.row, s.credential, s.refused = m, c, ""
 	}
 	return commands
 }
@@ -151,7 +153,7 @@ func (p *Part) record(s *session) {
 	for _, c := range commands {
 		p.commit.Propose(c, func(r commit.Result) {
 			if s.proposing--; r.Verdict != nil && r.Fence != 0 {
-				s.rejected = r.Verdict.Message
+				s.refused = r.Verdict.Message
 			}
 		})
 	}
@@ -161,10 +163,10 @@ func (p *Part) sendStatus(s *session) {
 	state := p.view.Ledger()
 	m, _ := state.Member(s.id)
 	st := &wire.WorkerStatus{
-		Term: p.view.Leader().Term, Revision: s.revision, Up: p.isUp(s), Rejected: s.rejected,
+		Term: p.view.Leader().Term, Revision: s.revision, Up: p.isUp(s),
 		Recorded: s.profile != nil && p.missing(s) == nil, Drained: m.GetDrained(), Roster: p.currentRoster().digest,
 	}
-	if st.Drained {
+	if st.Rejected = cmp.Or(s.rejected, s.refused); st.Drained {
 		st.Open = uint32(len(state.OpenOn(s.id)))
 	}
 	if st.Roster != s.roster {

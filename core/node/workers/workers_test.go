@@ -151,6 +151,12 @@ func TestAWorkerCausesFewEntries(t *testing.T) {
 	if n := len(f.Committed); n < 20 || n > 45 {
 		t.Errorf("%d commands in a minute", n)
 	}
+	for range 5000 {
+		f.say(gpu, &wire.Envelope{Body: &wire.Envelope_Refused{Refused: &wire.Refused{Task: taskOf(gpu), Fence: f.fences[gpu]}}})
+	}
+	if n := len(f.passed); n == 0 || n > 2100 {
+		t.Errorf("%d grants are given back at once", n)
+	}
 }
 
 func TestSecretsAndValuesFollowTheToken(t *testing.T) {
