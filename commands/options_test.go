@@ -28,7 +28,7 @@ import (
 func optionSamples() []string {
 	const id = "01hf7yat000400000000000000"
 	return []string{
-		"--on b", "--on a,b", "--where disk=big", "--need gpu=1,mem=1G",
+		"--on b", "--on a,b", "--pool spot", "--where disk=big", "--need gpu=1,mem=1G",
 		"--after " + id, "--after-ended " + id, "--at 2100-01-01T10:00Z", "--in 1h", "--priority high", "--exclusive db", "--at-most db=5",
 		"--retries 2", "--once", "--time-limit 1h", "--on-failure /bin/true", "--key k",
 		"--env A=b", "--cwd /srv", "--script script", "--stdin", "--send lines", "--fetch out", "--exclude x --send script",

@@ -134,6 +134,8 @@ func runMembers(c *call.Call) error {
 	for _, word := range c.Words {
 		named := func(m api.Member) bool { return matches(word, &m) }
 		switch pending := slices.ContainsFunc(list.Pending, named); {
+		case !IsPattern(word) && slices.ContainsFunc(list.Workers, named) && !slices.ContainsFunc(list.Members, named) && hidesWorkers(c):
+			return core.Faultf(core.CodeUnheard, "%s is a worker", word).WithHint("add --workers")
 		case slices.ContainsFunc(list.All(), named), pending && wantsPending(c):
 		case pending:
 			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("it was let in, but has not started: hb members --status pending")
@@ -171,6 +173,11 @@ func readMembers(ctx context.Context, c *call.Call, cl *client.Client) (*api.Mem
 	return cl.Members(ctx)
 }
 
+// hidesWorkers reports whether a script could take the rows of workers for those of members.
+func hidesWorkers(c *call.Call) bool {
+	return !c.Bool("workers") && c.Format != "table" && c.Format != "json"
+}
+
 // wantsPending reports whether the user has asked for the pending machines as rows.
 func wantsPending(c *call.Call) bool { return slices.Contains(c.List("status"), "pending") }
 
@@ -193,10 +200,7 @@ func filterMembers(c *call.Call, list *api.Members) {
 	}
 	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
 		status := shownStatus(c, m)
-		hidden := m.Pool != "" && !m.Self && c.Format != "table" && c.Format != "json"
-		if c.Bool("workers") {
-			hidden = m.Pool == ""
-		}
+		hidden := m.Pool != "" && !m.Self && hidesWorkers(c) || m.Pool == "" && c.Bool("workers")
 		return status == "" || hidden ||
 			len(c.Words) > 0 && !slices.ContainsFunc(c.Words, func(word string) bool { return matches(word, &m) }) ||
 			c.IsSet("status") && !slices.Contains(c.List("status"), status) ||

@@ -61,15 +61,15 @@ It gets the tasks with --pool POOL. With --any-task it also gets those without
 --pool, except hb copy, --on, --all and hooks. Its hb.toml must allow them.
 
 On a worker, hb status, check, doctor, members, wait ready, tag, drain, resume
-and leave concern that machine, and hb get reads what --values allows. Other
-requests to its node exit 77, also in tasks. To change a worker's rights, run hb
-join there with another token of its pool.
+and leave concern that machine, and hb get reads what --values allows. All else
+is refused, also in tasks. To change a worker's rights, run hb join there with
+another token of its pool.
 
 Examples:
 
     hb token create --ttl 1h --uses 3 >token
     hb token create --ttl 365d --forget-after 24h >token
-  hb token create --worker spot --secret db-password --values app/ >token`,
+    hb token create --worker spot --secret db-password --values app/ >token`,
 				Flags: []cli.Flag{
 					&cli.DurationFlag{Name: "ttl", Value: enroll.FirstToken, Usage: "the token expires after `DURATION` (default: 1d)"},
 					&cli.DurationFlag{Name: "forget-after", Usage: "forget members that joined with it once they are down for `DURATION` (default: never)"},
@@ -105,7 +105,7 @@ const tokenHelp = `Lists the join tokens:
     STATE     good, expired, revoked or "used up"
     FORGETS   how long a member that joined with it can be down before the cluster
               forgets it (only shown if a token has --forget-after)
-  WORKER   the pool and the rights of a token for workers (likewise)
+    WORKER    the pool and the rights of a token for workers (likewise)
 
 The cluster stores only hashes of the tokens, so it cannot show them again.`
 

@@ -14,6 +14,7 @@ import (
 	"hb/commands/cluster"
 	"hb/commands/doctor/probe"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
 	"hb/netutil"
@@ -156,7 +157,9 @@ func probeTargets(ctx context.Context, c *call.Call, cl *client.Client) ([]strin
 	if len(c.Words) > 0 {
 		words := slices.Clone(c.Words)
 		for i, word := range words {
-			if !call.HasMember(list, word) {
+			if !call.HasMember(list, word) && call.HasMember(&api.Members{Members: list.Workers}, word) {
+				return nil, call.Usagef("%s is a worker, and has no port to probe", word).WithHint("run hb doctor there")
+			} else if !call.HasMember(list, word) {
 				words[i] = withDefaultPort(ctx, word)
 			}
 		}

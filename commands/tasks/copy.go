@@ -46,13 +46,14 @@ Examples:
     hb copy --to /srv/www/ --where web=yes index.html logo.png`,
 		Flags: call.GroupFlags([][2]string{
 			{"The files on the members", "to owner mode backup"},
-			{"The members", "on where skip-down parallel fold urgent"},
+			{"The members", "on pool where skip-down parallel fold urgent"},
 		}, []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "the absolute `PATH` of a file or of an existing directory"},
 			&cli.StringFlag{Name: "owner", Usage: "make `USER[:GROUP]` the owner"},
 			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of FILE here)"},
 			&cli.BoolFlag{Name: "backup", Usage: "keep the file that is replaced, as NAME~"},
 			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader)"},
+			&cli.StringFlag{Name: "pool", Usage: "copy to the workers of `POOL`, not to members"},
 			&cli.StringSliceFlag{Name: "where", Usage: "copy only to members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
 			&cli.BoolFlag{Name: "skip-down", Usage: "do not fail because of members that are down or drained"},
 			&cli.UintFlag{Name: "parallel", Usage: "copy to at most `N` members at once"},
@@ -110,7 +111,7 @@ func copySpec(c *call.Call) (*client.Job, error) {
 	}
 	job.Spec = api.Spec{
 		On: c.String("on"), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
-		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true, Urgent: c.Bool("urgent"),
+		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true, Pool: c.String("pool"), Urgent: c.Bool("urgent"),
 		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
 	}
 	return job, nil

@@ -197,8 +197,9 @@ type Spec struct {
 	// Escaped says that in argv, args, env and cwd a byte that is not UTF-8 is written like
 	// \xfc, and a backslash as \\.
 	Escaped   bool     `json:"escaped"`
-	On        string   `json:"on"`    // a node's name or ID, or @leader
-	Where     []string `json:"where"` // tag=V, tag!=V
+	On        string   `json:"on"`             // a node's name or ID, or @leader
+	Where     []string `json:"where"`          // tag=V, tag!=V
+	Pool      string   `json:"pool,omitempty"` // of the workers that are to run it
 	Once      bool     `json:"once"`
 	Retries   uint32   `json:"retries"`
 	TimeLimit float64  `json:"time_limit_seconds"` // 0: none
@@ -335,6 +336,7 @@ type Task struct {
 	Key       *string    `json:"key"`
 	On        *string    `json:"on"`
 	Where     []string   `json:"where"`
+	Pool      string     `json:"pool,omitempty"`
 	Once      bool       `json:"once"`
 	Retries   uint32     `json:"retries"`
 	TimeLimit *float64   `json:"time_limit_seconds"`

@@ -19,7 +19,7 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		Once: s.Once || (s.On != "" || s.All) && !s.Rerun, Retries: s.Retries, Key: s.Key,
 		Weight: s.Weight, NoQueue: s.NoQueue, Prefer: s.Prefer, Exclusive: s.Exclusive,
 		Array: s.Array, All: s.All, Parallel: s.Parallel, MaxFailures: s.MaxFailures, SkipDown: s.SkipDown,
-		Stdin: s.Stdin, OnFailure: s.OnFailure, Rerun: s.Rerun, NoTruncate: s.NoTruncate,
+		Stdin: s.Stdin, OnFailure: s.OnFailure, Rerun: s.Rerun, NoTruncate: s.NoTruncate, Pool: s.Pool,
 		Here: s.Here, Umask: s.Umask, Urgent: s.Urgent,
 	}
 	var fault *core.Fault
@@ -107,7 +107,7 @@ func checkRanges(s *Spec, out *wire.Spec) *core.Fault {
 func specFrom(w *wire.Spec) Spec {
 	return Spec{
 		Name: w.Name, Argv: list(w.Argv), Args: list(w.Args), Env: list(w.Env), Cwd: w.Cwd, Escaped: w.Escaped,
-		On: w.On, Where: list(w.Where), Key: w.Key, NoTruncate: w.NoTruncate, Fetch: fetchPlanOf(w.Fetch),
+		On: w.On, Where: list(w.Where), Pool: w.Pool, Key: w.Key, NoTruncate: w.NoTruncate, Fetch: fetchPlanOf(w.Fetch),
 		Once: w.Once, Rerun: w.Rerun || (w.On != "" || w.All) && !w.Once, Retries: w.Retries, TimeLimit: time.Duration(w.TimeLimitNanos).Seconds(),
 		Priority: priorityOf(w.Priority), Weight: w.Weight, Keep: time.Duration(w.KeepNanos).Seconds(), NoQueue: w.NoQueue,
 		Prefer: w.Prefer, Exclusive: w.Exclusive, Array: w.Array, All: w.All, Parallel: w.Parallel,
@@ -127,6 +127,7 @@ func setOptions(t *Task, spec *wire.Spec) {
 	t.Key = text(spec.GetKey())
 	t.On = text(spec.GetOn())
 	t.Where = list(spec.GetWhere())
+	t.Pool = spec.GetPool()
 	t.Once = spec.GetOnce()
 	t.Retries = spec.GetRetries()
 	t.TimeLimit = known(time.Duration(spec.GetTimeLimitNanos()).Seconds(), spec.GetTimeLimitNanos() != 0)

@@ -37,6 +37,12 @@ func (j *judge) leader() {
 		p = j.add("isolated", s.Name, "the node hears none of the other %d members", s.Members-1).
 			because("either %s is cut off from the network, or all others are down", s.Name).
 			fix("%s", KindOf("isolated").Remedy).fix("check the network, on %s: hb doctor", s.Name)
+		if addr := j.unreachedAddress(); addr != "" {
+			p.because("it reaches the members, but none has reached it at %s: it is behind NAT or a firewall", addr).Remedy = []string{
+				"open or forward TCP and UDP 7117 to it; behind NAT, also set advertise in its hb.toml",
+				"or join it as a worker, which needs no open port: hb help token create",
+			}
+		}
 		if j.explained[network], j.explained[s.ID] = true, true; s.Leader.ID != nil && *s.Leader.ID != s.ID && s.Role == "voter" {
 			p.because("no UDP arrives at %s, although the leader reaches it by TCP", s.Name).Remedy = p.Remedy[1:]
 			return
@@ -65,6 +71,19 @@ func (j *judge) leader() {
 	if s.ToDo != nil {
 		p.fix("%s", strings.ReplaceAll(*s.ToDo, ": ", ", ")) // nothing in it is to be pasted unread
 	}
+}
+
+// unreachedAddress returns this node's address if the log lists it and it follows another member,
+// although no datagram has ever come from any. Otherwise it returns "".
+func (j *judge) unreachedAddress() (addr string) {
+	for _, m := range j.Members {
+		if m.LastContact != nil {
+			return ""
+		} else if m.Self && m.Role == "member" && m.Agreed != nil && j.Status.Leader.ID != nil {
+			addr = text(m.Address)
+		}
+	}
+	return addr
 }
 
 // onlyCutOff reports whether a majority of the voters is alive, and this node's connections fail.

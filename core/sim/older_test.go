@@ -88,6 +88,7 @@ func newSpecs() map[protoreflect.Name]*wire.Spec {
 		"among":       {All: true, Among: []uint64{7}},
 		"turns":       {All: true, Turns: &wire.Turns{}},
 		"no_truncate": {NoTruncate: true},
+		"pool":        {Pool: "spot"},
 		"here":        {Here: true},
 		"umask":       {Umask: 2},
 		"grace_nanos": {GraceNanos: 1},

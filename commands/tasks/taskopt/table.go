@@ -76,6 +76,8 @@ func (o *Options) table() []group {
 		{"Where it runs", []option{
 			{name: "on", field: &o.On, in: common, shown: places{50, 10, 10},
 				usage: "run on `NODE` (a name, an ID, or @leader), or as with --all on each of a list like web[1-3],db; implies --once"},
+			{name: "pool", field: &o.Pool, in: common, shown: places{55, 15, 15},
+				usage: "run on the workers of `POOL`, not on members (see hb help token create)"},
 			{name: "where", field: &o.Where, in: common, shown: places{60, 20, 20},
 				usage: "run only on members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
 			{name: "need", field: &o.Need, in: common | Retry, shown: places{210, 180, 110}, commas: true,

@@ -214,7 +214,9 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 		return s.tooMuch(spec, tight)
 	}
 	v := refuse(core.CodeDenied, "no member may run it: %s", objection)
-	v.Hint = remedy(refused, nearest)
+	if v.Hint = remedy(refused, nearest); strings.HasSuffix(objection, SecretsDenied) {
+		v.Hint = "hb token create --worker POOL --secret KEY creates such a token; run hb join with it on the worker"
+	}
 	return v
 }
 

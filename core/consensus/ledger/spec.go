@@ -89,6 +89,11 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 	if err := judgeTurns(spec); err != nil {
 		return refuse(core.CodeBadInput, "%v", err)
 	}
+	if spec.Pool != "" {
+		if err := CheckPoolName(spec.Pool); err != nil {
+			return refuse(core.CodeBadInput, "%v", err)
+		}
+	}
 	for _, w := range spec.Where {
 		if _, _, _, ok := ParseWhere(w); !ok {
 			return refuse(core.CodeBadInput, "where %q: must be TAG=VALUE or TAG!=VALUE", w)

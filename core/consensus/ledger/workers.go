@@ -21,6 +21,9 @@ const (
 	maxRightsBytes = 2 << 10
 )
 
+// SecretsDenied is why a worker is unable to run a task whose secrets its token does not list.
+const SecretsDenied = "has a join token that does not list the task's secrets"
+
 // Workers is a ledger's view of the machines that only run tasks.
 //
 // A worker has a row and a credential like a member. State.Member finds its row by ID, but

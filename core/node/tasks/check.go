@@ -84,6 +84,8 @@ func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
 		return cluster.Unsupported("--urgent")
 	case len(spec.GetAmong()) > 0 && level < core.FeaturesItems:
 		return cluster.Unsupported("how to run a task on some of all members")
+	case spec.GetPool() != "" && level < core.FeaturesWorkers:
+		return cluster.Unsupported("pools of workers")
 	}
 	return nil
 }

@@ -115,7 +115,7 @@ func cleanProfile(p *wire.WorkerProfile) error {
 // secret which its token does not list.
 func allowedOffer(o *wire.Offer, c *wire.Credential) *wire.Offer {
 	o = proto.CloneOf(o)
-	unable := &wire.Unable{Why: "may not read the task's secrets, which its join token must list with --secret"}
+	unable := &wire.Unable{Why: ledger.SecretsDenied}
 	o.Node, o.Tasks = c.Node, slices.DeleteFunc(o.Tasks, func(d *wire.Definition) bool {
 		denied := slices.ContainsFunc(d.Secrets, func(key string) bool { return !slices.Contains(c.Worker.Secrets, key) })
 		if denied {

@@ -49,6 +49,8 @@
 //	37  4   CRC-32C of all before, so that a slip of the hand is told from a
 //	        token that was revoked
 //
+// A token for workers begins with "hb2_", so that releases without workers refuse it.
+//
 // Half a hash is enough: to pass for the cluster, an impostor needs another CA of
 // the same fingerprint, 2^128 attempts. The cluster keeps SHA-256 of the secret
 // only (Token.Hash), and judges expiry by its own copy of it; the one in the
