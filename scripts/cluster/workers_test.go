@@ -1,0 +1,147 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hb/core/trust/pki"
+	"hb/scripts/nodes"
+)
+
+const workerConfig = `[node]
+allow_exec = true
+run_as = "root"
+slots = 2
+data = %q
+socket = %q
+
+[tasks.reveal]
+command = ["sh", "-c", "cat $CREDENTIALS_DIRECTORY/db"]
+user = "root"
+secrets = ["db"]
+`
+
+// addWorker joins a worker on a new host, and starts it.
+func (c *cluster) addWorker(l *lan, name, token string) *node {
+	c.t.Helper()
+	l.more(len(c.nodes))
+	n := c.set(l, len(c.nodes), name)
+	if err := errors.Join(os.MkdirAll(n.Dir, 0o755), os.WriteFile(n.Config, fmt.Appendf(nil, workerConfig, n.Data(), n.Socket), 0o644)); err != nil {
+		c.t.Fatal(err)
+	}
+	c.joinWorker(n, token)
+	c.start(n)
+	c.must(n, "wait", "ready", "--timeout", "60s")
+	return n
+}
+
+func (c *cluster) joinWorker(n *node, token string) {
+	c.t.Helper()
+	if r := n.run(c.t, "join", token, c.nodes[0].Addr, "--name", n.Name, "--no-start"); r.code != 0 {
+		c.t.Fatalf("hb join on %s: exit %d, %s", n.Name, r.code, r.err)
+	}
+}
+
+func (c *cluster) workerToken(flags ...string) string {
+	c.t.Helper()
+	return strings.TrimSpace(c.must(c.nodes[0], append([]string{"token", "create", "--worker", "spot"}, flags...)...))
+}
+
+// shell runs a script in a new directory, with an hb that asks n.
+func (c *cluster) shell(n *node, script string) *exec.Cmd {
+	cmd := nodes.Command(n.Netns, "sh", "-ec", `hb() { "$0" "$@"; }; `+script, binary(c.t))
+	cmd.Dir, cmd.Env = c.t.TempDir(), append(os.Environ(), "HB_SOCKET="+n.Socket, "HB_TIMEOUT=2m")
+	return cmd
+}
+
+func TestWorkersDoWhatTheirTokenAllows(t *testing.T) {
+	t.Parallel()
+	l, c := founded(t, 3)
+	member := c.other(c.leader(c.nodes[0]))
+	w := c.addWorker(l, "w1", c.workerToken("--values", "app/"))
+	check := func(n *node, script string, code int, want string) {
+		t.Helper()
+		if r := output(t, c.shell(n, script)); r.code != code || !strings.Contains(r.out+r.err, want) {
+			t.Errorf("%s# %s: exit %d, %q, %q; want %d, %q", n.Name, script, r.code, r.out, r.err, code, want)
+		}
+	}
+	check(member, "hb wait workers=1; echo swordfish | hb set --secret db -; hb set app/url here; hb set other there; hb members", 0, "worker")
+	check(member, "hb members -o plain | wc -l; hb members --workers -o plain | cut -f1", 0, "3\nw1\n")
+	check(member, "hb run --pool spot --exclusive k -- seq 1000000 >got; seq 1000000 | cmp - got", 0, "")
+	check(member, "hb run --pool spot --all --drain -- echo turn", 0, "w1: turn")
+	check(member, `echo copied >a; hb copy --pool spot a "$PWD/b"; cat b`, 0, "copied")
+	check(member, "hb submit -- true", 77, "no member may run it")
+	check(member, "hb submit --on w1 -- true", 77, "needs --pool spot")
+	check(member, "hb submit --pool spto -- true", 66, "no worker is in the pool")
+	check(member, "hb submit --pool spot reveal", 77, "does not list the task's secrets")
+	check(w, "hb get app/url; hb tag gpu=yes; hb drain; hb resume; hb status", 0, "heregpu=yes")
+	for _, line := range []string{"get other", "get db", "set a b", "submit hello", "tasks", "log", "token create", "snapshot save s", "voters set 1", "drain n1"} {
+		check(w, "hb "+line, 77, "worker")
+	}
+	check(w, "cat /proc/net/udp* | grep -c ': ' || grep -c ' 0A ' /proc/net/tcp", 1, "0\n0\n") // no port
+	c.joinWorker(w, c.workerToken("--secret", "db", "--any-task"))
+	check(w, "hb wait ready; hb get app/url", 77, "may not read")
+	check(member, "hb run --where gpu=yes reveal", 0, "swordfish")
+	check(w, "grep -rl swordfish --exclude-dir=spool --exclude-dir=journal "+w.Data(), 1, "") // those have the task's output
+	check(member, "hb forget --yes --force w1", 0, "is revoked")
+	if err := w.Wait(); err == nil || !strings.Contains(w.Log.String(), "was forgotten") {
+		t.Errorf("the forgotten worker ends with %v: %s", err, w.Log)
+	}
+}
+
+func TestWorkersReturnEveryFileWhileTheLeaderIsLost(t *testing.T) {
+	t.Parallel()
+	l, c := founded(t, 3)
+	leader, token, runs := c.leader(c.nodes[0]), c.workerToken(), filepath.Join(t.TempDir(), "runs")
+	member := c.other(leader)
+	c.addWorker(l, "w1", token)
+	c.addWorker(l, "w2", token)
+	results := make(chan result, 1)
+	run := c.shell(member, `for i in $(seq 40); do seq ${i}000 >$i.log; done
+		ls *.log | hb run --pool spot --each - --send {} --fetch {}.gz -- sh -c 'echo >>`+runs+`; sleep 0.3; gzip $0' {}
+		for f in *.log; do gunzip <$f.gz | cmp - $f; done`)
+	go func() { results <- output(t, run) }()
+	count := func() int { text, _ := os.ReadFile(runs); return len(text) }
+	untilTrue(t, "some tasks run", func() bool { return count() >= 8 || len(results) > 0 })
+	l.plug(slices.Index(c.nodes, leader), false)
+	c.kill(leader)
+	if r := <-results; r.code != 0 || count() != 40 {
+		t.Errorf("exit %d after %d runs: %s%s", r.code, count(), r.out, r.err)
+	}
+}
+
+func TestWorkersRenewTheirCertificatesAndJoinAgain(t *testing.T) {
+	t.Parallel()
+	l, c := lanCluster(t, 1)
+	member := c.nodes[0]
+	authority := member.authority(t)
+	c.start(member)
+	c.must(member, "wait", "ready", "--timeout", "60s")
+	w := c.addWorker(l, "w1", c.workerToken("--forget-after", "20s"))
+	for _, left := range []time.Duration{24 * time.Hour, -time.Hour} {
+		c.kill(w)
+		w.until(t, authority, time.Now().Add(left))
+		c.start(w)
+		c.must(w, "wait", "ready", "--timeout", "60s")
+		untilTrue(t, "it has a new certificate for a worker", func() bool {
+			own, err := pki.Load(w.Data())
+			return err == nil && own.IsWorker() && time.Until(own.Identity.Expiry) > pki.RenewBefore
+		})
+	}
+	c.must(w, "tag", "kept=yes")
+	old := c.id(w)
+	c.kill(w)
+	untilTrue(t, "it is forgotten", func() bool { return c.hb(member, "members", "--workers").code == 1 })
+	c.start(w)
+	c.must(member, "wait", "workers=1", "--timeout", "60s")
+	if c.must(member, "run", "--pool", "spot", "--where", "kept=yes", "--timeout", "60s", "--", "true"); c.id(w) == old {
+		t.Error("it has its old ID")
+	}
+}
