@@ -103,6 +103,7 @@ func figures() []figure {
 		{name: "history", measure: (*bench).history, long: true},
 		{name: "retention", measure: (*bench).retention, long: true},
 		{name: "crowd", measure: (*bench).crowded, long: true},
+		{name: "workers", measure: (*bench).workers, long: true},
 		{name: "prediction", measure: (*bench).predictions, long: true},
 	}
 }
