@@ -57,7 +57,7 @@ the lock again whenever it has lost it, and ends only with CMD or by a signal.
 hb events tells each change of the holder, and why.
 
 Use --service in a systemd unit. SIGHUP, SIGUSR1, SIGUSR2 and SIGWINCH then go
-to the main process of CMD alone, and not to its workers. A waiter passes them
+to the main process of CMD alone, and not to its children. A waiter passes them
 to its standby, if it has one, and keeps waiting. A wrapper script must use exec
 or forward them. Under Type=notify, hb reports READY once it holds the lock or
 is known to wait, and systemctl status says which; CMD gets no NOTIFY_SOCKET.

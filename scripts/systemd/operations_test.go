@@ -62,7 +62,9 @@ var (
 		"MACHINES THAT COME AND GO": `
 			web3: hb join --replace --timeout 5m --seed exec:/usr/local/bin/peers TOKEN && hb leave --yes
 			web3: hb join --replace --timeout 5m --seed exec:/usr/local/bin/peers TOKEN
-			web1: hb wait members=3 && hb voters set 3`,
+			web1: hb wait workers=1 && hb run --pool spot -- true && hb token create
+			web3: hb leave --yes && hb join TOKEN
+			web1: hb wait members=3 voters=3`,
 		"IPV6": `
 			web1: hb wait members=2 && hb members | grep 'web2.*fd00::2'
 			web2: hb init --no-start --config /tmp/six/hb.toml --data /tmp/six 2>&1 | grep 'so its node listens on \[::\]$'`,
@@ -83,7 +85,7 @@ type operations struct {
 var (
 	parts  = regexp.MustCompile("(?ms)^## ([^\n]+)$|^```console\n(.*?)^```")
 	typed  = regexp.MustCompile(`^(web\d)# (.*)$`)
-	tokens = regexp.MustCompile(`hb1_[0-9a-v]{20,}`)
+	tokens = regexp.MustCompile(`hb[12]_[0-9a-v]{20,}`)
 )
 
 func TestEveryLineOfTheManualOfOperationsDoesWhatItSays(t *testing.T) {
