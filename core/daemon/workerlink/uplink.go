@@ -3,6 +3,7 @@ package workerlink
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -68,9 +69,12 @@ func (u *Uplink) dial(ctx context.Context, to netip.AddrPort, kind byte, number 
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if err == nil {
-		delete(u.logged, to.String())
-	} else if ctx.Err() == nil && u.logged.First(to.String()) {
+	// A member that was down may be back with another authority, so a failed handshake is news.
+	key := func(dialing bool) string { return fmt.Sprint(to, dialing) }
+	if op, ok := errors.AsType[*net.OpError](err); err == nil {
+		delete(u.logged, key(true))
+		delete(u.logged, key(false))
+	} else if ctx.Err() == nil && u.logged.First(key(ok && op.Op == "dial")) {
 		u.env.Log(true, fmt.Sprintf("this worker cannot connect to the member at %v: %v", to, linux.Errno(err)))
 	}
 	return g, err
