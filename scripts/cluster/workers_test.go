@@ -145,3 +145,24 @@ func TestWorkersRenewTheirCertificatesAndJoinAgain(t *testing.T) {
 		t.Error("it has its old ID")
 	}
 }
+
+func TestWorkersRunTasksAfterARestore(t *testing.T) {
+	t.Parallel()
+	l, c := lanCluster(t, 1)
+	member, backup, lock := c.nodes[0], filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "lock")
+	c.start(member)
+	c.must(member, "wait", "ready", "--timeout", "60s")
+	token := c.workerToken("--forget-after", "1h")
+	c.addWorker(l, "known", token)
+	c.must(member, "snapshot", "save", backup)
+	c.must(member, "submit", "--pool", "spot", "--", "flock", lock, "sleep", "600")
+	untilTrue(t, "the task runs", func() bool { _, err := os.Stat(lock); return err == nil })
+	c.addWorker(l, "later", token)
+	c.halt(member)
+	if r := c.offline("snapshot", "restore", "--yes", "--data", member.Data(), backup); r.code != 0 {
+		t.Fatalf("hb snapshot restore: %+v", r)
+	}
+	c.start(member)
+	c.must(member, "wait", "workers=2", "--timeout", "60s")
+	c.must(member, "run", "--pool", "spot", "--all", "--timeout", "60s", "--", "flock", lock, "true") // the earlier task has ended
+}

@@ -127,13 +127,18 @@ func (e *Executor) FetchFiles(g *wire.Grant) {
 	e.files.fetch(g, as)
 }
 
-// adopt begins a new session, which discards all earlier orders.
+// adopt names the attempts that the runner process is to keep. It begins a new session, unless the
+// current one is still open, as on a worker whose cluster was restored.
 func (e *Executor) adopt(o *wire.ToRunner_Adopt) {
 	o.Adopt.Node = uint64(e.id)
-	e.session = &session{
-		reads: map[uint64]bool{}, waiting: []*wire.ToRunner{{Body: o}}, adopted: len(o.Adopt.Attempts), needed: make(chan struct{}),
+	if e.session != nil && !e.session.isClosed() {
+		e.session.send(o)
+	} else {
+		e.session = &session{
+			reads: map[uint64]bool{}, waiting: []*wire.ToRunner{{Body: o}}, adopted: len(o.Adopt.Attempts), needed: make(chan struct{}),
+		}
+		e.sessions.Put(e.session)
 	}
-	e.sessions.Put(e.session)
 	e.secrets.adopt(o.Adopt.Attempts)
 	left := make([]core.Fence, len(o.Adopt.Attempts))
 	for i, s := range o.Adopt.Attempts {

@@ -224,6 +224,12 @@ func (s *session) recall(fence uint64) bool {
 	return i >= 0
 }
 
+func (s *session) isClosed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closed
+}
+
 func (s *session) answered(ticket uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
