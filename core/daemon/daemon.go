@@ -116,7 +116,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	l.step(node.Clock{Offset: wallOffset()}) // before anything has a time
 	fault := l.run(ctx)
 
-	d.herald.stopping()
+	d.herald.ended(fault)
 	for id := range l.clients {
 		l.clients.drop(id)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/enroll"
 	"hb/core/linux"
 	"hb/core/node/cluster"
 	"hb/core/node/status"
@@ -107,6 +108,16 @@ func (h *herald) follow(ctx context.Context) {
 func (h *herald) stopping() {
 	if !errors.Is(context.Cause(h.run), errPause) {
 		h.last.Do(func() { h.tell("STOPPING=1\nSTATUS=stopping") })
+	}
+}
+
+// ended says that the node stops, unless the process may join again and go on: the manager would
+// kill it after its stop timeout.
+func (h *herald) ended(fault *core.Fault) {
+	if fault == nil || !enroll.MayJoinAgain(fault) {
+		h.stopping()
+	} else {
+		h.last.Do(func() {}) // nor when this run's context ends
 	}
 }
 

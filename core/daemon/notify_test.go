@@ -15,6 +15,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
+	"hb/core/enroll"
 	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/cluster"
@@ -209,4 +210,15 @@ func TestAReloadTakesOverWhatItCanAndAFaultChangesNothing(t *testing.T) {
 	}
 	r.end()
 	hear(t, told, "STOPPING=1")
+}
+
+func TestJoiningAgainIsNoStopToTheServiceManager(t *testing.T) {
+	to, told := manager(t, "400000")
+	h := newHerald(to)
+	h.ended(core.Faultf(core.CodeBadInput, enroll.Stranded))
+	h.stopping()
+	h.ready("back")
+	if message := await(t, told, "a message"); !strings.Contains(message, "READY=1") {
+		t.Errorf("the manager is told %q", message)
+	}
 }

@@ -158,7 +158,7 @@ const Stranded = "all members that this node knew have been replaced"
 // was forgotten or Stranded. Otherwise, or without such a token, it returns nil, nil. Unlike Join,
 // it fails unless the cluster confirms that the machine is a member.
 func Again(ctx context.Context, j Joining, ended error) (*Admitted, error) {
-	if !isForgotten(ended) && asFault(ended).Message != Stranded && asFault(ended).Message != worker.Unknown {
+	if !MayJoinAgain(ended) {
 		return nil, nil
 	}
 	token, kept, err := pki.KeptToken(j.Data)
@@ -171,6 +171,11 @@ func Again(ctx context.Context, j Joining, ended error) (*Admitted, error) {
 		return nil, got.Doubt
 	}
 	return got, err
+}
+
+// MayJoinAgain reports whether a node has ended for a reason that Again can cure.
+func MayJoinAgain(ended error) bool {
+	return isForgotten(ended) || asFault(ended).Message == Stranded || asFault(ended).Message == worker.Unknown
 }
 
 // isForgotten reports whether a cluster refuses a machine because it was forgotten.
