@@ -1,0 +1,63 @@
+package api
+
+import "time"
+
+// Members is the shape hb.members/1: the members as one node sees them.
+type Members struct {
+	Schema  string   `json:"schema"`
+	Cluster Cluster  `json:"cluster"`
+	Members []Member `json:"members"`
+	// Workers are the machines that only run tasks; absent if there are none. They choose their own
+	// names and tags. A worker lists only itself, and does so among the members.
+	Workers []Member `json:"workers,omitempty"`
+	// Pending are the machines that were let in but whose node has not started; absent if
+	// there are none. Their status is pending.
+	Pending []Member `json:"pending,omitempty"`
+	// Isolated says that the node hears no other member, and so suspects none.
+	Isolated bool `json:"isolated"`
+}
+
+// Cluster names a cluster; all is null before the node is in one.
+type Cluster struct {
+	ID    *string `json:"id"`
+	Name  *string `json:"name"`
+	Epoch *string `json:"epoch"` // 0 at first; each hb recover begins another
+}
+
+// Member is one row of Members.
+type Member struct {
+	ID      string  `json:"id"`
+	Name    string  `json:"name"`
+	Address *string `json:"address"`
+	Status  string  `json:"status"`         // alive, suspect, dead, left, unreachable, pending
+	Agreed  *string `json:"agreed"`         // up, down, left
+	Role    string  `json:"role"`           // leader, voter, learner, member, worker
+	Pool    string  `json:"pool,omitempty"` // of a worker
+	Self    bool    `json:"self"`
+	Drained bool    `json:"drained"`
+	// Flapping is how often the member was lost lately, while it gets only tasks that no other may run.
+	Flapping int `json:"flapping,omitempty"`
+	// StoppedRun is the ID of a rolling run that has stopped here, and left the member drained.
+	StoppedRun string            `json:"stopped_run,omitempty"`
+	Stress     *int              `json:"stress"` // 0 to 1000
+	RTT        *float64          `json:"rtt_seconds"`
+	Tasks      Slots             `json:"tasks"`
+	Applied    *string           `json:"applied"`
+	Version    *string           `json:"version"`
+	Tags       map[string]string `json:"tags"`
+	Has        []Thing           `json:"has"` // what tasks can reserve there
+	Instance   uint32            `json:"instance"`
+	Since      *time.Time        `json:"since"`
+	Blame      *string           `json:"blame"` // who suspects it, and why
+	// LastContact is when a UDP packet last came directly from it; null: never, or it is this node.
+	LastContact *time.Time `json:"last_contact"`
+	Down        *Down      `json:"down,omitempty"` // absent unless Agreed is down
+	// DefinitionsRefused reports that it defines more tasks than the cluster accepts.
+	DefinitionsRefused bool `json:"definitions_refused,omitempty"`
+}
+
+// Slots is how many tasks run on a member, and how many may run at once.
+type Slots struct {
+	Running *int `json:"running"`
+	Slots   *int `json:"slots"`
+}
