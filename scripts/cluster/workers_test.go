@@ -16,11 +16,17 @@ import (
 )
 
 const workerConfig = `[node]
+name = %q
 allow_exec = true
-run_as = "root"
 slots = 2
 data = %q
 socket = %q
+
+[tasks.env]
+command = ["env"]
+user = "root"
+args = true
+accept_files = true
 
 [tasks.reveal]
 command = ["sh", "-c", "cat $CREDENTIALS_DIRECTORY/db"]
@@ -33,7 +39,7 @@ func (c *cluster) addWorker(l *lan, name, token string) *node {
 	c.t.Helper()
 	l.more(len(c.nodes))
 	n := c.set(l, len(c.nodes), name)
-	if err := errors.Join(os.MkdirAll(n.Dir, 0o755), os.WriteFile(n.Config, fmt.Appendf(nil, workerConfig, n.Data(), n.Socket), 0o644)); err != nil {
+	if err := errors.Join(os.MkdirAll(n.Dir, 0o755), os.WriteFile(n.Config, fmt.Appendf(nil, workerConfig, name, n.Data(), n.Socket), 0o644)); err != nil {
 		c.t.Fatal(err)
 	}
 	c.joinWorker(n, token)
@@ -74,9 +80,9 @@ func TestWorkersDoWhatTheirTokenAllows(t *testing.T) {
 	}
 	check(member, "hb wait workers=1; echo swordfish | hb set --secret db -; hb set app/url here; hb set other there; hb members", 0, "worker")
 	check(member, "hb members -o plain | wc -l; hb members --workers -o plain | cut -f1", 0, "3\nw1\n")
-	check(member, "hb run --pool spot --exclusive k -- seq 1000000 >got; seq 1000000 | cmp - got", 0, "")
-	check(member, "hb run --pool spot --all --drain -- echo turn", 0, "w1: turn")
-	check(member, `echo copied >a; hb copy --pool spot a "$PWD/b"; cat b`, 0, "copied")
+	check(member, "hb run --pool spot --exclusive k env -- seq 1000000 >got; seq 1000000 | cmp - got", 0, "")
+	check(member, "hb run --pool spot --all --drain env -- echo turn", 0, "w1: turn")
+	check(member, `echo copied >a; hb copy --pool spot --to "$PWD/b" a; cat b`, 0, "copied")
 	check(member, "hb submit -- true", 77, "no member may run it")
 	check(member, "hb submit --on w1 -- true", 77, "needs --pool spot")
 	check(member, "hb submit --pool spto -- true", 66, "no worker is in the pool")
@@ -105,7 +111,7 @@ func TestWorkersReturnEveryFileWhileTheLeaderIsLost(t *testing.T) {
 	c.addWorker(l, "w2", token)
 	results := make(chan result, 1)
 	run := c.shell(member, `for i in $(seq 40); do seq ${i}000 >$i.log; done
-		ls *.log | hb run --pool spot --each - --send {} --fetch {}.gz -- sh -c 'echo >>`+runs+`; sleep 0.3; gzip $0' {}
+		ls *.log | hb run --pool spot --each - --send {} --fetch {}.gz env -- sh -c 'echo >>`+runs+`; sleep 0.3; gzip $0' {}
 		for f in *.log; do gunzip <$f.gz | cmp - $f; done`)
 	go func() { results <- output(t, run) }()
 	count := func() int { text, _ := os.ReadFile(runs); return len(text) }
@@ -141,7 +147,7 @@ func TestWorkersRenewTheirCertificatesAndJoinAgain(t *testing.T) {
 	untilTrue(t, "it is forgotten", func() bool { return c.hb(member, "members", "--workers").code == 1 })
 	c.start(w)
 	c.must(member, "wait", "workers=1", "--timeout", "60s")
-	if c.must(member, "run", "--pool", "spot", "--where", "kept=yes", "--timeout", "60s", "--", "true"); c.id(w) == old {
+	if c.must(member, "run", "--pool", "spot", "--where", "kept=yes", "--timeout", "60s", "env", "--", "true"); c.id(w) == old {
 		t.Error("it has its old ID")
 	}
 }
@@ -155,7 +161,7 @@ func TestWorkersRunTasksAfterARestore(t *testing.T) {
 	token := c.workerToken("--forget-after", "1h")
 	c.addWorker(l, "known", token)
 	c.must(member, "snapshot", "save", backup)
-	c.must(member, "submit", "--pool", "spot", "--", "flock", lock, "sleep", "600")
+	c.must(member, "submit", "--pool", "spot", "env", "--", "flock", lock, "sleep", "600")
 	untilTrue(t, "the task runs", func() bool { _, err := os.Stat(lock); return err == nil })
 	c.addWorker(l, "later", token)
 	c.halt(member)
@@ -164,5 +170,5 @@ func TestWorkersRunTasksAfterARestore(t *testing.T) {
 	}
 	c.start(member)
 	c.must(member, "wait", "workers=2", "--timeout", "60s")
-	c.must(member, "run", "--pool", "spot", "--all", "--timeout", "60s", "--", "flock", lock, "true") // the earlier task has ended
+	c.must(member, "run", "--pool", "spot", "--all", "--timeout", "60s", "env", "--", "flock", lock, "true") // the earlier task has ended
 }
