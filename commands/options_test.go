@@ -62,8 +62,10 @@ func newRecorder(t *testing.T) *recorder {
 		t.Fatal(err)
 	}
 	s := &http.Server{Handler: r, IdleTimeout: time.Second}
-	go s.Serve(control.Limit(s, l, 1<<20, func(net.Conn) control.Caller { return control.Caller{Right: control.Admin} }))
-	t.Cleanup(func() { s.Close() })
+	go func() {
+		_ = s.Serve(control.Limit(s, l, 1<<20, func(net.Conn) control.Caller { return control.Caller{Right: control.Admin} }))
+	}()
+	t.Cleanup(func() { _ = s.Close() })
 	return r
 }
 
@@ -159,7 +161,7 @@ func without(a, b []string) []string {
 }
 
 // checkRecording compares what record writes with a file of testdata/commands.
-func checkRecording(t *testing.T, name string, record func(*recorder, io.Writer)) {
+func checkRecording(t *testing.T, name string, record func(*recorder, *bytes.Buffer)) {
 	path, err := filepath.Abs("../testdata/commands/" + name)
 	if err != nil {
 		t.Fatal(err)
@@ -180,7 +182,7 @@ func checkRecording(t *testing.T, name string, record func(*recorder, io.Writer)
 func TestOptionsAsRecorded(t *testing.T) {
 	const many = "--on b --rerun --where disk=big --need gpu=1 --priority low --exclusive db --at-most db=5 --retries 2 --time-limit 1h " +
 		"--on-failure /bin/true --env A=b --cwd /srv --array 1-3 --parallel 2 --max-failures 2 --prefer idle --weight 2 --keep 1h --no-queue"
-	checkRecording(t, "options.txt", func(r *recorder, w io.Writer) {
+	checkRecording(t, "options.txt", func(r *recorder, w *bytes.Buffer) {
 		plain := map[string][]string{}
 		for _, flags := range slices.Concat([]string{""}, optionSamples(), []string{many}) {
 			fmt.Fprintln(w, strings.TrimSpace("hb "+flags))
@@ -214,7 +216,7 @@ func TestOptionPairsAsRecorded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED by -short: pairs of options are NOT tested in this run")
 	}
-	checkRecording(t, "option-pairs.txt", func(r *recorder, w io.Writer) {
+	checkRecording(t, "option-pairs.txt", func(r *recorder, w *bytes.Buffer) {
 		r.reset(true)
 		samples := without(optionSamples(), []string{"--wait", "--dry-run", "--explain", "--reboot --drain --all"})
 		plain, alone := r.request("run", ""), map[string][]string{}
