@@ -86,7 +86,7 @@ func (d *doorway) status(dial func(context.Context, netip.AddrPort) (net.Conn, e
 		return 0
 	}
 	defer conn.Close()
-	fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: member\r\n\r\n", request)
+	_, _ = fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: member\r\n\r\n", request) // the read reports a failure
 	r, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return 0
