@@ -87,7 +87,7 @@ func (m *Machine) avoid(now core.Instant, p *placement) {
 	waited := now.Sub(p.since)
 	for i, s := range p.suspects { // a retry may be the task's last, and is no trial
 		retry := !s.Excused && len(p.tried) > 0 && (!p.unstarted || slices.Contains(p.tried, s.Last.Member))
-		p.suspects[i].Paused = s.Paused || retry && (waited < exclude.MaxWait || s.Proven && p.unstarted && len(p.tried) == 1)
+		p.suspects[i].Paused = s.Paused || retry && waited < exclude.MaxWait
 	}
 	soon := func(h *host) bool {
 		if p.unstarted && waited < exclude.MaxWait {
