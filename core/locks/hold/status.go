@@ -1,5 +1,7 @@
 package hold
 
+import "time"
+
 // Status describes what the holder does, for a service manager. It reports started once the
 // holder works, or knows why it must wait.
 func (m *Machine) Status() (text string, started bool) {
@@ -24,7 +26,7 @@ func (m *Machine) waitCause() string {
 		return m.address.problem
 	case m.checksMachine() && m.check.failures > 0:
 		return "the check " + m.opt.Checks.Health + " fails"
-	case !m.lease.queued && m.opt.Leader: // only a leader answers
+	case !m.lease.queued && m.opt.Leader && m.now.Sub(m.round.began) >= time.Second: // only a leader answers
 		return "this node does not lead"
 	case !m.lease.queued:
 		return unanswered

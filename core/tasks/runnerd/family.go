@@ -1,6 +1,8 @@
 package runnerd
 
 import (
+	"cmp"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -25,13 +27,14 @@ type family struct {
 	mu      sync.Mutex
 	leaders map[int]*attempt
 	unknown map[int][]*attempt // strays of whom nothing tells whose they are: who may own them
+	owners  map[int]*attempt   // of strays in other sessions, as last seen: a zombie has no environment
 	left    map[int]bool       // sessions of strays that go on after their attempt
 	guards  map[int]bool       // watchdogs
 }
 
 func newFamily() *family {
 	orphans, _ := os.Open(childrenPath(os.Getpid(), os.Getpid()))
-	return &family{orphans: orphans, leaders: map[int]*attempt{}, unknown: map[int][]*attempt{}, left: map[int]bool{}, guards: map[int]bool{}}
+	return &family{orphans: orphans, leaders: map[int]*attempt{}, owners: map[int]*attempt{}, unknown: map[int][]*attempt{}, left: map[int]bool{}, guards: map[int]bool{}}
 }
 
 // adoptOrphans makes this process the parent of those whose own has ended.
@@ -57,6 +60,7 @@ func (f *family) born(a *attempt, start func() (*process, *core.Fault)) (*proces
 func (f *family) forget(pid int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	maps.DeleteFunc(f.owners, func(_ int, a *attempt) bool { return a == f.leaders[pid] })
 	delete(f.leaders, pid)
 }
 
@@ -84,10 +88,11 @@ func (f *family) strays() []int {
 		if ok && !s.Alive() && s.Parent == self {
 			var used unix.Rusage
 			_, _ = unix.Wait4(pid, nil, unix.WNOHANG, &used)
-			if a := f.leaders[s.Session]; a != nil {
+			if a := cmp.Or(f.leaders[s.Session], f.owners[pid]); a != nil {
 				a.usage.add(&used)
 			}
 			delete(f.unknown, pid)
+			delete(f.owners, pid)
 		}
 		return !ok || !s.Alive() || s.Parent != self
 	})
@@ -99,6 +104,11 @@ func (f *family) of(a *attempt) []int {
 		return slices.DeleteFunc(a.cgroup.pids(), func(pid int) bool { return pid == a.pid })
 	}
 	pids := slices.DeleteFunc(f.strays(), func(pid int) bool { return !f.owns(a, pid) })
+	f.mu.Lock()
+	for _, pid := range pids {
+		f.owners[pid] = a
+	}
+	f.mu.Unlock()
 	return append(withOffspring(pids), f.descendants(a.pid)...)
 }
 

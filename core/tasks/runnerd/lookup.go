@@ -125,6 +125,11 @@ func (c *command) locate() (fault *core.Fault) {
 	if fault = checkDir(c.dir); fault != nil {
 		return fault
 	}
+	if s := c.script; s != nil && s.sent != "" {
+		if fault = checkDir(filepath.Dir(s.sent)); fault != nil {
+			return fault
+		}
+	}
 	if s := c.script; s != nil {
 		c.program, fault = program.FindInterpreter(s.name, c.argv[:s.index], c.dir, c.env)
 	} else if c.program, fault = program.Find(c.argv[0], c.dir, c.env); c.argv[0] == self {

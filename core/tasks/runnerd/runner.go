@@ -457,5 +457,8 @@ func (r *runner) close() {
 	r.around.cgroups.close()
 	if info, err := os.Stat(r.socket()); err == nil && os.SameFile(info, r.home) {
 		_ = os.Remove(r.socket())
+		for _, dir := range scriptParents(r.options.DataDir) {
+			_ = os.Remove(dir) // unless an elder still has scripts there
+		}
 	}
 }

@@ -23,7 +23,7 @@ func TestMemoryIsThatOfAllProcesses(t *testing.T) {
 func TestProcessorTimeIncludesKilledChildren(t *testing.T) {
 	both(t, "30 ticks", func(t *testing.T, w *workshop) {
 		const burn = `until read -r stat </proc/self/stat; set -- $stat; [ $((${14} + ${15})) -ge 30 ]; do :; done`
-		f := w.start(shell(`(trap "" TERM; ` + burn + `; echo ready; exec sleep 1000); true`))
+		f := w.start(shell(`setsid sh -c 'trap "" TERM; ` + burn + `; echo ready; exec sleep 1000'; true`))
 		w.until(f, isReady)
 		w.terminate(f, 100*time.Millisecond)
 		if r := w.result(); time.Duration(r.CpuNanos) < 290*time.Millisecond {
