@@ -113,7 +113,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		old, known := s.members[core.NodeID(id)]
 		if c.Reason == Overdue && old.GetLosses() != nil { // it may have returned since this was proposed
 			if old.Losses.Deferred {
-				fireDeferred(s, o, old)
+				s.setMember(fireDeferred(o, old))
 			}
 			continue
 		}
@@ -129,7 +129,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 			m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
 			m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
 			m.Absence, m.Move, m.OwnDrain = absenceAt(old, s.wall), old.Move, old.OwnDrain
-			m.Losses = lossesOnDown(s, o, old, c.Reason)
+			m.Losses = lossesOnDown(o, old, c.Reason, s.features, s.wall)
 		}
 		s.setMember(m)
 		o.Members = append(o.Members, m)

@@ -37,11 +37,11 @@ func LossLasts(m *wire.Agreed, wall int64, dead time.Duration) bool {
 }
 
 // lossesOnDown returns the losses of a member that goes down.
-func lossesOnDown(s *State, o *Outcome, old *wire.Agreed, reason string) *wire.Losses {
+func lossesOnDown(o *Outcome, old *wire.Agreed, reason string, level core.Features, wall int64) *wire.Losses {
 	switch {
-	case s.features < core.FeaturesFlapping || reason != Crash && reason != Unsteady && reason != Unreachable:
+	case level < core.FeaturesFlapping || reason != Crash && reason != Unsteady && reason != Unreachable:
 		return nil
-	case old.Losses == nil || uptime(old, s.wall) >= incidentCalm:
+	case old.Losses == nil || uptime(old, wall) >= incidentCalm:
 		return &wire.Losses{Count: 1}
 	}
 	o.muted = append(o.muted, old.Row.Name)
@@ -63,10 +63,10 @@ func lossesOnUp(o *Outcome, old *wire.Agreed, row *wire.Row, leaderUptime time.D
 	return &wire.Losses{Count: old.Losses.Count}
 }
 
-// fireDeferred fires the schedules for a loss that lasts.
-func fireDeferred(s *State, o *Outcome, old *wire.Agreed) {
+// fireDeferred fires the schedules for a loss that lasts, and returns the member's new row.
+func fireDeferred(o *Outcome, old *wire.Agreed) *wire.Agreed {
 	m := proto.CloneOf(old)
 	m.Losses.Deferred = false
-	s.setMember(m)
 	o.deferred = append(o.deferred, Event{"agreed-down", m.Row.Name, m.Reason})
+	return m
 }

@@ -59,14 +59,14 @@ func watchesState(sc *wire.Schedule) bool {
 
 // inheritState gives a new definition the state of the one that it replaces, if any. A
 // replacement does not restart the time within which the schedule must succeed.
-func (s *State) inheritState(sc, old *wire.Schedule) {
+func inheritState(sc, old *wire.Schedule, wall int64) {
 	sc.Runs, sc.SucceededNanos, sc.Failing = old.GetRuns(), old.GetSucceededNanos(), old.GetFailing()
 	if sc.OverdueAfterNanos == 0 {
 		return
 	}
-	sc.WatchedNanos = cmp.Or(old.GetWatchedNanos(), s.wall)
+	sc.WatchedNanos = cmp.Or(old.GetWatchedNanos(), wall)
 	at, _ := OverdueAt(sc)
-	sc.Overdue = old.GetOverdue() && at <= s.wall
+	sc.Overdue = old.GetOverdue() && at <= wall
 	sc.Failing = sc.Failing || old.GetOverdue() && !sc.Overdue // the next success is still a recovery
 }
 

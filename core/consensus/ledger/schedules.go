@@ -171,7 +171,7 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 			want.LastNanos = min(old.LastNanos, s.wall)
 		}
 	}
-	s.inheritState(want, old)
+	inheritState(want, old, s.wall)
 	s.keepSchedule(want)
 }
 

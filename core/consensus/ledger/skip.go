@@ -9,15 +9,15 @@ import (
 
 // skips reports whether a queued element of --all --skip-down gives up its member for a drain. The
 // steps of a rolling run do not, and a drain by such a run is brief.
-func skips(s *State, m *wire.Agreed, t *wire.Task) bool {
-	return s.features >= core.FeaturesKeepGoing && t.Target == m.Row.Id && t.Spec.SkipDown && !inTurns(t) && settingsOf(m).Drained
+func skips(level core.Features, m *wire.Agreed, t *wire.Task) bool {
+	return level >= core.FeaturesKeepGoing && t.Target == m.Row.Id && t.Spec.SkipDown && !inTurns(t) && settingsOf(m).Drained
 }
 
 // skipDrained ends the elements that wait for a drained member, and would hold up their schedule.
 func skipDrained(s *State, o *Outcome, m *wire.Agreed) {
 	var waiting []*entry
 	for e := range s.tasks.queued.each() {
-		if skips(s, m, e.task) {
+		if skips(s.features, m, e.task) {
 			waiting = append(waiting, e)
 		}
 	}

@@ -22,7 +22,7 @@ const (
 // settleUnstarted ends an attempt whose command never ran. Another attempt is therefore safe even
 // with --once, and uses up no retry.
 func settleUnstarted(s *State, o *Outcome, e *entry, r *wire.Result) {
-	if r.Hung() && hungTooLong(s, e.task) {
+	if r.Hung() && hungTooLong(e.task, s.wall) {
 		r = proto.CloneOf(r)
 		r.Cancelled, r.TimedOut = false, true
 	}
@@ -36,13 +36,13 @@ func settleUnstarted(s *State, o *Outcome, e *entry, r *wire.Result) {
 
 // hungTooLong reports whether the starts of a task have hung for all of its time limit, or in all
 // attempts that its record keeps.
-func hungTooLong(s *State, t *wire.Task) bool {
+func hungTooLong(t *wire.Task, wall int64) bool {
 	first := len(t.Attempts) - 1
 	for first > 0 && t.Attempts[first-1].Result.Hung() {
 		first--
 	}
 	limit := time.Duration(t.Spec.TimeLimitNanos)
-	return limit > 0 && (time.Duration(s.wall-t.Attempts[first].GrantedNanos) >= limit || len(t.Attempts)-first == KeepAttempts)
+	return limit > 0 && (time.Duration(wall-t.Attempts[first].GrantedNanos) >= limit || len(t.Attempts)-first == KeepAttempts)
 }
 
 // mayStartElsewhere reports whether a task whose open attempt could not start gets another member.

@@ -104,7 +104,10 @@ func playMix(ctx context.Context, m *balance.Mix, program string, via *instance,
 	go func() { done <- run.Run() }()
 	for ended := false; !ended; {
 		select {
-		case <-done: // bad lines make it fail
+		case err := <-done:
+			if run.ProcessState == nil { // otherwise bad lines have made it fail
+				return err
+			}
 			ended = true
 		case <-time.After(250 * time.Millisecond):
 		}
