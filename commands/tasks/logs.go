@@ -37,7 +37,7 @@ the output of the lines that have ended appears in their order.
 The member that ran the task keeps its output until the task expires: after two
 weeks, or as --keep or [output] in its hb.toml(5) says. If all output takes more
 than a tenth of the disk, or leaves less than 15 % and 12 GiB free, the job that takes
-the most loses its oldest output sooner; hb-operations(7) has the rules. A single
+the most loses its oldest output sooner; hb-design(7) has the rules. A single
 attempt may use a quarter of this space; of a longer output hb keeps the
 beginning and the end. If some output is missing, hb logs exits 125.
 

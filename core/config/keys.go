@@ -65,7 +65,7 @@ func sections() []section {
 		{"detector", "How members notice that another member has failed."},
 		{"log", "The replicated log: the cluster's record of its members, tasks, schedules, locks and shared values, on which a majority of the voters agrees."},
 		{"metrics", "Metrics for Prometheus. The local socket always serves them at /metrics. The packages install alerts and a dashboard in /usr/share/hb/monitoring."},
-		{"output", "How long the results of tasks are kept: their records and lines, what they print, and their files. Together they take at most a tenth of the disk, and leave 15 % of it free, or 12 GiB if that is less. Beyond that the job that takes the most gives way first; hb-operations(7) has the rules."},
+		{"output", "How long the results of tasks are kept: their records and lines, what they print, and their files. Together they take at most a tenth of the disk, and leave 15 % of it free, or 12 GiB if that is less. Beyond that the job that takes the most gives way first; hb-design(7) has the rules."},
 		{"copy", "Where hb copy may write on this machine. With allow_exec = true, administrators of any member may write anywhere on it."},
 		{tasksSection, "Tasks that can be run on this machine by name. Each has a section of its own, [tasks.NAME]."},
 	}
@@ -135,7 +135,7 @@ func addressKeys() []key {
 			func(c *Config) any { return &c.Node.Bind }},
 		{"node", "advertise", list, `[]`,
 			`IP, IP:PORT or a go-sockaddr template, like "10.0.0.1" or "{{ GetPrivateIP }}"`, checkAdvertise,
-			"Address at which other members reach this node, where that differs from bind. A go-sockaddr template is evaluated at each start, and when the machine's addresses change. If empty: the address in bind, or if that is 0.0.0.0 or [::], one that the node chooses and keeps checking; see hb-operations(7).",
+			"Address at which other members reach this node, where that differs from bind. A go-sockaddr template is evaluated at each start, and when the machine's addresses change. If empty: the address in bind, or if that is 0.0.0.0 or [::], one that the node chooses and keeps checking; see hb-design(7).",
 			func(c *Config) any { return &c.Node.Advertise }},
 		{"node", "interface", list, `[]`,
 			`names of network interfaces or a go-sockaddr template, like "eth0"`, checkInterface,
