@@ -2,6 +2,7 @@ package api
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -204,6 +205,14 @@ type Result struct {
 	// Truncated is false if the output was merely longer than a tail.
 	TailTruncated bool `json:"tail_truncated"`
 	OutOfMemory   bool `json:"out_of_memory,omitempty"` // the kernel killed it for lack of memory
+}
+
+// UnmarshalJSON decodes a result. A node before hb 0.6 does not say whether the tails are
+// the whole output, so TailTruncated defaults to true.
+func (r *Result) UnmarshalJSON(data []byte) error {
+	type fields Result
+	r.TailTruncated = true
+	return json.Unmarshal(data, (*fields)(r))
 }
 
 // Tasks is the shape hb.tasks/1: tasks from the part of the log that this node has
