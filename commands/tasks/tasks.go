@@ -101,10 +101,11 @@ const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is 
     unknown      its member failed, and hb may not run it again (--once)
 
 A task with several elements (--all, --array, --each) is running until all have
-ended. For these a last column, DONE, says how many of them have run.
+ended. For these a last column, DONE, says how many of them have run; in JSON
+it is "progress".
 
 If a schedule has submitted some of the tasks, a column SCHEDULE names it; -o plain
-has no such column.
+has neither of these columns.
 
 ` + call.TimeHelp
 
@@ -210,7 +211,9 @@ func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
 	if slices.ContainsFunc(list.Tasks, labelled) { // the name says more than the start of the command
 		t.Drop[slices.Index(t.Drop, 1)] = slices.Index(t.Header, "COMMAND")
 	}
-	if goesOn || list.Next != nil || slices.ContainsFunc(list.Tasks, func(t api.TaskRow) bool { return t.Progress != nil }) {
+	// Scripts expect the command at the end of a plain row.
+	progress := c.Format == "table" && (goesOn || list.Next != nil || slices.ContainsFunc(list.Tasks, func(t api.TaskRow) bool { return t.Progress != nil }))
+	if progress {
 		t.Header = append(t.Header, "DONE")
 	}
 	when := c.Console().ListTime
@@ -227,7 +230,7 @@ func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
 		if by {
 			t.Rows[len(t.Rows)-1] = append(t.Rows[len(t.Rows)-1], render.Text(task.By))
 		}
-		if p := task.Progress; p != nil {
+		if p := task.Progress; progress && p != nil {
 			t.Rows[len(t.Rows)-1] = append(t.Rows[len(t.Rows)-1], fmt.Sprintf("%d/%d", p.Done, p.Total))
 		}
 		if scheduled {
