@@ -43,6 +43,7 @@ umask and those of these variables that you have set:
 --env NAME passes on another. Unless OMP_NUM_THREADS is set, --need cpus sets it,
 rounded up. If a member lacks the directory, up to three others try. To write
 there, tasks usually need run_as = "submitter" in hb.toml: see hb-batch(7).
+The command of --on-failure gets nothing of --here, --cwd and --env.
 
 Tasks by name: hb run NAME runs the command that members define under
 [tasks.NAME] in hb.toml, on one of these members, as the user and within the

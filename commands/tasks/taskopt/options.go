@@ -43,6 +43,7 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	}
 	o.warnOfPlaceholders(c)
 	o.warnOfDirectives(c, job)
+	o.warnOfHookPaths(c)
 	for _, files := range append([][]client.File{job.Send}, job.LineFiles...) {
 		if warning := bundle.SlashWarning(files); warning != "" {
 			c.Notef("hb: %s", render.Safe(warning))
