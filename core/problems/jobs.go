@@ -90,7 +90,12 @@ func (j *judge) schedules() {
 		}
 		run := "run it now: hb schedule run " + s.Name
 		if !s.Paused && s.SkippedSince > 0 && HasOpenTask(&s) {
-			add("schedule-skipped", "is skipped").because("task %s has not ended; runs skipped: %d", *s.Task, s.SkippedSince).fix("if it hangs: hb task cancel %s", *s.Task)
+			why := ""
+			if i := slices.IndexFunc(j.Waiting, func(w Waiting) bool { return w.ID == *s.Task }); i >= 0 {
+				why = "; it waits: " + text(j.Waiting[i].Waiting)
+			}
+			add("schedule-skipped", "is skipped").because("task %s has not ended; runs skipped: %d%s", *s.Task, s.SkippedSince, why).
+				fix("if it hangs: hb task cancel %s", *s.Task).fix("see whether it runs, or why it waits: hb task show %s", *s.Task)
 		}
 		switch e := s.Ended; {
 		case s.Paused:

@@ -134,6 +134,11 @@ var incidents = []struct {
 		f.wait(time.Hour, "a has no free slot", api.Task{WaitingCause: core.CauseNoSlot, Schedule: new("s")})
 	}},
 	{"schedule-skipped", "cancel t2", func(f *Facts) { f.Schedules = []api.Schedule{{Task: new("t2"), SkippedSince: 1}} }},
+	{"schedule-skipped", "task show t2", func(f *Facts) { f.Schedules = []api.Schedule{{Task: new("t2"), SkippedSince: 1}} }},
+	{"schedule-skipped", "it waits: could not start", func(f *Facts) {
+		f.wait(time.Hour, "could not start on a", api.Task{WaitingCause: core.CauseBackoff, Schedule: new("s")})
+		f.Schedules = []api.Schedule{{Name: "s", Task: new("t1"), SkippedSince: 1}}
+	}},
 	{"", "a retried run", func(f *Facts) {
 		f.Schedules = []api.Schedule{{SkippedSince: 1, Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t2", Status: api.Succeeded}, Runs: []api.ScheduleRun{{Task: "t1"}}}}
 	}},
