@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -155,5 +156,32 @@ func TestATaskThatAvoidsAMemberKeepsNoOtherFromIt(t *testing.T) {
 	d.submit(3, job())
 	if d.settle(); d.on(1) != 0 || d.on(3) != 1 {
 		t.Errorf("the one that failed is on %d, the other on %d", d.on(1), d.on(3))
+	}
+}
+
+func TestACommandThatCannotStartSaysHowLongItWaits(t *testing.T) {
+	d := newDesk(t, 1, 1)
+	for id := range uint64(2) {
+		c := up(id+1, 1)
+		c.GetMemberUp().Rows[0].Features = uint32(core.FeaturesNow)
+		d.apply(c)
+	}
+	d.apply(&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(core.FeaturesNow)}}})
+	d.submit(2, jobOn("web2"))
+	d.settle()
+	d.submit(1, job())
+	d.settle()
+	d.apply(finish(1, d.fence(1), &wire.Result{Exit: 127, Error: "not found", Unstarted: true}))
+	d.settle()
+	const want = "it could not start on web1: not found; it waits up to 10m for another member"
+	if got := d.Explain(d.now, job(), tid(1)).Waits; !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want the suffix %q", got, want)
+	}
+	for range 590 {
+		d.after(time.Second)
+		d.settle()
+	}
+	if at, after := d.again(1); at != 1 || after < 9*time.Second || after > 15*time.Second {
+		t.Errorf("it is on %d after 9m50s and %v", at, after)
 	}
 }

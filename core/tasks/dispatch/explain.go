@@ -162,6 +162,9 @@ func (m *Machine) keptFrom(p *placement, t *wire.Task) (text string) {
 	}
 	if p.unstarted && len(p.passed) > 0 {
 		text += "; it " + t.Reason
+		if len(p.suspects) == 0 { // a pause may add to the wait
+			text += "; it waits up to " + core.FormatDuration(exclude.MaxWait) + " for another member"
+		}
 	}
 	return text
 }
