@@ -28,6 +28,7 @@ const (
 const (
 	CauseCancelled  Cause = "cancelled"   // it was cancelled itself, not because of another task
 	CauseNotStarted Cause = "not-started" // too many other elements had failed
+	CauseSkipped    Cause = "skipped"     // --skip-down left the element out, because its member was drained
 )
 
 // CauseNoSuchFile is the cause of an error about a file that a task has not written.

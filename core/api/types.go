@@ -331,7 +331,7 @@ type Task struct {
 	ItemsAreNumbers bool `json:"items_are_numbers,omitempty"`
 	// Fetch is as in Spec. Only the user who submitted the task sees it.
 	Fetch *FetchPlan `json:"fetch,omitempty"`
-	// ReasonCause classifies Reason: cancelled, not-started or other.
+	// ReasonCause classifies Reason: cancelled, not-started, skipped or other.
 	ReasonCause core.Cause `json:"reason_cause,omitempty"`
 	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff, no-slot, key, at-most
 	// or other. It is missing if the leader is older than hb 0.3.

@@ -218,6 +218,7 @@ func (p *elementPrinter) ended(e *element, event client.TaskEvent) {
 func (p *elementPrinter) failure(t *api.Task) string {
 	switch cannotRun := t.Result != nil && t.Result.Error != nil; {
 	case t.Exit != nil && *t.Exit == 0:
+	case t.ReasonCause == core.CauseSkipped: // noteMissing names its member
 	case cannotRun && p.rolling:
 		return *t.Result.Error
 	case cannotRun:

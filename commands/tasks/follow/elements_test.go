@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hb/commands/console"
+	"hb/core"
 	"hb/core/api"
 )
 
@@ -31,5 +32,14 @@ func TestALongLineIsNotCopiedWithEachPiece(t *testing.T) {
 	}
 	if out.Len() != len("1: \n")+pieces*len(piece) || string(e.partial[0]) != "rest" {
 		t.Errorf("%d bytes were printed, and %q is left", out.Len(), e.partial[0])
+	}
+}
+
+func TestASkippedElementIsNoFailure(t *testing.T) {
+	for cause, want := range map[core.Cause]string{core.CauseSkipped: "", core.CauseCancelled: "cancelled, exit 143"} {
+		task := &api.Task{Status: api.Cancelled, Exit: new(143), ReasonCause: cause}
+		if got := new(elementPrinter).failure(task); got != want {
+			t.Errorf("%s: got %q, want %q", cause, got, want)
+		}
 	}
 }

@@ -22,6 +22,8 @@ func ReasonCause(t *wire.Task) core.Cause {
 		return core.CauseCancelled
 	case strings.HasPrefix(t.Reason, notStarted):
 		return core.CauseNotStarted
+	case strings.HasPrefix(t.Reason, "left out: "): // see skipElement
+		return core.CauseSkipped
 	}
 	return core.CauseOther
 }

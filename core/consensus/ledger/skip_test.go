@@ -29,6 +29,9 @@ func TestADrainSkipsWaitingElementsOfSkipDown(t *testing.T) {
 		if p := b.task(1); p.Status != c.want || c.want == Succeeded && len(p.Missing) != 2 {
 			t.Errorf("%+v: %v", c, p)
 		}
+		if e, _ := b.Task(ElementID(tid(1), 3)); (ReasonCause(e) == core.CauseSkipped) != (c.want == Succeeded) {
+			t.Errorf("%+v: the drained member's element has the cause %q", c, ReasonCause(e))
+		}
 	}
 }
 
