@@ -18,6 +18,8 @@ const (
 	RoundTripWarn = 450
 	// stressWarn is the stress, of 1000, at which a member answers late.
 	stressWarn = 900
+	// contactWait is how long after its start a node must have had a datagram, in seconds.
+	contactWait = 15
 	// network is the key of a cause that explains all that this node observes of others.
 	network = "network"
 	// starved is the key of this node's lack of processor time.
@@ -38,15 +40,18 @@ func (j *judge) leader() {
 			because("either %s is cut off from the network, or all others are down", s.Name).
 			fix("%s", KindOf("isolated").Remedy).fix("check the network, on %s: hb doctor", s.Name)
 		if addr := j.unreachedAddress(); addr != "" {
-			p.because("it reaches the members, but none has reached it at %s: it is behind NAT or a firewall", addr).Remedy = []string{
-				"open or forward TCP and UDP 7117 to it; behind NAT, also set advertise in its hb.toml",
-				"or join it as a worker, which needs no open port: hb help token create",
-			}
+			p.unreached(addr)
+			j.explained[network], j.explained[s.ID] = true, true
+			return
 		}
 		if j.explained[network], j.explained[s.ID] = true, true; s.Leader.ID != nil && *s.Leader.ID != s.ID && s.Role == "voter" {
 			p.because("no UDP arrives at %s, although the leader reaches it by TCP", s.Name).Remedy = p.Remedy[1:]
 			return
 		}
+	case s.Members == 2 && s.Uptime > contactWait && j.unreachedAddress() != "": // one of two never counts as isolated
+		j.add("member-cut", s.Name, "the other member does not reach %s", s.Name).unreached(j.unreachedAddress())
+		j.explained[network], j.explained[s.ID] = true, true
+		return
 	case s.Health != "no-quorum":
 		return
 	case s.Role == api.RoleWorker:
@@ -77,13 +82,21 @@ func (j *judge) leader() {
 // although no datagram has ever come from any. Otherwise it returns "".
 func (j *judge) unreachedAddress() (addr string) {
 	for _, m := range j.Members {
-		if m.LastContact != nil {
+		if m.LastContact != nil || !m.Self && m.RTT != nil {
 			return ""
-		} else if m.Self && m.Role == "member" && m.Agreed != nil && j.Status.Leader.ID != nil {
+		} else if m.Self && m.Role != "leader" && m.Agreed != nil && j.Status.Leader.ID != nil {
 			addr = text(m.Address)
 		}
 	}
 	return addr
+}
+
+// unreached explains p by the result of unreachedAddress.
+func (p *problem) unreached(addr string) {
+	p.because("it reaches the members, but no UDP arrives at %s: it is behind NAT or a firewall", addr).Remedy = []string{
+		"open or forward TCP and UDP 7117 to it; behind NAT, also set advertise in its hb.toml",
+		"or join it as a worker, which needs no open port: hb help token create",
+	}
 }
 
 // onlyCutOff reports whether a majority of the voters is alive, and this node's connections fail.

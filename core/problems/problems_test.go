@@ -28,6 +28,13 @@ func (f *Facts) down(i int, status, reason string) {
 	f.Members[i].Status, f.Members[i].Agreed, f.Members[i].Down = status, new("down"), &api.Down{Reason: reason}
 }
 
+// behindNAT makes this node a follower that no datagram has reached.
+func (f *Facts) behindNAT(members int, role, health string) {
+	f.Members, f.Status.Members = f.Members[:members], members
+	f.Status.Role, f.Status.Health, f.Status.Leader.ID = role, health, new("b")
+	f.Members[0].Role, f.Members[0].Address = role, new("192.168.5.2:7117")
+}
+
 func (f *Facts) breakLinks(udpOnly bool, pairs ...string) {
 	for _, pair := range pairs {
 		a, b := pair[:1], pair[1:]
@@ -65,6 +72,11 @@ var incidents = []struct {
 		f.Status.Health, f.Status.Role, f.Status.Leader.ID = "isolated", "voter", new("b")
 		f.down(0, "alive", "unsteady")
 	}},
+	{"isolated", "behind NAT", func(f *Facts) { f.behindNAT(3, "member", "isolated") }},
+	{"isolated", "behind NAT", func(f *Facts) { f.behindNAT(3, "voter", "isolated") }},
+	{"member-cut", "behind NAT", func(f *Facts) { f.behindNAT(2, "member", "healthy") }},
+	{"", "", func(f *Facts) { f.behindNAT(2, "member", "healthy"); f.Status.Uptime = 1 }},
+	{"", "", func(f *Facts) { f.behindNAT(2, "member", "healthy"); f.Members[1].LastContact = &f.Now }},
 	{"member-dead", "was shut down; 2 of 3 voters work", func(f *Facts) { f.down(2, "dead", "shutdown"); f.Members[2].Blame = new("refused") }},
 	{"member-dead", "hb forget c", func(f *Facts) { f.down(2, "dead", "crash"); f.breakLinks(false, "ac") }},
 	{"member-dead", "[another member named b runs; if it replaces this one: hb forget c]", func(f *Facts) { f.down(2, "dead", "crash"); f.Members[2].Name = "b" }},
