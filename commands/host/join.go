@@ -238,7 +238,7 @@ func (s *setup) printJoined(got *enroll.Admitted, isNew bool) {
 	case isNew:
 		s.printCopyLocation(got.Aside)
 	case got.Aside != "":
-		s.notef("joined as a new member; the old files of this machine are set aside in %s", s.data)
+		s.notef("joined as a new %s; the old files of this machine are set aside in %s", id.Role, s.data)
 	case got.LogAside:
 		s.notef("this machine's log was too old for the cluster, and is set aside in %s", s.data)
 	}

@@ -13,6 +13,7 @@ import (
 	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
 )
@@ -24,12 +25,18 @@ func hintAtUndefined(c *call.Call, cl *client.Client, o *taskopt.Options, err er
 		return
 	}
 	defined, err := call.Ask(c, cl.Defined)
-	if err != nil || defined.Has(o.Defined) {
+	if err != nil {
 		return
 	}
 	members, err := call.Ask(c, cl.Members)
 	if err != nil || o.On != "" && !strings.ContainsAny(o.On, ",[@*") && !call.HasMember(members, o.On) {
 		return // the fault is about --on
+	}
+	if defined.Has(o.Defined) {
+		if o.Pool == "" {
+			fault.Hint = cmp.Or(poolHint(defined, members, o.Defined), fault.Hint)
+		}
+		return
 	}
 	var names []string
 	for _, d := range defined.Tasks {
@@ -48,6 +55,18 @@ func hintAtUndefined(c *call.Call, cl *client.Client, o *taskopt.Options, err er
 		hint = "a task that is new in a member's hb.toml needs a reload there; " + hint
 	}
 	fault.Hint = cmp.Or(reloadHint(c, o.Defined), follow.LocalFileHint(words), hint)
+}
+
+// poolHint returns the hint for a task that only workers define. Otherwise it returns "".
+func poolHint(defined *api.Definitions, members *api.Members, task string) string {
+	defines := func(m api.Member) bool {
+		return slices.ContainsFunc(defined.Tasks, func(d api.Definition) bool { return d.Name == task && slices.Contains(d.Members, m.Name) })
+	}
+	i := slices.IndexFunc(members.Workers, defines)
+	if i < 0 || slices.ContainsFunc(members.Members, defines) {
+		return ""
+	}
+	return "only workers define " + task + ": add --pool " + members.Workers[i].Pool
 }
 
 // reloadHint returns the hint for a task that the cluster lacks, if this machine's configuration

@@ -34,7 +34,8 @@ func ParseCondition(s string) (Condition, error) {
 		c.Node, ok = value, value != ""
 	}
 	if !ok {
-		return Condition{Kind: kind}, core.Faultf(core.CodeUsage, "%.80q is not a condition", s).WithHint("conditions are healthy, %s", ConditionForms)
+		return Condition{Kind: kind}, core.Faultf(core.CodeUsage, "%.80q is not a condition", s).
+			WithHint("conditions are healthy, %s", strings.Replace(ConditionForms, "voters=N", "workers=N, voters=N", 1))
 	}
 	return c, nil
 }
