@@ -34,6 +34,9 @@ const (
 // CauseNoSuchFile is the cause of an error about a file that a task has not written.
 const CauseNoSuchFile Cause = "no-such-file"
 
+// CauseNoConnection is the cause of an error about a worker that is up, but does not connect to this member.
+const CauseNoConnection Cause = "no-connection"
+
 // CauseConflict is the cause of a change that was refused because its condition does not hold.
 const CauseConflict Cause = "conflict"
 

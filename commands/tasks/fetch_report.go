@@ -102,6 +102,8 @@ func (r *fetchReporter) faults(report client.DownloadReport) (faults []*core.Fau
 		case isLine && m.Part.Status != api.Succeeded && fault.Code == core.CodeUnheard:
 			failed++
 			continue
+		case fault.Cause == core.CauseNoConnection:
+			fault.Hint += ": " + fetchLine(r.id, r.words)
 		case m.Away():
 			fault.Hint = "when that member is up: " + fetchLine(r.id, r.words)
 		case m.Lost() && !r.noDirectory && m.Part.N == 0 && !strings.Contains(r.id, "."):

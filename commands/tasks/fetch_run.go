@@ -31,6 +31,7 @@ type runFetcher struct {
 
 	mu    sync.Mutex
 	notes []string // that wait for the progress bar to make way
+	noBar bool     // notes are printed at once
 }
 
 func newRunFetcher(c *console.Console, cl *client.Client, job *client.Job) *runFetcher {
@@ -51,7 +52,11 @@ func (f *runFetcher) Submitted(id string) {
 	o.Notify = func(text string) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.notes = append(f.notes, text)
+		if f.noBar {
+			f.note(text)
+		} else {
+			f.notes = append(f.notes, text)
+		}
 	}
 	f.lines = f.client.NewDownload(o)
 }
@@ -84,8 +89,11 @@ func (f *runFetcher) printNotes(clearBar func()) {
 
 // Finish implements follow.Fetcher.
 func (f *runFetcher) Finish(ctx context.Context) error {
-	report := f.lines.Wait(ctx)
+	f.mu.Lock()
+	f.noBar = true
+	f.mu.Unlock()
 	f.printNotes(func() {})
+	report := f.lines.Wait(ctx)
 	if ctx.Err() != nil {
 		f.note("not all files were fetched; when the task has ended: " + fetchLine(f.id, f.words))
 		return nil

@@ -39,7 +39,8 @@ type DownloadOptions struct {
 	Patience time.Duration
 	// Stdout gets the results that the plan prints.
 	Stdout io.Writer
-	// Notify, unless nil, gets a sentence about each local file that was kept or backed up.
+	// Notify, unless nil, gets a sentence about each local file that was kept or backed up, and
+	// one when the wait for a member begins.
 	Notify func(string)
 	// Progress, unless nil, wraps each stream that is read.
 	Progress func(io.Reader) io.Reader
@@ -206,6 +207,9 @@ func (d *Download) fetchPatiently(ctx context.Context, p Part, t fetch.Target) e
 		}
 		if d.until.IsZero() {
 			d.until = time.Now().Add(d.options.Patience)
+			if d.options.Patience > 0 && d.options.Notify != nil {
+				d.options.Notify("waiting up to " + d.options.Patience.String() + ": " + err.Error())
+			}
 		}
 		if !time.Now().Before(d.until) {
 			return err

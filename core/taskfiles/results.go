@@ -80,6 +80,10 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	r.URL.RawQuery = q.Encode()
 	answer, err := via.Do(r)
 	switch {
+	case err != nil && holder.Pool != "":
+		cancel()
+		return nil, core.Faultf(core.CodeBusy, "the files are on the worker %s: %v", holder.Name, linux.Errno(errors.Unwrap(err))).
+			WithHint("the worker's log says why; try on the leader").WithCause(core.CauseNoConnection)
 	case err != nil:
 		cancel()
 		return nil, core.Faultf(core.CodeBusy, "the member that ran the task does not answer: %v", linux.Errno(err))

@@ -85,6 +85,8 @@ func TestWorkersDoWhatTheirTokenAllows(t *testing.T) {
 	check(member, `echo copied >a; hb copy --pool spot --to "$PWD/b" a; cat b`, 0, "copied")
 	check(member, "hb submit -- true", 77, "no member may run it")
 	check(member, "hb submit --on w1 -- true", 77, "needs --pool spot")
+	check(member, "hb submit env", 66, "add --pool spot")
+	check(member, "hb wait worker=1", 64, "workers=N")
 	check(member, "hb submit --pool spto -- true", 66, "no worker is in the pool")
 	check(member, "hb submit --pool spot reveal", 77, "does not list the task's secrets")
 	check(w, "hb get app/url; hb tag gpu=yes; hb drain; hb resume; hb status", 0, "heregpu=yes")
@@ -120,6 +122,23 @@ func TestWorkersReturnEveryFileWhileTheLeaderIsLost(t *testing.T) {
 	c.kill(leader)
 	if r := <-results; r.code != 0 || count() != 40 {
 		t.Errorf("exit %d after %d runs: %s%s", r.code, count(), r.out, r.err)
+	}
+}
+
+func TestWorkersThatCannotReachAMemberAreNamed(t *testing.T) {
+	t.Parallel()
+	l, c := founded(t, 3)
+	member := c.other(c.leader(c.nodes[0]))
+	c.addWorker(l, "w1", c.workerToken())
+	l.cut(slices.Index(c.nodes, member), 3)
+	// Short output comes from the record, long before the pulls are given up.
+	if got := c.must(member, "run", "--pool", "spot", "--timeout", "20s", "env", "--", "echo", "short"); got != "short\n" {
+		t.Errorf("output %q", got)
+	}
+	r := output(t, c.shell(member, "hb run --pool spot --fetch o env -- touch o"))
+	if r.code != 125 || !strings.Contains(r.err, "on the leader: hb fetch ") ||
+		!strings.Contains(r.err, "waiting up to 30s: the files are on the worker w1: it does not connect") {
+		t.Errorf("exit %d: %s", r.code, r.err)
 	}
 }
 

@@ -3,6 +3,7 @@ package workerlink
 import (
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -20,7 +21,12 @@ const (
 	// outlasts a change of leader.
 	callRetry   = time.Second
 	callTimeout = 20 * time.Second
+	// shortTimeout replaces callTimeout for missedMemory after a call has timed out.
+	shortTimeout = 3 * time.Second
+	missedMemory = time.Minute
 )
+
+var errNoAnswer = errors.New("it does not connect to this member; a worker must reach the TCP port of every member")
 
 // Start begins to serve blobs to workers. Members is the handler that other members get.
 func (h *Hub) Start(members http.Handler) {
@@ -71,14 +77,18 @@ func (c *calledConn) Close() error {
 
 // Call has the leader tell a worker to connect, and returns a connection for HTTP to it.
 func (h *Hub) Call(ctx context.Context, id core.NodeID) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	timeout := h.timeout(id)
+	if timeout == 0 {
+		return nil, errNoAnswer
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoAnswer)
 	defer cancel()
 	number, c := rand.Uint64(), &call{id, make(chan *calledConn), ctx.Done()}
 	h.setCall(number, c)
 	defer h.setCall(number, nil)
 	for {
 		body := (<-h.env.Ask(ctx, workers.Call{Worker: id, Number: number})).Body
-		if f, refused := body.(*core.Fault); refused {
+		if f, refused := body.(*core.Fault); refused && ctx.Err() == nil {
 			return nil, f
 		}
 		select {
@@ -89,9 +99,33 @@ func (h *Hub) Call(ctx context.Context, id core.NodeID) (net.Conn, error) {
 			_ = conn.Close()
 		case <-time.After(callRetry):
 		case <-ctx.Done():
-			return nil, errors.New("the worker does not connect to this member; it must reach the TCP port of every member")
+			if errors.Is(context.Cause(ctx), errNoAnswer) {
+				h.recordMiss(id)
+			}
+			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// timeout returns how long a call waits for a worker. It is short or zero after a missed call, so
+// that a thousand files do not take a thousand timeouts.
+func (h *Hub) timeout(id core.NodeID) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch age := time.Since(h.missed[id]); {
+	case age < callRetry:
+		return 0
+	case age < missedMemory:
+		return shortTimeout
+	}
+	return callTimeout
+}
+
+func (h *Hub) recordMiss(id core.NodeID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.missed, func(_ core.NodeID, at time.Time) bool { return time.Since(at) >= missedMemory })
+	h.missed[id] = time.Now()
 }
 
 func (h *Hub) setCall(number uint64, c *call) {
@@ -106,6 +140,7 @@ func (h *Hub) setCall(number uint64, c *call) {
 func (h *Hub) answered(ctx context.Context, who identity, g stream.Guest, number uint64) {
 	h.mu.Lock()
 	c := h.calls[number]
+	delete(h.missed, who.id)
 	h.mu.Unlock()
 	if c == nil || c.worker != who.id {
 		return

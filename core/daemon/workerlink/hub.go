@@ -46,6 +46,7 @@ type Hub struct {
 	free    int // connections
 	workers map[identity]*worker
 	calls   map[uint64]*call
+	missed  map[core.NodeID]time.Time // when a call last timed out, unless the worker has answered since
 }
 
 type identity struct {
@@ -72,7 +73,7 @@ func NewHub(env service.Env, deliver Deliver) *Hub {
 	files := linux.MaxOpenFiles()
 	return &Hub{
 		env: env, deliver: deliver, blobs: stream.NewCalls(&net.TCPAddr{}), free: min(max(files/8, files-reservedFiles), 3*ledger.MaxWorkers),
-		workers: map[identity]*worker{}, calls: map[uint64]*call{},
+		workers: map[identity]*worker{}, calls: map[uint64]*call{}, missed: map[core.NodeID]time.Time{},
 	}
 }
 

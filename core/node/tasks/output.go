@@ -173,6 +173,8 @@ func (r *outputReader) Serve() core.Instant {
 		case p.runnerUnreachable(t.Attempts[r.attempt]), mayBeStuck && p.runnerStuck(t.Attempts[r.attempt]),
 			r.retries >= workerRetries && p.onWorker(t.Attempts[r.attempt]) && t.Attempts[r.attempt].Outcome != "":
 			r.pull, r.retries, r.attempt, r.offset = 0, 0, r.attempt+1, 0
+		case late && r.offset == 0 && p.onWorker(t.Attempts[r.attempt]) && r.sendRecorded(t):
+			r.pull = 0
 		case late:
 			a := t.Attempts[r.attempt]
 			if p.view.PathDown(core.NodeID(a.Node)) == 0 && (!p.onWorker(a) || p.view.Leader().ID != 0) {
@@ -198,12 +200,19 @@ func (r *outputReader) awaitEnd() bool {
 	if r.deferred = !ended(t) && now < r.due; r.deferred {
 		return true
 	}
-	if out, ok := recordedOutput(t); ok {
+	r.sendRecorded(t)
+	return false
+}
+
+// sendRecorded sends the output in a task's record if that is all of it, and reports whether it is.
+func (r *outputReader) sendRecorded(t *wire.Task) bool {
+	out, ok := recordedOutput(t)
+	if ok {
 		if r.attempt++; len(out.Data) > 0 {
 			r.part.clients.Stream(r.ID, out)
 		}
 	}
-	return false
+	return ok
 }
 
 // recordedOutput returns the output in a task's record, and whether it equals that in the spool.
