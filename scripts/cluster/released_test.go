@@ -170,6 +170,9 @@ func missing(path string, a, b, now any) (problems []string) {
 		if b != nil && a["started"] != b["started"] {
 			b["why"] = "" // the attempt is new, and its estimate depends on this machine's load
 		}
+		if b != nil && a["name"] == "stress" {
+			b["value"] = -1.0 // it is the machine's load, even if both recordings had the same
+		}
 		for key, value := range a {
 			if _, is := now[key]; !is {
 				problems = append(problems, path+"."+key+" is gone")
