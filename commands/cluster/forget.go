@@ -88,9 +88,10 @@ func runForget(c *call.Call) error {
 			}
 			host.WarnPending(c, t)
 		}
-		if hint != "" { // it was a member, and so could create tokens
-			warnValidTokens(c, after)
+		if hint == "" { // a worker creates no tokens, but may have joined with several
+			after = slices.DeleteFunc(after, func(t api.Token) bool { return t.Worker == nil })
 		}
+		warnValidTokens(c, after)
 	}
 	var fault *core.Fault
 	if !errors.As(err, &fault) || fault.Code != core.CodeUnheard {
