@@ -51,7 +51,7 @@ func TestTheSeedsUseEveryKindOfRequest(t *testing.T) {
 	}
 	const seeds = 20
 	for seed := uint64(1); seed == 1 || seed <= seeds && len(unused) > 0; seed++ {
-		simulate(t, Options{Seed: seed, Faults: AllFaults(), Watch: watch})
+		simulate(t, Options{Seed: seed, Faults: AllFaults(), Drills: true, Watch: watch})
 	}
 	if len(unused) > 0 {
 		t.Errorf("%d seeds have made no request of the kinds %v: add them to the operator", seeds, slices.Sorted(maps.Keys(unused)))

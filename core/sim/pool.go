@@ -10,18 +10,19 @@ import (
 	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
+	"hb/core/node/workers"
 	"hb/core/wire"
 )
 
 // poolMembers is the number of members in a cluster with workers.
 const poolMembers = 3
 
-// newPool returns a running cluster of poolMembers voters and some workers.
-func newPool(o Options, workers int) *World {
-	w := New(Options{Seed: o.Seed, Nodes: poolMembers + workers, Workers: workers, Sealed: true, Trace: o.Trace})
+// newPool returns a running cluster of poolMembers voters and n workers.
+func newPool(o Options, n int) *World {
+	w := New(Options{Seed: o.Seed, Nodes: poolMembers + n, Workers: n, Sealed: true, Trace: o.Trace, Watch: o.Watch})
 	w.Start(len(w.hosts))
 	for i := range poolMembers {
-		w.insist(i, status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "voters", N: poolMembers}, {Kind: "workers", N: uint64(workers)}}})
+		w.insist(i, status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "voters", N: poolMembers}, {Kind: "workers", N: uint64(n)}}})
 	}
 	return w
 }
@@ -33,6 +34,7 @@ func poolDrill(o Options, r *Report) error {
 	defer w.Close()
 	w.insist(0, values.Set{Command: &wire.SetValue{Key: "app/url", Value: []byte(private)}})
 	w.insist(0, values.Set{Command: &wire.SetValue{Key: "password", Value: []byte(private)}, Secret: true})
+	checkCalls(w)
 	luck := w.chance("pool")
 	var submits []*Call
 	for range 12 {
@@ -51,6 +53,20 @@ func poolDrill(o Options, r *Report) error {
 		w.broken.Replay = replayCommand(o.withDefaults())
 	}
 	return w.Err()
+}
+
+// checkCalls makes the requests by which a daemon serves connections to and from workers.
+func checkCalls(w *World) {
+	honest, liar := w.hosts[poolMembers].workerID(), w.hosts[len(w.hosts)-1].workerID()
+	for i := range poolMembers {
+		w.insist(i, workers.GetLoads{})
+		w.insist(i, workers.Call{Worker: honest, Number: 1})
+		for _, q := range []node.Request{node.CheckCaller{Peer: liar}, workers.CheckBlob{Worker: liar, Blob: make([]byte, 32)}} {
+			if c := w.Ask(i, q); !w.advance(func() bool { return c.Done }, patience) || c.Fault() == nil {
+				w.fail("a worker gets only the files of its own tasks", "%s does not refuse %T", w.hosts[i].name, q)
+			}
+		}
+	}
 }
 
 func poolTask(luck *rand.Rand) *wire.Spec {
