@@ -31,6 +31,7 @@ import (
 // scene is a node of a made-up cluster, as somebody may find it who looks at the page.
 type scene struct {
 	members int
+	worker  bool // the last member is one, with markup in a tag
 	tasks   int
 	trouble bool          // members dead or suspected, no leader, a queue that does not move
 	name    string        // of the first member and of the newest task's command; empty: an ordinary one
@@ -84,6 +85,9 @@ func (s *scene) gather() {
 		}
 		if i == min(1, s.members-1) {
 			m.Role = "leader"
+		}
+		if s.worker && i == s.members-1 {
+			m.Role, m.Pool, m.Tags = "worker", "spot", map[string]string{"a": "<img src=x>"}
 		}
 		s.view.Members = append(s.view.Members, m)
 	}

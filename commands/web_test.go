@@ -107,7 +107,7 @@ func TestTheTimelineStartsWithTheRangeThatHasTheEvents(t *testing.T) {
 func TestThePageShowsNamesAsTheyAreAndIsUsedByKeyboard(t *testing.T) {
 	b := startBrowser(t)
 	name := "<img src=x onerror=alert(1)>\u202e"
-	b.show(&scene{members: 3, tasks: 12, name: name})
+	b.show(&scene{members: 3, worker: true, tasks: 12, name: name})
 	b.eval(`document.querySelectorAll("#tasks .choice button")[1].click()`)
 	b.until(`document.querySelectorAll("#tasks li").length === 12`)
 	shown := strings.ReplaceAll(name, "\u202e", `\u202e`)
@@ -131,6 +131,8 @@ func TestThePageShowsNamesAsTheyAreAndIsUsedByKeyboard(t *testing.T) {
 	b.until(`document.querySelector("#detail[open] .rows li")`)
 	b.until(`document.querySelector("#detail").textContent.includes("0 of 8 cpus, 0 B of 32.0 GiB mem")`)
 	b.keep("member", 1280)
+	b.eval(`[...document.querySelectorAll("#members a")].find((a) => a.textContent.includes("worker")).click()`)
+	b.until(`/spot.*a=<img src=x>.*hb doctor/s.test(document.querySelector("#detail").textContent) && !document.images.length`)
 	b.complaints()
 }
 

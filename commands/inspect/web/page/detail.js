@@ -90,14 +90,14 @@ async function showMember(dialog, id, signal, seen) {
   const tasks = el('section', {}, el('h3', {}, 'Its newest tasks'), el('ul', { class: 'rows' }), el('p', { class: 'none', hidden: true }))
   dialog.replaceChildren(
     head(m.name, m.status, { alive: '', left: '' }[m.status] ?? 'bad'),
-    load ? el('figure', {}, graph, el('figcaption', {}, `Stress in the last hour, at most ${Math.max(0, ...load.stress)} of 1000`)) : '',
+    load?.stress.some((s) => s !== null && s >= 0) ? el('figure', {}, graph, el('figcaption', {}, `Stress in the last hour, at most ${Math.max(0, ...load.stress)} of 1000`)) : '',
     facts({
-      state: condition(m), address: m.address, role: m.role, 'round trip': trip(m.rtt_seconds), tasks: m.tasks.slots === null ? '' : `${m.tasks.running ?? 0} of ${many(m.tasks.slots, 'slot')}`,
+      state: condition(m), address: m.address, role: m.role, pool: m.pool, 'round trip': trip(m.rtt_seconds), tasks: m.tasks.slots === null ? '' : `${m.tasks.running ?? 0} of ${many(m.tasks.slots, 'slot')}`,
       has: m.has?.map((t) => `${amount(t, t.taken)} of ${amount(t, t.amount)} ${t.name}`).join(', '), tags: Object.entries(m.tags ?? {}).map(([k, v]) => `${k}=${v}`).join(', '),
       version: m.version, [`${m.status} since`]: m.since && clock(m.since), ID: m.id,
     }),
     tasks,
-    commands(m.status === 'dead' ? [[`hb forget ${m.name}`, 'if the machine is gone for good']] : [[`hb ${m.drained ? 'resume' : 'drain'} ${m.name}`, m.drained ? 'lets new tasks come to it again' : 'keeps new tasks from it'], [`hb probe ${m.name}`, 'tries all ways to it']]),
+    commands(m.status === 'dead' ? [[`hb forget ${m.name}`, 'if the machine is gone for good']] : [[`hb ${m.drained ? 'resume' : 'drain'} ${m.name}`, m.drained ? 'lets new tasks come to it again' : 'keeps new tasks from it'], m.pool ? ['hb doctor', 'there tries its connections to the members'] : [`hb probe ${m.name}`, 'tries all ways to it']]),
   )
   const list = await ask('tasks', { node: m.id, limit: 20 })
   if (!signal.aborted) showTasks(tasks, list, 'here')

@@ -31,7 +31,7 @@ function row() {
     set(link, 'href', `#member=${m.id}`)
     set(link, 'class', severity(m) || undefined)
     say(parts.name, m.name)
-    say(parts.role, [m.role === 'leader' ? 'leader' : m.self ? 'here' : '', m.drained && m.status !== 'left' ? 'drained' : ''].filter(Boolean).join(', '))
+    say(parts.role, [m.role === 'leader' ? 'leader' : m.self ? 'here' : m.pool ? 'worker' : '', m.drained && m.status !== 'left' ? 'drained' : ''].filter(Boolean).join(', '))
     say(parts.condition, said)
     say(parts.stress, gone ? '' : m.stress)
     say(parts.slots, gone ? '' : slots(m))
