@@ -78,6 +78,7 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	g.lookAtTasks()
 	g.lookAtSharing(ctx)
 	g.lookAtLinks()
+	g.facts.Conntrack = readConntrack()
 	if g.facts.Worker = g.isWorker(); g.facts.Worker { // it has no port, and uses no UDP
 		g.Config.Discover.Beacons, g.facts.Firewall = false, findFirewall(ctx)
 		g.facts.Doors = g.tryConnections(ctx, g.doors())
@@ -88,7 +89,6 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 		g.Config.Discover.Beacons = false // as for the node itself
 	}
 	g.facts.Firewall = findFirewall(ctx)
-	g.facts.Conntrack = readConntrack()
 	// What waits for answers waits at the same time.
 	doors := g.doors()
 	together(

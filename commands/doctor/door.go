@@ -5,10 +5,12 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
 	"hb/commands/doctor/judge"
+	"hb/core/api"
 	"hb/core/enroll"
 	"hb/core/linux"
 	"hb/core/trust/pki"
@@ -39,11 +41,29 @@ func (g *gathering) doors() (list []judge.Door) {
 			list = append(list, judge.Door{Addr: seed, Seed: true})
 		}
 	}
+	if n := g.facts.Node; g.facts.Worker && n != nil && n.Members != nil {
+		return withContacts(list, n.Members.Contacts)
+	}
 	if g.own == nil { // members without credentials let nobody in
 		return list
 	}
 	for _, m := range g.others() {
 		if m.Address != nil && len(list) < mostDoors {
+			list = append(list, judge.Door{Addr: *m.Address, Name: m.Name})
+		}
+	}
+	return list
+}
+
+// withContacts adds the live members to a worker's seeds, since it must reach all of them.
+func withContacts(list []judge.Door, contacts []api.Member) []judge.Door {
+	for _, m := range Sample(contacts, mostProbed) {
+		if m.Address == nil {
+			continue
+		}
+		if i := slices.IndexFunc(list, func(d judge.Door) bool { return d.Addr == *m.Address }); i >= 0 {
+			list[i].Name = m.Name
+		} else if m.Status == "alive" {
 			list = append(list, judge.Door{Addr: *m.Address, Name: m.Name})
 		}
 	}

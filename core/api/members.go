@@ -10,6 +10,8 @@ type Members struct {
 	// Workers are the machines that only run tasks; absent if there are none. They choose their own
 	// names and tags. A worker lists only itself, and does so among the members.
 	Workers []Member `json:"workers,omitempty"`
+	// Contacts are the members to which this node must be able to connect, if it is a worker.
+	Contacts []Member `json:"contacts,omitempty"`
 	// Pending are the machines that were let in but whose node has not started; absent if
 	// there are none. Their status is pending.
 	Pending []Member `json:"pending,omitempty"`

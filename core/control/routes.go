@@ -29,7 +29,9 @@ func (s server) members(r *http.Request) (any, error) {
 	}
 	v, err := one[status.MembersView](r.Context(), s, status.GetMembers{Agreed: agreed, Workers: true})
 	addWorkerLoads(r.Context(), s, &v)
-	return membersOf(v), err
+	out := membersOf(v)
+	addContacts(r.Context(), s, &out)
+	return out, err
 }
 
 func (s server) status(r *http.Request) (any, error) {

@@ -106,7 +106,7 @@ func (f *Facts) seeds() (found []Finding) {
 			mend("hb token create, on "+callName(*successor), "here: "+f.stop()+", then hb join TOKEN; the machine stays the same member"))
 	}
 	for _, d := range f.Doors {
-		if d.Named || d.Seed && !(d.Seen == nil && (f.knownDead(d.Addr) || f.knownFaulty(d.Addr))) {
+		if d.Named || f.Worker || d.Seed && !(d.Seen == nil && (f.knownDead(d.Addr) || f.knownFaulty(d.Addr))) {
 			if successor == nil || d.Seen == nil || !d.Seen.Foreign {
 				found = append(found, f.door(d))
 			}
@@ -145,7 +145,7 @@ func (f *Facts) door(d Door) Finding {
 
 // heard judges what came of asking a member.
 func (f *Facts) heard(d Door) Finding {
-	id, who := map[bool]string{true: "host", false: "seed"}[d.Named], f.called(d.Addr)
+	id, who := map[bool]string{true: "host", false: "seed"}[!d.Seed], f.called(d.Addr)
 	if (d.TCP == "filtered" || d.TCP == "unreachable") && f.unlinked() {
 		return bad(id+"-unreachable", "%s cannot be reached, since this machine's network interface does not work", who).mend(linkFirst)
 	}
@@ -161,9 +161,13 @@ func (f *Facts) heard(d Door) Finding {
 			return bad(id+"-filtered", "%s answers by UDP, but not by TCP", who).because("the machine is on, and only TCP is dropped, there or here").
 				mend(there(host(d.Addr), "TCP 7117"))
 		}
+		ports := "TCP 7117 and UDP 7117-7118"
+		if f.Worker {
+			ports = "TCP 7117"
+		}
 		return bad(id+"-filtered", "%s does not answer: the machine is off, or a firewall drops the packets", who).
 			because("there was no answer by TCP%s", map[string]string{"silent": ", and none by UDP"}[d.UDP]).
-			mend(there(host(d.Addr), "TCP 7117 and UDP 7117-7118"), "ping "+host(d.Addr)+" shows whether it is on")
+			mend(there(host(d.Addr), ports), "ping "+host(d.Addr)+" shows whether it is on")
 	case "unreachable":
 		return bad(id+"-unreachable", "%s cannot be reached: %s", who, d.Detail).mend("ip route get " + host(d.Addr) + " shows the route; the address may be wrong, or a gateway or firewall refuses")
 	}
