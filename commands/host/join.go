@@ -252,8 +252,13 @@ func (s *setup) printJoined(got *enroll.Admitted, isNew bool) {
 	if lost := s.restoreCommands(got.Replaced); len(lost) > 0 {
 		s.Warn("the replaced member had settings that this one lacks", "to restore them: "+strings.Join(lost, "; "))
 	}
-	if got.Ignored != nil {
-		s.Warn("this worker keeps its rights, because "+got.Ignored.Message, got.Ignored.Hint)
+	switch {
+	case got.Ignored != nil:
+		s.Warn("the token was not applied, and this worker keeps its rights: "+got.Ignored.Message, "to change them, run hb join with a new token from hb token create --worker POOL")
+	case got.Credentials.IsWorker() && got.Doubt != nil:
+		s.Warn("the token may not have been applied to this worker", "repeat hb join when a member answers")
+	case got.Credentials.IsWorker() && got.Before:
+		s.notef("the token was applied: this worker has its rights, and no others")
 	}
 	if got.Doubt != nil {
 		fmt.Fprintf(s.Stderr, "this is what the files here say; the cluster did not confirm it: %s\n", render.Safe(got.Doubt.Message)) // also with --quiet
