@@ -46,7 +46,7 @@ Examples:
     hb copy --to /srv/www/ --where web=yes index.html logo.png`,
 		Flags: call.GroupFlags([][2]string{
 			{"The files on the members", "to owner mode backup"},
-			{"The members", "on pool where skip-down parallel fold urgent"},
+			{"The members", "on pool where skip-down parallel fold priority urgent"},
 		}, []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "the absolute `PATH` of a file or of an existing directory"},
 			&cli.StringFlag{Name: "owner", Usage: "make `USER[:GROUP]` the owner"},
@@ -58,6 +58,7 @@ Examples:
 			&cli.BoolFlag{Name: "skip-down", Usage: "do not fail because of members that are down or drained"},
 			&cli.UintFlag{Name: "parallel", Usage: "copy to at most `N` members at once"},
 			&cli.BoolFlag{Name: "fold", Usage: "print equal output once, as web[1-9] (9): ..."},
+			taskopt.Flag("priority"),
 			taskopt.Flag("urgent"),
 		}),
 		Action: call.Action(-1, runCopy),
@@ -111,7 +112,7 @@ func copySpec(c *call.Call) (*client.Job, error) {
 	}
 	job.Spec = api.Spec{
 		On: c.String("on"), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
-		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true, Pool: c.String("pool"), Urgent: c.Bool("urgent"),
+		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true, Pool: c.String("pool"), Priority: c.String("priority"), Urgent: c.Bool("urgent"),
 		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
 	}
 	return job, nil

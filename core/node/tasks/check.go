@@ -140,11 +140,26 @@ func (p *Part) whereHint(spec *wire.Spec) string {
 	return "one member must meet all conditions; hb members shows the tags"
 }
 
+// needHint names a pool that could run a task with --need and no --pool, or returns "".
+func (p *Part) needHint(spec *wire.Spec) string {
+	if len(spec.Need) == 0 || spec.Pool != "" {
+		return ""
+	}
+	pooled := proto.CloneOf(spec)
+	for _, m := range p.view.Workers().Rows() {
+		if pooled.Pool = m.Row.Pool; m.State != ledger.Left && !ledger.Serves(spec, m.Row) && ledger.MeantFor(pooled, m.Row) && ledger.Objection(pooled, m) == "" {
+			return fmt.Sprintf("the worker %s has %s: add --pool %s", m.Row.Name, ledger.NeedText(spec, m.Offer), m.Row.Pool)
+		}
+	}
+	return ""
+}
+
 // checkOffers returns an error if no member's offer allows the task. Otherwise it returns
 // spec, or a copy with Once set if the task's definition is not idempotent.
 func (p *Part) checkOffers(spec *wire.Spec) (*wire.Spec, *core.Fault) {
 	state := p.view.Ledger()
 	if v := state.Hopeless(spec); v != nil {
+		v.Hint = cmp.Or(p.needHint(spec), v.Hint)
 		return spec, v.Fault()
 	}
 	if !state.RunsOnce(spec) || spec.Once {
