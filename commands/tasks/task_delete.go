@@ -1,15 +1,11 @@
 package tasks
 
 import (
-	"context"
-	"slices"
-
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
 	"hb/commands/render"
-	"hb/core/api"
-	"hb/core/client"
+	"hb/core/text/hostlist"
 )
 
 func deleteCommand() *cli.Command {
@@ -21,8 +17,8 @@ later, unless another task has them too. Its --key stays taken for its usual
 time. Only the submitter or an administrator may delete a task.
 
 A member that is down deletes its part when it is back. If it stays away so
-long that it needs a snapshot, it keeps that part until the usual expiry. So does a
-worker.
+long that it needs a snapshot, it keeps that part until the usual expiry. So
+does a worker that is down or cannot connect to this member; hb names it.
 
 Examples:
 
@@ -41,20 +37,12 @@ func runTaskDelete(c *call.Call) error {
 	}
 	defer done()
 	task, err := cl.DeleteTask(ctx, id)
-	if err == nil && ranOnWorker(ctx, cl, task) {
-		c.Warn("workers keep their part of the output and files until the usual expiry", "keep under [output] in their hb.toml sets that")
+	if err == nil && len(task.KeptOn) > 0 {
+		c.Warn("the task is deleted, but its output and files may stay until the usual expiry on "+render.Safe(hostlist.Some(task.KeptOn)),
+			"a worker must be up and reach this member to delete them; keep under [output] in its hb.toml sets the expiry")
 	}
 	if err != nil || !c.IsJSON() {
 		return err
 	}
 	return render.JSON(c.Stdout, task)
-}
-
-// ranOnWorker reports whether a worker had an attempt or an element of a task.
-func ranOnWorker(ctx context.Context, cl *client.Client, t *api.Task) bool {
-	list, err := cl.Members(ctx)
-	return t.Pool != "" || err == nil && slices.ContainsFunc(list.Workers, func(w api.Member) bool {
-		return slices.ContainsFunc(t.Attempts, func(a api.Attempt) bool { return a.Node == w.Name }) ||
-			slices.ContainsFunc(t.Elements, func(e api.Element) bool { return render.Text(e.Node) == w.Name })
-	})
 }

@@ -352,6 +352,8 @@ type Task struct {
 	Urgent      bool    `json:"urgent,omitempty"`
 
 	Progress *Progress `json:"progress,omitempty"` // of a task with elements
+	// KeptOn names the workers that have not confirmed a deletion. Only its response has it.
+	KeptOn []string `json:"kept_on,omitempty"`
 }
 
 // Output is the shape hb.output/1: a piece of a task's output. The last line of the stream
@@ -366,6 +368,8 @@ type Output struct {
 	Task    *Task  `json:"task"`
 	// Raw is how many bytes follow the line, in the place of Data. Only ?raw=true sets it.
 	Raw int `json:"raw_bytes,omitempty"`
+	// Waiting is why the output of a worker does not come. Such a line has nothing else.
+	Waiting string `json:"waiting,omitempty"`
 }
 
 // Event is the shape hb.event/1.

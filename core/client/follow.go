@@ -92,7 +92,8 @@ type EventKind int
 
 // The kinds of a TaskEvent, with the fields that each sets.
 const (
-	// Waiting gives the Reason why the task does not run yet. Each reason comes once.
+	// Waiting gives the Reason why the task does not run yet, or why its output does not come.
+	// Each reason comes once.
 	Waiting EventKind = iota + 1
 	// Started gives the Task with its elements, before any of their events. A single task and
 	// one with lines have no such event.
@@ -190,6 +191,7 @@ type taskStream struct {
 	FollowOptions
 	events     chan TaskEvent // unbuffered, so that a slow reader slows the transfer down
 	incomplete atomic.Bool
+	stalls     sync.Map // the reported reasons why no output comes
 }
 
 func (s *taskStream) emit(ctx context.Context, e TaskEvent) error {

@@ -48,13 +48,16 @@ func (r *outputReader) run(ctx context.Context) (task *api.Task, whole bool, err
 }
 
 func (r *outputReader) output(ctx context.Context, follow bool, each func(*api.Output) error) (*api.Task, error) {
-	switch {
-	case r.element > 0:
-		return r.client.OutputOfTaken(ctx, fmt.Sprintf("%s.%d", r.ID, r.element), follow, each)
-	case r.NoWait:
-		return r.client.Output(ctx, r.ID, follow, each)
+	id := r.ID
+	if r.element > 0 {
+		id = fmt.Sprintf("%s.%d", r.ID, r.element)
 	}
-	return r.client.OutputOfTaken(ctx, r.ID, follow, each)
+	return r.client.output(ctx, id, follow, r.element > 0 || !r.NoWait, each, func(reason string) error {
+		if _, seen := r.stalls.LoadOrStore(reason, true); seen || r.NoReasons {
+			return nil
+		}
+		return r.emit(ctx, TaskEvent{Kind: Waiting, Reason: reason})
+	})
 }
 
 // readStderr is the first pass for LastAttempt: it reports the standard error as it comes,

@@ -26,16 +26,17 @@ const (
 // Output hands every piece of a task's output to each, in order and once, and
 // gives the task at the end. With follow that is when it has ended.
 func (c *Client) Output(ctx context.Context, id string, follow bool, each func(*api.Output) error) (*api.Task, error) {
-	return c.output(ctx, id, follow, false, each)
+	return c.output(ctx, id, follow, false, each, nil)
 }
 
 // OutputOfTaken is Output of a task that the cluster has taken, and so knows for sure: it
 // waits while there is no leader.
 func (c *Client) OutputOfTaken(ctx context.Context, id string, follow bool, each func(*api.Output) error) (*api.Task, error) {
-	return c.output(ctx, id, follow, true, each)
+	return c.output(ctx, id, follow, true, each, nil)
 }
 
-func (c *Client) output(ctx context.Context, id string, follow, taken bool, each func(*api.Output) error) (*api.Task, error) {
+// output calls waiting, unless it is nil, when the node says why no output comes.
+func (c *Client) output(ctx context.Context, id string, follow, taken bool, each func(*api.Output) error, waiting func(string) error) (*api.Task, error) {
 	path := taskPath(id, "/output?follow="+strconv.FormatBool(follow)+"&raw=true") // older nodes ignore raw
 	seen := map[uint32]uint64{}
 	var task *api.Task
@@ -48,6 +49,9 @@ func (c *Client) output(ctx context.Context, id string, follow, taken bool, each
 		if piece.Task != nil {
 			task = piece.Task
 			return nil
+		}
+		if piece.Waiting != "" && waiting != nil {
+			return waiting(piece.Waiting)
 		}
 		if piece.Raw < 0 || piece.Raw > maxRawPiece {
 			return core.Faultf(core.CodeInternal, "the node announces %d bytes of output at once", piece.Raw)

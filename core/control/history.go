@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
@@ -23,26 +22,6 @@ type Keeper interface {
 	Kept(ctx context.Context) *api.Kept
 	// Damage returns the value of [api.Status.Damage].
 	Damage(hasLeader bool) string
-}
-
-// deleteTask expires a task at once, and responds with its last record.
-func (s server) deleteTask(r *http.Request) (any, error) {
-	id, err := pathTask(r)
-	if err != nil {
-		return nil, err
-	}
-	ctx := r.Context()
-	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id})
-	if err != nil {
-		return nil, err
-	}
-	if !callerOf(ctx).owns(t.GetSpec()) {
-		return nil, core.Faultf(core.CodeDenied, "only its submitter or an administrator may delete task %s", ledger.Name(t))
-	}
-	if t, err = one[*wire.Task](ctx, s, tasks.Delete{Task: id}); err != nil {
-		return nil, err
-	}
-	return taskOf(forCaller(ctx, t), s.namesIn(ctx, t), nil), nil
 }
 
 // elements returns the elements of a task, and adds their usage to total. It reads a page of

@@ -195,6 +195,8 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 				return rawOutput(outputOf(v, at+cut, gap))
 			}
 			return outputOf(v, at+cut, gap)
+		case tasks.SilentWorker:
+			return Output{Schema: "hb.output/1", Waiting: "the output is on the worker " + v.Name + ", which does not answer; if it cannot connect to this member, try hb logs on the leader"}
 		case *wire.Task:
 			return Output{Schema: "hb.output/1", Task: taskOf(forCaller(r.Context(), v), s.namesIn(r.Context(), v), nil)}
 		}

@@ -35,6 +35,7 @@ var _ interface {
 	control.Replicas
 	control.Meter
 	control.Keeper
+	control.Deleter
 } = (*daemon)(nil)
 
 // Kept implements control.Keeper.
@@ -50,6 +51,7 @@ func (d *daemon) env() service.Env {
 func (d *daemon) openResults(id *wire.Identity) {
 	d.results = results.Open(d.env(), results.Options{
 		DataDir: d.options.Config.Node.Data, Keep: cmp.Or(d.options.Config.Output.Keep, ledger.DefaultKeep), Damaged: d.damage.RecordHistory,
+		Worker:     d.credentials.IsWorker(),
 		Replay:     func(upTo uint64) (ledger.Moved, error) { return recovery.Moved(d.files, upTo) },
 		LiveFences: func() ([]core.Fence, bool) { return d.tasks.LiveFences() },
 	})

@@ -139,6 +139,25 @@ func (s *Sweeper) MakeRoom(bytes, inodes int64) error {
 	return nil
 }
 
+// Delete deletes the outputs of the ended attempts that match, whatever their expiry.
+func (s *Sweeper) Delete(match func(core.Fence) bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	outputs, known, err := s.Disk.Outputs()
+	if !known || err != nil {
+		return err
+	}
+	s.kept.Store(total(slices.DeleteFunc(outputs, func(o history.Output) bool {
+		if !match(o.Fence) {
+			return false
+		}
+		failed := s.Disk.Drop(o.Fence)
+		err = cmp.Or(err, failed)
+		return failed == nil
+	})))
+	return err
+}
+
 // Sweep deletes what has expired, then output and last records beyond their room. Unless it is
 // urgent or the disk is short, it leaves the output alone for a while after a long sweep.
 func (s *Sweeper) Sweep(urgent bool) error {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ const workerConfig = `[node]
 name = %q
 allow_exec = true
 slots = 2
+has = {gpu = 1}
 data = %q
 socket = %q
 
@@ -27,6 +29,10 @@ command = ["env"]
 user = "root"
 args = true
 accept_files = true
+
+[tasks.hello]
+command = ["true"]
+user = "root"
 
 [tasks.reveal]
 command = ["sh", "-c", "cat $CREDENTIALS_DIRECTORY/db"]
@@ -48,16 +54,27 @@ func (c *cluster) addWorker(l *lan, name, token string) *node {
 	return n
 }
 
-func (c *cluster) joinWorker(n *node, token string) {
+func (c *cluster) joinWorker(n *node, token string) (stderr string) {
 	c.t.Helper()
-	if r := n.run(c.t, "join", token, c.nodes[0].Addr, "--name", n.Name, "--no-start"); r.code != 0 {
+	r := n.run(c.t, "join", token, c.nodes[0].Addr, "--name", n.Name, "--no-start")
+	if r.code != 0 {
 		c.t.Fatalf("hb join on %s: exit %d, %s", n.Name, r.code, r.err)
 	}
+	return r.err
 }
 
 func (c *cluster) workerToken(flags ...string) string {
 	c.t.Helper()
 	return strings.TrimSpace(c.must(c.nodes[0], append([]string{"token", "create", "--worker", "spot"}, flags...)...))
+}
+
+func tokenID(t *testing.T, text string) string {
+	t.Helper()
+	token, err := pki.ParseToken(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return token.ID()
 }
 
 // shell runs a script in a new directory, with an hb that asks n.
@@ -71,7 +88,8 @@ func TestWorkersDoWhatTheirTokenAllows(t *testing.T) {
 	t.Parallel()
 	l, c := founded(t, 3)
 	member := c.other(c.leader(c.nodes[0]))
-	w := c.addWorker(l, "w1", c.workerToken("--values", "app/"))
+	first := c.workerToken("--values", "app/")
+	w := c.addWorker(l, "w1", first)
 	check := func(n *node, script string, code int, want string) {
 		t.Helper()
 		if r := output(t, c.shell(n, script)); r.code != code || !strings.Contains(r.out+r.err, want) {
@@ -86,6 +104,13 @@ func TestWorkersDoWhatTheirTokenAllows(t *testing.T) {
 	check(member, "hb submit -- true", 77, "no member may run it")
 	check(member, "hb submit --on w1 -- true", 77, "needs --pool spot")
 	check(member, "hb submit env", 66, "add --pool spot")
+	check(member, "hb submit --need gpu=1 hello", 77, "the worker w1 has 1 gpu: add --pool spot")
+	check(member, `echo >a; hb copy --priority high --pool spot --to "$PWD/b" a; hb task show --json $(hb tasks -o plain | tail -n 1 | cut -f1)`, 0, `"priority":"high"`)
+	for _, flags := range []string{"", "--array 1-3"} {
+		check(member, fmt.Sprintf(`echo >a; run() { id=$(hb submit --pool spot --send a %s env -- sh -c "echo $1 | tee out"); hb task wait $id; }
+			has() { grep -rq $1 %s/$2; }; run spared; run doomed; has doomed spool; has doomed work
+			test -z "$(hb task delete $id 2>&1)"; has spared spool; has spared work; has doomed spool || has doomed work || echo gone`, flags, w.Data()), 0, "gone")
+	}
 	check(member, "hb wait worker=1", 64, "workers=N")
 	check(member, "hb submit --pool spto -- true", 66, "no worker is in the pool")
 	check(member, "hb submit --pool spot reveal", 77, "does not list the task's secrets")
@@ -94,11 +119,19 @@ func TestWorkersDoWhatTheirTokenAllows(t *testing.T) {
 		check(w, "hb "+line, 77, "worker")
 	}
 	check(w, "cat /proc/net/udp* | grep -c ': ' || grep -c ' 0A ' /proc/net/tcp", 1, "0\n0\n") // no port
-	c.joinWorker(w, c.workerToken("--secret", "db", "--any-task"))
+	revoked := c.workerToken()
+	c.must(member, "token", "revoke", tokenID(t, revoked))
+	if said := c.joinWorker(w, revoked); !strings.Contains(said, "the token was not applied") || !strings.Contains(said, "hb token create --worker") {
+		t.Errorf("hb join with a revoked token: %s", said)
+	}
+	check(w, "hb get app/url", 0, "here")
+	if said := c.joinWorker(w, c.workerToken("--secret", "db", "--any-task")); !strings.Contains(said, "the token was applied") {
+		t.Errorf("hb join with other rights: %s", said)
+	}
 	check(w, "hb wait ready; hb get app/url", 77, "may not read")
 	check(member, "hb run --where gpu=yes reveal", 0, "swordfish")
 	check(w, "grep -rl swordfish --exclude-dir=spool --exclude-dir=journal "+w.Data(), 1, "") // those have the task's output
-	check(member, "hb forget --yes --force w1", 0, "is revoked")
+	check(member, "hb token create; hb forget --yes --force w1 2>said; grep 'is revoked' said; cat said", 0, "to revoke them: hb token revoke "+tokenID(t, first)+"\n")
 	if err := w.Wait(); err == nil || !strings.Contains(w.Log.String(), "was forgotten") {
 		t.Errorf("the forgotten worker ends with %v: %s", err, w.Log)
 	}
@@ -128,13 +161,34 @@ func TestWorkersReturnEveryFileWhileTheLeaderIsLost(t *testing.T) {
 func TestWorkersThatCannotReachAMemberAreNamed(t *testing.T) {
 	t.Parallel()
 	l, c := founded(t, 3)
-	member := c.other(c.leader(c.nodes[0]))
-	c.addWorker(l, "w1", c.workerToken())
+	leader := c.leader(c.nodes[0])
+	member := c.other(leader)
+	w := c.addWorker(l, "w1", c.workerToken())
 	l.cut(slices.Index(c.nodes, member), 3)
 	// Short output comes from the record, long before the pulls are given up.
 	if got := c.must(member, "run", "--pool", "spot", "--timeout", "20s", "env", "--", "echo", "short"); got != "short\n" {
 		t.Errorf("output %q", got)
 	}
+	var beside sync.WaitGroup // all of these wait for timeouts
+	defer beside.Wait()
+	id := strings.TrimSpace(c.must(leader, "submit", "--pool", "spot", "env", "--", "seq", "100000"))
+	c.must(leader, "task", "wait", id)
+	beside.Go(func() {
+		if r := c.hb(member, "logs", id); r.code == 0 || strings.Count(r.err, "waiting: the output is on the worker w1") != 1 {
+			t.Errorf("hb logs: exit %d: %s", r.code, r.err)
+		}
+		if r := c.hb(member, "task", "delete", id); r.code != 0 || !strings.Contains(r.err, "until the usual expiry on w1") {
+			t.Errorf("hb task delete: exit %d: %s", r.code, r.err)
+		}
+	})
+	beside.Go(func() {
+		r := w.run(t, "doctor", "--json")
+		for _, want := range []string{`-filtered"`, member.Addr, `"disk`, `"links"`, `"clock"`} {
+			if r.code != 1 || !strings.Contains(r.out, want) {
+				t.Errorf("hb doctor: exit %d, want 1 and %s: %s%s", r.code, want, r.out, r.err)
+			}
+		}
+	})
 	r := output(t, c.shell(member, "hb run --pool spot --fetch o env -- touch o"))
 	if r.code != 125 || !strings.Contains(r.err, "on the leader: hb fetch ") ||
 		!strings.Contains(r.err, "waiting up to 30s: the files are on the worker w1: it does not connect") {

@@ -23,6 +23,7 @@ import (
 // Options configures a Keeper.
 type Options struct {
 	DataDir string
+	Worker  bool
 	Keep    time.Duration                           // how long results are kept
 	Replay  func(upTo uint64) (ledger.Moved, error) // see history.Tasks
 	Damaged func(text string)                       // records damage to the history
@@ -34,6 +35,8 @@ type Options struct {
 type Keeper struct {
 	env     service.Env
 	dir     string
+	worker  bool
+	live    func() ([]core.Fence, bool)
 	db      *history.DB
 	records *history.Tasks
 	sweeper *retention.Sweeper
@@ -42,7 +45,7 @@ type Keeper struct {
 
 // Open opens the history of a data directory.
 func Open(env service.Env, o Options) *Keeper {
-	k := &Keeper{env: env, dir: o.DataDir, db: history.Open(o.DataDir, func(text string) { env.Log(true, text) })}
+	k := &Keeper{env: env, dir: o.DataDir, worker: o.Worker, live: o.LiveFences, db: history.Open(o.DataDir, func(text string) { env.Log(true, text) })}
 	k.db.OnDamage(o.Damaged)
 	k.records = history.NewTasks(k.db)
 	k.records.Replay = o.Replay
@@ -61,10 +64,13 @@ func (k *Keeper) Claim(self core.NodeID, cluster []byte) {
 	}
 }
 
-// Start starts the goroutines, and adds the route for other members to mux. Printed signals new output.
+// Start starts the goroutines, and adds the routes for other members to mux. Printed signals new output.
 func (k *Keeper) Start(peers *taskfiles.Manager, mux *http.ServeMux, printed <-chan struct{}) {
 	k.peers = peers
 	mux.HandleFunc("GET /history/{after}/{upTo}", k.serveExport)
+	if k.worker {
+		mux.HandleFunc("DELETE /outputs", k.serveDelete)
+	}
 	k.env.Go(k.maintain)
 	go k.sweeper.Run(k.env.Context, printed) // not awaited, because the disk may hang
 }

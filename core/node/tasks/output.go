@@ -32,13 +32,15 @@ const (
 	stuckRetries = 3
 	// workerRetries is the same for a worker, which may be unable to connect to this member.
 	workerRetries = 6
+	// silentRetries is the number of retries after which the client is told of such a worker.
+	silentRetries = 2
 	// unreachableAfter is how long the member of a closed attempt may be unreachable before
 	// the rest of its output is given up, on a local network. A relay is found sooner.
 	unreachableAfter = 4 * time.Second
 )
 
 // FollowOutput asks for the output of a task's attempts. Its answer is a stream of [Output]
-// that ends with the *wire.Task.
+// and [SilentWorker] that ends with the *wire.Task.
 type FollowOutput struct {
 	request
 	Task   core.TaskID
@@ -58,6 +60,9 @@ type Output struct {
 
 // Weight returns how much o counts while it waits for its client.
 func (o Output) Weight() int { return len(o.Data) + outputOverhead }
+
+// A SilentWorker names a worker that does not answer the pulls of an attempt's output.
+type SilentWorker struct{ Name string }
 
 // handleFollowOutput starts a reader. A client that follows a large array asks for each element, so
 // two steps are saved while the array runs. There is no linearizable read: the ledger has the element,
@@ -179,6 +184,9 @@ func (r *outputReader) Serve() core.Instant {
 			a := t.Attempts[r.attempt]
 			if p.view.PathDown(core.NodeID(a.Node)) == 0 && (!p.onWorker(a) || p.view.Leader().ID != 0) {
 				r.retries++ // without a path, silence says nothing about the runner
+				if r.retries == silentRetries && p.onWorker(a) {
+					p.clients.Stream(r.ID, SilentWorker{p.view.Name(core.NodeID(a.Node))})
+				}
 			}
 			r.sendPull(a)
 		}
