@@ -2,9 +2,14 @@ package main
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
 	"time"
 
 	"hb/core/control"
@@ -19,6 +24,11 @@ const (
 // files measures how fast a file is on every member, from one on one, and what memory a node
 // takes for that; beside ssh and clush where these are installed.
 func (b *bench) files(ctx context.Context) ([]row, error) {
+	big := filepath.Join(b.dir, "big")
+	defer os.Remove(big)
+	if err := writeSynced(big, rand.NewChaCha8([32]byte{}), bigFile); err != nil {
+		return nil, err
+	}
 	nodes, end, err := b.cluster(fileMembers)
 	if err != nil {
 		return nil, err
@@ -32,13 +42,47 @@ func (b *bench) files(ctx context.Context) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	more, err := toOne(ctx, client, nodes)
+	inCrowd, more, err := toOne(ctx, client, nodes, big)
 	if err != nil {
 		return nil, err
 	}
 	end() // what is beside has the machine for itself
-	peers, err := b.besideSSH(ctx)
-	return append(append(rows, more...), peers...), err
+	clush, err := b.besideClush(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rates, err := b.bigRates(ctx, big, inCrowd)
+	return slices.Concat(rows, clush, rates, more), err
+}
+
+// bigRates compares the time that toOne has measured, and that of hb run --send, with ssh's.
+func (b *bench) bigRates(ctx context.Context, big string, inCrowd time.Duration) ([]row, error) {
+	inPair, err := b.timeInPair(ctx, b.hb, b.dir, `"$HB" run --on n2 --send big -- true`)
+	if err != nil {
+		return nil, err
+	}
+	m, err := b.sshMachines(1)
+	if err != nil {
+		return nil, err
+	}
+	rate := func(took time.Duration) string { return fmt.Sprintf("%.0f MiB/s", bigFile/took.Seconds()/(1<<20)) }
+	rows := []row{
+		{fmt.Sprintf("1 GiB of input to one of %d members, with its durable copies", fileMembers), rate(inCrowd), "", true},
+		{"1 GiB with --send to the other of two, over TLS, durable on both", rate(inPair), "", true},
+		{"  ssh cat, synced on the other side", "not measured: not installed, or not root", "", true},
+	}
+	if m == nil {
+		return rows, nil
+	}
+	defer m.end()
+	defer os.Remove(m.path("got"))
+	ssh, err := m.time(ctx, fmt.Sprintf(`ssh -F "$DIR/config" "$ONE" "dd of=$DIR/got bs=1M conv=fsync" <%q`, big))
+	for i, took := range []time.Duration{inCrowd, inPair} {
+		ratio := ssh.Seconds() / took.Seconds()
+		rows[i] = row{rows[i].name, fmt.Sprintf("%s (%.2f times)", rate(took), ratio), "≥ 0.7 times ssh", ratio >= 0.7}
+	}
+	rows[2].measured = rate(ssh)
+	return rows, err
 }
 
 // toAll measures a command and a file on all members.
@@ -65,13 +109,19 @@ func toAll(ctx context.Context, client *control.Client) ([]row, error) {
 
 // toOne measures a big file from one member to another, and how soon all know meanwhile that a
 // third was killed.
-func toOne(ctx context.Context, client *control.Client, nodes []*instance) ([]row, error) {
+func toOne(ctx context.Context, client *control.Client, nodes []*instance, big string) (time.Duration, []row, error) {
+	file, err := os.Open(big)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer file.Close()
+	syscall.Sync()
 	_, before := usage(nodes[0].process.Process.Pid)
 	from := time.Now()
-	if err := bring(ctx, client, control.Spec{Argv: []string{"true"}, On: nodes[1].name}, 100, bigFile); err != nil {
-		return nil, err
+	if err := runWithInput(ctx, client, control.Spec{Argv: []string{"true"}, On: nodes[1].name}, file, bigFile); err != nil {
+		return 0, nil, err
 	}
-	rate := bigFile / time.Since(from).Seconds() / (1 << 20)
+	took := time.Since(from)
 	_, after := usage(nodes[0].process.Process.Pid)
 	more := after - before
 	brought := make(chan error, 1)
@@ -82,38 +132,35 @@ func toOne(ctx context.Context, client *control.Client, nodes []*instance) ([]ro
 	for arriving := 0; arriving == 0; {
 		status, err := receiver.Status(ctx)
 		if err != nil {
-			return nil, err
+			return 0, nil, err
 		}
 		arriving = status.Files.Arriving
 	}
 	from = time.Now()
 	victim.kill()
 	if err := client.Wait(ctx, []string{"gone=" + victim.name}); err != nil {
-		return nil, err
+		return 0, nil, err
 	}
 	noticed := time.Since(from)
 	if err := <-brought; err != nil {
-		return nil, err
+		return 0, nil, err
 	}
-	return []row{
-		{fmt.Sprintf("%d MiB from one member to another, on both disks", bigFile>>20), fmt.Sprintf("%.0f MiB/s", rate), "", true},
-		{"memory of its own that the sender's node takes more then", fmt.Sprintf("%d MiB", more>>20), "≤ 30 MiB", more <= 30<<20},
+	return took, []row{
+		{"memory of its own that the sender's node takes more for 1 GiB", fmt.Sprintf("%d MiB", more>>20), "≤ 30 MiB", more <= 30<<20},
 		{"a killed member is known to be gone meanwhile after", noticed.Round(time.Millisecond).String(), "", true},
 	}, nil
 }
 
-// besideSSH measures what others need for the same.
-func (b *bench) besideSSH(ctx context.Context) (rows []row, err error) {
+// besideClush measures what clush needs for the same as toAll.
+func (b *bench) besideClush(ctx context.Context) (rows []row, err error) {
 	for _, c := range []struct {
-		name, program, command string
-		machines               int
-		size                   int64
+		name, command string
+		size          int64
 	}{
-		{"  clush -a true", "clush", `clush --conf="$DIR/clush.conf" -w "$ALL" -- true`, fileMembers, 0},
-		{"  clush --copy", "clush", `clush --conf="$DIR/clush.conf" -w "$ALL" --copy "$DIR/file" --dest "$DIR/got/"`, fileMembers, smallFile},
-		{"  ssh cat, synced on the other side", "ssh", `ssh -F "$DIR/config" "$ONE" "dd of=$DIR/got/file bs=1M conv=fsync" <"$DIR/file"`, 1, bigFile},
+		{"  clush -a true", `clush --conf="$DIR/clush.conf" -w "$ALL" -- true`, 0},
+		{"  clush --copy", `clush --conf="$DIR/clush.conf" -w "$ALL" --copy "$DIR/file" --dest "$DIR/got/"`, smallFile},
 	} {
-		m, err := b.sshMachines(c.machines, c.program)
+		m, err := b.sshMachines(fileMembers, "clush")
 		if err != nil {
 			return rows, err
 		}
@@ -126,11 +173,7 @@ func (b *bench) besideSSH(ctx context.Context) (rows []row, err error) {
 		if err != nil {
 			return rows, err
 		}
-		measured := fmt.Sprintf("%.2f s", took.Seconds())
-		if c.size == bigFile {
-			measured = fmt.Sprintf("%.0f MiB/s", bigFile/took.Seconds()/(1<<20))
-		}
-		rows = append(rows, row{c.name, measured, "", true})
+		rows = append(rows, row{c.name, fmt.Sprintf("%.2f s", took.Seconds()), "", true})
 	}
 	return rows, nil
 }
@@ -140,12 +183,7 @@ func (m *machines) copies(ctx context.Context, size int64, command string) (time
 	if err := os.Mkdir(m.path("got"), 0o700); err != nil {
 		return 0, err
 	}
-	file, err := os.Create(m.path("file"))
-	if err != nil {
-		return 0, err
-	}
-	defer file.Close()
-	if _, err := io.CopyN(file, &numbers{}, size); err != nil {
+	if err := writeSynced(m.path("file"), io.NewSectionReader(numbers(0), 0, size), size); err != nil {
 		return 0, err
 	}
 	return m.time(ctx, command)
@@ -153,8 +191,13 @@ func (m *machines) copies(ctx context.Context, size int64, command string) (time
 
 // bring runs a task that brings so many bytes, which no other task has brought.
 func bring(ctx context.Context, client *control.Client, spec control.Spec, seed byte, size int64) error {
+	return runWithInput(ctx, client, spec, numbers(seed), size)
+}
+
+// runWithInput runs a task whose input is the start of a file.
+func runWithInput(ctx context.Context, client *control.Client, spec control.Spec, from io.ReaderAt, size int64) error {
 	blob, err := client.Keep(ctx, size, func(w io.Writer) error {
-		_, err := io.CopyN(w, &numbers{next: uint64(seed) << 56}, size)
+		_, err := io.Copy(w, io.NewSectionReader(from, 0, size))
 		return err
 	})
 	if err != nil {
@@ -178,16 +221,16 @@ func runs(ctx context.Context, client *control.Client, spec control.Spec) error 
 	return err
 }
 
-// numbers are bytes of which no long part is like another.
-type numbers struct{ next uint64 }
+// numbers is the seed of an endless file of which no long part is like another.
+type numbers byte
 
-// Read counts on.
-func (n *numbers) Read(b []byte) (int, error) {
-	for i := range b {
-		if i%64 == 0 {
-			n.next++
-		}
-		b[i] = byte(n.next >> (8 * (i % 8)))
+// ReadAt implements io.ReaderAt.
+func (n numbers) ReadAt(b []byte, offset int64) (int, error) {
+	var word [8]byte
+	for i := 0; i < len(b); {
+		at := uint64(offset) + uint64(i)
+		binary.LittleEndian.PutUint64(word[:], uint64(n)<<56+at/64)
+		i += copy(b[i:], word[at%8:])
 	}
 	return len(b), nil
 }

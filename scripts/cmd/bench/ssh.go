@@ -88,6 +88,7 @@ func (m *machines) time(ctx context.Context, command string) (time.Duration, err
 			return 0, fmt.Errorf("the ssh servers do not answer: %w", err)
 		}
 	}
+	syscall.Sync() // earlier writes must not count
 	from := time.Now()
 	run := exec.CommandContext(ctx, "sh", "-c", command)
 	run.Env = environment

@@ -20,6 +20,9 @@ const (
 	treeFileSize = 50_000
 	sentSize     = 256 << 20
 	outputSize   = 1_000_000_000
+	// The tree that goes there and back has manyFiles files of up to manyFilesMax bytes.
+	manyFiles    = 20_000
+	manyFilesMax = 8 << 10
 )
 
 // costs are what one tool takes for the three transfers.
@@ -67,19 +70,104 @@ func (b *bench) transfer(ctx context.Context) ([]row, error) {
 		})
 	add("client CPU for 1 GB of output", "ssh", "≤ ssh", own.output <= peer.output,
 		func(c costs) string { return fmt.Sprintf("%.2f s", c.output.Seconds()) })
+	small, err := b.smallFiles(ctx, dir)
+	return append(rows, small...), err
+}
+
+// smallFiles measures a tree of small files on its way to a new directory on another machine, and
+// back to a new one here. Both tools encrypt. hb syncs what it fetches; rsync does with --fsync.
+func (b *bench) smallFiles(ctx context.Context, dir string) ([]row, error) {
+	random := rand.NewChaCha8([32]byte{1})
+	for i := range manyFiles {
+		name, contents := fmt.Sprintf("%s/many/%d/%d", dir, i/100, i), make([]byte, 1+random.Uint64()%manyFilesMax)
+		random.Read(contents)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, contents, 0o644)); err != nil {
+			return nil, err
+		}
+	}
+	m, err := b.sshMachines(1, "rsync")
+	if m == nil {
+		return nil, err
+	}
+	defer m.end()
+	rsync := func(flags string) func(string) (time.Duration, error) {
+		return func(back string) (time.Duration, error) {
+			return m.time(ctx, fmt.Sprintf(`cd %q && export RSYNC_RSH="ssh -F $DIR/config" &&
+				rsync -a many/ "$ONE:$DIR/%s" && rsync %s "$ONE:$DIR/%[2]s/" %[2]s`, dir, back, flags))
+		}
+	}
+	hb := func(program string) func(string) (time.Duration, error) {
+		return func(back string) (time.Duration, error) {
+			return b.timeInPair(ctx, program, dir, `"$HB" run --on n2 --send many --fetch many:`+back+` -- true`)
+		}
+	}
+	names := []string{"20,000 files of up to 8 KiB, there and back", "  rsync -a over ssh", "  with --fsync on the way back", "  " + filepath.Base(b.beside)}
+	tools := []func(string) (time.Duration, error){hb(b.hb), rsync("-a"), rsync("-a --fsync")}
+	if b.beside != "" {
+		tools = append(tools, hb(b.beside))
+	}
+	rows, took := make([]row, len(tools)), make([]time.Duration, len(tools))
+	for i, tool := range tools {
+		back := fmt.Sprint("back", i)
+		if took[i], err = tool(back); err == nil {
+			_, err = script{}.run(ctx, dir, "diff -rq many "+back)
+		}
+		if err != nil {
+			return nil, err
+		}
+		rows[i] = row{names[i], fmt.Sprintf("%.2f s", took[i].Seconds()), "", true}
+	}
+	rows[0].goal, rows[0].met = "≤ rsync -a", took[0] <= took[1]
 	return rows, nil
+}
+
+// timeInPair times a shell command in dir, on the first of two new members that use TLS. Their
+// files stay until the benchmark ends: after many deletions, ext4 is slow to create files.
+func (b *bench) timeInPair(ctx context.Context, hb, dir, command string) (time.Duration, error) {
+	nodes, _, err := (&bench{hb: hb, dir: b.dir}).sealed(ctx, 2)
+	if err != nil {
+		return 0, err
+	}
+	for _, i := range nodes {
+		defer i.kill()
+		err = errors.Join(err, b.restartForCommands(i))
+	}
+	if err != nil {
+		return 0, err
+	}
+	s := script{env: []string{"HB=" + hb, "HB_SOCKET=" + nodes[0].socket()}}
+	if _, err := s.run(ctx, dir, `timeout 30 "$HB" wait ready leader members=2 && "$HB" run --on n2 -- true && sync`); err != nil {
+		return 0, err
+	}
+	from := time.Now()
+	_, err = s.run(ctx, dir, command)
+	return time.Since(from), err
+}
+
+// restartForCommands restarts a member so that it runs any command, and needs no user hb for that.
+func (b *bench) restartForCommands(i *instance) error {
+	err := errors.Join(i.kill(), allowCommands(i.config))
+	if os.Getuid() == 0 {
+		i.user = nobody
+		chown := exec.Command("chown", "-R", fmt.Sprint(nobody, ":", nobody), filepath.Dir(i.dir))
+		err = errors.Join(err, os.Chmod(b.dir, 0o711), chown.Run())
+	}
+	return errors.Join(err, i.start())
+}
+
+// writeSynced creates a file with so many bytes of r.
+func writeSynced(path string, r io.Reader, size int64) error {
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyN(file, r, size)
+	return errors.Join(err, file.Sync(), file.Close())
 }
 
 func writeTransferFiles(dir string) error {
 	random := rand.NewChaCha8([32]byte{})
-	write := func(name string, size int64) error {
-		file, err := os.Create(filepath.Join(dir, name))
-		if err != nil {
-			return err
-		}
-		_, err = io.CopyN(file, random, size)
-		return errors.Join(err, file.Sync(), file.Close())
-	}
+	write := func(name string, size int64) error { return writeSynced(filepath.Join(dir, name), random, size) }
 	err := errors.Join(os.Mkdir(filepath.Join(dir, "tree"), 0o755), write("big", sentSize))
 	for i := 0; i < treeFiles && err == nil; i++ {
 		err = write(fmt.Sprint("tree/", i), treeFileSize)
