@@ -442,7 +442,7 @@ func TestAListOfHolesThatLiesIsRefused(t *testing.T) {
 			contents := append([]byte(c.contents), make([]byte, 512+7-len(c.contents))...)
 			h := &tar.Header{Typeflag: tar.TypeReg, Name: "f", Size: int64(len(contents)),
 				PAXRecords: map[string]string{"HB_.sparse.major": c.version, "HB_.sparse.minor": "0", "HB_.sparse.realsize": c.size}}
-			b, err := encode(h)
+			b, err := new(packer).encode(h)
 			do(t, err)
 			b = append(bytes.ReplaceAll(b, []byte("HB_."), []byte("GNU.")), contents...)
 			b = append(b, make([]byte, padding(int64(len(contents)))+2*blockSize)...)

@@ -44,7 +44,7 @@ func QuoteMeta(text string) string {
 // Takes reports whether the filter takes a path, and whether it may take something below it.
 // Root is the directory that was asked for by name: Exclude applies only below it.
 func (f *Filter) Takes(root, name string) (takes, below bool) {
-	if f == nil {
+	if f == nil || f.Pattern == "" && len(f.Exclude) == 0 {
 		return true, true
 	}
 	names := split(name)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -47,6 +48,9 @@ func Size(items []Item) (int64, error) {
 	return p.size, err
 }
 
+// BufferSize is a good size for a buffer behind Pack, which writes three times for a small file.
+const BufferSize = 64 << 10
+
 // Pack writes items as a bundle. A file that changes while it is read is a fault: what
 // has been written by then is no whole bundle, and Unpack refuses it.
 func Pack(w io.Writer, items []Item) error {
@@ -55,11 +59,12 @@ func Pack(w io.Writer, items []Item) error {
 }
 
 type packer struct {
-	w      io.Writer // nil: only the size is wanted
-	size   int64     // written so far
-	buffer []byte
-	items  map[string]bool  // the names of all items
-	linked map[inode]string // the first name of each file that has several
+	w       io.Writer // nil: only the size is wanted
+	size    int64     // written so far
+	buffer  []byte
+	encoded bytes.Buffer     // the last header
+	items   map[string]bool  // the names of all items
+	linked  map[inode]string // the first name of each file that has several
 
 	warning string // see checkSlash
 
@@ -210,18 +215,21 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 		return p.refuse(vanished("read", shown, err))
 	}
 	defer dir.Close()
-	entries, err := fs.ReadDir(dir.FS(), ".") // in the order of their names
+	names, err := sortedNames(dir)
 	if err != nil {
 		return p.refuse(failed("read", shown, err))
 	}
-	for _, e := range entries {
-		shown, name := filepath.Join(shown, e.Name()), path.Join(name, e.Name())
+	for _, base := range names {
+		shown, name := filepath.Join(shown, base), path.Join(name, base)
 		root, filtered := p.Name, name
 		if p.In != nil {
 			root, filtered = p.Path, shown
 		}
+		info, err := dir.Lstat(base)
 		switch takes, below := p.Filter.Takes(root, filtered); {
-		case !takes && !e.IsDir():
+		case !takes && errors.Is(err, fs.ErrNotExist):
+			continue
+		case !takes && err == nil && !info.IsDir():
 			if err := p.checkSlash(root, filtered, shown); err != nil {
 				return err
 			}
@@ -231,18 +239,28 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 		case p.items[name]:
 			return twice(name)
 		}
-		info, err := dir.Lstat(e.Name())
 		if err != nil {
 			if err := p.refuse(vanished("read", shown, err)); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := p.add(dir, e.Name(), shown, name, info); err != nil {
+		if err := p.add(dir, base, shown, name, info); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// sortedNames lists a directory. Unlike ReadDir in an os.Root, it does not stat each entry.
+func sortedNames(dir *os.Root) ([]string, error) {
+	f, err := dir.Open(".")
+	if err != nil {
+		return nil, err
+	}
+	names, err := f.Readdirnames(-1)
+	slices.Sort(names)
+	return names, errors.Join(err, f.Close())
 }
 
 func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileInfo) error {
@@ -255,6 +273,12 @@ func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileIn
 		h.Typeflag, h.Linkname = tar.TypeLink, first
 		return p.header(h)
 	}
+	h.Typeflag, h.Size = tar.TypeReg, info.Size()
+	// Size need not open a file that is readable and has no holes.
+	if p.w == nil && stat.Nlink == 1 && info.Mode()&0o444 == 0o444 && stat.Blocks*512 >= max(1, h.Size) {
+		p.size += h.Size + padding(h.Size)
+		return p.header(h)
+	}
 	// It may have become a pipe, on which a plain open would wait.
 	f, err := in.OpenFile(at, os.O_RDONLY|platform.LargeFile|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -262,13 +286,12 @@ func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileIn
 	}
 	defer f.Close()
 	if stat.Blocks == 0 && platform.IsVirtual(f) {
-		return core.Faultf(core.CodeBadInput, "%s is a file of the kernel, whose size is not known", shown).WithHint("send a copy of it, or use --stdin")
+		return p.refuse(core.Faultf(core.CodeBadInput, "%s is a file of the kernel, whose size is not known", shown).WithHint("send a copy of it, or use --stdin"))
 	}
 	if stat.Nlink > 1 {
 		p.linked[id] = h.Name
 	}
 	if same(f, info) {
-		h.Typeflag, h.Size = tar.TypeReg, info.Size()
 		if data := dataOf(f, stat); data != nil {
 			err = p.sparse(f, h, data)
 		} else if err = p.header(h); err == nil {
@@ -305,18 +328,19 @@ func vanished(doing, shown string, err error) error {
 }
 
 func (p *packer) header(h *tar.Header) error {
-	b, err := encode(h)
+	b, err := p.encode(h)
 	if err != nil {
 		return err
 	}
 	return p.write(b)
 }
 
-// encode gives the bytes of a header, with all that goes before it.
-func encode(h *tar.Header) ([]byte, error) {
+// encode returns the bytes of a header and its PAX records. They are valid until the next call.
+func (p *packer) encode(h *tar.Header) ([]byte, error) {
 	h.Format = tar.FormatPAX
-	var b bytes.Buffer
-	err := tar.NewWriter(&b).WriteHeader(h)
+	b := &p.encoded
+	b.Reset()
+	err := tar.NewWriter(b).WriteHeader(h)
 	return append(b.Bytes(), make([]byte, padding(int64(b.Len())))...), err // a global header comes unpadded
 }
 

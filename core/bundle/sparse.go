@@ -80,7 +80,7 @@ func (p *packer) sparse(f *os.File, h *tar.Header, data []extent) error {
 	others := h.PAXRecords
 	h.PAXRecords = map[string]string{"HB_.sparse.major": hbMajor, "HB_.sparse.minor": "0", "HB_.sparse.realsize": strconv.FormatInt(size, 10)}
 	maps.Copy(h.PAXRecords, others)
-	b, err := encode(h)
+	b, err := p.encode(h)
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func isSparse(h *tar.Header) (is, known bool) {
 var errList = errors.New("its list of holes is damaged")
 
 // writeSparse writes what an entry of a sparse file holds, and leaves its holes out.
-func writeSparse(f *os.File, h *tar.Header, contents io.Reader) error {
+func writeSparse(f File, h *tar.Header, contents io.Reader) error {
 	return parts(h, contents, f.Truncate, func(e extent, data io.Reader) error {
 		n, err := io.Copy(io.NewOffsetWriter(f, e.offset), data)
 		if err == nil && n < e.length {

@@ -3,6 +3,7 @@ package bundle
 import (
 	"archive/tar"
 	"bufio"
+	"cmp"
 	"io"
 	"io/fs"
 	"maps"
@@ -42,6 +43,7 @@ type Unpacker struct {
 // Unpack is like the function Unpack.
 func (o Unpacker) Unpack(r io.Reader, into *os.Root) error {
 	u := unpacker{Unpacker: o, into: into, made: map[string]directory{".": {}}}
+	defer u.leave()
 	if err := Walk(r, u.entry); err != nil {
 		return err
 	}
@@ -126,6 +128,9 @@ type unpacker struct {
 	// made are the directories by their names. They get their modes and times when all is
 	// in them.
 	made map[string]directory
+	// dir is the directory of the last regular file, or nil, and dirName its name.
+	dir     *os.Root
+	dirName string
 }
 
 type directory struct {
@@ -148,6 +153,9 @@ func (u *unpacker) entry(e *Entry) error {
 	if err := u.parents(path.Dir(e.Name)); err != nil {
 		return err
 	}
+	if e.Mode.IsRegular() && e.SameAs == "" {
+		return u.file(e)
+	}
 	if err := u.make(e); err != nil || u.Sent == nil || e.Mode.IsDir() {
 		return err
 	}
@@ -159,14 +167,13 @@ func (u *unpacker) entry(e *Entry) error {
 	return nil
 }
 
+// make creates a directory or link.
 func (u *unpacker) make(e *Entry) error {
 	switch {
 	case e.Mode.IsDir():
 		return u.directory(e.Name, directory{e.Mode & carriedBits, e.Modified})
 	case e.SameAs != "":
 		return u.hardLink(e.Name, e.SameAs)
-	case e.Mode.IsRegular():
-		return u.file(e)
 	}
 	if err := u.into.Symlink(e.Link, e.Name); err != nil {
 		return failed("make", e.Name, err)
@@ -223,8 +230,28 @@ func (u *unpacker) directory(name string, d directory) error {
 	return nil
 }
 
+// enter makes u.dir the named directory.
+func (u *unpacker) enter(name string) (err error) {
+	if u.dir == nil || u.dirName != name {
+		u.leave()
+		u.dirName = name
+		u.dir, err = u.into.OpenRoot(name)
+	}
+	return err
+}
+
+func (u *unpacker) leave() {
+	if u.dir != nil {
+		_ = u.dir.Close() // it is only a handle
+	}
+}
+
+// file creates a regular file. It looks up the name once, and does the rest by the descriptor.
 func (u *unpacker) file(e *Entry) error {
-	f, err := u.into.OpenFile(e.Name, os.O_WRONLY|platform.LargeFile|os.O_CREATE|os.O_EXCL, 0o600)
+	if err := u.enter(path.Dir(e.Name)); err != nil {
+		return failed("make", e.Name, err)
+	}
+	f, err := u.dir.OpenFile(path.Base(e.Name), os.O_WRONLY|platform.CreateNew, 0o600)
 	if err != nil {
 		return failed("make", e.Name, err)
 	}
@@ -232,13 +259,27 @@ func (u *unpacker) file(e *Entry) error {
 	if err := e.Save(f); err != nil {
 		return err
 	}
-	if err := f.Close(); err != nil {
+	if u.Owner != nil {
+		if err := f.Chown(u.Owner.UID, u.Owner.GID); err != nil {
+			return failed("change the owner of", e.Name, err)
+		}
+	}
+	if !e.Modified.IsZero() {
+		if err := platform.SetFileTime(f, e.Modified); err != nil {
+			return failed("set the time of", e.Name, err)
+		}
+	}
+	if err := f.Chmod(e.Mode & carriedBits); err != nil {
+		return failed("change the mode of", e.Name, err)
+	}
+	info, err := f.Stat()
+	if err := cmp.Or(err, f.Close()); err != nil {
 		return failed("write", e.Name, err)
 	}
-	if err := u.settle(e.Name, e.Modified); err != nil {
-		return err
+	if u.Sent != nil {
+		u.Sent.add(e.Name, info)
 	}
-	return u.chmod(e.Name, e.Mode)
+	return nil
 }
 
 func unknownSparse(name string) error {
@@ -253,21 +294,14 @@ func (u *unpacker) finish() error {
 		if err := u.settle(name, d.modified); err != nil {
 			return err
 		}
-		if err := u.chmod(name, d.mode); err != nil {
-			return err
+		if err := u.into.Chmod(name, d.mode); err != nil {
+			return failed("change the mode of", name, err)
 		}
 	}
 	return nil
 }
 
-func (u *unpacker) chmod(name string, mode fs.FileMode) error {
-	if err := u.into.Chmod(name, mode&carriedBits); err != nil {
-		return failed("change the mode of", name, err)
-	}
-	return nil
-}
-
-// settle gives a file, directory or link to its owner, and its time of modification.
+// settle gives a directory or link to its owner, and its time of modification.
 func (u *unpacker) settle(name string, modified time.Time) error {
 	if u.Owner != nil {
 		if err := u.into.Lchown(name, u.Owner.UID, u.Owner.GID); err != nil {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,12 +29,14 @@ type Entry struct {
 
 	header   *tar.Header
 	contents io.Reader
+	buffer   *[]byte // shared by the entries of a bundle
 }
 
 // Walk calls visit for each entry of a bundle, and reads r to its end. An entry is known to be
 // whole only once the next one is visited or Walk has returned nil: a sender that finds a file
 // changed after reading it breaks the stream off there.
 func Walk(r io.Reader, visit func(*Entry) error) error {
+	var buffer []byte
 	return eachHeader(r, func(h *tar.Header, contents io.Reader) error {
 		if h.Typeflag == tar.TypeXGlobalHeader {
 			if why, skipped := strings.CutPrefix(h.PAXRecords[commentKey], skippedComment); skipped && why != "" {
@@ -45,7 +47,7 @@ func Walk(r io.Reader, visit func(*Entry) error) error {
 			}
 			return nil
 		}
-		e := &Entry{Name: path.Clean(h.Name), Mode: h.FileInfo().Mode() & (fs.ModeType | carriedBits), Modified: h.ModTime, header: h, contents: contents}
+		e := &Entry{Name: path.Clean(h.Name), Mode: h.FileInfo().Mode() & (fs.ModeType | carriedBits), Modified: h.ModTime, header: h, contents: contents, buffer: &buffer}
 		e.Origin, e.Sent = originOf(h)
 		switch {
 		case !filepath.IsLocal(h.Name):
@@ -81,18 +83,42 @@ func Walk(r io.Reader, visit func(*Entry) error) error {
 // Size is how many bytes of a regular file are in the bundle, which excludes its holes.
 func (e *Entry) Size() int64 { return e.header.Size }
 
+// A File is what Save writes to, such as an *os.File.
+type File interface {
+	io.WriterAt
+	Truncate(size int64) error
+}
+
 // Save writes the contents of a regular file to an empty file, with their holes.
-func (e *Entry) Save(f *os.File) (err error) {
+func (e *Entry) Save(f File) (err error) {
 	if sparse, _ := isSparse(e.header); sparse {
 		err = writeSparse(f, e.header, e.contents)
 	} else {
-		_, err = io.CopyBuffer(struct{ io.Writer }{f}, e.contents, make([]byte, min(max(e.Size(), 1), 256<<10)))
+		err = e.copyTo(f)
 	}
 	switch {
 	case errors.Is(err, errList):
 		return core.Faultf(core.CodeBadInput, "%s: %v", e.Name, err)
 	case err != nil:
 		return failed("write", e.Name, err)
+	}
+	return nil
+}
+
+// writeSize is the size and alignment of the writes to a file. It lets the kernel use large pages.
+const writeSize = 256 << 10
+
+// copyTo writes contents without holes.
+func (e *Entry) copyTo(f File) error {
+	for at := int64(0); at < e.Size(); at += writeSize {
+		n := int(min(e.Size()-at, writeSize))
+		*e.buffer = slices.Grow((*e.buffer)[:0], n)[:n]
+		if _, err := io.ReadFull(e.contents, *e.buffer); err != nil {
+			return err
+		}
+		if _, err := f.WriteAt(*e.buffer, at); err != nil {
+			return err
+		}
 	}
 	return nil
 }

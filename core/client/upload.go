@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"io"
@@ -114,12 +115,13 @@ func (c *Client) uploadFiles(ctx context.Context, job *Job, common []File) (*ite
 	}
 	var err error
 	job.Spec.Files, err = c.transfer(ctx, job, total, func(w io.Writer) error {
+		out := bufio.NewWriterSize(w, bundle.BufferSize)
 		for _, files := range bundles {
-			if err := bundle.Pack(w, files); err != nil {
+			if err := bundle.Pack(out, files); err != nil {
 				return err
 			}
 		}
-		return nil
+		return out.Flush()
 	})
 	return &list, err
 }

@@ -23,7 +23,7 @@ type arrival struct {
 	entry  *bundle.Entry
 	name   string // below the transfer's top
 	source string // in the task's directory
-	dir    *os.Root
+	dir    *openDir
 	file   *replace.File // nil for a symbolic link
 
 	resolved time.Time // of dir
@@ -33,12 +33,12 @@ func (a *arrival) discard() {
 	if a.file != nil {
 		a.file.Discard()
 	}
-	_ = a.dir.Close() // finish syncs it
+	a.dir.release()
 }
 
 // receive writes an entry beside its place. It returns only errors that end the transfer.
 func (x *transfer) receive(e *bundle.Entry, name, source string) error {
-	dir, err := x.top.OpenRoot(path.Dir(name))
+	dir, err := x.enter(path.Dir(name))
 	if err != nil {
 		x.fail(unwritable(x.shown(name), err))
 		return nil
@@ -49,10 +49,10 @@ func (x *transfer) receive(e *bundle.Entry, name, source string) error {
 	case e.SameAs != "":
 		done, err = a.hardLink()
 	case e.Mode.IsRegular():
-		if a.file, err = replace.Create(dir, path.Base(name), x.shown(name), e.Mode.Perm()); err != nil {
+		if a.file, err = replace.Create(dir.Root, path.Base(name), x.shown(name), e.Mode.Perm()); err != nil {
 			break
 		}
-		if err := e.Save(a.file.File); err != nil { // the stream, or the disk
+		if err := e.Save(a.file); err != nil { // the stream, or the disk
 			a.discard()
 			return err
 		}
@@ -101,7 +101,7 @@ func (a *arrival) hardLink() (done bool, err error) {
 		return false, unwritable(a.shown(a.name), err)
 	}
 	defer func() { _ = from.Close() }() // nothing was written
-	if a.file, err = replace.Create(a.dir, path.Base(a.name), a.shown(a.name), a.entry.Mode.Perm()); err != nil {
+	if a.file, err = replace.Create(a.dir.Root, path.Base(a.name), a.shown(a.name), a.entry.Mode.Perm()); err != nil {
 		return false, err
 	}
 	if _, err := io.Copy(a.file.File, from); err != nil {
@@ -114,12 +114,7 @@ func (a *arrival) hardLink() (done bool, err error) {
 // that has to stay.
 func (a *arrival) commit() error {
 	base, shown := path.Base(a.name), a.shown(a.name)
-	dir, err := a.dir.Stat(".")
-	if err != nil {
-		return unwritable(shown, err)
-	}
-	stat := platform.Stat(dir)
-	at, me := place{uint64(stat.Dev), stat.Ino, base}, author{a.result.Task, a.source}
+	at, me := place{a.dir.device, a.dir.inode, base}, author{a.result.Task, a.source}
 	earlier, unlock := a.lock(at)
 	defer unlock()
 	old, err := a.dir.Lstat(base)
@@ -150,7 +145,7 @@ func (a *arrival) commit() error {
 	case a.file == nil:
 		err = a.symlink(old, todo, why)
 	default:
-		err = a.replace(todo, why)
+		err = a.replace(old, todo, why)
 	}
 	if err == nil {
 		a.record(at, cmp.Or(earlier, me))
@@ -166,7 +161,7 @@ func (a *arrival) equals(old fs.FileInfo) bool {
 		target, err := a.dir.Readlink(path.Base(a.name))
 		return err == nil && target == a.entry.Link
 	}
-	return old.Mode().IsRegular() && replace.Equal(a.file.File, a.dir, path.Base(a.name))
+	return old.Mode().IsRegular() && replace.Equal(a.file.File, a.dir.Root, path.Base(a.name))
 }
 
 func (a *arrival) conflict(old fs.FileInfo) conflict {
@@ -184,13 +179,13 @@ func (a *arrival) conflict(old fs.FileInfo) conflict {
 // fileClockLag is how far the kernel's clock for files may be behind the real one.
 const fileClockLag = 10 * time.Millisecond
 
-func (a *arrival) replace(todo action, why string) error {
-	_ = setTime(a.dir, filepath.Base(a.file.Name()), a.entry.Modified) // some file systems keep no such time
+func (a *arrival) replace(old fs.FileInfo, todo action, why string) error {
+	_ = platform.SetFileTime(a.file.File, a.entry.Modified) // some file systems keep no such time
 	var options replace.Options
 	if todo == backUp {
 		options.Backup = replace.NumberedBackup
 	}
-	if old, err := a.dir.Lstat(path.Base(a.name)); err == nil && old.Mode().IsRegular() && a.entry.Mode&0o100 != 0 {
+	if old != nil && old.Mode().IsRegular() && a.entry.Mode&0o100 != 0 {
 		options.Mode = new(old.Mode().Perm() | 0o100) // a program stays one, also over a file of mktemp(1)
 	}
 	result, err := a.file.Commit(options)
@@ -225,7 +220,7 @@ func (a *arrival) symlink(old fs.FileInfo, todo action, why string) error {
 	if err := a.dir.Symlink(target, base); err != nil {
 		return unwritable(shown, err)
 	}
-	_ = setTime(a.dir, base, a.entry.Modified) // some file systems keep no such time
+	_ = setTime(a.dir.Root, base, a.entry.Modified) // some file systems keep no such time
 	return nil
 }
 

@@ -6,6 +6,7 @@
 //	session.go   one run of a command that fetches: asks for results, and tells the user
 //	transfer.go  one bundle, on its way into the file system
 //	arrival.go   one file of it
+//	opendir.go   the directory of that file
 //
 // A Plan is what --fetch and --exclude say. It is stored with the task, so that a later fetch,
 // or that of a retry, finds the same places.

@@ -35,6 +35,7 @@ type transfer struct {
 	isFile  bool                  // the target is a file, so top is the directory around it
 	dirs    map[string]*directory // those that the bundle has named, or that files need
 	opened  []*directory          // those that exist here, parents first
+	current *openDir              // that of the last arrival
 
 	held    *arrival // written, but not yet known to be whole
 	slots   chan struct{}
@@ -69,6 +70,7 @@ func (x *transfer) run(body io.Reader) error {
 		x.held.discard()
 	}
 	x.commits.Wait()
+	x.current.release()
 	x.finish()
 	switch {
 	case err != nil:

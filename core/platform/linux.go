@@ -10,6 +10,7 @@ import (
 	"os"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -20,6 +21,10 @@ const (
 	SeekData  = unix.SEEK_DATA
 	SeekHole  = unix.SEEK_HOLE
 )
+
+// CreateNew are the flags that create a regular file. O_NONBLOCK has no effect on such a file,
+// and saves package os four calls of fcntl.
+const CreateNew = os.O_CREATE | os.O_EXCL | LargeFile | syscall.O_NONBLOCK
 
 // Check returns an error unless the system is Linux.
 func Check() error { return nil }
@@ -49,6 +54,24 @@ func SetTime(dir *os.File, name string, t time.Time) error {
 		return err
 	}
 	return unix.UtimesNanoAt(int(dir.Fd()), name, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
+}
+
+// SetFileTime sets the times of an open file.
+func SetFileTime(f *os.File, t time.Time) error {
+	at, err := unix.TimeToTimespec(t)
+	if err != nil {
+		return err
+	}
+	// This is futimens(3). Package unix cannot pass a null path.
+	if _, _, errno := unix.Syscall6(unix.SYS_UTIMENSAT, f.Fd(), 0, uintptr(unsafe.Pointer(&[2]unix.Timespec{at, at})), 0, 0, 0); errno != 0 {
+		return errno
+	}
+	return nil
+}
+
+// StartWriteback starts writing a file to the disk, so that little is left for a later sync.
+func StartWriteback(f *os.File) {
+	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) // the sync reports errors
 }
 
 // TryLock takes an exclusive flock without waiting.

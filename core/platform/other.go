@@ -14,6 +14,9 @@ import (
 // Flags that have no use here: no file counts as sparse.
 const LargeFile, SeekData, SeekHole = 0, 0, 0
 
+// CreateNew are the flags that create a regular file.
+const CreateNew = os.O_CREATE | os.O_EXCL
+
 // Check returns an error unless the system is Linux.
 func Check() error { return fmt.Errorf("hb does this only on Linux: %w", errors.ErrUnsupported) }
 
@@ -38,6 +41,12 @@ func IsMountPoint(*os.File) bool { return false }
 
 // SetTime fails.
 func SetTime(*os.File, string, time.Time) error { return Check() }
+
+// SetFileTime fails.
+func SetFileTime(*os.File, time.Time) error { return Check() }
+
+// StartWriteback does nothing.
+func StartWriteback(*os.File) {}
 
 // TryLock fails.
 func TryLock(*os.File) error { return Check() }

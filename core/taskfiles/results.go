@@ -1,6 +1,7 @@
 package taskfiles
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -169,12 +170,16 @@ func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (_ io.ReadC
 	results := &bundle.Results{Skip: q.Skip, Sent: runnerd.ReadManifest(m.o.DataDir, fence)}
 	results.Dir, _ = filepath.EvalSymlinks(root.Name()) // as the task saw it; if unknown, no link is rewritten
 	items := []bundle.Item{{Path: path, In: root, Name: filepath.Base(path), User: runnerd.WorkDirUser(dir), Filter: &q.Filter, Results: results}}
-	if _, err := bundle.Size(items); err != nil { // what cannot be packed is named before anything is sent
-		return nil, err
+	// An error that the bundle cannot carry as a note must be found before anything is sent.
+	if !q.Skip || !filepath.IsLocal(items[0].Name) {
+		if _, err := bundle.Size(items); err != nil {
+			return nil, err
+		}
 	}
 	r, w := io.Pipe()
 	m.o.Spawn(func() {
-		_ = w.CloseWithError(bundle.Pack(w, items))
+		out := bufio.NewWriterSize(w, bundle.BufferSize)
+		_ = w.CloseWithError(cmp.Or(bundle.Pack(out, items), out.Flush())) // the files before an error still arrive
 		_ = root.Close()
 	})
 	return r, nil

@@ -18,6 +18,9 @@ const accessACL = "system.posix_acl_access"
 // inherit gives the new file the owner, attributes and mode of old, which may be nil, unless o
 // names others. It returns what it could not take over.
 func (f *File) inherit(old fs.FileInfo, o Options) (lost []string, err error) {
+	if old == nil && o.Owner == nil && o.Mode == nil {
+		return nil, nil
+	}
 	owner, mode := Owner{-1, -1}, o.Mode
 	if o.Owner != nil {
 		owner = *o.Owner

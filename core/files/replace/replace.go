@@ -30,6 +30,8 @@ const (
 	maxStem = 100
 	// maxTries bounds the search for a temporary name or a backup name that is free.
 	maxTries = 10000
+	// writebackEvery is after how many bytes WriteAt starts the writeback.
+	writebackEvery = 16 << 20
 )
 
 // File is the new version of a file. The caller writes to it and calls Commit or Discard.
@@ -57,6 +59,15 @@ func Create(dir *os.Root, name, shown string, perm fs.FileMode) (*File, error) {
 	return f, nil
 }
 
+// WriteAt implements io.WriterAt. A large file goes to the disk while it is still being written.
+func (f *File) WriteAt(b []byte, offset int64) (int, error) {
+	n, err := f.File.WriteAt(b, offset)
+	if offset/writebackEvery != (offset+int64(n))/writebackEvery {
+		platform.StartWriteback(f.File)
+	}
+	return n, err
+}
+
 // createTemp creates the temporary file for a name.
 func createTemp(dir directory, name string, perm fs.FileMode) (file *os.File, temp string, err error) {
 	stem := strings.ToValidUTF8(name[:min(len(name), maxStem)], "")
@@ -78,7 +89,7 @@ func createLocked(dir directory, name string, perm fs.FileMode) (*os.File, error
 	if err := platform.Check(); err != nil {
 		return nil, err
 	}
-	file, err := dir.OpenFile(name, os.O_RDWR|platform.LargeFile|os.O_CREATE|os.O_EXCL, perm)
+	file, err := dir.OpenFile(name, os.O_RDWR|platform.CreateNew, perm)
 	if err != nil {
 		return nil, err
 	}

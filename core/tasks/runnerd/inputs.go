@@ -100,7 +100,7 @@ func (s *sharedInputs) share(dataDir string, f core.Fence) {
 		if err != nil || !e.Type().IsRegular() {
 			return nil
 		}
-		info, err := own.Lstat(name)
+		info, err := e.Info()
 		if err != nil || !sent.Unchanged(name, info) || info.Sys().(*syscall.Stat_t).Nlink > 1 {
 			return nil
 		}
