@@ -61,7 +61,7 @@ func (s *storm) submit(contents []byte) {
 		if err != nil {
 			continue
 		}
-		shared, err := node.share(node.o.Context, id, s.upTo(2) == 0)
+		shared, err := node.share(node.o.Context, id, &wire.Spec{All: s.upTo(2) == 0})
 		if err != nil || shared.AtRisk != "" {
 			continue // the client hears of too few copies, and may want that; here none does
 		}

@@ -26,8 +26,14 @@ type Peer struct {
 	ID   core.NodeID
 	Addr netip.AddrPort
 
+	name        string
 	instance    core.Instance // a member that has restarted may have lost its copies
 	self, voter bool
+}
+
+// isCalled reports whether word is the peer's name or ID.
+func (p Peer) isCalled(word string) bool {
+	return word != "" && (word == p.name || word == p.ID.String())
 }
 
 // A cluster is this node's view of the members.
@@ -42,7 +48,7 @@ func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 	view, err := ask[status.MembersView](ctx, m, status.GetMembers{Agreed: agreed})
 	c := cluster{isolated: view.Isolated}
 	for _, v := range view.Members {
-		p := Peer{v.ID, v.Addr, v.Instance, v.Self, v.Role == "leader" || v.Role == "voter"}
+		p := Peer{v.ID, v.Addr, v.Name, v.Instance, v.Self, v.Role == "leader" || v.Role == "voter"}
 		if p.self {
 			m.addr.Store(&p.Addr)
 		} else if v.Status == core.Left {

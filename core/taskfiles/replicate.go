@@ -66,7 +66,7 @@ func (m *Manager) Share(ctx context.Context, spec *wire.Spec) (least control.Sha
 			if len(id) != len(blobs.ID{}) {
 				continue // the ledger refuses the task
 			}
-			s, err := m.share(ctx, blobs.ID(id), spec.All)
+			s, err := m.share(ctx, blobs.ID(id), spec)
 			if err != nil {
 				return control.Shared{}, err
 			}
@@ -83,8 +83,8 @@ func (m *Manager) Share(ctx context.Context, spec *wire.Spec) (least control.Sha
 }
 
 // share replicates a blob that this or another member has, until its quota is met or no member
-// is left to ask. With all set, it also starts sending the blob to every member.
-func (m *Manager) share(ctx context.Context, id blobs.ID, all bool) (control.Shared, error) {
+// is left to ask. For a task on all members, it also starts sending the blob to each of them.
+func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (control.Shared, error) {
 	defer m.store.Hold(id)()
 	c, err := m.cluster(ctx, false)
 	if err == nil && countVoters(c.up) < c.majority() {
@@ -102,7 +102,13 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, all bool) (control.Sha
 	q := c.quota(size)
 	// At least two are asked, so that one slow member does not hold up the task.
 	targets, spares := rank(id, withoutSelf(c.up), max(minCopies, q.copies-1), q.voters > 0)
-	if all {
+	// The member that will run the task needs the blob anyway, so it takes one of the copies.
+	if i := slices.IndexFunc(spares, func(p Peer) bool { return p.isCalled(spec.On) }); i >= 0 && q.voters == 0 {
+		last, runner := len(targets)-1, spares[i]
+		spares = slices.Concat(targets[last:], spares[:i], spares[i+1:])
+		targets[last] = runner
+	}
+	if spec.All {
 		for _, p := range spares[:min(maxAhead, len(spares))] {
 			m.o.Spawn(func() { _ = m.Call(p, func(ctx context.Context) error { return m.Fetcher.Send(ctx, id, p.Addr) }) })
 		}

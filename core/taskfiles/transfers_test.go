@@ -156,7 +156,7 @@ func TestAFileIsOnAllMachinesSoonAfterItsSenderHasSentItOnce(t *testing.T) {
 		}
 		s.want(id, true)
 		began := time.Now()
-		if shared, err := sender.share(t.Context(), id, true); err != nil || shared.Copies != minCopies {
+		if shared, err := sender.share(t.Context(), id, &wire.Spec{All: true}); err != nil || shared.Copies != minCopies {
 			t.Fatalf("%d members have it, %v", shared.Copies, err)
 		}
 		var group sync.WaitGroup

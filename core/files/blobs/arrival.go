@@ -15,7 +15,7 @@ const pieceWait = 15 * time.Second
 // arrival is a blob that is on its way here. What it has is given on meanwhile.
 type arrival struct {
 	sums sums
-	disk Disk
+	out  pieceWriter
 	done chan struct{} // closed at its end, however that was
 
 	mu      sync.Mutex
@@ -28,7 +28,7 @@ type arrival struct {
 // newArrival is one of which nothing is here yet.
 func newArrival(all sums, disk Disk) *arrival {
 	return &arrival{
-		sums: all, disk: disk, done: make(chan struct{}), have: make([]bool, pieces(all.size)), missing: pieces(all.size), changed: make(chan struct{}),
+		sums: all, out: pieceWriter{disk: disk}, done: make(chan struct{}), have: make([]bool, pieces(all.size)), missing: pieces(all.size), changed: make(chan struct{}),
 	}
 }
 
@@ -79,13 +79,10 @@ func (a *arrival) lacks() (all []int) {
 
 // add keeps a piece that was checked.
 func (a *arrival) add(piece int, b []byte) error {
-	if err := a.disk.Write(a.file, b, int64(piece)*PieceSize); err != nil {
-		return diskFault(err)
+	if err := a.out.write(a.file, piece, b); err != nil {
+		return err
 	}
 	a.came(piece)
-	if piece%roomEvery == roomEvery-1 {
-		startWriteback(a.file)
-	}
 	return nil
 }
 

@@ -2,10 +2,12 @@ package blobs
 
 import (
 	"os"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
 	"hb/core/files/space"
+	"hb/core/platform"
 )
 
 // Disk is a store's file system where that may be full, and forgets what was not synced when
@@ -53,8 +55,21 @@ func unallocated(file *os.File, size int64) int64 {
 	return max(0, size)
 }
 
-// startWriteback has the kernel start writing a file to the disk, so that little is left for the
-// sync at its end.
-func startWriteback(file *os.File) {
-	_ = unix.SyncFileRange(int(file.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) // the sync reports errors
+// A pieceWriter writes the pieces of one file. It is safe for concurrent use.
+type pieceWriter struct {
+	disk Disk
+	mu   sync.Mutex // concurrent writers would spin on the file's lock in the kernel
+}
+
+func (w *pieceWriter) write(file *os.File, piece int, b []byte) error {
+	w.mu.Lock()
+	err := w.disk.Write(file, b, int64(piece)*PieceSize)
+	w.mu.Unlock()
+	if err != nil {
+		return diskFault(err)
+	}
+	if piece%roomEvery == roomEvery-1 {
+		platform.StartWriteback(file)
+	}
+	return nil
 }

@@ -3,6 +3,7 @@
 //
 //	id.go       what a blob is called, and the sums of its pieces
 //	store.go    the blobs on this machine's disk
+//	fill.go     hashing and writing a new one
 //	verify.go   whether one is undamaged, and synced
 //	archive.go  blobs in a backup
 //	arrival.go  one that is on its way here

@@ -26,6 +26,8 @@ const (
 	// they are at most relativeFactor times as big.
 	maxRelatives   = 8
 	relativeFactor = 4
+	// A comparison reads the whole blob, so it must be able to save one minSaving-th of it.
+	minSaving = 8
 )
 
 // span is a part of a piece, and where its bytes are found.
@@ -73,6 +75,9 @@ func (s *Store) relatives(size int64, sender string) (ids []ID) {
 		if s.large[id].size <= budget && len(ids) < maxRelatives && (sender == "" || slices.Contains(s.large[id].senders, sender)) {
 			ids, budget = append(ids, id), budget-s.large[id].size
 		}
+	}
+	if total := relativeFactor*size - budget; total < size/minSaving {
+		return nil
 	}
 	return ids
 }

@@ -2,9 +2,7 @@ package blobs
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
-	"hash/maphash"
 	"io"
 	"io/fs"
 	"os"
@@ -145,56 +143,6 @@ func (s *Store) put(r io.Reader, expected, divisor int64) (id ID, size int64, er
 		}
 	}
 	return id, all.size, s.Last(id)
-}
-
-// fill writes what r gives to a file, and returns its sums. Each piece is hashed while it is
-// written and the next one is read.
-func (s *Store) fill(file *os.File, r io.Reader, expected, divisor int64) (sums, error) {
-	all, seed := sums{}, maphash.MakeSeed()
-	var seen []uint64
-	var hashing sync.WaitGroup
-	var two [2]*[PieceSize]byte
-	for i := range two {
-		two[i] = buffers.Get().(*[PieceSize]byte)
-		defer buffers.Put(two[i])
-	}
-	defer hashing.Wait()
-	for n, end := 0, error(nil); end == nil; n++ {
-		if n%roomEvery == 0 {
-			if err := s.room(unallocated(file, expected), divisor); err != nil {
-				return sums{}, err
-			}
-		}
-		var length int
-		if length, end = io.ReadFull(r, two[n%2][:]); end != nil && end != io.EOF && end != io.ErrUnexpectedEOF {
-			return sums{}, end
-		}
-		if all.size += int64(length); all.size > MaxSize {
-			return sums{}, errTooBig
-		}
-		if length == 0 {
-			break
-		}
-		piece := two[n%2][:length]
-		hashing.Wait()
-		hashing.Go(func() {
-			sum := sha256.Sum256(piece)
-			all.pieces, seen = append(all.pieces, sum[:]...), append(seen, maphash.Bytes(seed, piece))
-		})
-		if err := s.disk.Write(file, piece, int64(n)*PieceSize); err != nil {
-			return sums{}, diskFault(err)
-		}
-		if n%roomEvery == roomEvery-1 {
-			startWriteback(file)
-		}
-	}
-	hashing.Wait()
-	all = all.remembering()
-	all.seed = seed
-	for n, hash := range seen {
-		all.seen[n].Store(hash)
-	}
-	return all, nil
 }
 
 var errTooBig = core.Faultf(core.CodeBadInput, "the files are too big: at most %d GiB are allowed", MaxSize>>30)
