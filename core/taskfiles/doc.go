@@ -16,8 +16,32 @@
 // schedule is proposed, a blob of up to blobs.MaxSmall is synced on a majority of the voters, like
 // an entry of the log. A larger one is synced on one member more than voters may fail. Both have
 // at least two copies. If members lack the room, the task is still accepted, with a warning.
+// A member that the task names takes one of the copies of a large blob.
 //
 // Nobody keeps a list of the copies. Every member that has a blob which the log refers to sends it
 // to the members that blobs.Rank puts first, and a small one also to all voters. It does so every
 // minute, when the members or voters change, and before it leaves the cluster.
+//
+// # The cost of a byte
+//
+// This is how often each step handles a byte. Reads and writes are of a file or a socket. Check
+// is a fast hash, which finds damage on the disk. TLS is one encryption or decryption.
+//
+//	                                  read  write  SHA-256  check  TLS  sync
+//	--send   the client packs         1     1
+//	         its node stores          1     1      1        1           1
+//	         per copy, a node sends   1     1               1      1
+//	         and another stores       1     1      1        1      1    1
+//	         the task's node unpacks  1     1               1
+//	--fetch  the task's node packs    1     1                      1
+//	         the client's node relays 1     1                      1
+//	         the client saves         1     1                           1
+//
+// A step also copies the byte in memory, up to three times. The upload, the copies and the
+// unpacking follow each other: a copy needs the blob's ID, and a task needs its copies. The steps
+// within each run at once, as do those of a fetch.
+//
+// A node without a copy unpacks while it stores, and does not sync. Input is checked but not
+// unpacked. If earlier blobs may save an eighth of a transfer, they and the new one are read once
+// more to compare them.
 package taskfiles

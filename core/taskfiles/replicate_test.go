@@ -92,6 +92,25 @@ func TestLargeFilesSurviveTheLossOfTheirHoldersOneByOne(t *testing.T) {
 	}
 }
 
+func TestTheMemberThatWillRunATaskTakesOneOfItsCopies(t *testing.T) {
+	withSites(t, 9, 5, func(t *testing.T, s *sites) {
+		m := s.all[8].node
+		for n, runner := range s.all[:5] {
+			contents, full := noise(uint64(n), blobs.MaxSmall+1), n == 4
+			runner.disk.fill(full)
+			blob, err := m.Keep(bytes.NewReader(contents), -1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			shared, err := m.Share(t.Context(), &wire.Spec{Input: blob, On: runner.id.String()})
+			have := holders(s.all, blobs.ID(blob.Id), contents)
+			if has := slices.Contains(have, runner); err != nil || shared.Copies != 3 || len(have) != 3 || has == full {
+				t.Errorf("member %v, disk full %v: has a copy %v, of %d; Share = %+v, %v", runner.id, full, has, len(have), shared, err)
+			}
+		}
+	})
+}
+
 func TestANewOrEmptiedVoterGetsTheSmallFiles(t *testing.T) {
 	withSites(t, 9, 1, func(t *testing.T, s *sites) {
 		contents := []byte("lines")

@@ -33,10 +33,14 @@ type costs struct {
 }
 
 // transfer measures sending files and reading output, beside rsync, ssh and the hb of --beside.
+// With --part small it measures only smallFiles.
 func (b *bench) transfer(ctx context.Context) ([]row, error) {
 	dir, err := os.MkdirTemp(b.dir, "transfer")
 	if err != nil {
 		return nil, err
+	}
+	if b.parts != nil && b.parts.String() == "small" {
+		return b.smallFiles(ctx, dir)
 	}
 	if err := writeTransferFiles(dir); err != nil {
 		return nil, err
@@ -87,7 +91,7 @@ func (b *bench) smallFiles(ctx context.Context, dir string) ([]row, error) {
 	}
 	m, err := b.sshMachines(1, "rsync")
 	if m == nil {
-		return nil, err
+		return []row{{"small files beside rsync", "not measured: not installed, or not root", "", true}}, err
 	}
 	defer m.end()
 	rsync := func(flags string) func(string) (time.Duration, error) {
