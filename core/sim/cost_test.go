@@ -122,7 +122,8 @@ func TestCostOfCommitsAndTasks(t *testing.T) {
 			for _, role := range sortedKeys(means) {
 				got, limit := means[role], tt.limits[role]
 				t.Logf("%s: %.0f allocations, %.2f syncs, %.2f messages", role, got.allocs, got.syncs, got.messages)
-				if got.allocs > limit.allocs || got.syncs > limit.syncs || got.messages > limit.messages {
+				// scripts/test builds the short tests without inlining, which adds allocations.
+				if got.allocs > limit.allocs && !testing.Short() || got.syncs > limit.syncs || got.messages > limit.messages {
 					t.Errorf("%s: %+v, want at most %+v", role, got, limit)
 				}
 			}

@@ -23,7 +23,7 @@ func drill(o Options, r *Report) error {
 	if !recovers && luck.IntN(2) == 0 {
 		voters = 1
 	}
-	w := New(Options{Seed: o.Seed, Nodes: voters + 1, Voters: voters, Sealed: o.Sealed, Trace: o.Trace})
+	w := New(Options{Seed: o.Seed, Nodes: voters + 1, Voters: voters, Sealed: o.Sealed, Trace: o.Trace, hashed: true})
 	defer w.Close()
 	w.marks = r.Marks
 	w.Start(voters + 1)

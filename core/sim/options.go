@@ -62,6 +62,8 @@ type Options struct {
 	Watch func(Seen)
 	// Trace gets every event and effect as a line; nil writes none.
 	Trace io.Writer
+
+	hashed bool // the caller reports the World's Hash
 }
 
 // Network is how datagrams and frames fare. Probabilities are 0 to 1.

@@ -19,7 +19,7 @@ const poolMembers = 3
 
 // newPool returns a running cluster of poolMembers voters and n workers.
 func newPool(o Options, n int) *World {
-	w := New(Options{Seed: o.Seed, Nodes: poolMembers + n, Workers: n, Sealed: true, Trace: o.Trace, Watch: o.Watch})
+	w := New(Options{Seed: o.Seed, Nodes: poolMembers + n, Workers: n, Sealed: true, Trace: o.Trace, Watch: o.Watch, hashed: true})
 	w.Start(len(w.hosts))
 	for i := range poolMembers {
 		w.insist(i, status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "voters", N: poolMembers}, {Kind: "workers", N: uint64(n)}}})

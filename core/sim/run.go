@@ -44,6 +44,7 @@ const settling = 3
 // Run simulates one seed. The error is a *Violation when an invariant broke.
 func Run(o Options) (Report, error) {
 	o.Sealed = o.Sealed || o.Seed%3 == 0
+	o.hashed = true
 	w := New(o)
 	defer w.Close()
 	report, err := w.run()

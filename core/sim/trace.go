@@ -38,6 +38,7 @@ type trace struct {
 	digest digest
 	out    io.Writer
 	record string // the value of RecordVariable
+	brief  bool   // events and effects are not hashed
 	ring   [remembered]line
 	n      int
 }
@@ -50,13 +51,17 @@ func (t *trace) sum() uint64 { return t.digest.sum() }
 
 func (t *trace) event(h *host, ev node.Event) {
 	t.digest.mark(h, '>')
-	t.digest.message(ev)
+	if !t.brief {
+		t.digest.message(ev)
+	}
 	t.keep(line{at: h.w.now, host: h.i, what: ev})
 }
 
 func (t *trace) effect(h *host, eff node.Effect) {
 	t.digest.mark(h, '<')
-	t.digest.message(eff)
+	if !t.brief {
+		t.digest.message(eff)
+	}
 	t.keep(line{at: h.w.now, host: h.i, what: eff})
 }
 

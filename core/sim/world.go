@@ -53,6 +53,7 @@ func New(o Options) *World {
 	o = o.withDefaults()
 	w := &World{options: o, restore: seedEntropy(o.Seed), build: buildNode}
 	w.trace = newTrace(o.Trace)
+	w.trace.brief = !o.hashed && o.Trace == nil && w.trace.record == ""
 	w.network, w.cpu = newNetwork(w, o.Net), newCPU(w)
 	w.referee = newReferee(w)
 	for i := range o.Nodes {
@@ -71,6 +72,7 @@ func (w *World) Close() {
 func (w *World) Now() time.Duration { return w.now }
 
 // Hash sums up every event and effect so far, in order.
+// It covers the contents of events and effects only in [Run], and in a traced or recorded World.
 func (w *World) Hash() uint64 { return w.trace.sum() }
 
 // Err is the first broken invariant, or nil. Once there is one, time stands.

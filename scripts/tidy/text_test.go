@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -26,10 +27,14 @@ var placesRule = rule{
 			regexp.MustCompile(`\.\./sha` + `red\b`),
 			regexp.MustCompile(`(?i)\b(?:goproxy|artifactory|nexus|registry|mirror)s?[\w-]*\.[a-z][\w-]*\.[a-z]{2,}\b`),
 		}
+		// Each match has one of these words. The patterns would take seconds for all lines.
+		words := []string{"/wo" + "rk", "/ro" + "ot", "/fa" + "rm", "/shared", "goproxy", "artifactory", "nexus", "registry", "mirror"}
 		for _, host := range ownProxies() {
+			words = append(words, strings.ToLower(host))
 			patterns = append(patterns, regexp.MustCompile(`\b`+regexp.QuoteMeta(host)+`\b`))
 		}
 		for name, text := range t.texts {
+			text = linesWith(text, words)
 			for _, p := range patterns {
 				if at := p.FindIndex(text); at != nil {
 					found = append(found, finding{name, bytes.Count(text[:at[1]], []byte("\n")) + 1, fmt.Sprintf("names %q", bytes.TrimSpace(text[at[0]:at[1]]))})
@@ -43,6 +48,24 @@ var placesRule = rule{
 		{"a.sh": "cd ../sha" + "red"}, {"a.md": "GOPROXY=https://goproxy" + ".example.net/x"},
 	},
 	good: fixture{"a.md": "network/ /workers homework/root.go ./root proxy.golang.org $X/work"},
+}
+
+// linesWith empties the lines of text that have none of the words, in upper or lower case.
+func linesWith(text []byte, words []string) (kept []byte) {
+	has := func(b []byte) bool {
+		lower := strings.ToLower(string(b))
+		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(lower, word) })
+	}
+	if !has(text) {
+		return nil
+	}
+	for line := range bytes.SplitSeq(text, []byte("\n")) {
+		if has(line) {
+			kept = append(kept, line...)
+		}
+		kept = append(kept, '\n')
+	}
+	return kept
 }
 
 // ownProxies are the hosts that this machine fetches modules from, when they

@@ -78,6 +78,14 @@ func newTree(texts map[string][]byte) (*tree, error) {
 // checkout reads the repository this test stands in.
 func checkout(t *testing.T) *tree {
 	t.Helper()
+	whole, err := readCheckout()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return whole
+}
+
+var readCheckout = sync.OnceValues(func() (*tree, error) {
 	root := filepath.Join("..", "..")
 	texts := map[string][]byte{}
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
@@ -107,14 +115,10 @@ func checkout(t *testing.T) *tree {
 		return err
 	})
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	whole, err := newTree(texts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return whole
-}
+	return newTree(texts)
+})
 
 // builtImports finds types in what the go command has built, which is quick
 // when the build is fresh and right for every dependency.

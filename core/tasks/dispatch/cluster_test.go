@@ -328,7 +328,7 @@ func (y *toy) picture() string {
 	return fmt.Sprint(statuses)
 }
 
-func (y *toy) allEnded() bool { return len(y.state.Tasks()) == y.tasks && y.state.Open() == 0 }
+func (y *toy) allEnded() bool { return y.state.Open() == 0 && len(y.state.Tasks()) == y.tasks }
 
 // audit checks what must be true of every history.
 func (y *toy) audit() {

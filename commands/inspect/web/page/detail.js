@@ -90,7 +90,7 @@ async function showMember(dialog, id, signal, seen) {
   const tasks = el('section', {}, el('h3', {}, 'Its newest tasks'), el('ul', { class: 'rows' }), el('p', { class: 'none', hidden: true }))
   dialog.replaceChildren(
     head(m.name, m.status, { alive: '', left: '' }[m.status] ?? 'bad'),
-    load?.stress.some((s) => s !== null && s >= 0) ? el('figure', {}, graph, el('figcaption', {}, `Stress in the last hour, at most ${Math.max(0, ...load.stress)} of 1000`)) : '',
+    load?.stress.some((s) => s !== null) ? el('figure', {}, graph, el('figcaption', {}, `Stress in the last hour, at most ${Math.max(0, ...load.stress)} of 1000`)) : '',
     facts({
       state: condition(m), address: m.address, role: m.role, pool: m.pool, 'round trip': trip(m.rtt_seconds), tasks: m.tasks.slots === null ? '' : `${m.tasks.running ?? 0} of ${many(m.tasks.slots, 'slot')}`,
       has: m.has?.map((t) => `${amount(t, t.taken)} of ${amount(t, t.amount)} ${t.name}`).join(', '), tags: Object.entries(m.tags ?? {}).map(([k, v]) => `${k}=${v}`).join(', '),
