@@ -172,6 +172,7 @@ func trickle(t *testing.T, w *World) (syncs float64, lag time.Duration) {
 
 // With heartbeats alone, a member syncs 0.7 times a second and lags by up to 4 seconds.
 func TestLargeClusterPullsInRounds(t *testing.T) {
+	skipIfShort(t)
 	w := startCluster(t, 1, notice.MinMembers)
 	stopFollowing(t, w)
 	if syncs, lag := trickle(t, w); syncs > 0.45 || lag > 3100*time.Millisecond {

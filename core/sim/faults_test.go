@@ -16,6 +16,7 @@ import (
 // those: jumps of one machine's wall clock. At says whom it happens to: the
 // leader and others in turn.
 func TestFaultsEndWithTheRightTableAndNobodyWronglyDead(t *testing.T) {
+	skipIfShort(t)
 	for _, f := range []struct {
 		name string
 		ill  bool // it may be called dead

@@ -14,10 +14,12 @@ import (
 
 // A member of a release stops at an entry or a snapshot with a field that it does not know.
 func TestUnderFaultsAMixedClusterWritesOnlyWhat3efe48beReads(t *testing.T) {
+	skipIfShort(t)
 	writesOnlyWhatIsRead(t, "3efe48be", 5)
 }
 
 func TestUnderFaultsAMixedClusterWritesOnlyWhatC8919887Reads(t *testing.T) {
+	skipIfShort(t)
 	writesOnlyWhatIsRead(t, "c8919887", 7)
 }
 

@@ -77,7 +77,7 @@ func (r *replica) follow() {
 func TestReplicasApplyEachCommandOnceThroughFaults(t *testing.T) {
 	seeds := uint64(30)
 	if testing.Short() {
-		seeds = 3
+		seeds = 1
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runReplicas(t, seed) })

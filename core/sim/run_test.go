@@ -67,6 +67,7 @@ func TestClustersOfAnySizeRun(t *testing.T) {
 
 // The clients drain members and roll over them, so leaders hand over. But no voter times out.
 func TestWithoutFaultsNothingIsLostOrRunTwice(t *testing.T) {
+	skipIfShort(t)
 	report := simulate(t, Options{Seed: 15})
 	if report.Faults != 0 || report.Starts != 5 || report.PreVotes > 0 || report.Tasks < 100 {
 		t.Fatalf("%+v", report)
@@ -97,6 +98,7 @@ func TestWithoutFaultsOnlyADrainedLeaderHandsOver(t *testing.T) {
 }
 
 func TestWhoWatchesChangesNothing(t *testing.T) {
+	skipIfShort(t)
 	o := Options{Seed: 12, Time: 20 * time.Second, Faults: AllFaults()}
 	unwatched := simulate(t, o)
 	var out bytes.Buffer

@@ -61,6 +61,7 @@ func writeFor(t *testing.T, w *World, at int, d time.Duration, begin func()) (wr
 }
 
 func TestSlowDisksOnAllVotersCostNoLeaderLockOrWrite(t *testing.T) {
+	skipIfShort(t)
 	const d = 40 * time.Second
 	for _, sync := range []time.Duration{300 * time.Millisecond, time.Second, 3 * time.Second, 5 * time.Second} {
 		for _, varying := range []bool{false, true} {

@@ -35,6 +35,7 @@ func (w *World) holds(t *testing.T, at int, name string, believed core.Status) b
 // since its host ends the streams by which others watch it. A host that falls
 // silent ends none, and takes its time.
 func TestAKilledProcessIsDeadEverywhereInHalfASecond(t *testing.T) {
+	skipIfShort(t)
 	for _, n := range []int{5, 40} {
 		w := startCluster(t, 600, n)
 		pass(t, w, 5*time.Second)

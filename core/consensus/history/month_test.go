@@ -11,7 +11,12 @@ import (
 	"hb/core/consensus/ledger"
 )
 
-func TestAQuietMonthKeepsEveryNightlyRun(t *testing.T) { month(t, 2*time.Hour, 3000) }
+func TestAQuietMonthKeepsEveryNightlyRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: a month of retention is NOT tested in this run")
+	}
+	month(t, 2*time.Hour, 3000)
+}
 
 // BenchmarkMonth fails like the test, with a minutely schedule and batches of the largest size.
 func BenchmarkMonth(b *testing.B) {

@@ -65,6 +65,9 @@ func longestIdle(t *testing.T, seed uint64, names int, broken bool) (longest tim
 
 // The limits are those of hb-limits(7), plus the steps in which the test looks.
 func TestNoTaskWaitsBesideAFreeSlotForLongerThanTheManualSays(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: the longest wait beside a free slot is NOT tested in this run")
+	}
 	for name, c := range map[string]struct {
 		names  int
 		broken bool
