@@ -20,7 +20,7 @@ func usedIO(t *testing.T, n *node) procfs.ProcIO {
 	}
 	used, err := process.IO()
 	if err != nil {
-		t.Skipf("the kernel does not tell a process's I/O: %v", err)
+		t.Skipf("SKIPPED: the kernel does not count I/O (%v), so the passes over a file are NOT tested", err)
 	}
 	return used
 }
