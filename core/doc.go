@@ -44,6 +44,10 @@
 //  5. The chosen member's tasks/runner records its intent; tasks/runnerd starts the process.
 //  6. The result returns to the leader and into the log, and later moves to consensus/history.
 //
+// One hb run -- true thus takes two requests on one connection, two commits with a sync on each voter,
+// and a pull of the output beside them. The runner's journal adds two syncs if the task must not run
+// twice, or lasts over 20 ms. TestCostOfCommitsAndTasks in sim bounds the syncs and messages.
+//
 // # Where to look
 //
 // Which bytes are a ping: wire/datagram.go. Where a suspicion is refuted:

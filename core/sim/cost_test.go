@@ -94,7 +94,7 @@ func TestCostOfCommitsAndTasks(t *testing.T) {
 			for range n {
 				runAndFollow(t, w, 0)
 			}
-		}, map[string]cost{"leader": {680, 2.8, 17}, "voter": {390, 2.8, 7.6}, "member": {150, 0.2, 2.5}}}, // members may get all of the tasks
+		}, map[string]cost{"leader": {580, 2.5, 12}, "voter": {330, 2.5, 5.2}, "member": {150, 0.2, 2.5}}}, // members may get all of the tasks
 		{"task of a batch", 1000, runAndFollow,
 			map[string]cost{"leader": {130, 0.15, 2.4}, "voter": {72, 0.15, 0.48}, "member": {60, 0.02, 0.3}}},
 	} {

@@ -21,7 +21,8 @@ const (
 	// pullRetry is how long an unanswered pull waits before it is repeated. A runner answers
 	// after half a second even if the task is silent.
 	pullRetry = 2 * time.Second
-	// pullPause is the wait before the next pull from a spool that does not exist yet.
+	// pullPause is the wait before the next pull from a spool that does not exist yet, unless the
+	// task ends sooner.
 	pullPause = 50 * time.Millisecond
 	// eagerElements is how many elements of a task are pulled as soon as they start. Clients read
 	// that many at once, so later ones cannot count on a reader from their first byte anyway.
@@ -64,9 +65,9 @@ func (o Output) Weight() int { return len(o.Data) + outputOverhead }
 // A SilentWorker names a worker that does not answer the pulls of an attempt's output.
 type SilentWorker struct{ Name string }
 
-// handleFollowOutput starts a reader. A client that follows a large array asks for each element, so
-// two steps are saved while the array runs. There is no linearizable read: the ledger has the element,
-// and the answer lasts until its end. And the first pull is put off; see awaitEnd.
+// handleFollowOutput starts a reader. It needs no linearizable read to follow a task that still runs
+// by the ledger, since the answer lasts until its end. A client that follows a large array asks for
+// each element, so their first pulls are put off; see awaitEnd.
 func (p *Part) handleFollowOutput(id uint64, q FollowOutput) {
 	r := &outputReader{Pending: requests.Pending{ID: id}, part: p, follow: q.Follow, paced: q.Paced}
 	start := func(t *wire.Task) {
@@ -74,9 +75,12 @@ func (p *Part) handleFollowOutput(id uint64, q FollowOutput) {
 		p.clients.Wait(r)
 	}
 	state := p.view.Ledger()
-	if t, ok := state.Task(q.Task); ok && q.Follow && t.N > eagerElements && p.view.Leader().ID != 0 {
-		if _, parentEnded, _ := state.Ended(core.TaskID(t.Parent)); !parentEnded {
-			r.deferred, r.due = true, core.Never
+	if t, ok := state.Task(q.Task); ok && q.Follow && p.view.Leader().ID != 0 {
+		if t.N > eagerElements {
+			_, parentEnded, _ := state.Ended(core.TaskID(t.Parent))
+			r.deferred, r.due = !parentEnded, core.Never
+		}
+		if r.deferred || !ended(t) {
 			start(t)
 			return
 		}
@@ -169,6 +173,9 @@ func (r *outputReader) Serve() core.Instant {
 	if r.deferred && r.awaitEnd() {
 		return r.due
 	}
+	if r.pull == pausedPull && ended(r.record()) {
+		r.pull = 0
+	}
 	p := r.part
 	late, mayBeStuck := p.view.Now() >= r.due, r.retries >= stuckRetries
 	if r.pull != 0 && (late || mayBeStuck) {
@@ -234,7 +241,7 @@ func recordedOutput(t *wire.Task) (Output, bool) {
 }
 
 // advance pulls the next chunk if the client has room for it, or ends the request if all
-// output has been sent.
+// output has been sent. It pulls nothing for a task that has succeeded in silence.
 func (r *outputReader) advance() {
 	p, t := r.part, r.record()
 	if r.pull != 0 {
@@ -245,7 +252,7 @@ func (r *outputReader) advance() {
 		return
 	}
 	r.keepingAlive = false
-	if r.attempt < len(t.Attempts) {
+	if out, whole := recordedOutput(t); r.attempt < len(t.Attempts) && (!whole || len(out.Data) > 0) {
 		a := t.Attempts[r.attempt]
 		p.lastOutputID++
 		r.pull, r.wasClosed, r.retries = p.lastOutputID, a.Outcome != "", 0

@@ -172,7 +172,7 @@ func TestOutputIsGivenUpOnlyAfterItsAttemptIsClosed(t *testing.T) {
 func TestAMissingSpoolIsFinalOnlyIfTheAttemptWasClosedBeforeThePull(t *testing.T) {
 	f := newFixture(t)
 	id, fence := f.follow(2, spec(), false)
-	f.finish(taskID(1), fence, 0)
+	f.finish(taskID(1), fence, 1)
 	f.answerPull(&wire.OutputChunk{Error: "no spool"})
 	f.Pass(50 * time.Millisecond)
 	f.wantOpen(id)
@@ -234,4 +234,24 @@ func TestLongElementIsFollowedWhileItRuns(t *testing.T) {
 	f.Pass(200 * time.Millisecond)
 	f.answerPull(&wire.OutputChunk{Data: record(1, "a")})
 	f.wantOutput(id, "1/1/a")
+}
+
+func TestAPullBeforeTheStartDoesNotDelayTheEnd(t *testing.T) {
+	for printed, pulls := range map[string]int{"": 1, "a": 2} {
+		f, task := newFixture(t), taskID(1)
+		id, fence := f.follow(2, specWith(&wire.Spec{}), false)
+		f.answerPull(&wire.OutputChunk{Error: "no spool"})
+		f.apply(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: task[:], Fence: fence, Result: &wire.Result{StdoutTail: []byte(printed)}}}})
+		f.Settle()
+		if len(f.pulls()) != pulls {
+			t.Fatalf("output %q: %d pulls, want %d", printed, len(f.pulls()), pulls)
+		}
+		if printed != "" {
+			f.answerPull(&wire.OutputChunk{Data: record(1, printed), Eof: true})
+			f.wantOutput(id, "1/1/a")
+		}
+		if _, done := f.Answer(id); !done {
+			t.Errorf("output %q: the client still waits", printed)
+		}
+	}
 }

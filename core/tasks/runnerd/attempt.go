@@ -114,7 +114,7 @@ func (a *attempt) run() {
 		a.disk.release(a, result)
 	}
 	if err := a.sealWorkDir(); err != nil {
-		a.spool.write(2, []byte("hb: this task's directory stays open to its user: "+linux.Errno(err).Error()+"\n"))
+		a.note(result, "hb: this task's directory stays open to its user: "+linux.Errno(err).Error()+"\n")
 	} else if hasDir && !a.exec.KeepChildren {
 		a.inputs.share(a.dataDir, a.fence)
 	}
