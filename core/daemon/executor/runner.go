@@ -194,6 +194,8 @@ func (s *session) send(o wire.RunnerOrder) {
 			close(s.needed)
 		}
 		s.waiting = append(s.waiting, m)
+	case m.GetRelease() != 0: // it only frees memory
+		s.link.SendLater(m)
 	default:
 		s.link.Send(m)
 	}

@@ -24,6 +24,9 @@ const Version = 2
 // helloTime is how long the other side may take to say hello.
 const helloTime = 10 * time.Second
 
+// lazyDelay is how long SendLater may hold a message.
+const lazyDelay = 250 * time.Millisecond
+
 // The files in the data directory by which a runner process is found. Those of hb 0.1
 // had other names (elderSocket).
 const (
@@ -41,11 +44,13 @@ type Link struct {
 	out     []byte // frames that wait to be written
 	closed  bool
 	wake    chan struct{}
+	lazy    *time.Timer   // wakes the writer after SendLater
 	written chan struct{} // closed when the writer has ended
 }
 
 func newLink(conn *net.UnixConn) *Link {
 	l := &Link{conn: conn, frames: stream.NewFrameReader(conn), wake: make(chan struct{}, 1), written: make(chan struct{})}
+	l.lazy = time.AfterFunc(lazyDelay, l.nudge)
 	go l.write()
 	return l
 }
@@ -58,6 +63,20 @@ func (l *Link) Send(m proto.Message) {
 	}
 	l.mu.Unlock()
 	l.nudge()
+}
+
+// SendLater is like Send, but lets the message wait up to lazyDelay for the next one. That saves
+// waking the other process.
+func (l *Link) SendLater(m proto.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed {
+		return
+	}
+	if len(l.out) == 0 {
+		l.lazy.Reset(lazyDelay)
+	}
+	l.out = stream.AppendFrame(l.out, wire.Marshal(m))
 }
 
 func (l *Link) nudge() {
