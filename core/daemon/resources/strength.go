@@ -39,7 +39,7 @@ func loadStrength(dir string) strength {
 			return s
 		}
 	}
-	best, _ := benchmark()
+	best, _ := benchmark(rounds)
 	s.learn(best)
 	return s
 }
@@ -61,7 +61,10 @@ func (s strength) permille() uint16 { return ratio(referenceRound, s.round) }
 // slowdown is how many times slower than at its best the machine is now, in
 // thousandths; what others use of it does not count.
 func (s *strength) slowdown() uint16 {
-	now, slowest := benchmark()
+	if first, _ := benchmark(1); first > s.round-s.round/32 && first < time.Duration(slowFrom*float64(s.round)) {
+		return 1000 // only a surprise needs more rounds
+	}
+	now, slowest := benchmark(rounds)
 	s.learn(slowest) // a single fast one may be a mistake of the clock
 	if now < time.Duration(slowFrom*float64(s.round)) {
 		return 1000
@@ -77,7 +80,7 @@ func ratio(a, b time.Duration) uint16 {
 }
 
 // benchmark is the processor time of the fastest and of the slowest of some rounds.
-func benchmark() (best, worst time.Duration) {
+func benchmark(rounds int) (best, worst time.Duration) {
 	runtime.LockOSThread() // the clock is the thread's
 	defer runtime.UnlockOSThread()
 	for n := range rounds {
