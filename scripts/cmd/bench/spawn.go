@@ -31,7 +31,7 @@ const (
 // spawn compares the rate at which one member runs `true`, durably, with that at
 // which this machine forks and executes it at all.
 func (b *bench) spawn(ctx context.Context) ([]row, error) {
-	const goal, eachGoal, linesGoal = 0.8, 0.7, 0.9
+	const goal, eachGoal, linesGoal, serverGoal = 0.8, 0.7, 0.9, 0.75
 	nodes, end, err := b.clusterOf(1, func(i *instance) { i.flags = []string{"--slots", fmt.Sprint(abreast)} })
 	if err != nil {
 		return nil, err
@@ -74,6 +74,7 @@ func (b *bench) spawn(ctx context.Context) ([]row, error) {
 			fmt.Sprintf("%.0f/s, %.2f ×, %.0f µs", each, each/floor, middle(ways[2].cpu)), fmt.Sprintf("≥ %.1f ×", eachGoal), each >= eachGoal*floor},
 		{"the same by a server that does nothing else: two durable writes, and the second row's process",
 			fmt.Sprintf("%.0f/s, %.2f ×", leastEach, leastEach/floor), "", true},
+		{"hb's single requests, against that server", fmt.Sprintf("%.2f ×", each/leastEach), fmt.Sprintf("≥ %.2f ×", serverGoal), each >= serverGoal*leastEach},
 		{fmt.Sprintf("true by hb run --each, %d lines", lines),
 			fmt.Sprintf("%.0f/s, %.2f ×, %.0f µs", line, line/floor, middle(ways[3].cpu)), fmt.Sprintf("≥ %.1f ×", linesGoal), line >= linesGoal*floor},
 	}, nil

@@ -90,10 +90,7 @@ func (p *pool) batchCost(ctx context.Context, flags ...string) (time.Duration, e
 }
 
 func (b *bench) workerProcesses(ctx context.Context, n int) ([]row, error) {
-	formed, err := b.serfStart(ctx, n)
-	if err != nil {
-		return nil, err
-	}
+	formed, unformed := b.serfStart(ctx, n)
 	p, err := b.newPool(ctx, "processes")
 	defer p.end()
 	if err != nil {
@@ -117,7 +114,9 @@ func (b *bench) workerProcesses(ctx context.Context, n int) ([]row, error) {
 	}
 	took := time.Since(began)
 	start := row{name: fmt.Sprintf("%d workers start, until each has run a task", n), measured: short(took), met: formed == 0 || took < formed}
-	if formed > 0 {
+	if unformed != nil {
+		start.goal, start.met = "serf: "+strings.SplitN(unformed.Error(), "\n", 2)[0], false
+	} else if formed > 0 {
 		start.goal = "< serf's " + short(formed)
 	}
 	if err := sleep(ctx, 2*restful+idleWatch); err != nil {
