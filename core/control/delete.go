@@ -38,7 +38,7 @@ func (s server) deleteTask(r *http.Request) (any, error) {
 	if !callerOf(ctx).owns(t.GetSpec()) {
 		return nil, core.Faultf(core.CodeDenied, "only its submitter or an administrator may delete task %s", ledger.Name(t))
 	}
-	fences, err := s.fencesByNode(ctx, t) // while the elements are still known
+	fences, err := fencesByNode(ctx, s, t) // while the elements are still known
 	if err != nil {
 		return nil, err
 	}
@@ -46,12 +46,12 @@ func (s server) deleteTask(r *http.Request) (any, error) {
 		return nil, err
 	}
 	out := taskOf(forCaller(ctx, t), s.namesIn(ctx, t), nil)
-	out.KeptOn, err = s.deleteOnWorkers(context.WithoutCancel(ctx), fences)
+	out.KeptOn, err = deleteOnWorkers(context.WithoutCancel(ctx), s, fences)
 	return out, err
 }
 
 // fencesByNode returns the fences of the attempts of a task and of its elements.
-func (s server) fencesByNode(ctx context.Context, t *wire.Task) (map[core.NodeID][]uint64, error) {
+func fencesByNode(ctx context.Context, s server, t *wire.Task) (map[core.NodeID][]uint64, error) {
 	fences := map[core.NodeID][]uint64{}
 	add := func(t *wire.Task) {
 		for _, a := range t.Attempts {
@@ -73,7 +73,7 @@ func (s server) fencesByNode(ctx context.Context, t *wire.Task) (map[core.NodeID
 
 // deleteOnWorkers tells the workers among the nodes to delete their attempts, since they do not
 // read the log. It returns the names of those that have not confirmed it.
-func (s server) deleteOnWorkers(ctx context.Context, fences map[core.NodeID][]uint64) ([]string, error) {
+func deleteOnWorkers(ctx context.Context, s server, fences map[core.NodeID][]uint64) ([]string, error) {
 	d, ok := s.backend.(Deleter)
 	if !ok || len(fences) == 0 {
 		return nil, nil
