@@ -34,9 +34,6 @@ func TestTheChoiceIsNearTheBound(t *testing.T) {
 
 // Until a job has run, no slot stays empty for it, so a long task may start on a slow member.
 func TestAnUnknownLoadIsDoneSoonerThanByFirstFit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED by -short: the comparison with first fit is NOT tested in this run")
-	}
 	for _, size := range Sizes() {
 		sums := map[string]float64{}
 		c := usual()

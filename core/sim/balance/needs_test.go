@@ -20,9 +20,6 @@ func needy() Case {
 
 // TestTwoDimensionsArePackedNearTheBound is a small part of scripts/goals.
 func TestTwoDimensionsArePackedNearTheBound(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED by -short: packing in two dimensions is NOT tested in this run")
-	}
 	for _, size := range Sizes() {
 		c := needy()
 		c.Sizes = size

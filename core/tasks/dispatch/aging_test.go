@@ -95,7 +95,11 @@ func anyConstraints(d *desk, r *rand.Rand, user string) *wire.Spec {
 }
 
 func TestWaitingIsBoundedWhateverATaskWaitsFor(t *testing.T) {
-	for seed := range uint64(150) {
+	seeds := uint64(150)
+	if testing.Short() {
+		seeds = 30
+	}
+	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 2))
 		d := stocked(t, "cpus=4 mem=8G gpu=1", "cpus=4 mem=8G gpu=1")
 		d.hear(1, 4, 0)

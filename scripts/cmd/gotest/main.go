@@ -14,13 +14,17 @@
 // by itself. And results are taken from the cache only of packages that start no programs:
 // go test does not see when a program changes or is installed.
 //
+// With -short, the packages of tools and experiments are skipped without being built.
+//
 // The exit code is 1 when a test fails or does not build.
 package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -36,6 +40,10 @@ func main() {
 		fmt.Fprintln(os.Stderr, "gotest:", err)
 		os.Exit(1)
 	}
+	short := slices.Contains(flags, "-short")
+	if short {
+		skipTools(all)
+	}
 	var runs sync.WaitGroup // side by side: those with real nodes wait for most of their time
 	var failed atomic.Bool
 	out := newSummary(os.Stdout)
@@ -44,7 +52,7 @@ func main() {
 	}
 	for kind, names := range all {
 		args := append([]string{"go", "test", "-json"}, flags...)
-		if kind == pure && slices.Contains(flags, "-short") {
+		if kind == pure && short {
 			args = append([]string{"env", "GOGC=400"}, args...) // small heaps and much garbage
 		}
 		if kind == pure {
@@ -69,6 +77,21 @@ func main() {
 	runs.Wait()
 	if failed.Load() {
 		os.Exit(1)
+	}
+}
+
+// skipTools removes the packages of tools and experiments, and prints a line for each.
+func skipTools(all map[kind][]string) {
+	tool := regexp.MustCompile(`/(scripts/(cmd/.*|linear|systemd)|sim/(lab|balance))$`)
+	for kind, names := range maps.Clone(all) {
+		delete(all, kind)
+		for _, name := range names {
+			if tool.MatchString(name) {
+				fmt.Printf("SKIPPED %s: SKIPPED by -short: this whole package is NOT tested in this run\n", name)
+			} else {
+				all[kind] = append(all[kind], name)
+			}
+		}
 	}
 }
 

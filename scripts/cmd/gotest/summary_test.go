@@ -116,6 +116,16 @@ func TestOnlyWhatComputesIsCachedAndOnlyWhatIsConcurrentIsWatched(t *testing.T) 
 	}
 }
 
+func TestOnlyAShortRunSkipsTools(t *testing.T) {
+	dir := write(t, files{"go.mod": module, "scripts/cmd/tool/a_test.go": tests})
+	if out, code := gotest(t, dir, "-short"); code != 0 || !strings.HasPrefix(out, "SKIPPED example/scripts/cmd/tool: ") {
+		t.Errorf("with -short: exit %d\n%s", code, out)
+	}
+	if out, _ := gotest(t, dir); !strings.Contains(out, "PASSED example/scripts/cmd/tool.TestPasses") {
+		t.Errorf("without -short:\n%s", out)
+	}
+}
+
 func TestAStreamThatIsTornOrNoJSONIsAFault(t *testing.T) {
 	var out strings.Builder
 	if err := newSummary(&out).read(strings.NewReader(`{"Action":"output"`)); err == nil {
