@@ -39,7 +39,8 @@ weeks, or as --keep or [output] in its hb.toml(5) says. If all output takes more
 than a tenth of the disk, or leaves less than 15 % and 12 GiB free, the job that takes
 the most loses its oldest output sooner; hb-design(7) has the rules. A single
 attempt may use a quarter of this space; of a longer output hb keeps the
-beginning and the end. If some output is missing, hb logs exits 125.
+beginning and the end. If some output is missing, hb logs exits 125. On a
+worker, --keep does not shorten the time for a task with elements.
 
 hb logs and hb tasks logs are the same.
 
