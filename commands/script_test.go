@@ -201,6 +201,7 @@ func beforeMain(pkg string) int {
 		"github.com/prometheus/procfs":                  128 << 10, // regular expressions
 		"github.com/hashicorp/go-sockaddr":              32 << 10,  // likewise
 		"github.com/russross/blackfriday/v2":            256 << 10, // likewise; left out of what is released
+		"go/types":                                      32 << 10,  // only the tests link it
 	}[pkg]
 }
 
