@@ -94,31 +94,15 @@ func (e *Entry) Save(f File) (err error) {
 	if sparse, _ := isSparse(e.header); sparse {
 		err = writeSparse(f, e.header, e.contents)
 	} else {
-		err = e.copyTo(f)
+		n := int(min(max(e.Size(), 1), 256<<10))
+		*e.buffer = slices.Grow((*e.buffer)[:0], n)[:n]
+		_, err = io.CopyBuffer(io.NewOffsetWriter(f, 0), e.contents, *e.buffer)
 	}
 	switch {
 	case errors.Is(err, errList):
 		return core.Faultf(core.CodeBadInput, "%s: %v", e.Name, err)
 	case err != nil:
 		return failed("write", e.Name, err)
-	}
-	return nil
-}
-
-// writeSize is the size and alignment of the writes to a file. It lets the kernel use large pages.
-const writeSize = 256 << 10
-
-// copyTo writes contents without holes.
-func (e *Entry) copyTo(f File) error {
-	for at := int64(0); at < e.Size(); at += writeSize {
-		n := int(min(e.Size()-at, writeSize))
-		*e.buffer = slices.Grow((*e.buffer)[:0], n)[:n]
-		if _, err := io.ReadFull(e.contents, *e.buffer); err != nil {
-			return err
-		}
-		if _, err := f.WriteAt(*e.buffer, at); err != nil {
-			return err
-		}
 	}
 	return nil
 }
