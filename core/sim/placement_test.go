@@ -180,7 +180,13 @@ func TestAnOnlyVoterNoticesManyWorkersGoAtOnce(t *testing.T) {
 	answer[status.VotersView](t, w, w.Ask(0, node.SetVoters{Target: 1}))
 	pass(t, w, 5*time.Second)
 	w.PowerCut(others(w, 0)...)
-	until(t, w, 2*time.Minute, func() bool { return w.referee.let.lapses == 24 })
+	pass(t, w, 20*time.Second)
+	for _, m := range answer[status.MembersView](t, w, w.Ask(0, status.GetMembers{})).Members {
+		if !m.Self && m.Status == core.Alive {
+			t.Errorf("%s is not suspected yet", m.Name)
+		}
+	}
+	until(t, w, 100*time.Second, func() bool { return w.referee.let.lapses == 24 })
 }
 
 func TestEveryMemberHasTheEventOfAMovedVote(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/membership/detect"
+	"hb/core/membership/member"
 )
 
 // gates keep a node from judging others when the fault may be its own: nearly
@@ -57,7 +58,17 @@ func (s *swim) afterPause(now core.Instant) {
 // lost its own link, not all the others. With one other member that cannot be
 // told apart, and the gate stays open.
 func (s *swim) watchIsolation(now core.Instant) {
-	if s.table.Living() <= 2 || s.without.Has(detect.IsolationGate) || s.gates.deserted != nil && s.gates.deserted() {
+	if s.table.Living() <= 2 || s.without.Has(detect.IsolationGate) {
+		s.thaw(now)
+		return
+	}
+	if s.gates.deserted != nil && s.gates.deserted() {
+		if s.gates.frozen() { // nobody shares the probing, so a round would take minutes
+			s.table.Each(func(row member.Row) bool {
+				s.doubted(now, row.ID)
+				return true
+			})
+		}
 		s.thaw(now)
 		return
 	}
