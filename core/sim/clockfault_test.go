@@ -96,16 +96,20 @@ func TestALeaderWhoseClockJumpsHandsOver(t *testing.T) {
 func TestANewLeaderWritesNothingBeforeItHasHeardTheClocks(t *testing.T) {
 	aheadAndBehind(t, func(c *timed, off time.Duration) {
 		wrong := (c.Leader() + 1) % 3
-		for range 8 { // after a power cut nobody has a reading, and something is due at once
+		hasLed := func() bool {
+			return slices.ContainsFunc(sortedKeys(c.referee.leaders.terms), func(term uint64) bool {
+				return term > 2 && c.referee.raft[c.referee.leaders.terms[term]] == wrong
+			})
+		}
+		// After a power cut nobody has a reading, and something is due at once. Chance picks the leader.
+		for round := 0; round < 8 || round < 40 && !hasLed(); round++ {
 			c.PowerCut(0, 1, 2)
 			c.SetClock(wrong, off)
 			pass(c.t, c.World, 3*time.Second)
 			c.Start(3)
 			pass(c.t, c.World, 5*time.Second)
 		}
-		if !slices.ContainsFunc(sortedKeys(c.referee.leaders.terms), func(term uint64) bool {
-			return term > 2 && c.referee.raft[c.referee.leaders.terms[term]] == wrong
-		}) {
+		if !hasLed() {
 			c.t.Error("the wrong clock never led")
 		}
 		c.unharmed()
