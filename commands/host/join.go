@@ -58,6 +58,8 @@ member. If so, it changes nothing and exits 0. If no member can be asked, it
 says so and exits 0. If the cluster was restored from a backup, or all members
 that this machine knew have been replaced, it joins again under its old ID and
 sets its log aside. A running node pauses for that, and goes on by itself.
+A worker takes the rights of the token. If that is expired, used up or revoked,
+it keeps its own, warns and exits 0, so that a boot script can repeat its line.
 
 On a copy of another machine (see hb help node) hb join exits 65. With
 --new-machine it joins as a new member with new keys, and sets the original's

@@ -14,7 +14,9 @@ func deleteCommand() *cli.Command {
 		Description: `Lets a task that has ended expire now. Every member deletes its record, its
 output and the files that it left. The files that were sent with it go a day
 later, unless another task has them too. Its --key stays taken for its usual
-time. Only the submitter or an administrator may delete a task.
+time. Only the submitter or an administrator may delete a task. Root can still
+find its command and the last 4 KiB of each stream in the files of the log and
+the journal until hb replaces them, so change a password that it has printed.
 
 A member that is down deletes its part when it is back. If it stays away so
 long that it needs a snapshot, it keeps that part until the usual expiry. So
