@@ -115,7 +115,7 @@ func (p *Part) OutputTaken(client uint64, weight int) {
 func (p *Part) PathChanged(from core.NodeID) {
 	for r := range requests.Waiting[*outputReader](p.clients) {
 		if t := r.record(); r.pull != 0 && r.attempt < len(t.Attempts) && core.NodeID(t.Attempts[r.attempt].Node) == from {
-			r.due, r.retries = p.view.Now(), 0
+			r.due, r.retries, r.unsent = p.view.Now(), 0, 0
 		}
 	}
 }
@@ -138,7 +138,8 @@ type outputReader struct {
 
 	pull    uint64       // the ID of the open pull, 0 or pausedPull
 	source  core.NodeID  // to which it was sent
-	retries int          // of the open pull
+	retries int          // of the open pull, while there was a path
+	unsent  int          // and while there was none
 	due     core.Instant // of the next retry or keepalive, or the end of a pause
 	// wasClosed reports whether the attempt was closed when the pull was first sent. Only
 	// then does a missing spool mean that there will be no output.
@@ -178,18 +179,22 @@ func (r *outputReader) Serve() core.Instant {
 	}
 	p := r.part
 	late, mayBeStuck := p.view.Now() >= r.due, r.retries >= stuckRetries
-	if r.pull != 0 && (late || mayBeStuck) {
+	cutOff := r.unsent >= stuckRetries // PathDown starts over with each search for a path
+	if r.pull != 0 && (late || mayBeStuck || cutOff) {
 		switch t := r.record(); {
 		case r.pull == pausedPull || r.attempt >= len(t.Attempts):
 			r.pull = 0
 		case p.runnerUnreachable(t.Attempts[r.attempt]), mayBeStuck && p.runnerStuck(t.Attempts[r.attempt]),
+			cutOff && t.Attempts[r.attempt].Outcome != "" && t.Attempts[r.attempt].Result == nil,
 			r.retries >= workerRetries && p.onWorker(t.Attempts[r.attempt]) && t.Attempts[r.attempt].Outcome != "":
 			r.pull, r.retries, r.attempt, r.offset = 0, 0, r.attempt+1, 0
 		case late && r.offset == 0 && p.onWorker(t.Attempts[r.attempt]) && r.sendRecorded(t):
 			r.pull = 0
 		case late:
 			a := t.Attempts[r.attempt]
-			if p.view.PathDown(core.NodeID(a.Node)) == 0 && (!p.onWorker(a) || p.view.Leader().ID != 0) {
+			if p.view.PathDown(core.NodeID(a.Node)) > 0 {
+				r.unsent++
+			} else if !p.onWorker(a) || p.view.Leader().ID != 0 {
 				r.retries++ // without a path, silence says nothing about the runner
 				if r.retries == silentRetries && p.onWorker(a) {
 					p.clients.Stream(r.ID, SilentWorker{p.view.Name(core.NodeID(a.Node))})
@@ -255,7 +260,7 @@ func (r *outputReader) advance() {
 	if out, whole := recordedOutput(t); r.attempt < len(t.Attempts) && (!whole || len(out.Data) > 0) {
 		a := t.Attempts[r.attempt]
 		p.lastOutputID++
-		r.pull, r.wasClosed, r.retries = p.lastOutputID, a.Outcome != "", 0
+		r.pull, r.wasClosed, r.retries, r.unsent = p.lastOutputID, a.Outcome != "", 0, 0
 		r.sendPull(a)
 		return
 	}

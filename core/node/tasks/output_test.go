@@ -255,3 +255,15 @@ func TestAPullBeforeTheStartDoesNotDelayTheEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestALostAttemptIsSkippedAtOnceIfItsMemberWasLongCutOff(t *testing.T) {
+	f, task := newFixture(t), taskID(1)
+	_, fence := f.follow(2, spec(), false)
+	f.PathDown[2] = time.Second // as if each search had just begun
+	f.Pass(9 * time.Second)
+	f.apply(&wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: task[:], Fence: fence, Reason: "not started", Abandoned: true}}})
+	next := f.assign(task, 3)
+	if f.Settle(); f.lastPull().Fence != next {
+		t.Errorf("it pulls fence %d, want %d", f.lastPull().Fence, next)
+	}
+}
