@@ -84,7 +84,7 @@ func (b *bench) smallFiles(ctx context.Context, dir string) ([]row, error) {
 	random := rand.NewChaCha8([32]byte{1})
 	for i := range manyFiles {
 		name, contents := fmt.Sprintf("%s/many/%d/%d", dir, i/100, i), make([]byte, 1+random.Uint64()%manyFilesMax)
-		random.Read(contents)
+		_, _ = random.Read(contents) // never fails
 		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, contents, 0o644)); err != nil {
 			return nil, err
 		}
@@ -133,7 +133,7 @@ func (b *bench) timeInPair(ctx context.Context, hb, dir, command string) (time.D
 		return 0, err
 	}
 	for _, i := range nodes {
-		defer i.kill()
+		defer func() { _ = i.kill() }()
 		err = errors.Join(err, b.restartForCommands(i))
 	}
 	if err != nil {
