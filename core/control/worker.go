@@ -46,7 +46,7 @@ func addWorkerLoads(ctx context.Context, s server, v *status.MembersView) {
 	}
 }
 
-// addContacts adds the members that this node knows to list, if it is a worker.
+// addContacts sets list.Contacts to the known members if this node is a worker.
 func addContacts(ctx context.Context, s server, list *Members) {
 	if len(list.Members) == 1 && list.Members[0].Pool != "" {
 		all, _ := one[status.MembersView](ctx, s, status.GetMembers{}) // it fails only when the node stops

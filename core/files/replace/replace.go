@@ -30,7 +30,7 @@ const (
 	maxStem = 100
 	// maxTries bounds the search for a temporary name or a backup name that is free.
 	maxTries = 10000
-	// writebackEvery is after how many bytes WriteAt starts the writeback.
+	// writebackEvery is the number of bytes between two writebacks in WriteAt.
 	writebackEvery = 16 << 20
 )
 

@@ -246,7 +246,7 @@ func recordedOutput(t *wire.Task) (Output, bool) {
 }
 
 // advance pulls the next chunk if the client has room for it, or ends the request if all
-// output has been sent. It pulls nothing for a task that has succeeded in silence.
+// output has been sent. It pulls nothing for a task that has succeeded without output.
 func (r *outputReader) advance() {
 	p, t := r.part, r.record()
 	if r.pull != 0 {

@@ -194,7 +194,7 @@ func bring(ctx context.Context, client *control.Client, spec control.Spec, seed 
 	return runWithInput(ctx, client, spec, numbers(seed), size)
 }
 
-// runWithInput runs a task whose input is the start of a file.
+// runWithInput runs a task with the first size bytes of from as its standard input.
 func runWithInput(ctx context.Context, client *control.Client, spec control.Spec, from io.ReaderAt, size int64) error {
 	blob, err := client.Keep(ctx, size, func(w io.Writer) error {
 		_, err := io.Copy(w, io.NewSectionReader(from, 0, size))
@@ -221,7 +221,7 @@ func runs(ctx context.Context, client *control.Client, spec control.Spec) error 
 	return err
 }
 
-// numbers is the seed of an endless file of which no long part is like another.
+// numbers is the seed of an endless stream of data without long repetitions.
 type numbers byte
 
 // ReadAt implements io.ReaderAt.

@@ -159,7 +159,7 @@ func (b *bench) restartForCommands(i *instance) error {
 	return errors.Join(err, i.start())
 }
 
-// writeSynced creates a file with so many bytes of r.
+// writeSynced copies size bytes from r to a new file, and syncs it.
 func writeSynced(path string, r io.Reader, size int64) error {
 	file, err := os.Create(path)
 	if err != nil {
