@@ -122,11 +122,20 @@ func TestCostOfCommitsAndTasks(t *testing.T) {
 			for _, role := range sortedKeys(means) {
 				got, limit := means[role], tt.limits[role]
 				t.Logf("%s: %.0f allocations, %.2f syncs, %.2f messages", role, got.allocs, got.syncs, got.messages)
-				// scripts/test builds the short tests without inlining, which adds allocations.
-				if got.allocs > limit.allocs && !testing.Short() || got.syncs > limit.syncs || got.messages > limit.messages {
+				if got.syncs > limit.syncs || got.messages > limit.messages {
 					t.Errorf("%s: %+v, want at most %+v", role, got, limit)
 				}
 			}
+			t.Run("allocations", func(t *testing.T) {
+				if testing.Short() { // scripts/test then disables inlining, which adds allocations
+					t.Skip("SKIPPED by -short: the number of allocations is NOT tested in this run")
+				}
+				for role, got := range means {
+					if limit := tt.limits[role].allocs; got.allocs > limit {
+						t.Errorf("%s: %.0f allocations, want at most %.0f", role, got.allocs, limit)
+					}
+				}
+			})
 		})
 	}
 }
