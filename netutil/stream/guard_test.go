@@ -108,11 +108,18 @@ func serveGuarded(t testing.TB, in Incoming) *guarded {
 		t.Fatal(err)
 	}
 	g := &guarded{l.Addr().(*net.TCPAddr).AddrPort(), make(chan Arrival, 10_000), make(chan error, 10_000)}
+	ctx, stop := context.WithCancel(context.Background())
 	if in.Deliver == nil {
-		in.Deliver = func(a Arrival) bool { g.got <- a; return true }
+		in.Deliver = func(a Arrival) bool {
+			select {
+			case g.got <- a:
+				return true
+			case <-ctx.Done(): // the test has ended with a full channel
+				return false
+			}
+		}
 	}
 	in.Reject = func(_ netip.AddrPort, why error) { g.rejected <- why }
-	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- Serve(ctx, l, in) }()
 	t.Cleanup(func() {

@@ -189,8 +189,16 @@ func TestPeerIsDialledAfterItsStreamEnds(t *testing.T) {
 	asks.pool.Send(asked.at, []byte("question"))
 	q := nettest.Await(t, asked.got, "the question")
 	asks.pool.Close(0)
-	for len(asks.got) == 0 { // what is written before the end of the stream has come is lost
+	retry, timeout := time.Tick(10*time.Millisecond), time.After(nettest.Timeout)
+	for { // an answer is lost if it is written before the end of the stream has come
 		asked.pool.Answer(q.From, asks.at, q.Key, []byte("answer"))
+		select {
+		case <-asks.got:
+			return
+		case <-retry:
+		case <-timeout:
+			t.Fatal("no answer arrived")
+		}
 	}
 }
 
