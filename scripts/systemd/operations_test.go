@@ -27,15 +27,15 @@ var (
 			web1: hb wait voters=3
 			web2 web3: systemctl stop hb
 			web1: until hb status | grep no-quorum; do sleep 0.1; done`,
-		"A NEW CERTIFICATE AUTHORITY": `
+		"REPLACE THE CERTIFICATE AUTHORITY": `
 			web1: hb token create
 			web3: hb join TOKEN`,
-		"MACHINES THAT COME AND GO": `
+		"ADD WORKERS IN A CLOUD": `
 			web3: hb leave --yes && dpkg -P hb`,
 		"MOVE TO OTHER ADDRESSES": `
 			web2 web3: sed -i '/^.discover/a beacons = false' /etc/hb/hb.toml && systemctl restart hb && hb wait members=3
 			web1 web2 web3: ip addr flush dev eth0 && ip addr add $(hostname | sed s/web/10.0.1./)/24 brd + dev eth0`,
-		"IPV6": `
+		"USE IPV6": `
 			web1 web2 web3: dpkg -P hb && ip addr flush dev eth0
 			web1 web2: ip addr add $(hostname | sed s/web/fd00::/)/64 dev eth0 nodad && dpkg -i PACKAGE`,
 	}
@@ -52,20 +52,20 @@ var (
 			web1: hb wait members=3 && test $(hb members -o plain | wc -l) = 3`,
 		"RECOVER AFTER THE LOSS OF MOST VOTERS": `
 			web1: hb wait members=2 leader && test $(hb members -o plain | wc -l) = 2`,
-		"A NEW CERTIFICATE AUTHORITY": `
+		"REPLACE THE CERTIFICATE AUTHORITY": `
 			web1: hb wait members=3 voters=3`,
-		"REMOVE A MEMBER, AND HB": `
+		"UNINSTALL": `
 			web3: ! ls /etc/hb /var/lib/hb
 			web1: hb wait members=2 gone=web3`,
-		"TWO MACHINES AND A WITNESS": `
+		"ADD A WITNESS TO TWO MACHINES": `
 			web1: hb wait voters=3 && hb members | grep 'web3.*voter.*drained'`,
-		"MACHINES THAT COME AND GO": `
+		"ADD WORKERS IN A CLOUD": `
 			web3: hb join --replace --timeout 5m --seed exec:/usr/local/bin/peers TOKEN && hb leave --yes
 			web3: hb join --replace --timeout 5m --seed exec:/usr/local/bin/peers TOKEN
 			web1: hb wait workers=1 && hb run --pool spot -- true && hb token create
 			web3: hb leave --yes && hb join TOKEN
 			web1: hb wait members=3 voters=3`,
-		"IPV6": `
+		"USE IPV6": `
 			web1: hb wait members=2 && hb members | grep 'web2.*fd00::2'
 			web2: hb init --no-start --config /tmp/six/hb.toml --data /tmp/six 2>&1 | grep 'so its node listens on \[::\]$'`,
 		"MOVE TO OTHER ADDRESSES": `
