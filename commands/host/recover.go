@@ -130,6 +130,7 @@ func runRecover(c *call.Call) error {
 		return nil
 	}
 	warnOfTakeover(c, dir)
+	warnOfLostKey(c, dir, plan.From.Ledger)
 	if c.Bool("dry-run") {
 		return nil
 	}

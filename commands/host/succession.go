@@ -2,7 +2,9 @@ package host
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
 	"hb/core/enroll"
+	"hb/core/trust/pki"
 )
 
 // successionOf creates a new certificate authority for the only voter of a data directory, unless
@@ -34,6 +37,16 @@ func successionOf(c *call.Call, dir string, began *bool) recovery.Authority {
 		}
 		return founded.Credentials.Identity.Node, nil
 	}
+}
+
+// warnOfLostKey names the secrets that a recovery would lose for lack of the node's key.
+func warnOfLostKey(c *call.Call, dir string, s *ledger.State) {
+	_, err := pki.LoadKeys(dir)
+	if len(s.Authority()) == 0 || !s.HasSecrets() || !pki.IsDamage(err) && !errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	fmt.Fprintf(c.Stderr, "hb: warning: this node's key is missing or damaged, so these secrets will be lost: %s\n", render.Safe(strings.Join(s.Secrets(), ", ")))
+	fmt.Fprintln(c.Stderr, "hint: to keep them, restore pki/node.key first, or recover on another member")
 }
 
 // ownName returns this machine's member name or, before it has joined, the name in hb.toml or the

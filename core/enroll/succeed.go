@@ -15,7 +15,8 @@ type Succession struct {
 	// Node is who holds the authority's key; zero: a machine that was no member, whose
 	// ID follows from its keys.
 	Node core.NodeID
-	// Anew begins one even though the node holds the key of the last.
+	// Anew begins one even though the node holds the key of the last. If the node's own keys
+	// are damaged, it sets them aside and makes new ones.
 	Anew bool
 }
 
@@ -28,6 +29,12 @@ func (f Succession) Succeed(s *ledger.State) (*Founded, error) {
 		return nil, nil
 	}
 	keys, err := pki.LoadKeys(f.Data)
+	if f.Anew && pki.IsDamage(err) {
+		if _, err := pki.SetAside(f.Data); err != nil {
+			return nil, err
+		}
+		err = fs.ErrNotExist
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if keys, err = pki.NewKeys(f.Random); err == nil {

@@ -248,6 +248,12 @@ func damaged(path string) *core.Fault {
 // Remedy says what to do about a file of the credentials that is damaged or missing.
 const Remedy = "restore it from a backup; or run hb join --replace TOKEN, or on the only voter hb recover --new-authority"
 
+// IsDamage reports whether err says that a file of the credentials is damaged or unreadable.
+func IsDamage(err error) bool {
+	f, ok := errors.AsType[*core.Fault](err)
+	return ok && f.Hint == Remedy
+}
+
 // Present reports whether a data directory has a key or a certificate, sound or not.
 func Present(data string) bool {
 	_, key := os.Lstat(filepath.Join(data, dirName, keyName))
