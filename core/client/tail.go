@@ -78,8 +78,8 @@ func (t *tails) complete(task *api.Task, print func(*api.Output) error) error {
 	return nil
 }
 
-// downMember returns the name of the member that ran a task last, if it is down.
-func downMember(ctx context.Context, c *Client, task *api.Task) string {
+// whyAbsent explains that the member that ran a task last is down or has left, or returns "".
+func whyAbsent(ctx context.Context, c *Client, task *api.Task) string {
 	if len(task.Attempts) == 0 {
 		return ""
 	}
@@ -90,12 +90,17 @@ func downMember(ctx context.Context, c *Client, task *api.Task) string {
 		return ""
 	}
 	name := task.Attempts[len(task.Attempts)-1].Node
+	why := fmt.Sprintf("it was on %s, which has left the cluster", name)
 	for _, m := range members.All() {
-		if m.Name == name && (m.Status == "dead" || m.Status == "unreachable") {
-			return name
+		switch {
+		case m.Name != name || m.Status == "left":
+		case m.Status == "dead" || m.Status == "unreachable":
+			return fmt.Sprintf("it is on %s, which is down: try again when that member is back", name)
+		default:
+			why = ""
 		}
 	}
-	return ""
+	return why
 }
 
 // brokenLinkTo describes the link to the member that ran a task last, if no path leads there.
@@ -133,8 +138,8 @@ func whyMissing(task *api.Task, none bool, now time.Time) string {
 
 // whyLost explains why the end of a task's output cannot be read.
 func (c *Client) whyLost(ctx context.Context, task *api.Task, none bool) string {
-	if name := downMember(ctx, c, task); name != "" {
-		return fmt.Sprintf("it is on %s, which is down: try again when that member is back", name)
+	if why := whyAbsent(ctx, c, task); why != "" {
+		return why
 	}
 	if link := brokenLinkTo(ctx, c, task); link != "" {
 		return link + ": try again on another member"

@@ -204,7 +204,7 @@ func (j *judge) fitness(m *api.Member) {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s", s.Unfit).follows("disk-full")
 	} else if unfit(m) {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).
-			because("its disk is full, read-only or hangs, or it cannot start processes; %s", j.margin(m)).fix("see which, on %s: hb status", m.Name)
+			because("its disk is full, read-only or hangs, it cannot start processes, or it is leaving; %s", j.margin(m)).fix("see which, on %s: hb status", m.Name)
 	}
 	if m.Flapping > 0 {
 		j.about(m, "member-flapping", "%s was lost %d times in a row", m.Name, m.Flapping).because("its network loses packets, or its node stalls").

@@ -156,6 +156,10 @@ func TestWorkersStopWhenTheyLeaveOrAreForgotten(t *testing.T) {
 	p.Foresee(4, core.CodeBadInput)
 	p.insist(1, node.Forget{Node: p.hosts[4].workerID(), Force: true})
 	p.pass(time.Second)
+	if leave.Done {
+		t.Error("the worker has left before clients could read its last result")
+	}
+	p.pass(3 * time.Second)
 	if !leave.Done || leave.Lost || leave.Fault() != nil || p.state(3) != ledger.Left || p.hosts[3].up() {
 		t.Errorf("the worker that leaves is %s: %+v", p.state(3), leave)
 	}

@@ -22,6 +22,7 @@ import (
 	"hb/core/bundle"
 	"hb/core/control"
 	"hb/core/linux"
+	"hb/core/node/lifecycle"
 	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
@@ -177,12 +178,27 @@ func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (_ io.ReadC
 		}
 	}
 	r, w := io.Pipe()
+	ctx, done := context.WithCancel(m.o.Context)
+	m.o.Spawn(func() { m.delayLeave(ctx) })
 	m.o.Spawn(func() {
+		defer done()
 		out := bufio.NewWriterSize(w, bundle.BufferSize)
 		_ = w.CloseWithError(cmp.Or(bundle.Pack(out, items), out.Flush())) // the files before an error still arrive
 		_ = root.Close()
 	})
 	return r, nil
+}
+
+// delayLeave keeps the node from leaving its cluster until ctx is done.
+func (m *Manager) delayLeave(ctx context.Context) {
+	for tick := time.Tick(time.Second); ; {
+		<-m.o.Ask(m.o.Context, lifecycle.ResultsRead{})
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // serveResults answers openResults of another member.

@@ -117,6 +117,7 @@ func (w *Worker) handleCall(c *wire.WorkerCall) {
 		w.put(node.AnswerCall{To: member.addr, Key: member.key, Call: c.Call})
 		return
 	}
+	w.work.ResultsRead()
 	read := tasks.SpoolRead(member.id, c.Pull)
 	if !c.Pull.Later {
 		read.Ticket = w.clients.Ticket()

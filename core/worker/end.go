@@ -56,14 +56,14 @@ func (w *Worker) expel(f *core.Fault) {
 	w.shutDown(false)
 }
 
-// leave asks the leader to remove the worker, once its tasks have ended. Without
-// an answer in time, the worker stays.
+// leave asks the leader to remove the worker, once its tasks have ended and their results
+// are no longer being read. Without an answer in time, the worker stays.
 func (w *Worker) leave(client uint64) {
 	w.end.leaving = append(w.end.leaving, client)
 	w.helloSoon()
 	deadline := w.now.Add(askTimeout)
 	w.wait(client, func() {
-		if w.work.HasAttempts() {
+		if w.now < w.work.NeededUntil() {
 			deadline = w.now.Add(askTimeout)
 		} else if w.end.goodbye == "" {
 			w.end.goodbye = ledger.Left

@@ -39,6 +39,9 @@ func (w *Worker) handleRequest(id uint64, q node.Request) {
 		w.drain(id, q)
 	case lifecycle.Leave:
 		w.leave(id)
+	case lifecycle.ResultsRead:
+		w.work.ResultsRead()
+		w.clients.Reply(id, nil)
 	case values.Get:
 		w.readValues(id, q.Keys, false)
 	case values.Watch:

@@ -23,6 +23,10 @@ const (
 // left, and the node then stops.
 type Leave struct{ request }
 
+// ResultsRead tells the node that it is sending files of an attempt, which delays a Leave by
+// a few seconds. The answer is nil.
+type ResultsRead struct{ request }
+
 // A departure is a Leave in progress.
 //
 // If the client goes away before the node has proposed that it has left, the node stays.
@@ -44,7 +48,7 @@ type departure struct {
 type leavePhase int
 
 const (
-	leaveDraining   leavePhase = iota // its tasks have ended
+	leaveDraining   leavePhase = iota // its tasks have ended, and their results are no longer being read
 	leaveYielding                     // it no longer votes
 	leaveDeposing                     // it no longer leads
 	leaveCommitting                   // the log says that it has left
@@ -171,7 +175,7 @@ func (l *departure) done() bool {
 	p := l.part
 	switch l.phase {
 	case leaveDraining:
-		return !p.host.HasAttempts()
+		return p.view.Now() >= p.host.NeededUntil()
 	case leaveYielding:
 		return !p.view.Votes()
 	case leaveDeposing:

@@ -50,6 +50,19 @@ func TestALeaveEndsAlthoughTheNodeWasGivenAVoteMeanwhile(t *testing.T) {
 	f.wantCalls(t, "announce")
 }
 
+func TestALeaveWaitsForReadersOfResults(t *testing.T) {
+	f := newFixture(3, 2)
+	f.wantAnswer(t, f.ask(ResultsRead{}), "ok")
+	f.ask(Leave{})
+	if f.commitSent(); len(f.Committed) != 0 || f.part.Next() != f.Now.Add(time.Second) {
+		t.Fatalf("while results are read: committed %v, next step at %v", f.Committed, f.part.Next())
+	}
+	f.Pass(time.Second)
+	if f.commitSent(); ledger.Vote(f.member(1).Vote) != ledger.VoteNever {
+		t.Errorf("afterwards: %v", f.member(1))
+	}
+}
+
 func TestALeaveIsRefused(t *testing.T) {
 	f := newFixture(1, 1)
 	f.wantAnswer(t, f.ask(Leave{}), "this node is the last voter")

@@ -45,8 +45,11 @@ type Host interface {
 	StopTasks(restart bool)
 	// TasksBusy reports whether attempts run here whose end a shutdown can wait for.
 	TasksBusy() bool
-	// HasAttempts reports whether this node holds any grant.
-	HasAttempts() bool
+	// NeededUntil returns the earliest time at which this node may leave, as far as its
+	// tasks and their readers are concerned. It is core.Never while the node holds a grant.
+	NeededUntil() core.Instant
+	// ResultsRead postpones that time, because a client is reading results.
+	ResultsRead()
 	// ReportLoad tells the leader at once whether this node takes tasks.
 	ReportLoad()
 
@@ -104,6 +107,8 @@ func (p *Part) Next() core.Instant {
 	}
 	if l := p.leaving; l != nil && l.asked != 0 {
 		next = core.Earlier(next, l.asked.Add(leaveRetry))
+	} else if l != nil && l.phase == leaveDraining {
+		next = min(next, p.host.NeededUntil())
 	}
 	return next
 }
@@ -130,6 +135,9 @@ func (p *Part) Handle(id uint64, q Request) {
 		p.drain(id, q)
 	case Leave:
 		p.leave(id)
+	case ResultsRead:
+		p.host.ResultsRead()
+		p.clients.Reply(id, nil)
 	default:
 		panic(fmt.Sprintf("lifecycle: no handler for %T", q))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hb/core"
 	"hb/core/node/part/parttest"
@@ -15,8 +16,9 @@ import (
 // by commitSent.
 type fixture struct {
 	*parttest.Cluster
-	part *Part
-	busy bool // tasks run here
+	part      *Part
+	busy      bool         // tasks run here
+	readUntil core.Instant // results are being read
 
 	calls   []string // of the Host methods that change something, except ReportLoad
 	stopped bool
@@ -40,13 +42,19 @@ func (f *fixture) HandOver(to core.RaftID) {
 func (f *fixture) StopTasks(restart bool) {
 	f.calls = append(f.calls, fmt.Sprint("stop tasks ", restart))
 }
-func (f *fixture) TasksBusy() bool   { return f.busy }
-func (f *fixture) HasAttempts() bool { return f.busy }
-func (f *fixture) ReportLoad()       {}
-func (f *fixture) AnnounceLeave()    { f.calls = append(f.calls, "announce") }
-func (f *fixture) SetAside()         { f.calls = append(f.calls, "set aside") }
-func (f *fixture) Stop()             { f.stopped = true }
-func (f *fixture) Stopped() bool     { return f.stopped }
+func (f *fixture) TasksBusy() bool { return f.busy }
+func (f *fixture) NeededUntil() core.Instant {
+	if f.busy {
+		return core.Never
+	}
+	return f.readUntil
+}
+func (f *fixture) ResultsRead()   { f.readUntil = f.Now.Add(time.Second) }
+func (f *fixture) ReportLoad()    {}
+func (f *fixture) AnnounceLeave() { f.calls = append(f.calls, "announce") }
+func (f *fixture) SetAside()      { f.calls = append(f.calls, "set aside") }
+func (f *fixture) Stop()          { f.stopped = true }
+func (f *fixture) Stopped() bool  { return f.stopped }
 
 func (f *fixture) ask(q Request) uint64 {
 	id := f.Open("")

@@ -36,6 +36,7 @@ type Agent struct {
 	runner     *runner.Machine
 	stepper    part.Stepper[runner.Event, runner.Effect]
 	staleUntil core.Instant // see Resumed
+	linger     linger
 }
 
 // NewAgent returns an Agent that drives r.
@@ -57,6 +58,7 @@ func (a *Agent) perform(f runner.Effect) {
 	case runner.AskLease:
 		a.host.ToLeader(&wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: &wire.LeaseAsk{Id: f.ID, Fences: fencesToWire(f.Fences)}}})
 	case runner.Report:
+		a.linger.attemptEnded(a.host.Now())
 		a.host.ToLeader(&wire.Envelope{Body: &wire.Envelope_Done{Done: f.Done}})
 	case runner.Refuse:
 		a.host.ToLeader(&wire.Envelope{Body: &wire.Envelope_Refused{Refused: f.Refused}})
