@@ -130,7 +130,7 @@ func runRecover(c *call.Call) error {
 		return nil
 	}
 	warnOfTakeover(c, dir)
-	warnOfLostKey(c, dir, plan.From.Ledger)
+	warnOfLostKey(c, dir, plan.From.Ledger, core.NodeID(plan.Own.Identity.Node))
 	if c.Bool("dry-run") {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -40,13 +41,23 @@ func successionOf(c *call.Call, dir string, began *bool) recovery.Authority {
 }
 
 // warnOfLostKey names the secrets that a recovery would lose for lack of the node's key.
-func warnOfLostKey(c *call.Call, dir string, s *ledger.State) {
-	_, err := pki.LoadKeys(dir)
-	if len(s.Authority()) == 0 || !s.HasSecrets() || !pki.IsDamage(err) && !errors.Is(err, fs.ErrNotExist) {
+func warnOfLostKey(c *call.Call, dir string, s *ledger.State, node core.NodeID) {
+	if len(s.Authority()) == 0 || !s.HasSecrets() || !keyIsLost(dir, s, node) {
 		return
 	}
 	fmt.Fprintf(c.Stderr, "hb: warning: this node's key is missing or damaged, so these secrets will be lost: %s\n", render.Safe(strings.Join(s.Secrets(), ", ")))
 	fmt.Fprintln(c.Stderr, "hint: to keep them, restore pki/node.key first, or recover on another member")
+}
+
+// keyIsLost reports whether the key in dir is missing, unreadable, or not the one that the
+// ledger has for node. A changed bit can leave a valid key, but another one.
+func keyIsLost(dir string, s *ledger.State, node core.NodeID) bool {
+	keys, err := pki.LoadKeys(dir)
+	if err != nil {
+		return pki.IsDamage(err) || errors.Is(err, fs.ErrNotExist)
+	}
+	recorded, known := s.Credential(node)
+	return known && !bytes.Equal(recorded.WrapKey, keys.Public().Wrap)
 }
 
 // ownName returns this machine's member name or, before it has joined, the name in hb.toml or the

@@ -131,7 +131,7 @@ func whyMissing(task *api.Task, none bool, now time.Time) string {
 	case task.Ended != nil && now.Sub(*task.Ended) >= time.Hour:
 		return "the member has deleted it: output.keep in hb.toml says how long it is stored, if the disk has room"
 	case none:
-		return "the member no longer has it: members delete output early if they are short of room (hb help logs)"
+		return "the member no longer has it: members delete output early if they are short of room (hb help logs), and a replaced member lacks that of its predecessor"
 	}
 	return "the member has stored no more"
 }

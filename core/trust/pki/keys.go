@@ -129,7 +129,7 @@ func (k *Keys) Open(context string, sealed []byte) (Secret, error) {
 	}
 	plain, err := hpke.Open(private, hpke.HKDFSHA256(), hpke.ChaCha20Poly1305(), []byte("hb: "+context), sealed)
 	if err != nil {
-		return Secret{}, core.Faultf(core.CodeBadInput, "%d bytes, encrypted as %q, cannot be decrypted: they are for another key, or damaged", len(sealed), context)
+		return Secret{}, core.Faultf(core.CodeBadInput, "%d bytes, encrypted as %q, cannot be decrypted: they are for another key, or they or this node's pki/node.key are damaged", len(sealed), context)
 	}
 	return NewSecret(plain), nil
 }
