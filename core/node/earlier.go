@@ -78,6 +78,18 @@ func startRefusal(why string, start core.Instance) *wire.Refusal {
 	}
 }
 
+// stopIfStartEnded stops a follower whose log says that its current start has already ended.
+// Its peers may be unable to tell it: if both starts began at about the same time by their
+// clocks, the peers can take all of its datagrams for replays.
+func (n *Node) stopIfStartEnded() {
+	if n.leading || n.stopped || n.leader().ID == 0 || n.outdated(n.self.ID, n.self.Instance) {
+		return
+	}
+	if why, over := n.startOver(n.self.ID, n.self.Instance); over {
+		n.outrun(startRefusal(why, n.self.Instance))
+	}
+}
+
 // outrun ends this node, unless it is about to end anyway.
 func (n *Node) outrun(r *wire.Refusal) {
 	if !n.lifecycle.Stopping() {

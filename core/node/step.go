@@ -193,6 +193,7 @@ func (n *Node) settle() {
 	n.admission.Advance()
 	n.lifecycle.StepAside()
 	n.keys.Advance()
+	n.stopIfStartEnded()
 	n.lifecycle.Advance()
 	n.follow() // after all that may begin to wait for the log
 

@@ -79,6 +79,29 @@ func TestANodeWithCredentialsWhoseDiskWasPutBackStops(t *testing.T) {
 	}
 }
 
+// Two starts with one number within a second may seal datagrams with falling counters.
+func TestANodeWhoseDiskWasPutBackAtOnceStops(t *testing.T) {
+	for seed := range uint64(30) {
+		w := sealed(t, seed, 3)
+		i := (w.Leader() + 1) % 3
+		stop := func() {
+			w.Shutdown(i)
+			until(t, w, 30*time.Second, func() bool { return !w.hosts[i].up() })
+		}
+		stop()
+		backup := w.Backup(i)
+		w.Restart(i)
+		ready := w.Ask(i, status.Await{Conditions: []node.Condition{{Kind: "ready"}}})
+		until(t, w, 30*time.Second, func() bool { return ready.Done })
+		stop()
+		w.PutBack(i, backup)
+		w.Foresee(i, core.CodeBadInput)
+		w.Restart(i)
+		stopsAsSuperseded(t, w, i)
+		w.Close()
+	}
+}
+
 func TestOfTwoProcessesWithOneIdentityTheEarlierStops(t *testing.T) {
 	w := New(Options{Seed: 421, Nodes: 6})
 	t.Cleanup(w.Close)
