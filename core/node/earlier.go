@@ -25,11 +25,11 @@ func (n *Node) outdated(id core.NodeID, start core.Instance) bool {
 
 // startOver says whether a start of a member is over: it is outdated, or has said
 // itself that it ends. The text is for that node.
-func (n *Node) startOver(id core.NodeID, start core.Instance) (why string, over bool) {
-	m, known := n.ledger.Member(id)
+func startOver(s *ledger.State, id core.NodeID, start core.Instance) (why string, over bool) {
+	m, known := s.Member(id)
 	switch {
 	case !known:
-	case n.outdated(id, start):
+	case start < core.Instance(m.Row.Instance):
 		return fmt.Sprintf("the data directory of %s is outdated (start %d; the cluster has seen start %d, at %s)", m.Row.Name, start, m.Row.Instance, m.Row.Addr), true
 	case start == core.Instance(m.Row.Instance) && m.State == ledger.Down && cluster.Graceful(m.Reason):
 		return fmt.Sprintf("the data directory of %s is outdated", m.Row.Name), true
@@ -41,7 +41,7 @@ func (n *Node) startOver(id core.NodeID, start core.Instance) (why string, over 
 // and tells the sender now and then. One that has said that it ends is still
 // heard, since it may be about to; if it is, it takes no notice.
 func (n *Node) fromEarlierStart(id core.NodeID, start core.Instance, to netip.AddrPort) bool {
-	why, over := n.startOver(id, start)
+	why, over := startOver(n.ledger, id, start)
 	if over && id != n.self.ID && !n.toldLately(id) {
 		for _, at := range n.whereTold(id, to) {
 			n.refuse(id, at, startRefusal(why, start))
@@ -85,7 +85,7 @@ func (n *Node) stopIfStartEnded() {
 	if n.leading || n.stopped || n.leader().ID == 0 || n.outdated(n.self.ID, n.self.Instance) {
 		return
 	}
-	if why, over := n.startOver(n.self.ID, n.self.Instance); over {
+	if why, over := startOver(n.ledger, n.self.ID, n.self.Instance); over {
 		n.outrun(startRefusal(why, n.self.Instance))
 	}
 }

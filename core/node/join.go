@@ -148,7 +148,7 @@ func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 			Reason: fmt.Sprintf("the cluster uses the failure detector %s, but this node uses %s", n.self.Detector, j.Detector),
 			Hint:   fmt.Sprintf("in this node's hb.toml, set kind = %q under [detector]", n.self.Detector)}
 	}
-	if why, over := n.startOver(from, core.Instance(e.Instance)); over {
+	if why, over := startOver(n.ledger, from, core.Instance(e.Instance)); over {
 		return startRefusal(why, core.Instance(e.Instance))
 	}
 	for _, row := range n.membership.Table().Rows() {
