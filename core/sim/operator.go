@@ -182,6 +182,7 @@ func (o *operator) shrink() {
 	}
 	o.require(stays, node.SetVote{Node: w.Node(stays).ID(), Vote: ledger.VoteWanted})
 	w.hosts[leaves].asked = true
+	o.require(leaves, lifecycle.ResultsRead{})
 	o.require(leaves, lifecycle.Leave{})
 	o.awaitVoters(stays)
 	if w.broken != nil {
