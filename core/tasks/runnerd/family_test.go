@@ -140,7 +140,9 @@ func TestATaskEndsNoneOfAnothersProcesses(t *testing.T) {
 func TestTerminatingReachesEverythingOfATask(t *testing.T) {
 	for _, how := range []string{"in the background", "with its own output", "in a session of its own"} {
 		both(t, how, func(t *testing.T, w *workshop) {
-			f := w.start(shell("trap 'echo TERM; exit 5' TERM\n" + hidden[how] + "\necho ready; wait; sleep 1000"))
+			// If the child is signalled first, the shell goes on. It must not start a long
+			// command then, which would miss the signal and delay the trap.
+			f := w.start(shell("trap 'echo TERM; exit 5' TERM\n" + hidden[how] + "\necho ready; wait; while :; do sleep 0.05; done"))
 			var child int
 			fmt.Sscan(w.until(f, func(text string) bool { return strings.Contains(text, "ready") }), &child)
 			w.terminate(f, time.Hour)
