@@ -31,7 +31,8 @@ type Features uint16
 //	7	hb 0.4: likewise
 //	8	hb 0.5: likewise
 //	9	hb 0.6: likewise
-const FeaturesNow Features = 9
+//	10	hb 0.7: likewise
+const FeaturesNow Features = 10
 
 // FeaturesWorkers is the level from which tokens admit workers, and tasks name their pools.
 const FeaturesWorkers Features = 9
@@ -103,4 +104,9 @@ const (
 	FeaturesBatch       Features = 9 // tasks have a umask and a grace period, and may be urgent; a list counts what never ran
 	FeaturesFlapping    Features = 9 // the directory counts the losses of a member, and schedules fire once for them
 	FeaturesKeepGoing   Features = 9 // a drain skips waiting elements of --skip-down; an edited @every keeps its rhythm; bad lines make no list hopeless
+)
+
+// What came with level 10.
+const (
+	FeaturesFullPause Features = 10 // events start no tasks while the cluster is paused
 )

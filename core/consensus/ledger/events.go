@@ -169,6 +169,10 @@ const madeByEvent = 1 << 63
 
 // answerEvent makes a schedule's task; chain is what led to the event.
 func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []string, env ...string) {
+	if s.holdsEvents() {
+		s.skip(o, sc, "the cluster is paused")
+		return
+	}
 	o.made++
 	targets, missing := s.split(sc.Spec)
 	why, missed := s.objection(sc)

@@ -16,6 +16,9 @@ func (s *State) Pause() {
 // Paused reports whether the cluster is paused.
 func (s *State) Paused() bool { return s.paused }
 
+// holdsEvents reports whether the pause keeps events from starting the tasks of schedules.
+func (s *State) holdsEvents() bool { return s.paused && s.features >= core.FeaturesFullPause }
+
 // whilePaused refuses the commands that would start work in a paused cluster. A new task is
 // refused, too, so that nobody waits for it without knowing why.
 func (s *State) whilePaused(c *wire.Command) *wire.Verdict {
