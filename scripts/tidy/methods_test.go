@@ -10,22 +10,12 @@ import (
 )
 
 const (
-	// maxMethods is how many methods a type may have. A function whose first parameter is the
+	// maxMethods is how many methods a type should have at most. A function whose first parameter is the
 	// type counts as one.
 	maxMethods = 120
 	// maxHostMethods is how many methods a part of a node may ask of its host.
 	maxHostMethods = 12
 )
-
-// largeTypes lists the types that have more than maxMethods. Add none; a count may only fall.
-func largeTypes() map[string]int {
-	return map[string]int{
-		"core/control.server":         125,
-		"core/node.Node":              193,
-		"core/consensus/ledger.State": 326,
-		"core/consensus/replog.Log":   140,
-	}
-}
 
 // ownerType returns the name of a method's receiver type, or of the type of a function's first
 // parameter if its own package declares that. Otherwise it returns "".
@@ -40,10 +30,12 @@ func ownerType(fn *ast.FuncDecl) string {
 	return ""
 }
 
-// methodsRule: no type grows beyond maxMethods.
+// methodsRule points out the types with more than maxMethods. It only advises: a limit makes people
+// move receivers instead of state.
 var methodsRule = rule{
-	name: "methods",
-	why:  "every method can reach every field, so a type with hundreds cannot be read or tested in pieces: give new state a type of its own",
+	name:   "methods",
+	advice: true,
+	why:    "every method can reach every field, so a type with hundreds cannot be read or tested in pieces: give new state a type of its own",
 	check: func(t *tree) (found []finding) {
 		counts, places := map[string]int{}, map[string]*file{}
 		for _, f := range t.pick(func(f *file) bool { return !f.test && !f.generated }) {
@@ -57,11 +49,8 @@ var methodsRule = rule{
 		}
 		for name, count := range counts {
 			f := places[name]
-			switch listed, large := largeTypes()[name]; {
-			case count > max(listed, maxMethods):
-				found = append(found, t.at(f, f.ast.Package, "%s has %d methods, more than %d", name, count, max(listed, maxMethods)))
-			case large && count < listed:
-				found = append(found, t.at(f, f.ast.Package, "%s has only %d methods now: lower its count in largeTypes", name, count))
+			if count > maxMethods {
+				found = append(found, t.at(f, f.ast.Package, "%s has %d methods, more than %d", name, count, maxMethods))
 			}
 		}
 		return found
@@ -69,13 +58,10 @@ var methodsRule = rule{
 	bad: []fixture{
 		{"a/a.go": "package a\n\n" + repeated("func (*T[E]) m%d() {}\n", maxMethods), "a/b.go": "package a\n\nfunc (T[E]) last() {}\n"},
 		{"a/a.go": "package a\n\nfunc f(t *T) {}\n" + repeated("func (*T) m%d() {}\n", maxMethods)},
-		{"core/node/a.go": "package node\n\n" + repeated("func (*Node) m%d() {}\n", largeTypes()["core/node.Node"]+1)},
-		{"core/node/a.go": "package node\n\n" + repeated("func (*Node) m%d() {}\n", largeTypes()["core/node.Node"]-1)},
 	},
 	good: fixture{
-		"a/a.go":         "package a\n\n" + repeated("func (*T) m%d() {}\n", maxMethods) + "func (U) m() {}\nfunc f(int, *T) {}\nfunc g(b.T) {}\n",
-		"a/a_test.go":    "package a\n\nfunc (*T) helper() {}\n",
-		"core/node/a.go": "package node\n\n" + repeated("func (*Node) m%d() {}\n", largeTypes()["core/node.Node"]),
+		"a/a.go":      "package a\n\n" + repeated("func (*T) m%d() {}\n", maxMethods) + "func (U) m() {}\nfunc f(int, *T) {}\nfunc g(b.T) {}\n",
+		"a/a_test.go": "package a\n\nfunc (*T) helper() {}\n",
 	},
 }
 
