@@ -10,9 +10,9 @@ type Instant int64
 // Never is later than every other Instant: no deadline.
 const Never = Instant(1<<63 - 1)
 
-// Add moves the instant by d; Never stays Never.
+// Add moves the instant by d. Never stays Never, and so does what would lie beyond it.
 func (t Instant) Add(d time.Duration) Instant {
-	if t == Never {
+	if t == Never || d > 0 && t > Never-Instant(d) {
 		return Never
 	}
 	return t + Instant(d)

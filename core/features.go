@@ -108,5 +108,10 @@ const (
 
 // What came with level 10.
 const (
-	FeaturesFullPause Features = 10 // events start no tasks while the cluster is paused
+	FeaturesFullPause    Features = 10 // events start no tasks while the cluster is paused
+	FeaturesOwnIDs       Features = 10 // a task is refused if its elements or its hook would share an ID with another
+	FeaturesMustRun      Features = 10 // a task for all members fails if it has run on none
+	FeaturesNoStranding  Features = 10 // elements end when their member is forgotten, or the step before them has failed
+	FeaturesParallelRuns Features = 10 // --overlap queue lets the elements of one run go side by side
+	FeaturesEventBounds  Features = 10 // long events, and the tasks that one command starts, are limited
 )

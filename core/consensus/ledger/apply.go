@@ -35,6 +35,9 @@ func (s *State) Apply(index uint64, e *wire.Entry) []Outcome {
 		s.answerEvents(&outcomes[i])
 		s.note(&outcomes[i])
 		s.followEnds(&outcomes[i])
+		for s.features >= core.FeaturesOwnIDs && s.endHidden(&outcomes[i]) {
+			s.followEnds(&outcomes[i])
+		}
 	}
 	s.forgetOldest()
 	return outcomes

@@ -128,6 +128,11 @@ func (s *State) queueAgain(o *Outcome, e *entry, t *wire.Task, why string) {
 		o.Task = t
 		return
 	}
+	if s.members[core.NodeID(t.Target)].GetState() == Left && s.features >= core.FeaturesNoStranding {
+		s.unreached(o, e, t, Left)
+		o.Task = t
+		return
+	}
 	s.replace(o, e, t)
 }
 

@@ -62,6 +62,9 @@ func Check(s *State) error {
 		openBytes: x.openBytes, endedBytes: x.endedBytes, held: x.order.held, planned: x.order.planned,
 		elements: x.endedElements, whole: x.endedWhole,
 	}
+	for _, hidden := range x.hidden {
+		indexed.all += len(hidden)
+	}
 	for _, parents := range x.folded {
 		indexed.folded += len(parents)
 	}
@@ -92,7 +95,7 @@ func (s *State) checkEntry(e *entry, c *counts) error {
 	if err := s.checkRecord(t); err != nil {
 		return err
 	}
-	if e.size != sizeOf(t) || e.id() != core.TaskID(t.Id) || x.byID[e.id()] != e || t.Spec.Key != "" && t.N == 0 && x.keys[keyOf(t.Spec)] != e {
+	if e.size != sizeOf(t) || e.id() != core.TaskID(t.Id) || x.byID[e.id()] != e && !x.isHidden(e) || t.Spec.Key != "" && t.N == 0 && x.keys[keyOf(t.Spec)] != e {
 		return fmt.Errorf("task %v is not what the index says", core.TaskID(t.Id))
 	}
 	if IsFinal(t.Status) {
@@ -161,8 +164,12 @@ func (s *State) checkPast(e *entry, t *wire.Task, c *counts) error {
 // checkElements checks a parent against its elements.
 func (s *State) checkElements(e *entry) error {
 	var done, out int
-	for i, kid := range s.elements(e) {
-		if kid == nil || kid.submitted().n != uint32(i+1) || kid.spec() != e.task.Spec {
+	kids := s.elements(e)
+	if len(kids) != int(e.task.Elements) {
+		return fmt.Errorf("task %v has only %d of its %d elements", core.TaskID(e.task.Id), len(kids), e.task.Elements)
+	}
+	for i, kid := range kids {
+		if kid.submitted() != (place{at: e.task.Order, cause: e.task.Cause, n: uint32(i + 1)}) || kid.spec() != e.task.Spec {
 			return fmt.Errorf("task %v has no element %d of its own", core.TaskID(e.task.Id), i+1)
 		}
 		if kid.past != nil {

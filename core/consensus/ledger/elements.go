@@ -3,6 +3,7 @@ package ledger
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"hb/core"
@@ -40,11 +41,7 @@ func (s *State) elements(parent *entry) []*entry {
 	if parent.task.Held {
 		return nil
 	}
-	list := make([]*entry, 0, parent.task.Elements)
-	for n := range parent.task.Elements {
-		list = append(list, s.tasks.byID[ElementID(core.TaskID(parent.task.Id), n+1)])
-	}
-	return list
+	return s.tasks.elementsOf(parent, parent.task.Elements)
 }
 
 // Running is how many elements of a task have an open grant.
@@ -54,6 +51,9 @@ func (s *State) Running(parent core.TaskID) int {
 	}
 	return 0
 }
+
+// MostAtOnce returns spec.Parallel as an int, which is the same on machines with 32 and 64 bits.
+func MostAtOnce(spec *wire.Spec) int { return int(min(spec.Parallel, math.MaxInt32)) }
 
 // isParent says whether a record is one of a task that has elements.
 func isParent(t *wire.Task) bool { return t.N == 0 && (t.Spec.Array > 0 || t.Spec.All) }
@@ -95,7 +95,7 @@ func (s *State) addElements(o *Outcome, p *wire.Task, targets []core.NodeID) *wi
 	}
 	if len(targets) == 0 {
 		ended := revise(p)
-		s.endParent(o, s.lookup(p.Id), ended)
+		s.endParent(o, s.tasks.taskOf(p), ended)
 		return ended
 	}
 	return p
@@ -116,7 +116,7 @@ func FailureLimit(spec *wire.Spec) uint32 {
 // elementEnded counts an end with the task that the element is of.
 func (s *State) elementEnded(o *Outcome, t *wire.Task) {
 	s.endTurn(o, t)
-	e := s.lookup(t.Parent)
+	e := s.tasks.taskOf(t)
 	p := revise(e.task)
 	count(p, t)
 	if s.archives() {
@@ -124,6 +124,9 @@ func (s *State) elementEnded(o *Outcome, t *wire.Task) {
 	}
 	if gaveUp(p) {
 		s.endQueued(o, e, p, fmt.Sprintf("%s: %d failed before", notStarted, p.Failed))
+	}
+	if s.features >= core.FeaturesNoStranding {
+		s.skipLaterSteps(o, p, t)
 	}
 	s.openNext(o, p)
 	s.endParent(o, e, p)
@@ -159,14 +162,19 @@ func ExitOf(t *wire.Task) int32 {
 // endQueued ends the elements that wait, without a run.
 func (s *State) endQueued(o *Outcome, parent *entry, p *wire.Task, why string) {
 	for _, e := range s.tasks.queuedOf(parent) {
-		t := revise(e.task)
-		s.seal(o, t, Cancelled, why, nil)
-		s.tasks.set(e, t)
-		o.Also = append(o.Also, t)
-		p.Done++
-		if s.features >= core.FeaturesBatch {
-			p.Skipped++
-		}
+		s.cancelQueued(o, e, p, why)
+	}
+}
+
+// cancelQueued ends an element that waits, and counts it in p, the next record of its task.
+func (s *State) cancelQueued(o *Outcome, e *entry, p *wire.Task, why string) {
+	t := revise(e.task)
+	s.seal(o, t, Cancelled, why, nil)
+	s.tasks.set(e, t)
+	o.Also = append(o.Also, t)
+	p.Done++
+	if s.features >= core.FeaturesBatch {
+		p.Skipped++
 	}
 }
 
@@ -183,6 +191,8 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 			status, reason = Failed, failureSummary(p, s.features)
 		case unreached:
 			status, reason = Failed, fmt.Sprintf("%d members were not reached", len(p.Missing))
+		case s.features >= core.FeaturesMustRun && !slices.ContainsFunc(s.tasks.elementsOf(e, p.Elements), hasSucceeded):
+			status, reason = Failed, ranNowhere(p)
 		}
 		var result *wire.Result
 		if status != Cancelled {
@@ -198,6 +208,19 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 	if IsFinal(p.Status) {
 		s.afterFailure(o, p)
 	}
+}
+
+func hasSucceeded(e *entry) bool { return e.status() == Succeeded }
+
+// noMemberMatches is why a task for all members fails, or is not started, if it is meant for none.
+const noMemberMatches = "no member matches it"
+
+// ranNowhere returns the reason of a task for all members that none has run.
+func ranNowhere(p *wire.Task) string {
+	if len(p.Missing) == 0 {
+		return "it ran on no member: " + noMemberMatches
+	}
+	return "it ran on no member: all were left out"
 }
 
 // failureSummary returns the reason of a task of which some elements have failed.

@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -37,6 +38,9 @@ const (
 	// once, and are events again.
 	maxChain = 20
 	maxMade  = 1000
+	// maxAnswers is how many tasks they may make of the members that one command is about: two for
+	// each worker. All of them are in memory at once.
+	maxAnswers = 2 * MaxWorkers
 )
 
 // ScheduleEvents are the kinds of events that a schedule can wait for: those
@@ -76,7 +80,7 @@ func checkEvent(word string) error {
 func (s *State) waitsFor(sc *wire.Schedule, ev Event) bool {
 	kind, details, some := strings.Cut(sc.Event, ":")
 	if some {
-		return kind == ev.Kind && slices.Contains(strings.Split(details, ","), ev.Detail)
+		return kind == ev.Kind && listHas(details, ev.Detail)
 	}
 	return kind == ev.Kind && (ev.Detail != Restart || s.features < core.FeaturesDownDetails)
 }
@@ -97,26 +101,46 @@ func (s *State) waitsForJob(sc *wire.Schedule, ev jobEvent) bool {
 	if !is || separated(sc.Spec, ev.spec) {
 		return false
 	}
-	all := strings.Split(names, ",")
-	if slices.Contains(all, AnyJob) && s.features >= core.FeaturesJobState && ev.schedule != sc.Name &&
+	if listHas(names, AnyJob) && s.features >= core.FeaturesJobState && ev.schedule != sc.Name &&
 		(ev.schedule != "" || len(ev.spec.Argv) == 0 && s.defines(ev.task)) {
 		return true
 	}
-	return slices.Contains(all, ev.task) || slices.Contains(all, ev.schedule) // no name is empty
+	return listHas(names, ev.task) || listHas(names, ev.schedule)
 }
 
 // answerEvents makes the tasks of the schedules that wait for what a command has
 // said of members.
 func (s *State) answerEvents(o *Outcome) {
+	var unanswered map[string]uint64 // by schedule
 	for _, ev := range slices.Concat(o.deferred, o.Events) {
 		if !slices.Contains([]string{"agreed-up", "agreed-down", Drained, Resumed}, ev.Kind) || slices.Contains(o.muted, ev.Subject) {
 			continue
 		}
 		for _, sc := range s.Schedules() {
-			if s.waitsFor(sc, ev) && !sc.Paused {
+			switch {
+			case sc.Paused || !s.waitsFor(sc, ev):
+			case o.made < maxAnswers || s.features < core.FeaturesEventBounds:
 				s.answerEvent(o, proto.CloneOf(sc), ev, nil)
+			case unanswered == nil:
+				unanswered = map[string]uint64{sc.Name: 1}
+			default:
+				unanswered[sc.Name]++
 			}
 		}
+	}
+	if unanswered != nil {
+		s.skipUnanswered(o, unanswered)
+	}
+}
+
+// skipUnanswered records, for each schedule, how many events started no task because of maxAnswers.
+func (s *State) skipUnanswered(o *Outcome, unanswered map[string]uint64) {
+	for _, name := range slices.Sorted(maps.Keys(unanswered)) {
+		old, _ := s.Schedule(name)
+		sc, n := proto.CloneOf(old), unanswered[name]
+		sc.Skipped += n - 1 // skip counts the last
+		sc.SkippedSince += n - 1
+		s.skip(o, sc, fmt.Sprintf("%d events start no task, because %d tasks were made at once", n, maxAnswers))
 	}
 }
 
@@ -190,6 +214,10 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 		return
 	}
 	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00%d\x00%d\x00%d", sc.Name, sc.Order, o.Fence, o.made))
+	if s.tasks.hasTask(id) {
+		s.skip(o, sc, "another task has the ID of this run")
+		return
+	}
 	spec := s.scheduledSpec(sc, 0, append([]string{EnvEventKind + "=" + ev.Kind, EnvEventSubject + "=" + ev.Subject, EnvEventDetail + "=" + ev.Detail}, env...)...)
 	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By}
 	s.fired(o, sc, t)

@@ -109,15 +109,15 @@ func TestAFailuresTaskLeadsToNoCircleEither(t *testing.T) {
 // schedules that all wait for each other would make millions of tasks in one command.
 func TestSchedulesThatLeadToEachOtherAtOnceAreBounded(t *testing.T) {
 	b := chained(t)
+	b.downDatabase()
 	for i := range 10 {
-		s := spec("none")
-		s.All, s.Where, s.SkipDown = true, []string{"disk=big"}, true
+		s := onDatabases("none")
 		sc := schedule(fmt.Sprintf("s%d", i), s)
-		sc.Cron, sc.Event, sc.Overlap = "", "succeeded:none", OverlapAllow
+		sc.Cron, sc.Event, sc.Overlap = "", "failed:none", OverlapAllow
 		b.yes(setSchedule(sc, false))
 	}
 	b.yes(submit(1, spec("none")))
-	b.runs(b.task(1), exit(0))
+	b.runs(b.task(1), exit(1))
 	if n := len(b.Tasks()); n != maxMade+1 {
 		t.Fatalf("there are %d tasks", n)
 	}

@@ -42,6 +42,7 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 	}
 	id := FollowUpID(core.TaskID(t.Id))
 	if s.tasks.find(id) != nil {
+		o.Events = append(o.Events, Event{Administered, Name(t), "its --on-failure was not started: another task has the ID " + id.String()})
 		return
 	}
 	failed := t.Spec.Name
@@ -49,7 +50,7 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 		failed = oneLine(failed)
 	}
 	made := &wire.Task{
-		Id: id[:], Status: Queued, Index: o.Fence.Index(), Order: uint64(o.Fence), Cause: t.Order, SubmittedNanos: s.wall, Chain: t.Chain, By: t.By,
+		Id: id[:], Status: Queued, Index: o.Fence.Index(), Order: uint64(o.Fence), Cause: s.hookCause(o, t), SubmittedNanos: s.wall, Chain: t.Chain, By: t.By,
 		Spec: &wire.Spec{
 			Name: command[strings.LastIndexByte(command, '/')+1:],
 			Argv: []string{command, failed, t.Status, core.TaskID(t.Id).String()},
@@ -71,4 +72,17 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 	s.tasks.add(made)
 	o.Also = append(o.Also, made)
 	o.Events = append(o.Events, Event{"task-submitted", id.String(), made.Spec.Name + ", because " + Name(t) + " is " + t.Status})
+}
+
+// madeByTwin in the cause of a hook tells it from the hooks that have the order of their task there.
+const madeByTwin = 1 << 62
+
+// hookCause returns a cause for the hook of t that no other task of this command has. That is the order
+// of t, unless one event has made several tasks, which share their order, and another of them has failed, too.
+func (s *State) hookCause(o *Outcome, t *wire.Task) uint64 {
+	if s.tasks.all.get(place{at: uint64(o.Fence), cause: t.Order}) == nil {
+		return t.Order
+	}
+	o.twins++
+	return madeByTwin + o.twins
 }

@@ -44,7 +44,11 @@ func (s *State) raiseFeatures(o *Outcome, c *wire.RaiseFeatures) {
 	case c.To > uint32(level):
 		o.Verdict = refuse(core.CodeBadInput, "feature level %d: member %s knows %d", c.To, holding[0].Row.Name, level)
 	default:
+		from := s.features
 		s.raiseTo(core.Features(c.To))
+		if from < core.FeaturesNoStranding && s.features >= core.FeaturesNoStranding {
+			s.endStranded(o)
+		}
 	}
 }
 

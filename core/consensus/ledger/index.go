@@ -11,13 +11,16 @@ import (
 	"hb/core/wire"
 )
 
-// index is the task records and the ways to find them. Each entry is in byID
-// and all; besides, as its status says, in queued, or in granted and on, or in
+// index is the task records and the ways to find them. Each entry is in byID, or hidden,
+// and in all; besides, as its status says, in queued, or in granted and on, or in
 // ended; or in order, while it waits for others or for its time. Elements of a task that
 // has ended have no entries: they are in its block.
 type index struct {
 	byID    map[core.TaskID]*entry
 	folded  map[core.TaskID][]*entry // ended tasks with elements, by what their IDs share
+	growing map[core.TaskID][]*entry // likewise, open tasks that will get further elements
+	hidden  map[core.TaskID][]*entry // records whose ID means another; see duplicates.go
+	runs    map[string]*line         // by schedule; see overlap.go
 	keys    map[string]*entry
 	all     line // by order
 	queued  line // by order
@@ -117,6 +120,9 @@ func newIndex() index {
 	return index{
 		byID:     map[core.TaskID]*entry{},
 		folded:   map[core.TaskID][]*entry{},
+		growing:  map[core.TaskID][]*entry{},
+		hidden:   map[core.TaskID][]*entry{},
+		runs:     map[string]*line{},
 		keys:     map[string]*entry{},
 		all:      line{key: (*entry).submitted},
 		queued:   line{key: (*entry).submitted},
@@ -155,7 +161,7 @@ func (e *entry) hold(t *wire.Task) {
 
 // note enters a task under what it always has.
 func (x *index) note(e *entry) {
-	x.byID[e.id()] = e
+	x.addID(e)
 	spec := e.spec()
 	if spec.Key != "" && !e.isElement() {
 		x.keys[keyOf(spec)] = e
@@ -186,7 +192,7 @@ func (x *index) leastKeep() int64 {
 
 // set puts a new record in the place of a task's old one.
 func (x *index) set(e *entry, t *wire.Task) {
-	if IsFinal(t.Status) {
+	if IsFinal(t.Status) && !x.isHidden(e) {
 		x.fresh[core.TaskID(t.Id)] = t
 	}
 	if e.past != nil && e.past.in != nil {
@@ -232,7 +238,7 @@ func (x *index) drop(e *entry) {
 	}
 	x.forgetFolded(e)
 	x.all.remove(e)
-	delete(x.byID, e.past.id)
+	x.removeID(e)
 	if spec := e.past.spec; spec.Key != "" {
 		delete(x.keys, keyOf(spec))
 	}
@@ -271,6 +277,8 @@ func (x *index) place(e *entry) {
 		x.take(e.task, true)
 		x.countOut(e, 1)
 	}
+	x.noteGrowing(e)
+	x.noteRun(e)
 	x.openBytes += e.size
 	e.charge(1)
 }
@@ -299,6 +307,8 @@ func (x *index) unplace(e *entry) {
 		x.take(e.task, false)
 		x.countOut(e, -1)
 	}
+	x.forgetGrowing(e)
+	x.forgetRun(e)
 	x.openBytes -= e.size
 	e.charge(-1)
 }
@@ -306,7 +316,7 @@ func (x *index) unplace(e *entry) {
 // countOut keeps count of a parent's elements that are out.
 func (x *index) countOut(e *entry, by int) {
 	if e.task.N > 0 {
-		x.byID[core.TaskID(e.task.Parent)].out += by
+		x.taskOf(e.task).out += by
 	}
 }
 

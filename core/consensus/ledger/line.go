@@ -34,6 +34,15 @@ func (l *line) find(key place) (int, bool) {
 	return slices.BinarySearchFunc(l.entries(), key, func(e *entry, k place) int { return l.key(e).compare(k) })
 }
 
+// get returns the entry with a key, or nil.
+func (l *line) get(key place) *entry {
+	at, found := l.find(key)
+	if !found {
+		return nil
+	}
+	return l.entries()[at]
+}
+
 func (l *line) insert(e *entry) {
 	at, found := l.find(l.key(e))
 	if found {

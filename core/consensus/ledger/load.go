@@ -19,6 +19,11 @@ func (s *State) loadTasks(tasks [][]byte) error {
 		if err := wire.Unmarshal(unframed(raw), t); err != nil {
 			return err
 		}
+		if parent != nil {
+			if lost, ok := lostElement(parent.past, t); ok {
+				t, raw = lost, appendTask(nil, lost)
+			}
+		}
 		if submitPlace(t).compare(order) <= 0 {
 			return fmt.Errorf("task %x is out of order", t.Id)
 		}
@@ -42,7 +47,8 @@ func (s *State) loadTasks(tasks [][]byte) error {
 
 // loadTask takes in a record that is no element of one that has ended.
 func (s *State) loadTask(t *wire.Task) (*entry, error) {
-	if parent := s.lookup(t.Parent); t.N > 0 && parent != nil && parent.task != nil && isParent(parent.task) && !parent.task.Held && parent.task.Order == t.Order {
+	parent := s.tasks.taskOf(t)
+	if t.N > 0 && parent != nil && parent.task != nil && isParent(parent.task) && !parent.task.Held && bytes.Equal(parent.task.Id, t.Parent) {
 		t.Spec = parent.task.Spec
 	} else if t.N > 0 {
 		return nil, fmt.Errorf("task %x is an element of nothing", t.Id)
@@ -54,7 +60,7 @@ func (s *State) loadTask(t *wire.Task) (*entry, error) {
 	_, taken := s.tasks.keys[keyOf(t.Spec)]
 	open := OpenAttempt(t)
 	switch {
-	case s.tasks.find(id) != nil:
+	case t.N == 0 && s.tasks.hasTask(id):
 		return nil, fmt.Errorf("task %v is there twice", id)
 	case t.N > 0 && id != ElementID(core.TaskID(t.Parent), t.N):
 		return nil, fmt.Errorf("task %v is not element %d of its parent", id, t.N)
@@ -71,7 +77,7 @@ func (s *State) loadTask(t *wire.Task) (*entry, error) {
 	e := s.tasks.newEntry(t)
 	s.tasks.note(e)
 	if e.past != nil && t.N > 0 {
-		s.lookup(t.Parent).ends = append(s.lookup(t.Parent).ends, end{t.Final, t.N})
+		parent.ends = append(parent.ends, end{t.Final, t.N})
 	}
 	if e.past == nil || t.N > 0 {
 		s.tasks.place(e)
@@ -122,6 +128,9 @@ func (s *State) finishLoading() error {
 	}
 	for e := range x.all.each() {
 		slices.SortFunc(e.ends, end.compare)
+	}
+	s.recount()
+	for e := range x.all.each() {
 		if e.task != nil && isParent(e.task) && !e.task.Held {
 			if err := s.checkElements(e); err != nil {
 				return err

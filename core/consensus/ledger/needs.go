@@ -278,7 +278,7 @@ func (s *State) Crowded(spec *wire.Spec, planned func(key string) int) (key stri
 			return k.Name, n
 		}
 	}
-	return "", 0
+	return s.heldOtherwise(spec)
 }
 
 // judgeNeeds says what is wrong with the needs and keys of a spec.

@@ -45,8 +45,8 @@ func (e *entry) dueAt() place {
 // waits reports whether a task is held now. What was submitted after it cannot be meant,
 // but only another task under an ID that had expired.
 func (x *index) waits(t *wire.Task, before []byte) bool {
-	e := x.find(core.TaskID(before))
-	return e != nil && e.past == nil && e.submitted().at < t.Order
+	isAwaited := func(e *entry) bool { return e != nil && e.past == nil && e.submitted().at < t.Order }
+	return isAwaited(x.byID[core.TaskID(before)]) || slices.ContainsFunc(x.hidden[core.TaskID(before)], isAwaited)
 }
 
 // holdBack enters a held task under all that it waits for.
@@ -58,11 +58,7 @@ func (x *index) holdBack(e *entry) {
 		if !x.waits(e.task, id) {
 			continue
 		}
-		row := x.order.after[core.TaskID(id)]
-		if row == nil {
-			row = &line{key: (*entry).submitted}
-			x.order.after[core.TaskID(id)] = row
-		}
+		row := x.waitersOf(core.TaskID(id))
 		if _, twice := row.find(e.submitted()); !twice {
 			row.insert(e)
 			e.awaits++
@@ -71,6 +67,14 @@ func (x *index) holdBack(e *entry) {
 	if e.awaits == 0 {
 		x.order.due.insert(e)
 	}
+}
+
+// waitersOf returns the row of the tasks that wait for a task, and creates it if there is none.
+func (x *index) waitersOf(id core.TaskID) *line {
+	if x.order.after[id] == nil {
+		x.order.after[id] = &line{key: (*entry).submitted}
+	}
+	return x.order.after[id]
 }
 
 // letGo takes it out again.
@@ -174,11 +178,12 @@ func (s *State) mustWait(t *wire.Task) bool {
 // ended, and what has waited for those, and has schedules make tasks of these ends: the
 // list grows on the way.
 func (s *State) followEnds(o *Outcome) {
-	for next := 0; next < len(o.ended); {
-		for ; next < len(o.ended); next++ {
+	for len(o.ended) > 0 {
+		for next := 0; next < len(o.ended); next++ {
 			s.followEnd(o, o.ended[next])
 			s.answerEnd(o, o.ended[next])
 		}
+		o.ended = nil
 		s.release(o)
 	}
 }
@@ -192,6 +197,10 @@ func (s *State) followEnd(o *Outcome, before *wire.Task) {
 	}
 	delete(s.tasks.order.after, id)
 	for e := range row.each() {
+		if s.tasks.waits(e.task, before.Id) { // for another record with this ID; see duplicates.go
+			s.tasks.waitersOf(id).insert(e)
+			continue
+		}
 		if e.awaits--; e.awaits == 0 {
 			s.tasks.order.due.insert(e)
 		}
@@ -222,6 +231,12 @@ func (s *State) release(o *Outcome) {
 		if e.task.Spec.NoQueue && !s.reachable(e.task.Spec) {
 			s.endHeld(o, e, "no member that may run it is up, and it is not to wait for one")
 			continue
+		}
+		if e.task.Spec.All { // members may have joined since its submit
+			if v := s.refuseIDs(e.id(), e.task.Spec); v != nil {
+				s.endOpen(o, e, Failed, notStarted+": "+v.Message)
+				continue
+			}
 		}
 		t := revise(e.task)
 		t.Held, t.ReleasedNanos = false, s.wall

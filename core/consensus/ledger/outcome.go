@@ -44,6 +44,7 @@ type Outcome struct {
 
 	ended []*wire.Task // the final records that the command has brought about
 	made  uint64       // how many tasks schedules have made of that, and of its events
+	twins uint64       // see hookCause
 }
 
 // Event is a line for `hb events`: Kind is one of hb-events(1), Subject a task's

@@ -143,15 +143,15 @@ func (e *entry) element(n uint32) *entry {
 func (x *index) fold(parent *entry) {
 	p := parent.past
 	block := 0
-	for n := range p.elements {
-		block += len(x.byID[ElementID(p.id, n+1)].past.packed)
+	kids := x.elementsOf(parent, p.elements)
+	for _, kid := range kids {
+		block += len(kid.past.packed)
 	}
 	p.block = make([]byte, 0, block)
-	for n := range p.elements {
-		kid := x.byID[ElementID(p.id, n+1)]
-		p.append(n+1, kid.past.packed)
+	for i, kid := range kids {
+		p.append(uint32(i+1), kid.past.packed)
 		p.blockSize += kid.size
-		delete(x.byID, kid.past.id)
+		x.removeID(kid)
 	}
 	x.finals -= int(p.elements)
 	first := p.submitted
@@ -192,6 +192,11 @@ func (x *index) find(id core.TaskID) *entry {
 	if e := x.byID[id]; e != nil {
 		return e
 	}
+	return x.findFolded(id)
+}
+
+// findFolded returns a view of an element of a task that has ended, or nil.
+func (x *index) findFolded(id core.TaskID) *entry {
 	last := binary.BigEndian.Uint32(id[len(id)-4:])
 	for _, parent := range x.folded[rest(id)] {
 		of := parent.past.id

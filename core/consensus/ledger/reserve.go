@@ -61,7 +61,7 @@ type account struct {
 // accountOf returns the account of a new task, and creates it if there is none.
 func (x *index) accountOf(t *wire.Task) *account {
 	if t.N > 0 {
-		if parent := x.byID[core.TaskID(t.Parent)]; parent != nil {
+		if parent := x.taskOf(t); parent != nil {
 			return parent.account
 		}
 	}

@@ -86,7 +86,7 @@ func (s *State) EndMayHaveRun(now int64) {
 	s.wall = max(s.wall, now)
 	o := &Outcome{Fence: core.NewFence(s.applied, 0)}
 	for _, t := range doubtful {
-		switch e := s.lookup(t.Id); {
+		switch e := s.tasks.taskOf(t); {
 		case t.Held:
 			ended := revise(t)
 			ended.Held, ended.Elements = false, 0

@@ -108,6 +108,9 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 	if v := s.judgeSchedule(want); v != nil {
 		return "", v
 	}
+	if v := s.roomForEvent(want); v != nil {
+		return "", v
+	}
 	group := c.Schedule.GetGroup()
 	switch {
 	case len(group) > maxScheduleName:
@@ -291,6 +294,9 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		return
 	case s.lookup(c.Task) != nil: // the request is in the log already
 		o.Task = s.lookup(c.Task).record()
+		if o.Task.Schedule != sc.Name && s.features >= core.FeaturesOwnIDs {
+			o.Verdict = refuse(core.CodeBadInput, "the ID %v is that of task %s, which is no run of schedule %q", core.TaskID(c.Task), Name(o.Task), sc.Name)
+		}
 		return
 	case byHand && len(c.Task) != len(core.TaskID{}):
 		o.Verdict = refuse(core.CodeBadInput, "a task ID of %d bytes", len(c.Task))
@@ -304,12 +310,22 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		o.Verdict = refuse(core.CodeNo, "schedule %q was not started: %s", sc.Name, why)
 		return
 	}
+	if byHand {
+		o.Verdict = s.refuseIDs(core.TaskID(c.Task), sc.Spec)
+		if o.Verdict != nil {
+			return
+		}
+	}
 	targets, missing := s.split(sc.Spec)
 	if o.Verdict = s.room(sc.Spec, true, len(targets)); o.Verdict != nil {
 		return // the leader tries again
 	}
 	if !byHand && (missed || stillWaits(sc, s.lookup(sc.Task), s.wall) && !s.reachable(sc.Spec)) {
-		s.miss(o, sc.Name, c.AtNanos, nil, "no member that may run it is up")
+		reason := "no member that may run it is up"
+		if why == noMemberMatches {
+			reason = why
+		}
+		s.miss(o, sc.Name, c.AtNanos, nil, reason)
 		sc, _ = s.Schedule(sc.Name)
 	}
 	id := c.Task
@@ -379,6 +395,11 @@ func (s *State) objection(sc *wire.Schedule) (why string, missed bool) {
 			return "no member that may run it is up", true
 		}
 	}
+	if sc.Spec.All && s.features >= core.FeaturesMustRun {
+		if targets, missing := s.split(sc.Spec); len(targets)+len(missing) == 0 {
+			return noMemberMatches, true
+		}
+	}
 	return "", false
 }
 
@@ -392,7 +413,7 @@ func (s *State) scheduledSpec(sc *wire.Schedule, at int64, env ...string) *wire.
 	}
 	spec.Env = append(spec.Env, env...)
 	if sc.Overlap == OverlapQueue && spec.Exclusive == "" {
-		spec.Exclusive = "schedule/" + sc.Name
+		keepApart(spec, sc.Name, s.features)
 	}
 	return s.AtMostOnce(spec)
 }

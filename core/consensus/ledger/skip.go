@@ -31,7 +31,7 @@ func skipDrained(s *State, o *Outcome, m *wire.Agreed) {
 // skipElement cancels an element, and lists its member as left out. That is no failure, unless the
 // element has failed before, or a schedule's task would succeed without having run anywhere.
 func skipElement(s *State, o *Outcome, e *entry, t *wire.Task) {
-	parent, name := s.lookup(t.Parent), s.nameOf(core.NodeID(t.Target))
+	parent, name := s.tasks.taskOf(t), s.nameOf(core.NodeID(t.Target))
 	p, left := revise(parent.task), parent.task.Elements
 	for _, m := range p.Missing {
 		if m.SinceNanos > p.SubmittedNanos {

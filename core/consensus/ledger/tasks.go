@@ -21,6 +21,9 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 	if e := s.tasks.find(id); e != nil {
 		o.Task = e.record()
 		o.Verdict = JudgeRepeat(o.Task, c.Spec)
+		if e.isElement() && s.features >= core.FeaturesOwnIDs {
+			o.Verdict = idInUse(id, o.Task)
+		}
 		return
 	}
 	// A time of expiry that lies ahead says only that a clock was wrong.
@@ -29,6 +32,10 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 		return
 	}
 	if s.judgeKey(o, c.Spec) {
+		return
+	}
+	o.Verdict = s.refuseIDs(id, c.Spec)
+	if o.Verdict != nil {
 		return
 	}
 	t := &wire.Task{Id: c.Task, Spec: c.Spec, By: o.By}
@@ -115,7 +122,7 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	case old.Target != 0 && old.Target != c.Node:
 		o.Verdict = refuse(core.CodeBusy, "element %d of task %v is another member's", old.N, core.TaskID(old.Parent))
 		return
-	case old.N > 0 && old.Spec.Parallel > 0 && s.Running(core.TaskID(old.Parent)) >= int(old.Spec.Parallel):
+	case old.N > 0 && old.Spec.Parallel > 0 && s.Running(core.TaskID(old.Parent)) >= MostAtOnce(old.Spec):
 		o.Verdict = refuse(core.CodeBusy, "%d elements of task %v run already", old.Spec.Parallel, core.TaskID(old.Parent))
 		return
 	case s.AwaitsTurn(old) != "":
@@ -127,6 +134,12 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	case !Serves(old.Spec, m.Row):
 		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, poolObjection(old.Spec, m.Row))
 		return
+	}
+	if old.N > 0 {
+		if earlier, waits := s.EarlierRun(core.TaskID(old.Parent)); waits {
+			o.Verdict = refuse(core.CodeBusy, "task %s: the earlier run %s has not ended", Name(old), Name(earlier))
+			return
+		}
 	}
 	if holder, held := s.Holder(old.Spec.Exclusive); held {
 		o.Verdict = refuse(core.CodeBusy, "task %v: %q is held by task %v", core.TaskID(c.Task), old.Spec.Exclusive, core.TaskID(holder.Id))
@@ -275,7 +288,7 @@ func (s *State) seal(o *Outcome, t *wire.Task, status, reason string, r *wire.Re
 	o.Events = append(o.Events, Event{"task-done", Name(t), detail})
 	o.ended = append(o.ended, t)
 	if t.N > 0 {
-		s.lookup(t.Parent).noteEnd(t)
+		s.tasks.taskOf(t).noteEnd(t)
 	}
 	s.keepLastEnd(t)
 }

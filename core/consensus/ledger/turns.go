@@ -148,7 +148,7 @@ func (s *State) AwaitsTurn(t *wire.Task) string {
 
 // WhyNotItsTurn returns the text of AwaitsTurn with its cause.
 func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
-	if !inTurns(t) {
+	if !inTurns(t) || IsFinal(t.Status) {
 		return "", ""
 	}
 	m := s.members[core.NodeID(t.Target)]
@@ -167,8 +167,30 @@ func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
 	return "", ""
 }
 
+// stepBefore returns the step before an open element in the turn of its member, or nil if there is none.
 func (s *State) stepBefore(t *wire.Task) *entry {
-	return s.tasks.byID[ElementID(core.TaskID(t.Parent), t.N-1)]
+	if _, at := stepOf(t); !inTurns(t) || at == 0 {
+		return nil
+	}
+	return s.tasks.all.get(place{at: t.Order, cause: t.Cause, n: t.N - 1})
+}
+
+// skipLaterSteps cancels the rest of a member's turn if its step t has not succeeded. It counts those
+// steps in p, the next record of their task. The member stays drained.
+func (s *State) skipLaterSteps(o *Outcome, p, t *wire.Task) {
+	if !inTurns(t) || t.Status == Succeeded {
+		return
+	}
+	why := fmt.Sprintf("%s: the %s on %s did not succeed", notStarted, StepName(t), s.nameOf(core.NodeID(t.Target)))
+	for n := t.N + 1; n <= p.Elements; n++ {
+		e := s.tasks.all.get(place{at: t.Order, cause: t.Cause, n: n})
+		if e.record().Target != t.Target {
+			return
+		}
+		if e.status() == Queued {
+			s.cancelQueued(o, e, p, why)
+		}
+	}
 }
 
 // inTurns reports whether a record is of an element that waits for its member's turn. Unlike
@@ -201,7 +223,7 @@ func (s *State) judgeTurn(c *wire.Drain) *wire.Verdict {
 			busy++
 		}
 	}
-	if !waits || busy >= int(e.task.Spec.Parallel) {
+	if !waits || busy >= MostAtOnce(e.task.Spec) {
 		return refuse(core.CodeBusy, "%s has no turn now: %d others have theirs", s.nameOf(core.NodeID(c.Node)), busy)
 	}
 	return nil

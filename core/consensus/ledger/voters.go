@@ -169,6 +169,9 @@ func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 	s.setMember(m)
 	o.Members = append(o.Members, m)
 	o.Events = append(o.Events, Event{"agreed-down", old.Row.Name, reasonForgotten})
+	if s.features >= core.FeaturesNoStranding {
+		s.targetGone(o, id, Left)
+	}
 	s.endWaiting(o, id)
 	s.forgetLeft()
 }

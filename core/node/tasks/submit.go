@@ -39,9 +39,23 @@ func (p *Part) handleSubmit(id uint64, q Submit) {
 		q.Schedule = ""
 	}
 	p.ifRunnable(id, q.Spec, func(spec *wire.Spec) {
+		if f := p.checkIDs(q.Task, spec); f != nil {
+			p.clients.Reply(id, f)
+			return
+		}
 		q.Spec = p.view.Ledger().AtMostOnce(spec)
 		p.proposeSubmit(id, q)
 	})
+}
+
+// checkIDs refuses a new task that would share an ID with another, as long as the log does not.
+// Members that run an older hb could not read their state afterwards.
+func (p *Part) checkIDs(task core.TaskID, spec *wire.Spec) *core.Fault {
+	state := p.view.Ledger()
+	if _, known := state.Task(task); known || state.Features() >= core.FeaturesOwnIDs {
+		return nil
+	}
+	return state.CheckIDs(task, spec).Fault()
 }
 
 // proposeSubmit proposes a task whose spec has been checked.

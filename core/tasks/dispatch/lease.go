@@ -86,7 +86,10 @@ func (m *Machine) blocked(spec *wire.Spec, parent core.TaskID) bool {
 		return true
 	}
 	if spec.GetParallel() > 0 && parent != (core.TaskID{}) {
-		if m.opt.Ledger().Running(parent)+m.flying[parent] >= int(spec.Parallel) {
+		if m.opt.Ledger().Running(parent)+m.flying[parent] >= ledger.MostAtOnce(spec) {
+			return true
+		}
+		if _, waits := m.opt.Ledger().EarlierRun(parent); waits {
 			return true
 		}
 	}

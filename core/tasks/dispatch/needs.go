@@ -161,7 +161,7 @@ func (m *Machine) anywhere(p *placement) bool {
 
 // worthALook says whether there may be room for the first task of a lane.
 func (m *Machine) worthALook(l *lane) bool {
-	if l.key.needs == "" || l.tasks.len() == 0 {
+	if l.key.needs == "" {
 		return true
 	}
 	l.place.waiting, l.place.passed, l.place.suspects, l.place.steadyAt = l.tasks.first(), nil, nil, 0

@@ -300,7 +300,7 @@ func (m *Machine) fill(now core.Instant) {
 	m.promoteOverdue(now)
 	var jobs contest
 	for _, l := range slices.Clone(m.queue.order) {
-		if m.worthALook(l) && m.open(now, l) {
+		if m.live(l) && m.worthALook(l) && m.open(now, l) {
 			l.passed = 0
 			jobs.enter(l)
 		}

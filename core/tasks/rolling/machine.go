@@ -80,6 +80,7 @@ type Machine struct {
 	stalled  map[core.TaskID]core.Instant // since when no member has had its turn
 	checkAt  map[core.NodeID]core.Instant // when a failed check is repeated
 	settling map[string]core.Instant      // by session of a lock: since when it is there outside a turn
+	finished map[core.NodeID]bool         // whose turn at the current task is over, even if a failed step has left it drained
 	effects  []Effect
 }
 
@@ -204,7 +205,9 @@ func (m *Machine) goOn(now core.Instant, t *wire.Task) {
 	l, id := m.opt.Ledger(), core.TaskID(t.Id)
 	var waiting []core.NodeID
 	busy, missed, fault := 0, "", false
+	m.finished = map[core.NodeID]bool{}
 	for _, turn := range l.Turns(id) {
+		m.finished[turn.Node] = turn.Over && turn.Given
 		row, known := l.Member(turn.Node)
 		if known && turn.Begun && !turn.Over && row.State != ledger.Up {
 			missed = fmt.Sprintf("%s is down, and has %v to come back", row.Row.Name, core.FormatDuration(ledger.ReturnWithin(t.Spec)))
@@ -249,7 +252,7 @@ func (m *Machine) giveTurns(now core.Instant, t *wire.Task, waiting []core.NodeI
 	unstable := m.unstable(t)
 	for _, node := range waiting {
 		row, _ := l.Member(node)
-		if busy+given >= int(t.Spec.Parallel) {
+		if busy+given >= ledger.MostAtOnce(t.Spec) {
 			break
 		}
 		switch needed := m.serviceObjection(now, id, node); {
@@ -304,7 +307,8 @@ func (m *Machine) spared(now core.Instant, node core.NodeID, also []core.NodeID)
 	voters := m.opt.Voters()
 	away := func(id core.NodeID) bool {
 		row, known := m.opt.Ledger().Member(id)
-		return !known || row.State != ledger.Up || now < m.flying[id] || m.inTurn(row) || row.TurnState.GetRebooting() || slices.Contains(also, id)
+		busy := known && m.inTurn(row) && !m.finished[id]
+		return !known || row.State != ledger.Up || now < m.flying[id] || busy || row.TurnState.GetRebooting() || slices.Contains(also, id)
 	}
 	if len(voters) == 1 || m.opt.Quorum(func(id core.NodeID) bool { return id == node || away(id) }) {
 		return true

@@ -237,3 +237,29 @@ func TestWhoDoesNotComeBackStopsAllAndStaysDrained(t *testing.T) {
 		t.Errorf("the member is %v after %v", m, c.order)
 	}
 }
+
+// A voter whose step has failed stays drained, but it still votes.
+func TestARunThatToleratesFailuresGoesOnToTheOtherVoters(t *testing.T) {
+	c := newCrew(t, 3, 1)
+	c.apply(&wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: task[:]}}})
+	tolerant := core.TaskID{2}
+	c.apply(&wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: 2}}})
+	c.apply(&wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: tolerant[:], Spec: &wire.Spec{
+		Name: "fails", Argv: []string{"fails"}, All: true, Once: true, Parallel: 1, MaxFailures: -1, Turns: &wire.Turns{Check: []string{"well"}},
+	}}}})
+	var ran []uint64
+	for range 3 {
+		for _, e := range c.state.Elements(tolerant) {
+			if now, _ := c.state.Task(core.TaskID(e.Id)); now.Status == ledger.Queued && c.state.AwaitsTurn(now) == "" {
+				o := c.apply(&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: e.Id, Attempt: 1, Node: e.Target, Instance: 1}}})
+				c.apply(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: e.Id, Fence: uint64(o.Fence), Result: &wire.Result{Exit: 1}}}})
+				ran = append(ran, e.Target)
+			}
+		}
+	}
+	run, _ := c.state.Task(tolerant)
+	slices.Sort(ran)
+	if !slices.Equal(ran, []uint64{1, 2, 3}) || run.Status != ledger.Failed {
+		t.Errorf("steps ran on %v and the run is %s; want one step on each of 1, 2 and 3, and a failed run", ran, run.Status)
+	}
+}

@@ -48,7 +48,7 @@ func (m *Machine) stall(now core.Instant, t *wire.Task, why string, warn bool) {
 	if len(m.restarted(t)) > 0 {
 		grace = stableAfter // the machine's own wait does not count
 	}
-	if stalled && now.Sub(since) < limit+grace {
+	if stalled && now.Sub(since)-grace < limit {
 		return
 	}
 	m.stalled[id] = now

@@ -1,0 +1,27 @@
+package ledger
+
+import (
+	"slices"
+
+	"hb/core"
+)
+
+// endStranded ends the elements that the rules of earlier feature levels left waiting for ever: those
+// for a member that was forgotten, and the steps of a turn after one that did not succeed.
+func (s *State) endStranded(o *Outcome) {
+	for _, e := range slices.Clone(s.tasks.queued.entries()) {
+		if e.status() != Queued || e.task.Target == 0 { // an earlier end may have ended it
+			continue
+		}
+		if m := s.members[core.NodeID(e.task.Target)]; m == nil || m.State == Left {
+			s.unreached(o, e, revise(e.task), Left)
+			continue
+		}
+		if before := s.stepBefore(e.task); before != nil && IsFinal(before.status()) && !hasSucceeded(before) {
+			parent := s.tasks.taskOf(e.task)
+			p := revise(parent.task)
+			s.skipLaterSteps(o, p, before.record())
+			s.endParent(o, parent, p)
+		}
+	}
+}
