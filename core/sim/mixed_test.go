@@ -27,6 +27,10 @@ func TestUnderFaultsAMixedClusterWritesOnlyWhat0aac8054Reads(t *testing.T) {
 	writesOnlyWhatIsRead(t, "0aac8054", 8)
 }
 
+func TestUnderFaultsAMixedClusterWritesOnlyWhatAb88b79fReads(t *testing.T) {
+	writesOnlyWhatIsRead(t, "ab88b79f", 9)
+}
+
 func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {
 	for seed := uint64(1); seed <= 3; seed += 2 { // odd seeds keep their whole log
 		faults := AllFaults()

@@ -69,7 +69,11 @@ func renewAll(t *testing.T, dir string) {
 	if made, err := os.Stat(filepath.Join(dir, "snapshot")); err != nil || time.Now().Before(made.ModTime()) {
 		t.Skipf("SKIPPED: this machine's clock is before the release, so the data of released versions is NOT tested in this run (%v)", err)
 	}
-	for _, node := range []string{"voter", "member"} {
+	nodes := []string{"voter", "member"}
+	if _, err := os.Stat(filepath.Join(dir, "worker")); err == nil {
+		nodes = append(nodes, "worker")
+	}
+	for _, node := range nodes {
 		renew(t, filepath.Join(dir, node), authority, time.Now().Add(pki.Lifetime))
 	}
 }
@@ -173,6 +177,7 @@ func missing(path string, a, b, now any) (problems []string) {
 		if b != nil && a["name"] == "stress" {
 			b["value"] = -1.0 // it is the machine's load, even if both recordings had the same
 		}
+		delete(a, "slack_seconds") // only a node on a busy machine prints it
 		for key, value := range a {
 			if _, is := now[key]; !is {
 				problems = append(problems, path+"."+key+" is gone")
