@@ -42,10 +42,11 @@ func Marshal(m proto.Message) []byte {
 // more than is good for its length (weigh.go).
 func Unmarshal(b []byte, m proto.Message) error { return unmarshal(b, m, allowance(len(b))) }
 
-// UnmarshalLong is Unmarshal of what may be longer than a frame is: the head of a
-// Ledger. What it allocates is bound to the length alone.
+// UnmarshalLong is like Unmarshal, but accepts everything that Marshal can produce, however
+// long and dense. It is for bytes that hb itself has stored or agreed on, which it cannot
+// refuse without losing them. What it allocates is proportional to their length.
 func UnmarshalLong(b []byte, m proto.Message) error {
-	return unmarshal(b, m, max(leastWeight, weightOfByte*len(b)))
+	return unmarshal(b, m, longAllowance(len(b)))
 }
 
 func unmarshal(b []byte, m proto.Message, most int) error {
@@ -59,10 +60,10 @@ func unmarshal(b []byte, m proto.Message, most int) error {
 }
 
 // EncodeEnvelope stamps the envelope with StreamVersion and encodes it: the
-// payload of one frame.
+// payload of one frame. It pads an envelope that DecodeEnvelope would find too dense.
 func EncodeEnvelope(e *Envelope) []byte {
 	e.Version = StreamVersion
-	return Marshal(e)
+	return pad(Marshal(e))
 }
 
 // DecodeEnvelope reads the payload of one frame. The error is an ErrVersion or
@@ -118,7 +119,7 @@ func EncodeEntry(e *Entry) []byte { return Marshal(e) }
 // what the engine itself appends at a new term, are an entry of no commands.
 func DecodeEntry(b []byte) (*Entry, error) {
 	e := &Entry{}
-	if err := unmarshal(b, e, MaxWeight); err != nil {
+	if err := UnmarshalLong(b, e); err != nil {
 		return nil, err
 	}
 	return e, nil

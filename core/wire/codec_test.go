@@ -157,7 +157,7 @@ func FuzzDecodeEntry(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var e *Entry
 		var err error
-		alloctest.Within(t, MaxWeight/4, func() { e, err = DecodeEntry(b) })
+		alloctest.Within(t, longAllowance(len(b))/4+1024, func() { e, err = DecodeEntry(b) })
 		if err == nil {
 			again, err := DecodeEntry(EncodeEntry(e))
 			if err != nil || !proto.Equal(e, again) {
@@ -181,9 +181,9 @@ func FuzzUnmarshal(f *testing.F) {
 		m, again := newOf(of), newOf(of)
 		var err, long error
 		alloctest.Within(t, allowance(len(b))/4+1024, func() { err = Unmarshal(b, m) })
-		alloctest.Within(t, allowance(len(b))/4+1024, func() { long = UnmarshalLong(b, m) })
-		if (err == nil) != (long == nil) {
-			t.Fatalf("%v, and %v", err, long)
+		alloctest.Within(t, longAllowance(len(b))/4+1024, func() { long = UnmarshalLong(b, m) })
+		if err == nil && long != nil {
+			t.Fatalf("UnmarshalLong refuses what Unmarshal accepts: %v", long)
 		}
 		if err != nil {
 			return

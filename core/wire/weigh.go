@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"math"
 	"reflect"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -16,24 +17,22 @@ import (
 // before they are decoded: one walk over them, that allocates next to nothing,
 // adds up what the decoder will allocate, and stops at what it may.
 //
-// How much may be? What hb itself sends takes up to 23 times its bytes: rows without
-// tags 4, with nine tags 9, with fifty short ones 15; submits 11, and a
-// command line of very short words 23, as a string has a header of 16 bytes and
-// lists were half as long before. So four times each message's own length is not to
-// be had. What holds is:
+// Most of what hb sends takes up to 23 times its bytes, but users choose the content:
+// a list of empty words takes about 50 times. There are two allowances.
 //
-//   - four times the longest frame (stream.MaxFrame) for every message: MaxWeight;
-//   - beneath, 32 times its own length, but 4 MiB always: that is four times the
-//     longest entry or page.
-//
-// An entry of the log has only the first bound. It is decoded by everybody or the
-// cluster stands still, and whatever a leader puts into one, within the 256 KiB of
-// a batch or the second bound of a frame, stays below.
+//   - A message from a peer may take 32 times its length, at least 4 MiB, and at most
+//     four times the longest frame (stream.MaxFrame). A sender pads a frame that would
+//     exceed the first of these bounds (pad.go).
+//   - Log entries and stored records must be readable whatever they hold. Their
+//     allowance is so high that only bytes which no encoder writes exceed it.
 const (
-	// MaxWeight is the most bytes that the decoding of one message may allocate.
+	// MaxWeight is the most bytes that the decoding of one frame may allocate.
 	MaxWeight    = 64 << 20
 	leastWeight  = 4 << 20
 	weightOfByte = 32
+	// maxWeightOfByte exceeds what any byte from an encoder can weigh. The worst case is a
+	// large struct that is empty.
+	maxWeightOfByte = 512
 	// lightest is the length up to which nothing can weigh leastWeight: all of it
 	// packed blocks of one number, the n-th of which copies n of 8 bytes.
 	lightest = 2 << 10
@@ -44,6 +43,11 @@ const (
 
 // allowance is what a message of n bytes may weigh.
 func allowance(n int) int { return max(leastWeight, min(weightOfByte*n, MaxWeight)) }
+
+// longAllowance returns a weight that no message of n bytes from an encoder exceeds.
+func longAllowance(n int) int {
+	return max(leastWeight, maxWeightOfByte*min(n, math.MaxInt/maxWeightOfByte))
+}
 
 // tooHeavy says that decoding b as a message like m might allocate more than most
 // bytes.

@@ -256,7 +256,7 @@ func (r *elementReader) read(n int) (*wire.Task, error) {
 		return nil, err
 	}
 	e := &wire.Task{}
-	err = wire.Unmarshal(record, e)
+	err = wire.UnmarshalLong(record, e)
 	e.Spec = r.of.Spec
 	return e, err
 }

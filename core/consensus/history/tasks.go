@@ -433,7 +433,7 @@ func (r head) expiryKey() []byte  { return slices.Concat(r.value[8:16], r.key) }
 
 func (r head) task() (*wire.Task, error) {
 	t := &wire.Task{}
-	if err := wire.Unmarshal(r.value[headSize:], t); err != nil {
+	if err := wire.UnmarshalLong(r.value[headSize:], t); err != nil {
 		return nil, err
 	}
 	if len(t.Id) != len(core.TaskID{}) || t.Spec == nil || t.Elements > ledger.MaxOpen || !bytes.Equal(keyOf(ledger.CursorOf(t)), r.key) {

@@ -200,12 +200,14 @@ func Decode(b []byte) (*State, error) {
 // each, would take sixty times as much in a list that grows.
 func parts(b []byte) (head []byte, tasks [][]byte, err error) {
 	size, count, mixed := 0, 0, false
-	err = eachPart(b, func(part []byte, task bool) error {
+	err = eachPart(b, func(part []byte, field protowire.Number) error {
 		switch {
-		case !task:
-			size, mixed = size+len(part), count > 0
-		case len(part) < leastTask:
+		case field == taskField && len(part) < leastTask:
 			return fmt.Errorf("%w: a task of %d bytes", wire.ErrMalformed, len(part))
+		case (field == memberField || field == tombstoneField) && len(part) < leastMember:
+			return fmt.Errorf("%w: a member of %d bytes", wire.ErrMalformed, len(part))
+		case field != taskField:
+			size, mixed = size+len(part), count > 0
 		default:
 			count++
 		}
@@ -218,8 +220,8 @@ func parts(b []byte) (head []byte, tasks [][]byte, err error) {
 	if mixed {
 		head = make([]byte, 0, size)
 	}
-	return head, tasks, eachPart(b, func(part []byte, task bool) error {
-		if task {
+	return head, tasks, eachPart(b, func(part []byte, field protowire.Number) error {
+		if field == taskField {
 			tasks = append(tasks, part)
 		} else if mixed {
 			head = append(head, part...)
@@ -232,8 +234,17 @@ func parts(b []byte) (head []byte, tasks [][]byte, err error) {
 // has 16 bytes.
 const leastTask = 16
 
-// eachPart visits the fields of an encoded ledger.
-func eachPart(b []byte, visit func(part []byte, task bool) error) error {
+// The fields of wire.Ledger that hold members and forgotten members, and the least that one
+// of these takes: its ID has 8 bytes.
+const (
+	memberField    = 4
+	tombstoneField = 71
+	leastMember    = 8
+)
+
+// eachPart visits the fields of an encoded ledger. It passes the number of a field that can
+// hold a record, and 0 for others.
+func eachPart(b []byte, visit func(part []byte, field protowire.Number) error) error {
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)
 		if n < 0 {
@@ -243,7 +254,10 @@ func eachPart(b []byte, visit func(part []byte, task bool) error) error {
 		if m < 0 {
 			return fmt.Errorf("%w: %w", wire.ErrMalformed, protowire.ParseError(m))
 		}
-		if err := visit(b[:n+m], number == taskField && kind == protowire.BytesType); err != nil {
+		if kind != protowire.BytesType {
+			number = 0
+		}
+		if err := visit(b[:n+m], number); err != nil {
 			return err
 		}
 		b = b[n+m:]

@@ -16,7 +16,7 @@ func (s *State) loadTasks(tasks [][]byte) error {
 	var parent *entry // the last task with elements that has ended
 	for _, raw := range tasks {
 		t := &wire.Task{}
-		if err := wire.Unmarshal(unframed(raw), t); err != nil {
+		if err := wire.UnmarshalLong(unframed(raw), t); err != nil {
 			return err
 		}
 		if parent != nil {

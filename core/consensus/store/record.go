@@ -48,7 +48,7 @@ func readRecord(b []byte) (*wire.Record, error) {
 		}
 	}
 	r := &wire.Record{}
-	if err := wire.Unmarshal(b, r); err != nil {
+	if err := wire.UnmarshalLong(b, r); err != nil {
 		return nil, errRecord
 	}
 	if r.Body == nil {

@@ -113,7 +113,7 @@ func (l *Link) Receive(into proto.Message) error {
 	if err != nil {
 		return err
 	}
-	return wire.Unmarshal(frame, into)
+	return wire.UnmarshalLong(frame, into)
 }
 
 // Close lets what was sent leave, within reason, and ends the stream.
