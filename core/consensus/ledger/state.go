@@ -117,6 +117,24 @@ type State struct {
 // bounds are those that tests make small.
 type bounds struct{ open, openBytes, records, recordBytes, left, window, recent, recentBytes, keys int }
 
+// SmallBounds are limits that a test reaches with few tasks.
+type SmallBounds struct {
+	Open   int // tasks that wait or run
+	Ended  int // records of tasks that have ended
+	Window int // open elements of a list
+	Keys   int // see MaxKeys
+	Left   int // see KeepLeft
+}
+
+// Shrink gives the ledger of a test small limits. They are no part of the encoded state.
+func (s *State) Shrink(b SmallBounds) {
+	s.bounds.open = b.Open
+	s.bounds.recent, s.bounds.records = b.Ended, b.Ended
+	s.bounds.window = b.Window
+	s.bounds.keys = b.Keys
+	s.bounds.left = b.Left
+}
+
 // New is the ledger of a cluster in which nothing has happened yet.
 func New(cluster core.ClusterID, name string) *State {
 	return &State{

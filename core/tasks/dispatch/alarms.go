@@ -75,7 +75,7 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 		return false
 	}
 	w := l.take()
-	delete(m.queue.in, w.id)
+	delete(m.queue.in, w.ticket())
 	t, _ := m.opt.Ledger().Task(w.id)
 	why := "a slot of the reserve for alarms"
 	if w.spec.Urgent {

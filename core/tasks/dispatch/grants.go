@@ -60,19 +60,7 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	id := core.TaskID(t.Id)
 	open := ledger.OpenAttempt(t)
 	if g := m.grants[id]; g != nil && (open == nil || core.Fence(open.Fence) != g.fence) {
-		delete(m.grants, id)
-		if m.firstRuns[g.key] == g {
-			delete(m.firstRuns, g.key)
-		}
-		if g.job != nil {
-			m.queue.shares.add(g.job, -g.width, 0)
-		}
-		if h := m.byID[g.node]; h != nil {
-			h.open--
-			h.wide -= g.width - 1
-			h.runs = without(h.runs, g)
-			h.begin(now)
-		}
+		m.closeGrant(now, g)
 	}
 	if open != nil {
 		m.follow(now, t, open)
@@ -85,10 +73,27 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 		return // it came back to the queue with a plan under way; that decides
 	}
 	paused := ledger.StepName(t) == "check" && m.opt.Ledger().Features() >= core.FeaturesTurnState // by core/tasks/rolling
-	if wait := backOff(t, m.opt.Wall()); wait > 0 && !paused && !m.queue.in[id] {
+	if wait := backOff(t, m.opt.Wall()); wait > 0 && !paused && !m.queue.in[ticket{id, t.Order}] {
 		m.later(t, now.Add(wait))
 	} else {
 		m.ready(now, t)
+	}
+}
+
+// closeGrant frees the slots of a grant that is no longer open.
+func (m *Machine) closeGrant(now core.Instant, g *grant) {
+	delete(m.grants, g.task)
+	if m.firstRuns[g.key] == g {
+		delete(m.firstRuns, g.key)
+	}
+	if g.job != nil {
+		m.queue.shares.add(g.job, -g.width, 0)
+	}
+	if h := m.byID[g.node]; h != nil {
+		h.open--
+		h.wide -= g.width - 1
+		h.runs = without(h.runs, g)
+		h.begin(now)
 	}
 }
 

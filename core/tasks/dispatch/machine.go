@@ -329,8 +329,11 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 
 // refreshByID looks a record up anew: the one of an outcome may be superseded.
 func (m *Machine) refreshByID(now core.Instant, t *wire.Task) {
-	if t, ok := m.opt.Ledger().Task(core.TaskID(t.Id)); ok {
-		m.refresh(now, t)
+	id := core.TaskID(t.Id)
+	if current, ok := m.opt.Ledger().Task(id); ok {
+		m.refresh(now, current)
+	} else if g := m.grants[id]; g != nil { // one entry has both ended and removed it
+		m.closeGrant(now, g)
 	}
 }
 
@@ -383,7 +386,7 @@ func (m *Machine) dropPlan(now core.Instant, id core.TaskID) {
 	}
 	m.queue.shares.add(p.job, -p.width, 0)
 	delete(m.plans, id)
-	if t, ok := m.opt.Ledger().Task(id); ok && t.Status == ledger.Queued {
+	if t, ok := m.opt.Ledger().Task(id); ok && t.Status == ledger.Queued && !t.Held {
 		m.ready(now, t)
 	}
 }

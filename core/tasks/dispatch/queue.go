@@ -142,15 +142,24 @@ type queue struct {
 	lanes  map[laneKey]*lane
 	order  []*lane // by key
 	aside  heaped[waiting]
-	in     map[core.TaskID]bool // in a lane or aside
+	in     map[ticket]bool // in a lane or aside
 	shares shares
 }
+
+// A ticket identifies a task in the queue. Its ID alone does not: the entry of a cancelled task may
+// still be there when a later task gets that ID.
+type ticket struct {
+	id    core.TaskID
+	order uint64
+}
+
+func (w waiting) ticket() ticket { return ticket{w.id, w.order} }
 
 func newQueue() queue {
 	sooner := func(a, b waiting) bool {
 		return a.until < b.until || a.until == b.until && a.order < b.order
 	}
-	return queue{lanes: map[laneKey]*lane{}, aside: heaped[waiting]{less: sooner}, in: map[core.TaskID]bool{},
+	return queue{lanes: map[laneKey]*lane{}, aside: heaped[waiting]{less: sooner}, in: map[ticket]bool{},
 		shares: shares{users: map[string]*userShare{}, jobs: map[jobKey]*jobShare{}}}
 }
 
@@ -218,10 +227,10 @@ func (m *Machine) later(t *wire.Task, until core.Instant) {
 
 func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool) {
 	id := core.TaskID(t.Id)
-	if m.queue.in[id] {
+	if m.queue.in[ticket{id, t.Order}] {
 		return w, false
 	}
-	m.queue.in[id] = true
+	m.queue.in[ticket{id, t.Order}] = true
 	w = m.waitingOf(since, t)
 	w.id, w.rank, w.came, w.needs, w.kind = id, m.rank(t), came(t), m.needClass(t.Spec), m.kindOf(t.Spec, w.key)
 	w.alarm = m.opt.Ledger().Features() >= core.FeaturesAlarms && isAlarm(m.opt.Ledger(), t)
@@ -366,7 +375,7 @@ func (m *Machine) open(now core.Instant, l *lane) bool {
 
 // assign proposes that a host gets the task that was the first of a lane.
 func (m *Machine) assign(now core.Instant, p *placement, w waiting, h *host) {
-	delete(m.queue.in, w.id)
+	delete(m.queue.in, w.ticket())
 	t, _ := m.opt.Ledger().Task(w.id)
 	m.put(Propose{m.plan(now, p, w.id, ledger.NextAttempt(t), h, m.reason(p, h))})
 	m.queue.lanes[p.lane].age = age{since: now}
@@ -376,13 +385,13 @@ func (m *Machine) assign(now core.Instant, p *placement, w waiting, h *host) {
 // without tasks.
 func (m *Machine) live(l *lane) bool {
 	for l.tasks.len() > 0 {
-		id := l.tasks.first().id
-		t, ok := m.opt.Ledger().Task(id)
-		if _, planned := m.plans[id]; ok && !planned && t.Status == ledger.Queued {
+		first := l.tasks.first().ticket()
+		t, ok := m.opt.Ledger().Task(first.id)
+		if _, planned := m.plans[first.id]; ok && !planned && t.Status == ledger.Queued && t.Order == first.order {
 			return true
 		}
 		l.take()
-		delete(m.queue.in, id)
+		delete(m.queue.in, first)
 	}
 	if m.queue.lanes[l.key] == l {
 		delete(m.queue.lanes, l.key)

@@ -1,0 +1,279 @@
+package combine
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// Spec draws the spec of a task. It is well-formed, but it may be one that no member can run.
+func (g *Generator) Spec() *wire.Spec {
+	s := g.spec(ledger.MaxSpecBytes)
+	if s.All && s.Place == nil && g.Chance(35) {
+		g.addTurns(s)
+	}
+	if s.All && len(g.Members) > 0 && g.option() {
+		s.Among = []uint64{OneOf(g, g.Members...).Id, OneOf(g, g.Members...).Id}
+		slices.Sort(s.Among)
+		s.Among = slices.Compact(s.Among)
+	}
+	if g.option() {
+		s.Key = OneOf(g, "a", "b", "c", g.word(1000))
+	}
+	if g.option() {
+		s.AtNanos = g.Now + int64(OneOf(g, -time.Second, time.Second, 3*time.Second))
+		if g.slowExtreme() {
+			s.AtNanos = OneOf(g, 1, g.Now+int64(time.Hour), math.MaxInt64)
+		}
+	}
+	if len(g.Tasks) > 0 && g.option() {
+		s.After = g.prerequisites()
+	}
+	if len(g.Tasks) > 0 && g.option() {
+		s.AfterEnded = g.prerequisites()
+	}
+	if len(s.Argv) > 0 && g.option() {
+		s.Here, s.Umask = true, OneOf[uint32](g, 0, 0o022, 0o777)
+	}
+	s.Urgent = s.Admin && g.option()
+	return s
+}
+
+// spec draws the options that tasks and schedules share. The spec has about limit bytes at most.
+func (g *Generator) spec(limit int) *wire.Spec {
+	s := &wire.Spec{By: OneOf(g, g.Users...)}
+	s.Admin = len(g.Users) > 0 && s.By == g.Users[0]
+	if !s.Admin && s.By != "" && g.option() {
+		s.OwnersOnly, s.Groups = true, []string{"staff"}
+	}
+	g.addCommand(s)
+	g.addElements(s)
+	g.addPlacement(s)
+	g.addLimits(s)
+	g.addKeys(s)
+	g.addData(s)
+	if g.Chance(g.Large) {
+		g.fill(s, limit)
+	}
+	return s
+}
+
+func (g *Generator) addCommand(s *wire.Spec) {
+	switch {
+	case g.Defined != "" && g.Chance(15):
+		s.Name = g.Defined
+		if g.option() {
+			s.Args = []string{"{}", ""}
+		}
+		return
+	case g.CopyTo != "" && g.Files != nil && g.Chance(3):
+		s.Name, s.Argv = "copy", []string{"hb", "copy", "--to", g.CopyTo}
+		s.Files = g.Files()
+		s.Place = &wire.Place{To: g.CopyTo, Owner: OneOf(g, "", "root"), Mode: OneOf[uint32](g, 0, 0o600), Backup: g.option(), Admin: s.Admin}
+		return
+	}
+	s.Name, s.Argv = OneOf(g, "x", "y"), slices.Clone(OneOf(g, g.Commands...))
+	if g.extreme() {
+		s.Name = OneOf(g, "x,y", ledger.AnyJob, "two\nlines", "a", g.word(300))
+	}
+	if g.option() {
+		s.Env = []string{OneOf(g, "A=b", "A=", "A={}", ledger.EnvEventKind+"=failed")}
+	}
+	if g.option() {
+		s.Cwd = OneOf(g, "/", "/tmp", "/no/such/directory")
+	}
+	if g.option() {
+		s.Escaped, s.Argv = true, append(s.Argv, wire.Escape("\xff{}"))
+	}
+}
+
+func (g *Generator) addElements(s *wire.Spec) {
+	switch n := g.Rand.IntN(8); {
+	case n == 0 && s.Place == nil:
+		s.Array = uint32(1 + g.Rand.IntN(4))
+		if g.slowExtreme() {
+			s.Array = 40
+		}
+	case n == 1 && s.Place == nil && g.Items != nil:
+		s.Array = uint32(1 + g.Rand.IntN(8))
+		if g.slowExtreme() {
+			s.Array = 40
+		}
+		s.Items = g.Items(s.Array)
+	case n <= 4:
+		s.All, s.SkipDown = true, g.Chance(40)
+	}
+	if (s.All || s.Array > 0) && g.Chance(60) || g.extreme() {
+		s.Parallel, s.MaxFailures = uint32(g.Rand.IntN(4)), int32(g.Rand.IntN(4)-1)
+	}
+	if s.Parallel > 0 && g.extreme() {
+		s.Parallel, s.MaxFailures = math.MaxUint32, OneOf[int32](g, -1, math.MaxInt32)
+	}
+}
+
+// addTurns makes a rolling run of a task for all members.
+func (g *Generator) addTurns(s *wire.Spec) {
+	s.Parallel = max(1, s.Parallel)
+	s.Turns = &wire.Turns{Reboot: g.Reboots && g.Chance(40)}
+	switch {
+	case g.Defined != "" && g.Chance(15):
+		s.Turns.Check, s.Turns.Named = []string{g.Defined}, true
+	case g.Chance(60):
+		s.Turns.Check = slices.Clone(OneOf(g, g.Commands...))
+	}
+	s.Turns.Bare = s.Turns.Reboot && g.Chance(30)
+	if g.Prompt { // this also bounds the wait for a member that is down, and the repeats of a check
+		s.TimeLimitNanos = int64(5 * time.Second)
+	}
+}
+
+func (g *Generator) addPlacement(s *wire.Spec) {
+	if !s.All && g.option() {
+		s.On = ledger.OnLeader
+		if len(g.Members) > 0 && g.Chance(70) {
+			s.On = OneOf(g, g.Members...).Name
+		}
+	}
+	if len(g.Where) > 0 && g.option() {
+		s.Where = []string{OneOf(g, g.Where...)}
+	}
+	if g.option() {
+		s.Pool = OneOf(g, g.Pool, "")
+	}
+	if g.option() {
+		s.Prefer = ledger.PreferIdle
+	}
+	if g.Need != "" && g.option() {
+		s.Need = []*wire.Amount{{Name: g.Need, Amount: uint64(1 + g.Rand.IntN(2))}}
+	}
+	if g.option() && g.Chance(50) {
+		s.Need = append(s.Need, &wire.Amount{Name: wire.Memory, Amount: wire.LeastMemory})
+		slices.SortFunc(s.Need, func(a, b *wire.Amount) int { return strings.Compare(a.Name, b.Name) })
+	}
+	if g.option() {
+		s.Priority = OneOf[int32](g, -1, 1)
+	}
+	if g.option() {
+		s.Weight = OneOf(g, 0.01, 2)
+		if g.extreme() {
+			s.Weight = OneOf(g, math.SmallestNonzeroFloat64, 1e9)
+		}
+	}
+	s.NoQueue = g.option()
+}
+
+func (g *Generator) addLimits(s *wire.Spec) {
+	s.Rerun = g.option()
+	s.Once = g.option() || (s.On != "" || s.All) && !s.Rerun
+	if !s.Once && g.option() {
+		s.Retries = uint32(1 + g.Rand.IntN(2))
+		if g.slowExtreme() {
+			s.Retries = math.MaxUint32
+		}
+	}
+	if g.option() {
+		s.TimeLimitNanos = g.duration(3 * time.Second)
+	}
+	if g.option() {
+		s.GraceNanos = g.duration(time.Second)
+	}
+	if !g.Prompt && g.option() { // a client that waits for a task would find no record
+		s.KeepNanos = g.duration(time.Second)
+	}
+	if len(g.Hooks) > 0 && (g.option() || g.option()) {
+		s.OnFailure = OneOf(g, g.Hooks...)
+	}
+}
+
+func (g *Generator) addKeys(s *wire.Spec) {
+	if g.option() {
+		s.Exclusive = OneOf(g, "k", "k", "schedule/a", g.word(ledger.MaxKeyBytes))
+	}
+	if !g.option() {
+		return
+	}
+	s.AtMost = []*wire.Amount{{Name: OneOf(g, "db", "db", "schedule/a"), Amount: uint64(1 + g.Rand.IntN(2))}}
+	if g.extreme() {
+		s.AtMost = nil
+		for i := range wire.MaxAmounts {
+			s.AtMost = append(s.AtMost, &wire.Amount{Name: fmt.Sprintf("key%02d", i), Amount: 1_000_000})
+		}
+	}
+}
+
+func (g *Generator) addData(s *wire.Spec) {
+	if s.Place != nil {
+		return
+	}
+	if g.Files != nil && g.option() {
+		s.Files = g.Files()
+	}
+	if g.option() {
+		s.Stdin = []byte("input\n")
+	} else if g.Input != nil && g.option() {
+		s.Input = g.Input()
+	}
+	if g.option() {
+		s.Fetch = &wire.FetchPlan{Paths: []string{"out:{}"}, Exclude: []string{"*.tmp"}, SentNanos: g.Now, Waited: g.Chance(50)}
+	}
+	s.NoTruncate = g.option()
+}
+
+// fill makes a spec almost as large as the limit allows, with its densest or its longest content.
+func (g *Generator) fill(s *wire.Spec, limit int) {
+	const reserved = 4000 // for the options that are drawn later
+	room := limit - reserved - proto.Size(s)
+	words := &s.Argv
+	if len(s.Argv) == 0 {
+		words = &s.Args
+	}
+	switch g.Rand.IntN(4) {
+	case 0:
+		*words = append(*words, make([]string, room/3)...)
+	case 1:
+		*words = append(*words, strings.Repeat("{}", room/2))
+	case 2:
+		*words = append(*words, slices.Repeat([]string{"{}"}, room/5)...)
+	default:
+		s.Stdin, s.Input = make([]byte, room), nil
+	}
+}
+
+// prerequisites draws the tasks for --after or --after-ended. One may be named twice.
+func (g *Generator) prerequisites() (ids [][]byte) {
+	n := 1 + g.Rand.IntN(2)
+	if g.extreme() {
+		n = 30
+	}
+	for range n {
+		id := g.RecentTask()
+		ids = append(ids, id[:])
+	}
+	return ids
+}
+
+// duration returns usual in nanoseconds, or at times the shortest or the longest duration.
+func (g *Generator) duration(usual time.Duration) int64 {
+	switch {
+	case g.slowExtreme():
+		return math.MaxInt64 - int64(time.Hour) // the API takes seconds, which are rounded
+	case g.extreme():
+		return int64(time.Microsecond)
+	}
+	return int64(usual)
+}
+
+// word returns a short word, or at times one of so many bytes.
+func (g *Generator) word(longest int) string {
+	if g.extreme() {
+		return strings.Repeat("w", longest)
+	}
+	return "w"
+}
