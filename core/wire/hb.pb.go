@@ -14919,7 +14919,7 @@ var File_hb_proto protoreflect.FileDescriptor
 
 const file_hb_proto_rawDesc = "" +
 	"\n" +
-	"\bhb.proto\x12\x02hb\"\xf1\x0f\n" +
+	"\bhb.proto\x12\x02hb\"\xf9\x0f\n" +
 	"\bEnvelope\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x12\n" +
@@ -14985,7 +14985,7 @@ const file_hb_proto_rawDesc = "" +
 	"workerCall\x125\n" +
 	"\fworker_loads\x18\xfd\n" +
 	" \x01(\v2\x0f.hb.WorkerLoadsH\x00R\vworkerLoadsB\x06\n" +
-	"\x04body\"(\n" +
+	"\x04bodyJ\x06\b\xff\x0f\x10\x80\x10\"(\n" +
 	"\x06KeyAsk\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\rR\n" +

@@ -161,17 +161,25 @@ func (s *State) checkPast(e *entry, t *wire.Task, c *counts) error {
 	return nil
 }
 
-// checkElements checks a parent against its elements.
-func (s *State) checkElements(e *entry) error {
-	var done, out int
+// checkFamily checks that an open parent is followed by all of its elements.
+func (s *State) checkFamily(e *entry) error {
 	kids := s.elements(e)
-	if len(kids) != int(e.task.Elements) {
-		return fmt.Errorf("task %v has only %d of its %d elements", core.TaskID(e.task.Id), len(kids), e.task.Elements)
-	}
-	for i, kid := range kids {
-		if kid.submitted() != (place{at: e.task.Order, cause: e.task.Cause, n: uint32(i + 1)}) || kid.spec() != e.task.Spec {
+	for i := range e.task.Elements {
+		own := place{at: e.task.Order, cause: e.task.Cause, n: i + 1}
+		if int(i) >= len(kids) || kids[i].submitted() != own || kids[i].spec() != e.task.Spec {
 			return fmt.Errorf("task %v has no element %d of its own", core.TaskID(e.task.Id), i+1)
 		}
+	}
+	return nil
+}
+
+// checkElements checks a parent against its elements.
+func (s *State) checkElements(e *entry) error {
+	if err := s.checkFamily(e); err != nil {
+		return err
+	}
+	var done, out int
+	for _, kid := range s.elements(e) {
 		if kid.past != nil {
 			done++
 		} else if OpenAttempt(kid.task) != nil {

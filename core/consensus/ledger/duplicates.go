@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"hb/core"
@@ -50,8 +49,8 @@ func (x *index) removeID(e *entry) {
 	delete(x.fresh, id)
 }
 
-// compareCreated orders two records with one ID by when they were created. Only an element can be
-// the later one, because a task under an ID that is in use is refused.
+// compareCreated orders two records with one ID by when they were created. An element is always
+// later than a task, because a task under an ID that is in use is refused.
 func compareCreated(a, b *entry) int {
 	s, t := a.record(), b.record()
 	return cmp.Or(
@@ -66,10 +65,19 @@ func (x *index) isHidden(e *entry) bool {
 	return len(x.hidden) > 0 && slices.Contains(x.hidden[e.id()], e)
 }
 
-// hasTask reports whether a task that is no element has this ID, even if it is hidden.
-func (x *index) hasTask(id core.TaskID) bool {
-	isTask := func(e *entry) bool { return e != nil && !e.isElement() }
-	return isTask(x.byID[id]) || slices.ContainsFunc(x.hidden[id], isTask)
+// reviewWaiters enters the held tasks anew if one of them names the ID of a new element. That happens,
+// at any level, if an earlier task had this ID. A member that loads a snapshot cannot tell the two
+// apart and waits for the element, so all members must.
+func (x *index) reviewWaiters(id core.TaskID) {
+	if x.order.named[id] == 0 {
+		return
+	}
+	for e := range x.all.each() {
+		if e.task.GetHeld() {
+			x.letGo(e)
+			x.holdBack(e)
+		}
+	}
 }
 
 // taskOf returns the entry of an element's parent, or of t itself if it is no element. It returns nil
@@ -92,7 +100,7 @@ func (s *State) endHidden(o *Outcome) bool {
 		return e.past == nil && (!isParent(e.task) || e.task.Status != Cancelling)
 	}
 	var open []*entry
-	for _, list := range s.tasks.hidden {
+	for _, list := range s.tasks.hidden { // sorted below, so the order does not matter
 		for _, e := range list {
 			if isOpen(e) {
 				open = append(open, e)
@@ -128,30 +136,36 @@ func (s *State) endOpen(o *Outcome, e *entry, status, why string) {
 	o.Task = subject
 }
 
-// lostElement returns a record for the next element of a task that has ended, if t is the record of
-// another task with that element's ID. Releases up to 0.6 stored such a record in the element's place.
-func lostElement(p *past, t *wire.Task) (*wire.Task, bool) {
-	n := p.loaded + 1
-	id := ElementID(p.id, n)
-	own := t.Order == p.submitted.at && t.Cause == p.submitted.cause
-	if n > p.elements || own || string(t.Id) != string(id[:]) {
+// lostElement returns a record for element n of a task, if t stands in that element's place in a
+// snapshot and is another record with its ID. Releases up to 0.6 could overwrite an element so.
+func lostElement(parent *wire.Task, n uint32, t *wire.Task) (*wire.Task, bool) {
+	if n > parent.GetElements() || parent.Held || t.Order == parent.Order && t.Cause == parent.Cause {
 		return nil, false
 	}
-	parent := p.unpack()
+	id := ElementID(core.TaskID(parent.Id), n)
+	if string(t.Id) != string(id[:]) {
+		return nil, false
+	}
 	return &wire.Task{
 		Id: id[:], Parent: parent.Id, N: n, Index: parent.Index, Order: parent.Order, Cause: parent.Cause, By: parent.By,
-		Status: Unknown, Reason: fmt.Sprintf("its ID was also given to element %d of another task", t.N),
-		SubmittedNanos: parent.SubmittedNanos, EndedNanos: parent.EndedNanos, Final: parent.Final,
+		Status: Unknown, Reason: "its record was overwritten by that of another task with its ID",
+		SubmittedNanos: parent.SubmittedNanos, EndedNanos: max(parent.SubmittedNanos, parent.EndedNanos), Final: max(parent.Order, parent.Final),
 	}, true
 }
 
-// recount corrects the counts of the open tasks that are, or have been, hidden. Releases up to 0.6
-// counted the ends of their elements for the record that hid them.
-func (s *State) recount() {
+// recount corrects the counts of open tasks. Releases up to 0.6 counted the end of a hidden task's
+// element for the record that hid it.
+func (s *State) recount() error {
 	x := &s.tasks
 	var parents []*entry
 	for e := range x.all.each() {
-		if e.task != nil && isParent(e.task) && len(e.ends) > int(e.task.Done) && (x.isHidden(e) || x.findFolded(e.id()) != nil) {
+		if e.task == nil || !isParent(e.task) || e.task.Held {
+			continue
+		}
+		if err := s.checkFamily(e); err != nil {
+			return err
+		}
+		if len(e.ends) != int(e.task.Done) || e.task.Done == e.task.Elements {
 			parents = append(parents, e)
 		}
 	}
@@ -169,4 +183,5 @@ func (s *State) recount() {
 	}
 	s.followEnds(o)
 	clear(x.fresh)
+	return nil
 }

@@ -214,7 +214,7 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 		return
 	}
 	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00%d\x00%d\x00%d", sc.Name, sc.Order, o.Fence, o.made))
-	if s.tasks.hasTask(id) {
+	if s.tasks.byID[id] != nil {
 		s.skip(o, sc, "another task has the ID of this run")
 		return
 	}

@@ -13,22 +13,24 @@ import (
 // the indexes rely on is checked before.
 func (s *State) loadTasks(tasks [][]byte) error {
 	var order place
-	var parent *entry // the last task with elements that has ended
+	var parent *entry   // the last task with elements that has ended
+	var last *wire.Task // the last record that is no element
 	for _, raw := range tasks {
 		t := &wire.Task{}
 		if err := wire.UnmarshalLong(unframed(raw), t); err != nil {
 			return err
 		}
-		if parent != nil {
-			if lost, ok := lostElement(parent.past, t); ok {
-				t, raw = lost, appendTask(nil, lost)
-			}
+		if lost, ok := lostElement(last, order.n+1, t); ok {
+			t, raw = lost, appendTask(nil, lost)
+		}
+		if t.N == 0 {
+			last = t
 		}
 		if submitPlace(t).compare(order) <= 0 {
 			return fmt.Errorf("task %x is out of order", t.Id)
 		}
 		order = submitPlace(t)
-		if t.N > 0 && parent != nil && string(t.Parent) == string(parent.past.id[:]) {
+		if t.N > 0 && parent != nil && parent.submitted() == submitPlace(last) {
 			if err := s.loadElement(parent, t, raw); err != nil {
 				return err
 			}
@@ -60,8 +62,6 @@ func (s *State) loadTask(t *wire.Task) (*entry, error) {
 	_, taken := s.tasks.keys[keyOf(t.Spec)]
 	open := OpenAttempt(t)
 	switch {
-	case t.N == 0 && s.tasks.hasTask(id):
-		return nil, fmt.Errorf("task %v is there twice", id)
 	case t.N > 0 && id != ElementID(core.TaskID(t.Parent), t.N):
 		return nil, fmt.Errorf("task %v is not element %d of its parent", id, t.N)
 	case taken && t.Spec.Key != "" && t.N == 0:
@@ -129,7 +129,11 @@ func (s *State) finishLoading() error {
 	for e := range x.all.each() {
 		slices.SortFunc(e.ends, end.compare)
 	}
-	s.recount()
+	if s.features < core.FeaturesOwnIDs {
+		if err := s.recount(); err != nil {
+			return err
+		}
+	}
 	for e := range x.all.each() {
 		if e.task != nil && isParent(e.task) && !e.task.Held {
 			if err := s.checkElements(e); err != nil {

@@ -24,6 +24,7 @@ const Held = "held"
 // order is the held tasks by what they wait for.
 type order struct {
 	after   map[core.TaskID]*line // by what has not ended yet; by order of submit
+	named   map[core.TaskID]int   // how often they name an ID, also one that they no longer wait for
 	due     line                  // those that wait for nothing but their time, by that
 	held    int                   // how many there are in all
 	planned int                   // elements that they will have, as of their submits
@@ -32,6 +33,7 @@ type order struct {
 func newOrder() order {
 	return order{
 		after: map[core.TaskID]*line{},
+		named: map[core.TaskID]int{},
 		due:   line{key: (*entry).dueAt},
 	}
 }
@@ -55,6 +57,7 @@ func (x *index) holdBack(e *entry) {
 	x.order.planned += int(e.task.Elements)
 	e.awaits = 0
 	for id := range prerequisites(e.task.Spec) {
+		x.order.named[core.TaskID(id)]++
 		if !x.waits(e.task, id) {
 			continue
 		}
@@ -81,6 +84,12 @@ func (x *index) waitersOf(id core.TaskID) *line {
 func (x *index) letGo(e *entry) {
 	x.order.held--
 	x.order.planned -= int(e.task.Elements)
+	for id := range prerequisites(e.task.Spec) {
+		x.order.named[core.TaskID(id)]--
+		if x.order.named[core.TaskID(id)] == 0 {
+			delete(x.order.named, core.TaskID(id))
+		}
+	}
 	if e.awaits == 0 {
 		x.order.due.remove(e)
 		return

@@ -77,6 +77,7 @@ func (s *State) addElement(o *Outcome, p *wire.Task, n uint32, target core.NodeI
 		Parent: p.Id, N: n, Target: uint64(target), Cause: p.Cause, ReleasedNanos: released, By: p.By,
 	}
 	s.tasks.add(t)
+	s.tasks.reviewWaiters(id)
 	o.Also = append(o.Also, t)
 }
 

@@ -302,6 +302,12 @@ func (m *Machine) lead(now core.Instant) {
 		m.hostFor(now, row).arrived = now
 	}
 	m.learnAgain(now)
+	m.followAll(now)
+}
+
+// followAll takes in all open grants and queued tasks that the soft state does not have yet.
+func (m *Machine) followAll(now core.Instant) {
+	l := m.opt.Ledger()
 	for _, t := range l.OpenGrants() {
 		m.refresh(now, t)
 	}
@@ -324,6 +330,9 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 	if o.Task != nil {
 		// The record of the last outcome in the entry is the one that counts.
 		m.refreshByID(now, o.Task)
+	}
+	if o.Command.GetRaiseFeatures() != nil { // below core.FeaturesOwnIDs, one task can hide another for a while
+		m.followAll(now)
 	}
 }
 

@@ -126,6 +126,9 @@ func (m *Machine) concerned(outcomes []ledger.Outcome) bool {
 		if m.note(o.Also); o.Task != nil {
 			m.note([]*wire.Task{o.Task})
 		}
+		if o.Command.GetRaiseFeatures() != nil { // below core.FeaturesOwnIDs, one task can hide another for a while
+			m.note(m.opt.Ledger().QueuedTasks())
+		}
 		if drain := o.Command.GetDrain(); drain != nil {
 			delete(m.flying, core.NodeID(drain.Node))
 		}
