@@ -116,12 +116,26 @@ func (j *Job) Prepare() error {
 		if len(s.Argv) > 0 && !slices.ContainsFunc(slices.Concat(s.Argv, s.Args), items.Marked) {
 			s.Argv = append(slices.Clone(s.Argv), "{}")
 		}
+		if err := j.checkExpansion(); err != nil {
+			return err
+		}
 	}
 	if err := j.inlineStdin(); err != nil {
 		return err
 	}
 	escape(s)
 	j.prepared = true
+	return nil
+}
+
+// checkExpansion returns an error if a line makes the command too long.
+func (j *Job) checkExpansion() error {
+	expansion := items.NewExpansion(slices.Concat(j.Spec.Argv, j.Spec.Args))
+	for n := range j.Lines {
+		if err := expansion.Check(j.Line(uint32(n + 1))); err != nil {
+			return core.Faultf(core.CodeBadInput, "%v", err).WithHint("the command can read its line from $HB_ARRAY_ITEM instead of repeating {}")
+		}
+	}
 	return nil
 }
 

@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// marks returns the placeholders, as GNU parallel has them.
+func marks() [6]string { return [...]string{"{}", "{.}", "{/}", "{//}", "{/.}", "{#}"} }
+
 // Marked reports whether a word has a place for an item.
 func Marked(word string) bool {
 	_, mark, _ := nextMark(word)
@@ -20,7 +23,7 @@ func nextMark(word string) (before, mark, after string) {
 			return word, "", ""
 		}
 		from += at
-		for _, mark := range [...]string{"{}", "{.}", "{/}", "{//}", "{/.}", "{#}"} { // as GNU parallel has them
+		for _, mark := range marks() {
 			if strings.HasPrefix(word[from:], mark) {
 				return word[:from], mark, word[from+len(mark):]
 			}
@@ -39,43 +42,43 @@ func nextMark(word string) (before, mark, after string) {
 //
 // What is put in is not looked at again. Without a line only the number has a place.
 func (i Item) Fill(word string) string {
-	var b strings.Builder
-	for {
-		before, mark, after := nextMark(word)
-		if mark == "" && b.Len() == 0 {
-			return word
-		}
-		b.WriteString(before)
-		b.WriteString(i.part(mark))
-		if mark == "" {
-			return b.String()
-		}
-		word = after
+	if !Marked(word) {
+		return word
 	}
+	return i.Replacer().Replace(word)
 }
 
-// part is what takes the place of a mark.
-func (i Item) part(mark string) string {
+// Replacer returns a replacer that does what Fill does. It is faster for many words.
+func (i Item) Replacer() *strings.Replacer {
+	var pairs []string
 	line := string(i.Line)
-	last := line[strings.LastIndexByte(line, '/')+1:]
+	for _, mark := range marks() {
+		pairs = append(pairs, mark, i.part(mark, line))
+	}
+	return strings.NewReplacer(pairs...)
+}
+
+// part returns what replaces a mark. The caller passes i.Line as line, to copy it only once.
+func (i Item) part(mark, line string) string {
 	switch {
 	case mark == "{#}":
 		return strconv.FormatUint(uint64(i.N), 10)
 	case i.Line == nil:
 		return mark
-	case mark == "{}":
-		return line
 	case mark == "{.}":
 		return bare(line)
 	case mark == "{/}":
-		return last
+		return base(line)
 	case mark == "{//}":
 		return dirname(line)
 	case mark == "{/.}":
-		return bare(last)
+		return bare(base(line))
 	}
-	return ""
+	return line
 }
+
+// base returns what follows the last slash.
+func base(line string) string { return line[strings.LastIndexByte(line, '/')+1:] }
 
 // dirname returns what dirname(1) prints. Unlike path.Dir it cleans nothing, so
 // that a URL stays one.

@@ -178,22 +178,26 @@ func (m *Manager) unpackItem(ctx context.Context, a Attempt, common uint64, item
 func (m *Manager) ReleaseLine(fence core.Fence) { m.lines.assigned.Delete(fence) }
 
 // FillLine returns the spec of a prepared attempt with its line in the arguments and the
-// environment, and forgets the line.
-func (m *Manager) FillLine(fence core.Fence, spec *wire.Spec) *wire.Spec {
+// environment, and forgets the line. It returns an error if the command would be too long.
+func (m *Manager) FillLine(fence core.Fence, spec *wire.Spec) (*wire.Spec, error) {
 	if spec.GetItems() == nil {
-		return spec
+		return spec, nil
 	}
 	assigned, _ := m.lines.assigned.LoadAndDelete(fence)
 	item, _ := assigned.(items.Item)
+	if err := items.NewExpansion(slices.Concat(spec.Argv, spec.Args)).Check(item); err != nil {
+		return nil, err
+	}
 	out := proto.CloneOf(spec)
+	fill := item.Replacer()
 	for _, words := range [][]string{out.Argv, out.Args} {
 		for n, word := range words {
-			words[n] = item.Fill(word)
+			words[n] = fill.Replace(word)
 		}
 	}
 	out.Env = append(out.Env, ledger.EnvArrayIndex+"="+strconv.FormatUint(uint64(item.N), 10))
 	if item.Line != nil {
 		out.Env = append(out.Env, ledger.EnvArrayItem+"="+string(item.Line))
 	}
-	return out
+	return out, nil
 }

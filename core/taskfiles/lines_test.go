@@ -28,7 +28,10 @@ func TestALineGetsIntoTheWordsAndTheEnvironmentOfItsElement(t *testing.T) {
 	}
 	m := New(Options{})
 	m.lines.assigned.Store(core.Fence(5), items.Item{N: 7, Line: []byte("a \xff.txt")}) // it has failed before, as 7
-	got := m.FillLine(5, spec)
+	got, err := m.FillLine(5, spec)
+	if err != nil {
+		t.Fatal(err)
+	}
 	env := got.Env
 	for _, want := range []string{"A={}", "HB_ARRAY_INDEX=7", "HB_ARRAY_ITEM=a \xff.txt", "HB_ARRAY_ID=x"} {
 		if !slices.Contains(env, want) {
@@ -41,8 +44,21 @@ func TestALineGetsIntoTheWordsAndTheEnvironmentOfItsElement(t *testing.T) {
 	if _, is := m.lines.assigned.Load(core.Fence(5)); is {
 		t.Error("an attempt that has begun keeps its line")
 	}
-	if plain := (&wire.Spec{Argv: []string{"{}"}}); m.FillLine(6, plain) != plain {
-		t.Error("a task without lines is changed")
+	plain := &wire.Spec{Argv: []string{"{}"}}
+	if got, err := m.FillLine(6, plain); got != plain || err != nil {
+		t.Errorf("a task without lines: got %v, %v; want it unchanged", got, err)
+	}
+}
+
+func TestALineThatExpandsTooFarIsAnError(t *testing.T) {
+	m := New(Options{})
+	marks := slices.Repeat([]string{"{}"}, 150)
+	for _, spec := range []*wire.Spec{{Argv: marks}, {Name: "defined", Args: marks}} {
+		spec.Items = &wire.Blob{Id: make([]byte, 32)}
+		m.lines.assigned.Store(core.Fence(5), items.Item{N: 1, Line: make([]byte, items.MaxLine)})
+		if _, err := m.FillLine(5, spec); err == nil {
+			t.Errorf("task %q: got no error for a command of 18 MB", spec.Name)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/daemon/policy"
 	"hb/core/node"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
 
@@ -17,7 +18,11 @@ const offerWait = 500 * time.Millisecond
 
 // exec starts an attempt, if this node runs such.
 func (e *Executor) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
-	spec := e.files.FillLine(core.Fence(o.Exec.Fence), wire.PlainSpec(grant.Spec))
+	spec, err := e.files.FillLine(core.Fence(o.Exec.Fence), wire.PlainSpec(grant.Spec))
+	if err != nil {
+		e.refuse(o.Exec.Fence, err)
+		return
+	}
 	as, err := e.policy.Apply(o.Exec, spec)
 	if as.Pending != nil || errors.Is(err, policy.ErrNoSubmitter) && spec.On == "" && !spec.All {
 		e.giveBack(o.Exec.Fence, as)
@@ -46,8 +51,12 @@ func (e *Executor) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
 	policy.LimitToShares(o.Exec, grant.Has)
 	e.files.SetPaths(o.Exec, spec)
 	o.Exec.NoTruncate = spec.GetNoTruncate()
-	e.live.set(core.Fence(o.Exec.Fence), 0)
 	o.Exec.Env = policy.ByteSlices(env)
+	if err := runnerd.CheckExec(o.Exec); err != nil {
+		e.refuse(o.Exec.Fence, err)
+		return
+	}
+	e.live.set(core.Fence(o.Exec.Fence), 0)
 	e.session.send(o)
 }
 

@@ -55,6 +55,16 @@ func newLink(conn *net.UnixConn) *Link {
 	return l
 }
 
+// CheckExec returns an error if an order to start an attempt is too large for a link. No other
+// message can grow to that size.
+func CheckExec(e *wire.RunnerExec) error {
+	size := proto.Size(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: e}})
+	if size > stream.MaxFrame {
+		return fmt.Errorf("the command and its variables have %d bytes, and the limit is %d MiB", size, stream.MaxFrame>>20)
+	}
+	return nil
+}
+
 // Send puts a message on its way, and never waits.
 func (l *Link) Send(m proto.Message) {
 	l.mu.Lock()
