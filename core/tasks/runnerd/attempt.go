@@ -137,19 +137,32 @@ func (a *attempt) run() {
 func (a *attempt) note(result *wire.Result, text string) {
 	a.spool.write(2, []byte(text))
 	result.StderrTail = append(result.StderrTail, text...)
+	result.StderrTail = result.StderrTail[max(0, len(result.StderrTail)-tailLength):]
 }
 
 // fail records a fault in the result. All users can read that, so a command from a line of a list
 // is named only in the output.
 func (a *attempt) fail(result *wire.Result, fault *core.Fault) {
-	result.Exit, result.Error = int32(fault.Code), fault.Message
-	if a.exec.PublicName == "" {
-		return
+	message := fault.Message
+	if a.exec.PublicName != "" {
+		if why, named := strings.CutPrefix(message, string(a.exec.Argv[0])+": "); named {
+			a.note(result, "hb: "+message+"\n")
+			message = a.exec.PublicName + ": " + why
+		}
 	}
-	if why, named := strings.CutPrefix(fault.Message, string(a.exec.Argv[0])+": "); named {
-		a.note(result, "hb: "+fault.Message+"\n")
-		result.Error = a.exec.PublicName + ": " + why
+	result.Exit = int32(fault.Code)
+	result.Error = shortenMiddle(message, tailLength)
+}
+
+// shortenMiddle returns at most n bytes of a message. It keeps the start, which names the
+// subject, and the end, which gives the reason.
+func shortenMiddle(message string, n int) string {
+	const gap = "..."
+	if len(message) <= n {
+		return message
 	}
+	half := (n - len(gap)) / 2
+	return strings.ToValidUTF8(message[:half]+gap+message[len(message)-half:], "")
 }
 
 // live starts the process, reads what it writes and waits for its end.

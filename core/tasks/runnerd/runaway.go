@@ -157,8 +157,5 @@ func (g *diskGuard) release(a *attempt, result *wire.Result) {
 	if err := RemoveWorkDir(a.dataDir, a.fence); err != nil {
 		did = fmt.Sprint("its directory cannot be deleted: ", err)
 	}
-	message := fmt.Appendf(nil, "hb: %s; %s\n", why, did)
-	a.spool.write(2, message)
-	result.StderrTail = append(result.StderrTail, message...)
-	result.StderrTail = result.StderrTail[max(0, len(result.StderrTail)-tailLength):]
+	a.note(result, fmt.Sprintf("hb: %s; %s\n", why, did))
 }

@@ -166,16 +166,22 @@ func readRecords(path string, from, end int64, max int) (data []byte, torn bool,
 	if err != nil {
 		return nil, false, err
 	}
+	if whole == 0 && int64(n) == room { // the first record is longer than maxRecord
+		return readRecords(path, from, end, spoolHeader+recordLength(data))
+	}
 	return data[:whole], whole == 0, nil
 }
+
+// recordLength returns the length of the output in the record that b begins with.
+func recordLength(b []byte) int { return int(binary.BigEndian.Uint32(b) & 0xffffff) }
 
 // wholeRecords is how many bytes of whole records data begins with, within max
 // where that is possible.
 func wholeRecords(data []byte, max int) (int, error) {
 	n := 0
 	for len(data)-n >= spoolHeader {
-		stream, length := data[n], int(binary.BigEndian.Uint32(data[n:])&0xffffff)
-		if stream != 1 && stream != 2 || length > maxRecord {
+		stream, length := data[n], recordLength(data[n:])
+		if stream != 1 && stream != 2 || length > maxOldRecord {
 			return 0, errors.New("no record of output begins there")
 		}
 		end := n + spoolHeader + length

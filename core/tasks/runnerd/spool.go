@@ -25,6 +25,9 @@ import (
 const (
 	spoolHeader = 4
 	maxRecord   = 32 << 10
+	// maxOldRecord is the longest record that is read. Up to hb 0.6, a note that named a line
+	// of a list was one record, however long.
+	maxOldRecord = 256 << 10
 	// firstPart and lastPart are kept of every output, 64 MiB together, and more as far as
 	// the disk has room. The last part is lastSegments whole segments and the one that grows.
 	firstPart    = 32 << 20
@@ -78,9 +81,18 @@ func createFile(path string) (*os.File, error) {
 	return file, err
 }
 
-// write appends output of at most maxRecord bytes. When the disk is full, the
-// rest is dropped: a task is not ended for its output.
+// write appends output. When the disk is full, the rest is dropped: a task is not ended for
+// its output.
 func (s *spool) write(stream byte, data []byte) {
+	for len(data) > maxRecord {
+		s.writeRecord(stream, data[:maxRecord])
+		data = data[maxRecord:]
+	}
+	s.writeRecord(stream, data)
+}
+
+// writeRecord appends one record of at most maxRecord bytes.
+func (s *spool) writeRecord(stream byte, data []byte) {
 	record := make([]byte, spoolHeader, spoolHeader+len(data))
 	binary.BigEndian.PutUint32(record, uint32(len(data)))
 	record[0] = stream

@@ -1,0 +1,87 @@
+package runnerd
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core/wire"
+	"hb/netutil/stream"
+)
+
+// readAll returns the records of a finished spool, read in the smallest pieces.
+func readAll(t *testing.T, path string) []byte {
+	t.Helper()
+	var all []byte
+	for {
+		p, err := readSpool(path, int64(len(all)), -1, 1)
+		if err != nil {
+			t.Fatalf("after %d bytes: %v", len(all), err)
+		}
+		all = append(all, p.data...)
+		if p.eof {
+			return all
+		}
+	}
+}
+
+func TestALongNoteIsSplitIntoRecordsThatAllReleasesRead(t *testing.T) {
+	full := strings.Repeat("x", 32<<10)
+	s := newSpool(filepath.Join(t.TempDir(), "1"))
+	s.write(2, []byte(full+full+"end"))
+	if _, err := s.end(); err != nil {
+		t.Fatal(err)
+	}
+	want := slices.Concat(record(2, full), record(2, full), record(2, "end"))
+	if got := readAll(t, s.path); !bytes.Equal(got, want) {
+		t.Errorf("got %d bytes of records, want %d", len(got), len(want))
+	}
+}
+
+func TestTheLongNotesOfEarlierReleasesCanBeRead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "1")
+	want := slices.Concat(record(1, "before"), record(2, strings.Repeat("x", 121<<10)), record(2, "after"))
+	if err := os.WriteFile(path, want, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := readAll(t, path); !bytes.Equal(got, want) {
+		t.Errorf("got %d bytes of records, want %d", len(got), len(want))
+	}
+}
+
+func TestTheLargestAndDensestOrdersReachTheRunner(t *testing.T) {
+	largest := &wire.RunnerExec{Fence: 1 << 20, PublicName: "{}", Argv: [][]byte{bytes.Repeat([]byte("x"), stream.MaxFrame)}}
+	if err := CheckExec(largest); err == nil {
+		t.Fatal("CheckExec accepts more than a frame")
+	}
+	over := proto.Size(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: largest}}) - stream.MaxFrame
+	largest.Argv[0] = largest.Argv[0][over:]
+	densest := &wire.RunnerExec{Fence: 2 << 20, Argv: make([][]byte, 300_000)} // as in an hb.toml of 1 MiB
+	densest.Argv[0] = []byte("/no/such/program")
+
+	w := newWorkshop(t)
+	for name, e := range map[string]*wire.RunnerExec{"largest": largest, "densest": densest} {
+		if err := CheckExec(e); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		w.send(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: e}})
+		r := w.result()
+		if !r.Unstarted || r.Error == "" || proto.Size(r) > 3*tailLength {
+			t.Errorf("%s: got exit %d and the error %.80q in %d bytes, want a short result of a failed start", name, r.Exit, r.Error, proto.Size(r))
+		}
+	}
+}
+
+func TestALongErrorKeepsItsReason(t *testing.T) {
+	w := newWorkshop(t)
+	w.start(spec{argv: []string{strings.Repeat("x", 60<<10)}})
+	got := w.result().Error
+	if len(got) > tailLength || !strings.Contains(got, "x: ") {
+		t.Errorf("got %d bytes that end in %q, want at most %d with the reason", len(got), got[max(0, len(got)-60):], tailLength)
+	}
+}
