@@ -8,8 +8,17 @@ import (
 	"hb/core/api"
 )
 
+// maxFaultText bounds a fault's message and its hint, which may quote the request. JSON makes
+// them up to six times as long, and clients read 256 KiB of an error.
+const maxFaultText = 20 << 10
+
 func encodeFault(f *core.Fault) []byte {
-	b, err := json.Marshal(api.ErrorBody{Error: &api.ErrorDetail{Code: int(f.Code), Message: f.Message, Hint: text(f.Hint), Cause: f.Cause}})
+	b, err := json.Marshal(api.ErrorBody{Error: &api.ErrorDetail{
+		Code:    int(f.Code),
+		Message: core.Shorten(f.Message, maxFaultText),
+		Hint:    text(core.Shorten(f.Hint, maxFaultText)),
+		Cause:   f.Cause,
+	}})
 	if err != nil {
 		panic(err) // strings and a number
 	}

@@ -3,6 +3,7 @@ package work_test
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -174,6 +175,21 @@ func TestOnlyTheLeaderExplainsAPlacement(t *testing.T) {
 		f.part.HandleExplain(2, &wire.Explain{Id: 5, Spec: spec("n3")})
 		if e := parttest.Sent[*wire.Envelope_Explained](f.Cluster)[0].GetExplained(); e.Id != 5 || e.Leading != (leader == 1) || e.Choice != want {
 			t.Errorf("with leader %v: %v, want the choice %d", leader, e, want)
+		}
+	}
+}
+
+func TestAnExplanationDoesNotRepeatLongOptionsForEachMember(t *testing.T) {
+	f := newFixture(t, 1)
+	long := spec("")
+	long.Where = []string{"rack=" + strings.Repeat("x", 60<<10)}
+	candidates := f.part.Explain(&wire.Explain{Spec: long}).Candidates
+	if len(candidates) == 0 {
+		t.Fatal("got no candidates, want one for each member")
+	}
+	for _, c := range candidates {
+		if len(c.Why) > 1<<10 || !strings.Contains(c.Why, "rack=") {
+			t.Errorf("%s: got a reason of %d bytes, %.40q; want at most 1 KiB about the rack", c.Name, len(c.Why), c.Why)
 		}
 	}
 }

@@ -47,11 +47,15 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	return answer
 }
 
+// maxCandidateWhy bounds the reason for each member, which may quote the task's options. An
+// answer about 10,000 members must fit into a frame.
+const maxCandidateWhy = 1 << 10
+
 func candidateToWire(c *dispatch.Candidate) *wire.Candidate {
 	return &wire.Candidate{
 		Node: uint64(c.Node), Name: c.Name, Slots: uint32(c.Slots), Busy: uint32(c.Busy), Known: c.Known,
 		Stress: uint32(c.Stress), OthersPermille: uint32(c.OthersPermille), Slowness: c.Slowness,
-		CompletionNanos: int64(c.Completion), Cost: c.Cost, Why: c.Why, FreeMemoryMib: c.FreeMemoryMiB, Evidence: c.Evidence,
+		CompletionNanos: int64(c.Completion), Cost: c.Cost, Why: core.Shorten(c.Why, maxCandidateWhy), FreeMemoryMib: c.FreeMemoryMiB, Evidence: c.Evidence,
 		Obstacle: string(c.Obstacle),
 	}
 }

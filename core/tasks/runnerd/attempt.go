@@ -151,18 +151,7 @@ func (a *attempt) fail(result *wire.Result, fault *core.Fault) {
 		}
 	}
 	result.Exit = int32(fault.Code)
-	result.Error = shortenMiddle(message, tailLength)
-}
-
-// shortenMiddle returns at most n bytes of a message. It keeps the start, which names the
-// subject, and the end, which gives the reason.
-func shortenMiddle(message string, n int) string {
-	const gap = "..."
-	if len(message) <= n {
-		return message
-	}
-	half := (n - len(gap)) / 2
-	return strings.ToValidUTF8(message[:half]+gap+message[len(message)-half:], "")
+	result.Error = core.Shorten(message, tailLength)
 }
 
 // live starts the process, reads what it writes and waits for its end.
