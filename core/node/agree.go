@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/membership"
@@ -110,6 +112,8 @@ func (n *Node) agree() {
 		}
 		return true
 	})
+	coming := up.Rows
+	up.Rows = rowsOfOneCommand(coming)
 	if len(up.Rows) > 0 {
 		n.agreement.excuseStragglers(n.view, up)
 		n.proposeAgreed(&wire.Command{Body: &wire.Command_MemberUp{MemberUp: up}})
@@ -120,9 +124,26 @@ func (n *Node) agree() {
 	if late := n.overdue(); len(late.Ids) > 0 && n.ledger.Features() >= core.FeaturesDownDetails {
 		n.proposeAgreed(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: late}})
 	}
-	n.raiseFeatures(up.Rows)
+	n.raiseFeatures(coming)
 	n.filterSilent(silent)
 	n.forgetLapsed()
+}
+
+// maxUpBytes bounds the rows of one MemberUp, so that it fits into an entry of the log. Even
+// rows of the shortest tags then stay within what hb 0.6 decodes.
+const maxUpBytes = 768 << 10
+
+// rowsOfOneCommand returns the first rows that fit into a MemberUp. The leader proposes the
+// others once that is applied.
+func rowsOfOneCommand(rows []*wire.Row) []*wire.Row {
+	size := 0
+	for i, r := range rows {
+		size += proto.Size(r)
+		if size > maxUpBytes {
+			return rows[:i]
+		}
+	}
+	return rows
 }
 
 // heardLately is how many periods ago a member was heard at most that must not

@@ -14,6 +14,9 @@ import (
 const (
 	// batchBytes bounds what the leader gathers while its disk is busy.
 	batchBytes = 256 << 10
+	// maxCommandBytes bounds one command. The log takes entries of 1 MiB, and one that is
+	// larger would make it refuse all entries that are offered with it.
+	maxCommandBytes = 1<<20 - 1<<10
 	// maxEntryCommands bounds the commands of one entry; a fence has 20 bits for them.
 	maxEntryCommands = 1024
 )
@@ -88,11 +91,25 @@ func (p *Pipeline) Enqueue(c *wire.Command) {
 			return
 		}
 	}
+	size := proto.Size(c)
+	if size > maxCommandBytes {
+		p.rejectOversized(c, size)
+		return
+	}
 	if c.Id != 0 {
 		p.pending.add(p.view.Log().Term(), c)
 	}
 	p.batch.commands = append(p.batch.commands, c)
-	p.batch.bytes += proto.Size(c)
+	p.batch.bytes += size
+}
+
+// rejectOversized refuses a command that fits into no entry of the log.
+func (p *Pipeline) rejectOversized(c *wire.Command, size int) {
+	why := core.Faultf(core.CodeBadInput, "the change takes %d bytes, and an entry of the log holds %d", size, maxCommandBytes)
+	p.out.Log(true, "this leader has refused a change: "+why.Message)
+	if c.Id != 0 {
+		p.Reject(c, why)
+	}
 }
 
 // expiresTooEarly reports whether x would drop records by a time that is in doubt.

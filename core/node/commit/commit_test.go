@@ -2,6 +2,7 @@ package commit_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -181,5 +182,20 @@ func TestTheLeaderIgnoresCopiesOfAPendingProposal(t *testing.T) {
 	c.Settle()
 	if len(c.Committed) != 2 {
 		t.Errorf("a copy that came after the answer was ignored")
+	}
+}
+
+func TestACommandThatFitsNoEntryIsRefusedAlone(t *testing.T) {
+	c := parttest.New(3, nil)
+	c.DiskBusy = true
+	small := propose(c, set("a"))
+	huge := propose(c, &wire.Command{Body: &wire.Command_Deed{Deed: &wire.Deed{Text: strings.Repeat("x", 1<<20)}}})
+	c.DiskBusy = false
+	c.Settle()
+	if len(*huge) != 1 || (*huge)[0].Fence != 0 || (*huge)[0].Verdict.GetCode() != uint32(core.CodeBadInput) {
+		t.Errorf("the huge command: got %+v, want bad input without a place in the log", *huge)
+	}
+	if len(*small) != 1 || (*small)[0].Err() != nil {
+		t.Errorf("the small command: got %+v, want success", *small)
 	}
 }
