@@ -3,6 +3,7 @@ package wire
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -43,6 +44,10 @@ func TestTheDensestFramesCanBeRead(t *testing.T) {
 	frames := map[string]*Envelope{
 		"a grant of 64 KiB":  {Body: &Envelope_Grant{Grant: &Grant{Spec: &Spec{Argv: make([]string, 32<<10)}}}},
 		"a table of members": {Body: &Envelope_Welcome{Welcome: &Welcome{Rows: denseRows(1000)}}},
+	}
+	frames["a worker's secrets"] = &Envelope{
+		Secrets: slices.Repeat([]*TaskSecret{{Key: "k", Value: make([]byte, 64<<10)}}, 64),
+		Body:    frames["a grant of 64 KiB"].Body,
 	}
 	for _, size := range []int{120 << 10, largestProposal} {
 		for _, words := range []int{17, 7000, 8150} {

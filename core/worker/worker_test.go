@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/core/node/values"
 	"hb/core/wire"
 	"hb/core/wire/wiretest"
 )
@@ -101,6 +102,20 @@ func TestSecretsStayOutOfTheJournal(t *testing.T) {
 }
 
 // FuzzFrames checks that a worker survives any frame of its leader, and goes on sending heartbeats.
+func TestAQuestionThatTheLeaderCannotReadIsRefusedAtOnce(t *testing.T) {
+	w := started()
+	get := values.Get{Keys: []string{strings.Repeat("x", 600<<10)}}
+	var got *core.Fault
+	for _, effect := range w.Step(w.now, node.Asked{ID: 1, Body: get}) {
+		if reply, ok := effect.(node.Reply); ok {
+			got, _ = reply.Body.(*core.Fault)
+		}
+	}
+	if got == nil || got.Code != core.CodeBadInput {
+		t.Errorf("got %v, want bad input", got)
+	}
+}
+
 func FuzzFrames(f *testing.F) {
 	for _, m := range wiretest.EachBody(&wire.Envelope{}) {
 		e := m.(*wire.Envelope)

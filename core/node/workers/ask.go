@@ -15,9 +15,19 @@ import (
 const (
 	// maxAnswer limits the values in one answer, in bytes.
 	maxAnswer = 1 << 20
+	// maxAnswerValues limits their number, so that the worker can decode them within wire.MaxWeight.
+	maxAnswerValues = 300_000
 	// maxKeys limits the keys in one question.
 	maxKeys = 256
 )
+
+// CheckAsk returns an error if a worker's question has too many keys, or too long ones.
+func CheckAsk(q *wire.WorkerAsk) *core.Fault {
+	if len(q.Keys) > maxKeys || proto.Size(q) > 2*maxKeys*ledger.MaxValueKey {
+		return core.Faultf(core.CodeBadInput, "a worker can read at most %d keys at once", maxKeys)
+	}
+	return nil
+}
 
 // handleAsk answers the request of a worker's local client. It drops one that exceeds the worker's
 // rate, and the worker repeats it.
@@ -29,9 +39,9 @@ func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
 		}
 		p.send(s.id, &wire.Envelope{Body: &wire.Envelope_WorkerAnswer{WorkerAnswer: answer}})
 	}
-	switch keys := q.Keys; {
-	case len(keys) > maxKeys || proto.Size(q) > 2*maxKeys*ledger.MaxValueKey:
-		reply(core.Faultf(core.CodeBadInput, "a worker can read at most %d keys at once", maxKeys))
+	switch tooLarge := CheckAsk(q); {
+	case tooLarge != nil:
+		reply(tooLarge)
 	case q.Drain != nil && !s.entries.take(p.view.Now(), entryRate):
 		reply(core.Faultf(core.CodeBusy, "this worker has made too many changes").WithHint("try again in a few seconds"))
 	case q.Drain != nil:
@@ -46,7 +56,7 @@ func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
 		p.commit.Read(func(r commit.ReadIndex) {
 			if r.OK {
 				var f *core.Fault
-				answer.Values, f = p.readValues(s.id, keys)
+				answer.Values, f = p.readValues(s.id, q.Keys)
 				reply(f)
 			}
 		})
@@ -55,7 +65,7 @@ func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
 
 // readValues returns the values of keys for a worker, or all that it may read. It omits secrets,
 // and who has set a value.
-func (p *Part) readValues(id core.NodeID, keys []string) (list []*wire.Value, _ *core.Fault) {
+func (p *Part) readValues(id core.NodeID, keys []string) ([]*wire.Value, *core.Fault) {
 	c, _ := p.view.Workers().Admitted(id)
 	allowed := func(key string) bool {
 		return slices.ContainsFunc(c.GetWorker().GetValues(), func(prefix string) bool { return strings.HasPrefix(key, prefix) })
@@ -73,6 +83,13 @@ func (p *Part) readValues(id core.NodeID, keys []string) (list []*wire.Value, _ 
 			found = append(found, v)
 		}
 	}
+	return valuesForWorker(found)
+}
+
+// valuesForWorker returns the values without secrets and authors, or an error if they do not fit
+// into one answer.
+func valuesForWorker(found []*wire.Value) ([]*wire.Value, *core.Fault) {
+	var list []*wire.Value
 	size := 0
 	for _, v := range found {
 		if v.Generation != 0 {
@@ -80,6 +97,9 @@ func (p *Part) readValues(id core.NodeID, keys []string) (list []*wire.Value, _ 
 		}
 		if size += len(v.Key) + len(v.Value); size > maxAnswer {
 			return nil, core.Faultf(core.CodeBadInput, "a worker can read at most %d bytes of values at once", maxAnswer).WithHint("name fewer keys")
+		}
+		if len(list) == maxAnswerValues {
+			return nil, core.Faultf(core.CodeBadInput, "a worker can read at most %d values at once", maxAnswerValues).WithHint("name fewer keys")
 		}
 		list = append(list, &wire.Value{Key: v.Key, Value: v.Value, Index: v.Index, SetNanos: v.SetNanos})
 	}
