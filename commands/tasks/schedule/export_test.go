@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hb/core/config"
+	"hb/core/consensus/ledger"
 )
 
 func TestATextIsTheSameBehindTOML(t *testing.T) {
@@ -24,5 +25,13 @@ func TestATextIsTheSameBehindTOML(t *testing.T) {
 func TestExportedTextEscapesWhatATerminalObeys(t *testing.T) {
 	if got, want := quoted("ä\u009b\u202e\U000e0001\n"), `"ä\u009B\u202E\U000E0001\n"`; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestTheLargestExportIsShortEnoughToApply(t *testing.T) {
+	command := quotedList([]string{strings.Repeat("\x01", ledger.SmallSpec)})
+	const otherKeys = 8 << 10
+	if size := ledger.MaxSchedules * (len(command) + otherKeys); size > maxScheduleFile {
+		t.Errorf("an export can take %d bytes, want at most the %d that are read", size, maxScheduleFile)
 	}
 }

@@ -23,9 +23,9 @@ import (
 	"hb/core/text/textfile"
 )
 
-// maxScheduleFile is more than as many schedules take as a cluster may have, with room for
-// what they say.
-const maxScheduleFile = 16 << 20
+// maxScheduleFile is more than the export of the most and largest schedules takes, in which
+// an escape can make one byte into six.
+const maxScheduleFile = 128 << 20
 
 // File is a file of schedules in TOML. The keys of each are the flags of hb schedule
 // add, which reads them: whatever that takes, or refuses, so does the file.

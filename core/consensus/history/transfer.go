@@ -26,8 +26,9 @@ const (
 	partFrame, headFrame, lastFrame = 'p', 'h', 's'
 
 	frameHeader = 6
-	// maxValue is more than any part takes: partRecords elements with all their attempts.
-	maxValue = 64 << 20
+	// maxValue is more than any part takes: partRecords elements with all their attempts,
+	// each of which may list 60 KiB of pieces and have 4 KiB of errors.
+	maxValue = 512 << 20
 )
 
 // Export writes the records that were archived at the log indexes in (after, upTo].
