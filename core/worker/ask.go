@@ -10,7 +10,6 @@ import (
 	"hb/core/node/lifecycle"
 	"hb/core/node/requests"
 	"hb/core/node/values"
-	"hb/core/node/workers"
 	"hb/core/wire"
 )
 
@@ -72,7 +71,7 @@ func (w *Worker) handleAnswer(a *wire.WorkerAnswer) {
 // readValues answers with the values of keys and, with follow, again whenever they have changed.
 func (w *Worker) readValues(client uint64, keys []string, follow bool) {
 	// A frame that is too large would end the session, and be sent again on the next one.
-	if tooLarge := workers.CheckAsk(&wire.WorkerAsk{Keys: keys}); tooLarge != nil {
+	if tooLarge := wire.CheckWorkerAsk(&wire.WorkerAsk{Keys: keys}); tooLarge != nil {
 		w.clients.Reply(client, tooLarge)
 		return
 	}

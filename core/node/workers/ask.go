@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/commit"
@@ -17,17 +15,7 @@ const (
 	maxAnswer = 1 << 20
 	// maxAnswerValues limits their number, so that the worker can decode them within wire.MaxWeight.
 	maxAnswerValues = 300_000
-	// maxKeys limits the keys in one question.
-	maxKeys = 256
 )
-
-// CheckAsk returns an error if a worker's question has too many keys, or too long ones.
-func CheckAsk(q *wire.WorkerAsk) *core.Fault {
-	if len(q.Keys) > maxKeys || proto.Size(q) > 2*maxKeys*ledger.MaxValueKey {
-		return core.Faultf(core.CodeBadInput, "a worker can read at most %d keys at once", maxKeys)
-	}
-	return nil
-}
 
 // handleAsk answers the request of a worker's local client. It drops one that exceeds the worker's
 // rate, and the worker repeats it.
@@ -39,7 +27,7 @@ func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
 		}
 		p.send(s.id, &wire.Envelope{Body: &wire.Envelope_WorkerAnswer{WorkerAnswer: answer}})
 	}
-	switch tooLarge := CheckAsk(q); {
+	switch tooLarge := wire.CheckWorkerAsk(q); {
 	case tooLarge != nil:
 		reply(tooLarge)
 	case q.Drain != nil && !s.entries.take(p.view.Now(), entryRate):
