@@ -41,6 +41,9 @@
 // A second cluster then loses its majority, or has its disks put back (drill.go).
 // A third has workers, of which one lies (pool.go).
 //
+// Meanwhile clients submit tasks, and one of them combines all options of tasks and
+// schedules (combiner.go).
+//
 // In some runs broken, lossy or long links (link.go) stay when the other faults end.
 // Work must finish while they last, and one leader must stay (liveness.go).
 //

@@ -66,7 +66,7 @@ func (c *crowd) dropSchedules() {
 	}
 	for i, sc := range c.w.referee.ledger.Schedules() {
 		client := -1 - i
-		if !strings.HasPrefix(sc.Name, crowdSchedule) || c.doing[client] != "" {
+		if !strings.HasPrefix(sc.Name, crowdSchedule) && !isCombined(sc.Name) || c.doing[client] != "" {
 			continue
 		}
 		made := map[int64]bool{}
@@ -74,7 +74,7 @@ func (c *crowd) dropSchedules() {
 			if t.Schedule != sc.Name {
 				continue
 			}
-			if made[t.DueNanos] {
+			if t.DueNanos != 0 && made[t.DueNanos] {
 				c.w.fail("a time of a schedule makes one task", "%s has made a second one for %d", sc.Name, t.DueNanos)
 			}
 			made[t.DueNanos] = true

@@ -69,6 +69,7 @@ func (w *World) run() (Report, error) {
 	w.after(time.Second, func() { w.crowd.enter(o.Clients) })
 	watchers, disaster := w.watchEverywhere(), w.planDisaster()
 	operator := w.startOperator()
+	w.startCombiner()
 	w.lockers = newLockers(w)
 	w.after(time.Second, func() { w.lockers.enter(o.Clients / 2) })
 	w.after(2*time.Second, func() { w.chaos = newChaos(w, o.Faults, quiet) })

@@ -12,8 +12,11 @@ import (
 // ValueKey is the key of the shared value for which some schedules wait.
 const ValueKey = "v"
 
-// ScheduleName returns one of the few names that schedules have.
-func (g *Generator) ScheduleName() string { return OneOf(g, "a", "b", "c", "d", "e") }
+// ScheduleNames returns the few names that schedules have.
+func ScheduleNames() []string { return []string{"a", "b", "c", "d", "e"} }
+
+// ScheduleName returns one of ScheduleNames.
+func (g *Generator) ScheduleName() string { return OneOf(g, ScheduleNames()...) }
 
 // Schedule draws the definition of a schedule.
 func (g *Generator) Schedule() *wire.Schedule {

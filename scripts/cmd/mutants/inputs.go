@@ -1,0 +1,72 @@
+package main
+
+// combinations is the test that draws all options together.
+const combinations = "core/sim/combine.TestAllOptionsCombine"
+
+// inputBugs let input that hb accepts stop a node, or leave a task open for ever.
+var inputBugs = []bug{
+	{mutant{"input: two hooks share a position", []change{{
+		"core/consensus/ledger/failure.go",
+		"Cause: s.hookCause(o, t),",
+		"Cause: t.Order,",
+	}}}, combinations},
+	{mutant{"input: a dense snapshot is refused", []change{{
+		"core/wire/weigh.go",
+		"	return max(leastWeight, maxWeightOfByte*min(",
+		"	return max(leastWeight, weightOfByte*min(",
+	}}}, combinations},
+	{mutant{"input: elements take the IDs of other tasks", []change{{
+		"core/consensus/ledger/ids.go",
+		"	if s.features < core.FeaturesOwnIDs {\n",
+		"	if s.features <= core.FeaturesNow {\n",
+	}}}, combinations},
+	{mutant{"input: a hidden task is dropped from the index", []change{{
+		"core/consensus/ledger/duplicates.go",
+		"		x.hidden[id] = append(x.hidden[id], other)\n",
+		"",
+	}}}, combinations},
+	{mutant{"input: long events have no limit", []change{{
+		"core/consensus/ledger/eventlist.go",
+		"	if total <= maxLongEvents {\n",
+		"	if total > 0 {\n",
+	}}}, combinations},
+	{mutant{"input: the leader asks for the turn of a run that has ended", []change{{
+		"core/consensus/ledger/turns.go",
+		"	if !inTurns(t) || IsFinal(t.Status) {\n",
+		"	if !inTurns(t) {\n",
+	}, {
+		"core/tasks/dispatch/queue.go",
+		"m.live(l) && m.worthALook(l) &&",
+		"(l.tasks.len() == 0 || m.worthALook(l)) &&",
+	}}}, combinations},
+	{mutant{"input: a task succeeds on no member", []change{{
+		"core/consensus/ledger/elements.go",
+		"		case s.features >= core.FeaturesMustRun && ",
+		"		case s.features > core.FeaturesNow && ",
+	}}}, combinations},
+	{mutant{"input: an element waits for a forgotten member", []change{{
+		"core/consensus/ledger/voters.go",
+		"		s.targetGone(o, id, Left)\n",
+		"",
+	}}}, combinations},
+	{mutant{"input: a step waits for one that has failed", []change{{
+		"core/consensus/ledger/elements.go",
+		"		s.skipLaterSteps(o, p, t)\n",
+		"",
+	}}}, combinations},
+	{mutant{"input: queued runs have one element at a time", []change{{
+		"core/consensus/ledger/overlap.go",
+		"	if level < core.FeaturesParallelRuns || ",
+		"	if level <= core.FeaturesNow || ",
+	}}}, combinations},
+	{mutant{"input: queued runs overlap", []change{{
+		"core/consensus/ledger/overlap.go",
+		"	return first.task, first != e\n",
+		"	return first.task, false\n",
+	}}}, combinations},
+	{mutant{"input: a task that is deleted as it ends keeps its slot", []change{{
+		"core/tasks/dispatch/machine.go",
+		"		m.closeGrant(now, g)\n",
+		"		_ = g\n",
+	}}}, combinations},
+}
