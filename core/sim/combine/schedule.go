@@ -66,12 +66,12 @@ func (g *Generator) event() string {
 	return OneOf(g, ledger.EndFailed, ledger.EndFailed, ledger.EndSucceeded, ledger.JobOverdue, ledger.JobRecovered) + ":" + jobs
 }
 
-// BulkySchedule draws a schedule with the densest command, or with the longest event that fits into a
-// request. It never runs by itself. Limits that many schedules share show only with several of these.
-func (g *Generator) BulkySchedule(name string) *wire.Schedule {
+// BulkySchedule returns a schedule with the longest event that fits into a request, or else with the
+// densest command. It never runs by itself. Limits that schedules share show only with several of these.
+func (g *Generator) BulkySchedule(name string, longEvent bool) *wire.Schedule {
 	sc := &wire.Schedule{Name: name, Overlap: ledger.OverlapSkip, CatchUp: ledger.CatchUpOnce}
 	sc.Spec = &wire.Spec{Name: name, Argv: []string{g.Commands[0][0]}}
-	if g.Chance(25) {
+	if longEvent {
 		sc.Event = ledger.EndFailed + ":" + strings.Repeat("z,", 125_000) + "z"
 		return sc
 	}

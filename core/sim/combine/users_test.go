@@ -122,7 +122,7 @@ func (w *world) drawScheduleRequest() *wire.Command {
 
 func (w *world) addBulkySchedules() *wire.Command {
 	w.bulky--
-	set := &wire.SetSchedule{Schedule: w.BulkySchedule(fmt.Sprint("bulky", w.bulky))}
+	set := &wire.SetSchedule{Schedule: w.BulkySchedule(fmt.Sprint("bulky", w.bulky), w.longEvents)}
 	return by("root", false, &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: set}})
 }
 

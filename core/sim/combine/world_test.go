@@ -33,12 +33,13 @@ type world struct {
 	referee *referee
 	drawn   coverage
 
-	counted  int // the chance, in percent, that a task has a counted ID
-	bulky    int // how many bulky schedules are still to be added
-	machines []uint64
-	grants   []*wire.Finish  // all that were ever made, without a result
-	proposed []*wire.Command // of late, to be repeated
-	serial   uint64          // numbers the commands
+	counted    int  // the chance, in percent, that a task has a counted ID
+	bulky      int  // how many bulky schedules are still to be added
+	longEvents bool // those have long events, and not dense commands
+	machines   []uint64
+	grants     []*wire.Finish  // all that were ever made, without a result
+	proposed   []*wire.Command // of late, to be repeated
+	serial     uint64          // numbers the commands
 }
 
 // A finding is a check that has failed. The world panics with it, and run recovers.
@@ -68,8 +69,10 @@ func newWorld(seed uint64, drawn coverage) *world {
 	w := &world{Generator: g, instant: 1, referee: newReferee(), drawn: drawn, counted: OneOf(g, 0, 0, 5, 80)}
 	w.bounds = ledger.SmallBounds{Open: OneOf(g, 10, 15, 20, 45), Ended: OneOf(g, 2, 5, 10), Window: 3, Keys: 8, Left: 2}
 	switch seed % 200 { // large states are slow to check
+	case 6:
+		w.bulky, w.longEvents = 6, true
 	case 7:
-		w.bulky = 30
+		w.bulky = 20
 	case 8, 108:
 		w.Large = 5
 	}
