@@ -46,7 +46,10 @@ Your files: an existing file is replaced only once the new one is complete and
 on disk. It keeps its permissions, ACL and extended attributes, except that its
 owner may execute it if it is a program. A new file has the task's permissions
 less your umask. Other files in a directory stay. hb follows the symbolic links
-in a destination that you name, but none below it.
+in a destination that you name, but none below it, not even where a single file
+goes into an existing directory. It creates a link from the task only if all
+that can be reached through it is within the paths that this fetch copies from
+that task. It skips other links and says so, which does not change the exit code.
 
 hb keeps your file, and says so, if the task has not changed the copy of it that
 was sent, or if it is newer than what a task has left that has not succeeded. It

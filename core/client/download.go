@@ -39,7 +39,8 @@ type DownloadOptions struct {
 	Patience time.Duration
 	// Stdout gets the results that the plan prints.
 	Stdout io.Writer
-	// Notify, unless nil, gets a sentence about each local file that was kept or backed up, and
+	// Notify, unless nil, gets a sentence about each local file that was kept or backed up, about
+	// each symbolic link that was skipped because it leads out of the plan's destinations, and
 	// one when the wait for a member begins.
 	Notify func(string)
 	// Progress, unless nil, wraps each stream that is read.
@@ -61,6 +62,7 @@ type Download struct {
 
 type pending struct {
 	part   Part
+	result fetch.Result
 	target fetch.Target
 }
 
@@ -147,13 +149,17 @@ func (d *Download) Add(ctx context.Context, p Part) {
 		}
 		return
 	}
+	result := d.resultOf(p, targets)
 	d.slots <- struct{}{}
 	d.running.Go(func() {
 		defer func() { <-d.slots }()
-		for _, t := range slices.DeleteFunc(targets, fetch.Target.Printed) {
-			if err := d.fetch(ctx, p, t); isCode(err, core.CodeBusy) && d.options.Patience > 0 {
+		for _, t := range targets {
+			if t.Printed() {
+				continue
+			}
+			if err := d.fetch(ctx, result, t); isCode(err, core.CodeBusy) && d.options.Patience > 0 {
 				d.mu.Lock()
-				d.late = append(d.late, pending{p, t})
+				d.late = append(d.late, pending{p, result, t})
 				d.mu.Unlock()
 			} else {
 				d.count(p, t.Path, err)
@@ -171,7 +177,7 @@ func (d *Download) Print(ctx context.Context, p Part, before func()) {
 			if before != nil {
 				before()
 			}
-			d.count(p, t.Path, d.fetchPatiently(ctx, p, t))
+			d.count(p, t.Path, d.fetchPatiently(ctx, d.resultOf(p, targets), t))
 		}
 	}
 }
@@ -181,7 +187,7 @@ func (d *Download) Wait(ctx context.Context) DownloadReport {
 	d.running.Wait()
 	d.until = time.Time{}
 	for _, late := range d.late {
-		d.count(late.part, late.target.Path, d.fetchPatiently(ctx, late.part, late.target))
+		d.count(late.part, late.target.Path, d.fetchPatiently(ctx, late.result, late.target))
 	}
 	r := d.report
 	slices.SortStableFunc(r.Missing, func(a, b MissingResult) int { return cmp.Compare(a.Part.N, b.Part.N) })
@@ -190,18 +196,25 @@ func (d *Download) Wait(ctx context.Context) DownloadReport {
 	return r
 }
 
-func (d *Download) fetch(ctx context.Context, p Part, t fetch.Target) error {
+// resultOf describes a part with the given targets to the session.
+func (d *Download) resultOf(p Part, targets []fetch.Target) fetch.Result {
+	return fetch.Result{
+		Task: p.ID, Partial: p.Status != api.Succeeded, HasInputs: p.HasInputs,
+		Submitted: d.options.Sent, Started: p.Started, Targets: targets,
+	}
+}
+
+func (d *Download) fetch(ctx context.Context, result fetch.Result, t fetch.Target) error {
 	if ctx.Err() != nil {
 		return ended(ctx)
 	}
-	result := fetch.Result{Task: p.ID, Partial: p.Status != api.Succeeded, HasInputs: p.HasInputs, Submitted: d.options.Sent, Started: p.Started}
 	return d.session.Fetch(ctx, result, t)
 }
 
 // fetchPatiently tries again while the member is down, unless a part of the result was printed.
-func (d *Download) fetchPatiently(ctx context.Context, p Part, t fetch.Target) error {
+func (d *Download) fetchPatiently(ctx context.Context, result fetch.Result, t fetch.Target) error {
 	for {
-		err := d.fetch(ctx, p, t)
+		err := d.fetch(ctx, result, t)
 		if !isCode(err, core.CodeBusy) || errors.As(err, new(*fetch.Incomplete)) {
 			return err
 		}

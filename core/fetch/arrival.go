@@ -143,7 +143,11 @@ func (a *arrival) commit() error {
 		return nil
 	case todo == keep:
 	case a.file == nil:
-		err = a.symlink(old, todo, why)
+		var created bool
+		created, err = a.symlink(old, todo, why)
+		if !created {
+			return err
+		}
 	default:
 		err = a.replace(old, todo, why)
 	}
@@ -198,30 +202,38 @@ func (a *arrival) replace(old fs.FileInfo, todo action, why string) error {
 	return err
 }
 
-// symlink makes a symbolic link. It replaces only another link.
-func (a *arrival) symlink(old fs.FileInfo, todo action, why string) error {
+// symlink makes a symbolic link. It replaces only another link. A link that would lead out of
+// the scope is skipped with a notice, which is not an error.
+func (a *arrival) symlink(old fs.FileInfo, todo action, why string) (created bool, err error) {
 	base, shown, target := path.Base(a.name), a.shown(a.name), a.entry.Link
 	if top, err := os.Lstat(a.topPath); bundle.LeadsOut(a.name, target) && (err != nil || !top.IsDir()) {
-		return core.Faultf(core.CodeBadInput, "%s is a link, so the link %s in it would lead elsewhere than it did for the task", a.topPath, a.name).
+		return false, core.Faultf(core.CodeBadInput, "%s is a link, so the link %s in it would lead elsewhere than it did for the task", a.topPath, a.name).
 			WithHint("fetch into an empty directory: --to DIR")
 	}
+	var was string
 	if old != nil {
-		was, err := a.dir.Readlink(base)
+		was, err = a.dir.Readlink(base)
 		if err != nil {
-			return core.Faultf(core.CodeBadInput, "%s exists, and hb does not replace it by a link to %s", shown, target)
+			return false, core.Faultf(core.CodeBadInput, "%s exists, and hb does not replace it by a link to %s", shown, target)
 		}
+	}
+	if err := a.scope().checkLink(a.topPath+"/"+path.Dir(a.name), target); err != nil {
+		a.notify("skipped %s, a link to %s: %v", shown, target, err)
+		return false, nil
+	}
+	if old != nil {
 		if err := a.dir.Remove(base); err != nil {
-			return unwritable(shown, err)
+			return false, unwritable(shown, err)
 		}
 		if todo == backUp {
 			a.notify("replaced %s, which was a link to %s: %s", shown, was, why)
 		}
 	}
 	if err := a.dir.Symlink(target, base); err != nil {
-		return unwritable(shown, err)
+		return false, unwritable(shown, err)
 	}
 	_ = setTime(a.dir.Root, base, a.entry.Modified) // some file systems keep no such time
-	return nil
+	return true, nil
 }
 
 // setTime sets the time of modification of a file or link.

@@ -7,11 +7,13 @@
 //	transfer.go  one bundle, on its way into the file system
 //	arrival.go   one file of it
 //	opendir.go   the directory of that file
+//	scope.go     whether a symbolic link stays within the targets
 //
 // A Plan is what --fetch and --exclude say. It is stored with the task, so that a later fetch,
 // or that of a retry, finds the same places.
 //
 // Each file replaces the old one by package replace. Symbolic links are followed in the
-// destination that the user has typed, and never below it. A file that cannot be had or written
-// does not keep the others from arriving.
+// destination that the user has typed, and never below it. A link from a task is created only if
+// it stays within the targets of that task, so no sequence of fetches writes outside their targets.
+// A file that cannot be had or written does not keep the others from arriving.
 package fetch

@@ -27,6 +27,9 @@ type Result struct {
 	// Submitted is when the task, or the one that it retries, was submitted; Started when its last
 	// attempt began, by its member's clock.
 	Submitted, Started time.Time
+	// Targets are all targets of the task in this fetch. A symbolic link may lead from one of them
+	// to another. The target that is passed to Fetch always counts.
+	Targets []Target
 }
 
 // Session fetches results, and remembers where it has put them, so that none replaces another.
@@ -37,8 +40,8 @@ type Session struct {
 	Stdout  io.Writer
 	// Force replaces the files here that would be kept, with a backup.
 	Force bool
-	// Notify gets a sentence about each file that was kept, backed up, or has lost an attribute.
-	// It is called by one goroutine at a time.
+	// Notify gets a sentence about each file that was kept, backed up, or has lost an attribute,
+	// and about each link that was skipped. It is called by one goroutine at a time.
 	Notify func(string)
 
 	mu      sync.Mutex // guards written and named, and is held during Notify
@@ -105,6 +108,7 @@ func (s *Session) fetch(ctx context.Context, r Result, t Target) (err error) {
 	}
 	defer func() { _ = body.Close() }() // nothing was written
 	x := &transfer{Session: s, result: r, target: t, filter: &filter}
+	x.scope = sync.OnceValue(func() *scope { return newScope(append([]Target{t}, r.Targets...)) })
 	if err := x.run(body); err != nil && t.Printed() && x.matched && !errors.As(err, new(*Incomplete)) {
 		return &Incomplete{[]error{err}} // to try again would print it twice
 	} else if err != nil {

@@ -106,7 +106,7 @@ func fetchFrom(t *testing.T, s *Session, task string, rules ...string) (err erro
 	targets, err := planOf(t, rules...).Targets(Element{}, onlyThere)
 	must(t, err)
 	for _, target := range targets {
-		err = errors.Join(err, s.Fetch(t.Context(), Result{Task: task, Submitted: time.Now()}, target))
+		err = errors.Join(err, s.Fetch(t.Context(), Result{Task: task, Submitted: time.Now(), Targets: targets}, target))
 	}
 	return err
 }

@@ -29,6 +29,7 @@ type transfer struct {
 	target  Target
 	filter  *bundle.Filter
 	matched bool
+	scope   func() *scope // built for the first link
 
 	top     *os.Root
 	topPath string
@@ -151,7 +152,11 @@ func (x *transfer) onlyFile(e *bundle.Entry) error {
 	x.isFile = true
 	to := x.target.To
 	if info, err := os.Stat(to); err == nil && info.IsDir() {
-		to += "/" + path.Base(x.target.Path)
+		// The user has not typed the name in the directory, so a link there is not followed.
+		if err := x.openTop(to, false); err != nil {
+			return err
+		}
+		return x.receive(e, path.Base(x.target.Path), x.target.Path)
 	}
 	resolved := x.resolvedAt(to)
 	to, err := followLink(to)

@@ -77,4 +77,14 @@ var workerBugs = []bug{
 		"if x.isFile {",
 		"if false {",
 	}}}, "core/fetch.FuzzASenderStaysInsideTheTarget"},
+	{mutant{"worker: its link leads out of the targets", []change{{
+		"core/fetch/scope.go",
+		"if !s.contains(resolved) {",
+		"if false {",
+	}}}, "core/fetch.TestNoSequenceOfFetchesWritesOutsideItsTargets"},
+	{mutant{"worker: its link leads on through a link of the user", []change{{
+		"core/fetch/scope.go",
+		"if !s.contains(next) {",
+		"if false {",
+	}}}, "core/fetch.TestNoSequenceOfFetchesWritesOutsideItsTargets"},
 }
