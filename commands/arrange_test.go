@@ -9,8 +9,8 @@ import (
 	"hb/commands/call"
 	"hb/commands/cmdline"
 	"hb/commands/console"
-	"hb/commands/render"
 	"hb/core"
+	"hb/core/text/shellwords"
 )
 
 func TestFlagsComeBeforeArgumentsWhereverTheyStood(t *testing.T) {
@@ -169,7 +169,7 @@ func TestAShellReadsACommandLineAsTheSameWords(t *testing.T) {
 		`echo 'it'\''s' '$HOME;'`:  {"echo", "it's", "$HOME;"},
 		"env A=b '~' '*' /x/y_z.1": {"env", "A=b", "~", "*", "/x/y_z.1"},
 	} {
-		if got := render.CommandLine(argv); got != want {
+		if got := shellwords.Join(argv...); got != want {
 			t.Errorf("%q: %s, want %s", argv, got, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // HasMember reports whether word is the name or ID of a member.
@@ -40,13 +41,13 @@ func (c *Call) lineWithDashes() string {
 		return line
 	}
 	own := cmdline.OwnArgs(c.Command, c.Name())
-	line, words := strings.TrimSpace(CommandLine(c.Context)+" "+render.CommandLine(c.Words[:own])), c.Words[own:]
+	line, words := strings.TrimSpace(CommandLine(c.Context)+" "+shellwords.Join(c.Words[:own]...)), c.Words[own:]
 	placed := c.Name() != "hb run" && c.Name() != "hb submit" || c.IsSet("on") || c.IsSet("all")
 	if _, notProgram := exec.LookPath(words[0]); !placed && notProgram != nil {
 		_ = c.WithNode(func(ctx context.Context, cl *client.Client) error { // without a node the plain hint remains
 			members, err := cl.Members(ctx)
 			if err == nil && HasMember(members, words[0]) {
-				line, words = line+" --on "+words[0], words[1:]
+				line, words = line+" --on "+shellwords.Quote(words[0]), words[1:]
 			}
 			return err
 		})
@@ -75,5 +76,5 @@ func CommandLine(c *cli.Context) string {
 			line = append(line, "--"+name, c.String(name))
 		}
 	}
-	return render.CommandLine(line)
+	return shellwords.Join(line...)
 }

@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"hb/commands/doctor"
-	"hb/commands/render"
 	"hb/core/config"
 	"hb/core/consensus/store"
+	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 )
 
@@ -42,7 +42,7 @@ func (c *Call) startHint() string {
 	case IsMember(data) && path == "" && own == 0 && HasUnit():
 		return start + "systemctl start hb" + doctorSaysWhy
 	case IsMember(data):
-		return start + render.CommandLine(StartCommand(path)) + doctorSaysWhy
+		return start + shellwords.Join(StartCommand(path)...) + doctorSaysWhy
 	case WhyEnded(c) != "": // its credentials are incomplete
 		return WhyEnded(c)
 	case IsMember(system):

@@ -5,8 +5,8 @@ import (
 	"os"
 	"strings"
 
-	"hb/commands/render"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // localCommands lists the commands that cannot use a remote node. Those that inspect the machine
@@ -32,7 +32,7 @@ func (c *Call) Via() (string, error) {
 	switch {
 	case here && (named || looks):
 		return "", Usagef("hb %s works only for the machine on which you type it, not through --via", command).
-			WithHint("%s", render.CommandLine([]string{"ssh", host, "hb", command}))
+			WithHint("%s", shellwords.Join("ssh", host, "hb", command))
 	case here || !named && c.IsSet("socket"):
 		return "", nil
 	case host == "" || host[0] == '-' || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == 0x7f }):

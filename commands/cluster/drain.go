@@ -11,6 +11,7 @@ import (
 	"hb/commands/locks"
 	"hb/core"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // DrainCommand returns the command hb drain.
@@ -74,7 +75,7 @@ func runDrain(c *call.Call) error {
 	if errors.Is(err, client.ErrTimeout) && !c.Bool("no-wait") {
 		return core.Faultf(core.CodeTimeout, "gave up waiting; the tasks there continue, and the member gets no new ones if the order is in the log already").
 			WithHint("%s waits again; %s gives the member new tasks again",
-				strings.TrimSpace("hb drain "+call.First(c.Words)), strings.TrimSpace("hb resume "+call.First(c.Words)))
+				strings.TrimSpace("hb drain "+shellwords.Join(c.Words...)), strings.TrimSpace("hb resume "+shellwords.Join(c.Words...)))
 	}
 	if err == nil {
 		locks.NoteLocksOn(c, cl, call.First(c.Words))

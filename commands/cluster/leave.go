@@ -11,9 +11,9 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/doctor"
-	"hb/commands/render"
 	"hb/core"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // LeaveCommand returns the command hb leave.
@@ -58,7 +58,7 @@ func runLeave(c *call.Call) error {
 	}
 	if len(c.Words) > 0 {
 		return call.Usagef("hb leave removes the node of this machine, and takes no argument: %.80q", c.Words[0]).
-			WithHint("run it on that machine; if that is dead: hb forget %s", render.CommandLine(c.Words[:1]))
+			WithHint("run it on that machine; if that is dead: hb forget %s", shellwords.Quote(c.Words[0]))
 	}
 	cl, err := c.Client()
 	if err != nil {

@@ -52,7 +52,7 @@ func runStatus(c *call.Call) error {
 	}
 	s := list.Status
 	if s.Problems = list.Problems; c.Format == "table" {
-		return render.Pairs(c.Stdout, statusPage(s), c.Width(), c.Color())
+		return render.Pairs(c.Stdout, statusPage(s), c.Width(), c.Color(), remedyLabel)
 	}
 	return c.Print(s, []any{s}, &render.Table{Rows: [][]string{{
 		s.Name, s.ID, s.Health, s.Role, render.Text(s.Leader.Name), render.Text(s.Term), render.Text(s.Commit),
@@ -86,7 +86,7 @@ func statusPage(s *api.Status) [][2]string {
 			page = append(page, [2]string{"  why", p.Cause})
 		}
 		for _, remedy := range p.Remedy {
-			page = append(page, [2]string{"  to do", remedy})
+			page = append(page, [2]string{remedyLabel, remedy})
 		}
 	}
 	page = append(page, roleRows(s, leader)...)
@@ -117,6 +117,9 @@ func statusPage(s *api.Status) [][2]string {
 	}
 	return page
 }
+
+// remedyLabel begins each remedy on the status page.
+const remedyLabel = "  to do"
 
 // roleRows returns the rows about the node's place in its cluster.
 func roleRows(s *api.Status, leader string) [][2]string {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hb/commands/render"
 	"hb/core"
+	"hb/core/text/shellwords"
 )
 
 // Line is a parsed command line.
@@ -84,7 +84,7 @@ func (a *arranger) word(word string) error {
 		return a.emptyWord()
 	}
 	if _, err := core.ParseTaskID(word); err == nil && taskCommands[a.name()] != "" && len(a.words) == 0 {
-		return core.Faultf(core.CodeUsage, "hb %s is not about one task", a.name()).WithHint("hb %s %s", taskCommands[a.name()], word)
+		return core.Faultf(core.CodeUsage, "hb %s is not about one task", a.name()).WithHint("hb %s %s", taskCommands[a.name()], shellwords.Quote(word))
 	}
 	if !a.commandsClosed {
 		known := a.app.Commands
@@ -113,7 +113,7 @@ func (a *arranger) word(word string) error {
 func (a *arranger) emptyWord() *core.Fault {
 	fault := core.Faultf(core.CodeUsage, "%s is given an empty word", strings.TrimSpace("hb "+a.name()))
 	if a.name() == "set" && len(a.words) > 0 {
-		return fault.WithHint("an empty value comes from standard input: hb set %s - </dev/null", a.words[0])
+		return fault.WithHint("an empty value comes from standard input: hb set %s - </dev/null", shellwords.Quote(a.words[0]))
 	}
 	return fault.WithHint("leave it out, or give it a value")
 }
@@ -218,7 +218,7 @@ func (a *arranger) noteValue(f cli.Flag, shown, value string) {
 		return
 	}
 	if before, again := a.given[f]; again && PlainValue(f, before) != PlainValue(f, value) {
-		a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("%s is given twice: %s counts, and %s does not", shown, render.CommandLine([]string{value}), render.CommandLine([]string{before})))
+		a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("%s is given twice: %s counts, and %s does not", shown, shellwords.Quote(value), shellwords.Quote(before)))
 	}
 	a.given[f] = value
 }

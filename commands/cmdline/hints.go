@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hb/commands/render"
 	"hb/core"
+	"hb/core/text/shellwords"
 )
 
 // synonyms maps the names that other programs use to hb's subcommands.
@@ -101,7 +101,7 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 // dashed returns the line with "--" in front of the argument that was read last.
 func (a *arranger) dashed() string {
 	own := slices.Concat([]string{"hb"}, a.global, strings.Fields(a.name()), a.local, a.words[:len(a.words)-1])
-	return render.CommandLine(own) + " -- " + render.CommandLine(a.left)
+	return shellwords.Join(own...) + " -- " + shellwords.Join(a.left...)
 }
 
 func (a *arranger) unknownFlag(shown string) *core.Fault {
@@ -136,7 +136,7 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 		return fault.WithHint("did you mean --%s?", near)
 	}
 	if a.name() == "set" && len(a.words) == 1 {
-		return fault.WithHint("put a value that begins with a dash after --: hb set %s -- VALUE", a.words[0])
+		return fault.WithHint("put a value that begins with a dash after --: hb set %s -- VALUE", shellwords.Quote(a.words[0]))
 	}
 	return fault.WithHint("%s lists the flags", strings.TrimSpace("hb help "+a.name()))
 }

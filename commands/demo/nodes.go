@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"hb/commands/call"
-	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // demo holds the state of hb demo: its directory, its nodes, and the node that commands use.
@@ -99,7 +99,7 @@ func (d *demo) environment() []string {
 // startNode runs `hb node --dev` and waits until it is usable.
 func (d *demo) startNode(name string, flags ...string) error {
 	args := append([]string{"node", "--dev", "--name", name}, flags...)
-	d.say("$ hb %s &", render.CommandLine(args))
+	d.say("$ hb %s &", shellwords.Join(args...))
 	n := &demoNode{name: name, log: filepath.Join(d.dir, name+".log"), ended: make(chan struct{})}
 	log, err := os.Create(n.log)
 	if err != nil {
@@ -146,7 +146,7 @@ func (d *demo) use(name string) {
 	for _, n := range d.nodes {
 		if n.name == name {
 			d.asked, d.client = n, client.New(n.socket)
-			d.say("$ export HB_SOCKET=%s", render.ShellWord(n.socket))
+			d.say("$ export HB_SOCKET=%s", shellwords.Quote(n.socket))
 		}
 	}
 }
@@ -154,14 +154,14 @@ func (d *demo) use(name string) {
 // hb runs one command as typed. Its output and its messages become part of the story. It prints
 // no tips, because d.stdout is never a terminal itself.
 func (d *demo) hb(args ...string) error {
-	d.say("$ hb %s", render.CommandLine(args))
+	d.say("$ hb %s", shellwords.Join(args...))
 	cmd := d.command(args...)
 	cmd.Stdout, cmd.Stderr = d.App.Writer, d.Stdout
 	if d.Quiet {
 		cmd.Stdout = nil
 	}
 	if err := cmd.Run(); err != nil {
-		return demoFault("hb %s: %v", render.CommandLine(args), err)
+		return demoFault("hb %s: %v", shellwords.Join(args...), err)
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ func (d *demo) command(args ...string) *exec.Cmd {
 
 // submit submits a command several times, and returns the IDs.
 func (d *demo) submit(times int, words ...string) ([]string, error) {
-	d.say("$ for i in $(seq %d); do hb submit -- %s; done", times, render.CommandLine(words))
+	d.say("$ for i in $(seq %d); do hb submit -- %s; done", times, shellwords.Join(words...))
 	began := time.Now()
 	var ids []string
 	for range times {
@@ -265,11 +265,11 @@ func (d *demo) printKeepHelp() {
 		select {
 		case <-n.ended:
 		default:
-			d.say("export HB_SOCKET=%s   # %s", render.ShellWord(n.socket), n.name)
+			d.say("export HB_SOCKET=%s   # %s", shellwords.Quote(n.socket), n.name)
 			pids = append(pids, strconv.Itoa(n.cmd.Process.Pid))
 		}
 	}
-	d.say("To end them: kill %s; rm -r %s", strings.Join(pids, " "), render.ShellWord(d.dir))
+	d.say("To end them: kill %s; rm -r %s", strings.Join(pids, " "), shellwords.Quote(d.dir))
 }
 
 // cleanUp stops all processes of the demo and removes its files. It reports what it could not

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hb/commands/doctor/judge"
+	"hb/core/text/shellwords"
 )
 
 // toolLimit is how long a firewall's tool may take.
@@ -73,7 +74,7 @@ func droppingChains(listing []byte) (chains []string) {
 	for _, item := range r.Nftables {
 		if c := item.Chain; c != nil && c.Hook == "input" {
 			if name := c.Family + " " + c.Table + " " + c.Name; c.Policy == "drop" || drops[name] {
-				chains = append(chains, name)
+				chains = append(chains, shellwords.Join(c.Family, c.Table, c.Name))
 			}
 		}
 	}

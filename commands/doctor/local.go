@@ -26,6 +26,7 @@ import (
 	"hb/core/linux"
 	"hb/core/proc"
 	"hb/core/tasks/runnerd"
+	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 )
 
@@ -189,7 +190,7 @@ func (g *gathering) lookAtTasks() {
 	lacking := map[string]*api.Unable{} // by user
 	lacks := func(user string) *api.Unable {
 		if lacking[user] == nil {
-			lacking[user] = &api.Unable{Why: "has no user " + user, Remedy: "useradd --system " + user}
+			lacking[user] = &api.Unable{Why: "has no user " + user, Remedy: "useradd --system " + shellwords.Quote(user)}
 		}
 		return lacking[user]
 	}

@@ -15,6 +15,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/config"
+	"hb/core/text/shellwords"
 	"hb/core/trust/machine"
 	"hb/core/trust/pki"
 )
@@ -44,10 +45,10 @@ func copyFault(c *call.Call, data string, r machine.Record) *core.Fault {
 		if abs, err := filepath.Abs(path); err == nil {
 			path = abs
 		}
-		flags += " --config " + render.ShellWord(path)
+		flags += " --config " + shellwords.Quote(path)
 	}
 	if c.IsSet("data") {
-		flags += " --data " + render.ShellWord(data)
+		flags += " --data " + shellwords.Quote(data)
 	}
 	return core.Faultf(core.CodeBadInput, "this machine may be a copy of %s (changed: %s), and acts as no member; "+
 		"if it is a new machine, run hb join --new-machine%s TOKEN; if it is the old one on new hardware, run hb recover --same-machine%s",

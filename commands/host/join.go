@@ -24,6 +24,7 @@ import (
 	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/enroll"
+	"hb/core/text/shellwords"
 	"hb/core/text/textfile"
 	"hb/core/trust/pki"
 	"hb/core/wire"
@@ -276,7 +277,7 @@ func (s *setup) restoreCommands(old *wire.MemberSettings) (commands []string) {
 		}
 	}
 	if len(tag) > 2 {
-		commands = append(commands, render.CommandLine(tag))
+		commands = append(commands, shellwords.Join(tag...))
 	}
 	if old.GetDrained() {
 		commands = append(commands, "hb drain")

@@ -22,6 +22,7 @@ import (
 	"hb/core/config"
 	"hb/core/daemon"
 	"hb/core/linux"
+	"hb/core/text/shellwords"
 )
 
 // NodeCommand returns the command hb node.
@@ -267,7 +268,7 @@ func nodeOptions(c *call.Call, conf *config.Config) *daemon.Options {
 		Ready: func(info daemon.Info) {
 			doctor.KeepEnd(info.DataDir, nil)
 			if dev || !console.IsJournal(c.App.Writer, os.Getenv("JOURNAL_STREAM")) {
-				fmt.Fprintf(c.Stdout, "export HB_SOCKET=%s\n", render.ShellWord(info.Socket))
+				fmt.Fprintf(c.Stdout, "export HB_SOCKET=%s\n", shellwords.Quote(info.Socket))
 			}
 		},
 	}

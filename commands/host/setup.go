@@ -16,12 +16,12 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/doctor"
-	"hb/commands/render"
 	"hb/core"
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/files/replace"
 	"hb/core/linux"
+	"hb/core/text/shellwords"
 	"hb/netutil/address"
 )
 
@@ -260,7 +260,7 @@ func (s *setup) start(wait bool) error {
 			s.notef("the node runs, and goes on by itself")
 			return nil
 		}
-		s.notef("start the node: %s", render.CommandLine(command))
+		s.notef("start the node: %s", shellwords.Join(command...))
 		return nil
 	}
 	if out, err := exec.Command("systemctl", "enable", "--now", call.Unit).CombinedOutput(); err != nil {
@@ -272,7 +272,7 @@ func (s *setup) start(wait bool) error {
 			return core.Faultf(core.CodeIO, "the node does not start%s: %s", tried, why).WithHint("%s", hint)
 		}
 		return core.Faultf(core.CodeIO, "systemctl enable --now %s: %v: %s", call.Unit, err, strings.Join(strings.Fields(string(out)), " ")).
-			WithHint("the machine has its credentials; start the node by hand: %s", render.CommandLine(command))
+			WithHint("the machine has its credentials; start the node by hand: %s", shellwords.Join(command...))
 	}
 	if !wait {
 		return nil

@@ -21,6 +21,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/enroll"
 	"hb/core/text/hostlist"
+	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 )
 
@@ -285,5 +286,5 @@ func rightsText(r *api.WorkerRights) string {
 	for _, prefix := range r.Values {
 		words = append(words, "--values", prefix)
 	}
-	return render.CommandLine(words)
+	return shellwords.Join(words...)
 }

@@ -246,7 +246,7 @@ func writeFindings(c *call.Call, w io.Writer, doc doctorDoc, nodeAnswers bool) e
 		page.Entry(string(f.Severity), f.What)
 		page.Detail("why", f.Why)
 		for _, line := range f.Remedy {
-			page.Detail("do", line)
+			page.Command("do", line)
 		}
 	}
 	switch {

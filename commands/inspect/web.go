@@ -20,6 +20,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // webIdleTimeout is how long hb web runs without an open page. It allows for a phone that suspends
@@ -134,7 +135,7 @@ func offerPage(c *call.Call, link string, at net.Addr) error {
 		}
 	case os.Getenv("SSH_CONNECTION") != "":
 		_, port, _ := net.SplitHostPort(at.String())
-		say("hb: open this link in a browser; ^C here ends the page\nhint: to open it where you sit, run there: ssh -N -L %s:%s THIS-MACHINE\n", port, at)
+		say("hb: open this link in a browser; ^C here ends the page\nhint: to open it where you sit, run there: ssh -N -L %s THIS-MACHINE\n", shellwords.Quote(port+":"+at.String()))
 		return nil
 	}
 	say("hb: open this link in a browser; ^C here ends the page\n")

@@ -10,6 +10,7 @@ import (
 	"hb/commands/call"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/text/shellwords"
 )
 
 // LockCommand returns the command hb lock.
@@ -61,9 +62,9 @@ func runLock(c *call.Call) error {
 	case c.IsSet("move") || c.IsSet("forget") || c.IsSet("force"):
 		return moveLock(c)
 	case len(c.Rest) == 0 && !c.IsSet("address"):
-		return call.Usagef("nothing to run under lock %q", c.Words[0]).WithHint("%s", cmp.Or(call.LockVerbs[c.Words[0]], "hb lock "+c.Words[0]+" -- CMD..."))
+		return call.Usagef("nothing to run under lock %q", c.Words[0]).WithHint("%s", cmp.Or(call.LockVerbs[c.Words[0]], "hb lock "+shellwords.Quote(c.Words[0])+" -- CMD..."))
 	case c.IsSet("standby") && len(c.Rest) == 0:
-		return call.Usagef("--standby COMMAND makes way for a CMD, and there is none").WithHint("hb lock %s --standby COMMAND -- CMD...", c.Words[0])
+		return call.Usagef("--standby COMMAND makes way for a CMD, and there is none").WithHint("hb lock %s --standby COMMAND -- CMD...", shellwords.Quote(c.Words[0]))
 	case c.Bool("nonblock") && c.IsSet("wait"):
 		return call.Usagef("-n does not wait, -w does")
 	}

@@ -33,6 +33,14 @@ func (p *Entries) Detail(word, text string) {
 	}
 }
 
+// Command is like Detail for a text that may contain a command to paste. It is never broken,
+// because a shell would run each part on its own.
+func (p *Entries) Command(word, text string) {
+	if text != "" {
+		p.text.WriteString(strings.Repeat(" ", wordWidth) + Pad(word, detailWidth) + Safe(text) + "\n")
+	}
+}
+
 // Close adds a last line.
 func (p *Entries) Close(text string) { p.line(0, 0, "", text, false) }
 

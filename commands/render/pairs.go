@@ -3,14 +3,16 @@ package render
 import (
 	"bytes"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/olekukonko/tablewriter/pkg/twwidth"
 )
 
 // Pairs prints a page of names and what they stand for, one a line. What is wider than
-// the terminal is broken between words; a width of 0 breaks nothing.
-func Pairs(w io.Writer, pairs [][2]string, width int, color bool) error {
+// the terminal is broken between words; a width of 0 breaks nothing. The values of the
+// names in commands are never broken, because a shell would run each part on its own.
+func Pairs(w io.Writer, pairs [][2]string, width int, color bool, commands ...string) error {
 	widest := 0
 	for _, p := range pairs {
 		widest = max(widest, twwidth.Width(Safe(p[0])))
@@ -18,6 +20,9 @@ func Pairs(w io.Writer, pairs [][2]string, width int, color bool) error {
 	var b bytes.Buffer
 	for _, p := range pairs {
 		name, lines := Safe(p[0]), broken(Safe(p[1]), width, widest+gap)
+		if slices.Contains(commands, p[0]) {
+			lines = []string{Safe(p[1])}
+		}
 		for i, line := range lines {
 			if color && len(lines) == 1 {
 				line = paint(line)

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"hb/core/api"
+	"hb/core/text/shellwords"
 )
 
 // Plural returns a count with its noun, like "1 task" or "2 tasks".
@@ -84,27 +85,21 @@ func Tags(tags map[string]string) string {
 	return strings.Join(words, ",")
 }
 
-// CommandLine quotes argv so that a shell reads the same words.
-func CommandLine(argv []string) string {
-	var words []string
-	for _, w := range argv {
-		if w == "" || strings.ContainsAny(w, " \t\n\"'\\$&|;<>()*?[]#~`{}!") {
-			w = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-		words = append(words, w)
-	}
-	return strings.Join(words, " ")
+// Command returns the command line of a task for a list, for the plain form or for a web page.
+// Control characters stay as they are; a line to paste is made from CommandWords instead.
+func Command(name string, argv, args []string) string {
+	return shellwords.JoinLiteral(CommandWords(name, argv, args)...)
 }
 
-// Command returns the command line of a task. A script appears by its name, not its text.
-func Command(name string, argv, args []string) string {
+// CommandWords returns the words of a task's command. A script appears by its name, not its text.
+func CommandWords(name string, argv, args []string) []string {
 	if len(argv) == 0 {
 		argv = append([]string{name}, args...)
 	}
 	if i := slices.Index(argv, api.ScriptPath); i > 4 && strings.HasPrefix(argv[2], api.ScriptPrefix) {
 		argv = append([]string{argv[3]}, argv[i+1:]...)
 	}
-	return CommandLine(argv)
+	return argv
 }
 
 // NamedCommand returns the command line of a task, after the name of its schedule or its own,

@@ -14,6 +14,7 @@ import (
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // CopyCommand returns the command hb copy.
@@ -103,7 +104,7 @@ func copySpec(c *call.Call) (*client.Job, error) {
 	job := &client.Job{}
 	for _, file := range c.Args().Slice() {
 		if info, err := os.Stat(file); err == nil && info.IsDir() { // refuse it before uploading its contents
-			return nil, call.Usagef("%s is a directory, but hb copy copies only files", file).WithHint("name the files in it, like %s/*, or send the directory to a command with hb run --send", strings.TrimSuffix(file, "/"))
+			return nil, call.Usagef("%s is a directory, but hb copy copies only files", file).WithHint("name the files in it, like %s/*, or send the directory to a command with hb run --send", shellwords.Quote(strings.TrimSuffix(file, "/")))
 		}
 		job.Send = append(job.Send, bundle.Item{Path: file, Name: filepath.Base(file)})
 	}

@@ -8,12 +8,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
-	"hb/commands/render"
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/fetch"
 	"hb/core/items"
+	"hb/core/text/shellwords"
 )
 
 // FetchCommand returns the command hb fetch.
@@ -155,5 +155,5 @@ func choosePlan(c *call.Call, o *client.DownloadOptions, task *api.Task, path []
 
 // fetchLine returns the command line that fetches from a task.
 func fetchLine(id string, words []string) string {
-	return strings.TrimSpace("hb fetch " + id + " " + render.CommandLine(words))
+	return strings.TrimSpace("hb fetch " + id + " " + shellwords.Join(words...))
 }

@@ -16,6 +16,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // LogsCommand returns the command hb logs.
@@ -127,7 +128,7 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 	switch {
 	case err != nil && fault.Hint == "hb tasks lists them":
 		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
-			WithHint("%s shows the IDs of tasks with that name", render.CommandLine([]string{"hb", "tasks", "--name", name}))
+			WithHint("%s shows the IDs of tasks with that name", shellwords.Join("hb", "tasks", "--name", name))
 	case err != nil:
 		return nil, unheard
 	case schedule.Task == nil:

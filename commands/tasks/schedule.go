@@ -15,6 +15,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/cron"
+	"hb/core/text/shellwords"
 )
 
 // ScheduleCommand returns the command hb schedule.
@@ -174,7 +175,7 @@ func checkNameFirst(want *api.NewSchedule, c *call.Call) error {
 		name, command = want.Cron, c.Rest
 	}
 	return call.Usagef("a schedule has a name, which stands before its cron line").
-		WithHint("%s -- %s", render.CommandLine([]string{"hb", "schedule", "add", name, want.Name}), render.AsCommand(command))
+		WithHint("%s -- %s", shellwords.Join("hb", "schedule", "add", name, want.Name), render.AsCommand(command))
 }
 
 // checkCronQuoted returns an error if the fields of the cron line are separate arguments. The shell
@@ -190,10 +191,10 @@ func checkCronQuoted(want *api.NewSchedule, c *call.Call) error {
 		whole := strings.Join(words[:5], " ")
 		if _, err := cron.Parse(whole, "", cron.Cronie); err == nil {
 			command := append(words[5:], c.Rest...)
-			return fault.WithHint("%s", render.CommandLine([]string{"hb", "schedule", "add", want.Name, whole})+" -- "+render.CommandLine(command))
+			return fault.WithHint("%s", shellwords.Join("hb", "schedule", "add", want.Name, whole)+" -- "+shellwords.Join(command...))
 		}
 	}
-	return fault.WithHint("hb schedule add %s '*/5 * * * *' -- CMD", want.Name)
+	return fault.WithHint("hb schedule add %s '*/5 * * * *' -- CMD", shellwords.Quote(want.Name))
 }
 
 // scheduleHint shows where the command of a schedule stands.
@@ -202,7 +203,7 @@ func scheduleHint(want *api.NewSchedule, command []string) string {
 	if want.Event != "" {
 		when = []string{want.Name, "--event", want.Event}
 	}
-	return fmt.Sprintf("put the command after --: hb schedule add %s -- %s", render.CommandLine(when), render.AsCommand(command))
+	return fmt.Sprintf("put the command after --: hb schedule add %s -- %s", shellwords.Join(when...), render.AsCommand(command))
 }
 
 // withSchedules makes an action that works on the cluster's schedules.

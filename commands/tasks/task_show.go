@@ -17,6 +17,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/tasks/runnerd"
+	"hb/core/text/shellwords"
 )
 
 func runTaskShow(c *call.Call) error {
@@ -55,7 +56,8 @@ func showTask(c *call.Call, id string, ask func(context.Context, *client.Client,
 
 // printTask prints a task's properties, its attempts and the tail of its output.
 func printTask(c *call.Call, t *api.Task) error {
-	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", render.Command(t.Name, t.Argv, t.Args)}, {"status", t.Status}}
+	command := shellwords.Join(render.CommandWords(t.Name, t.Argv, t.Args)...)
+	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", command}, {"status", t.Status}}
 	add := func(name, value string) {
 		if value != "" {
 			facts = append(facts, [2]string{name, value})
@@ -91,7 +93,7 @@ func printTask(c *call.Call, t *api.Task) error {
 			add("no limits", runnerd.NoLimits(t.Result.Unlimited))
 		}
 	}
-	errs := []error{render.Pairs(c.Stdout, facts, c.Width(), c.Color()), printAttempts(c, t), printElements(c, t), printCandidates(c, t)}
+	errs := []error{render.Pairs(c.Stdout, facts, c.Width(), c.Color(), "command"), printAttempts(c, t), printElements(c, t), printCandidates(c, t)}
 	if t.Result != nil {
 		errs = append(errs, printTail(c, t.ID, "stdout", t.Result.StdoutTail), printTail(c, t.ID, "stderr", t.Result.StderrTail))
 	}

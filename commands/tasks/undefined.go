@@ -16,6 +16,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/core/text/shellwords"
 )
 
 // hintAtUndefined replaces the hint of err if no member defines the task that o names.
@@ -47,7 +48,7 @@ func hintAtUndefined(c *call.Call, cl *client.Client, o *taskopt.Options, err er
 	_, notProgram := exec.LookPath(o.Defined)
 	switch near := core.Nearest(o.Defined, names); {
 	case call.HasMember(members, o.Defined) && o.On == "" && !o.All:
-		hint = o.Defined + " is a member: " + call.CommandLine(c.Context) + " --on " + o.Defined + " -- " + cmp.Or(render.AsCommand(o.Command), "CMD...")
+		hint = o.Defined + " is a member: " + call.CommandLine(c.Context) + " --on " + shellwords.Quote(o.Defined) + " -- " + cmp.Or(render.AsCommand(o.Command), "CMD...")
 	case notProgram == nil || strings.ContainsAny(o.Defined, " /"):
 	case near != "":
 		hint = "did you mean " + near + "? hb tasks defined lists them"

@@ -15,6 +15,7 @@ import (
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // warnOfUnreadInput warns if data waits in a pipe on stdin that the task did not get.
@@ -67,7 +68,7 @@ func warnOfUnknownTags(c *call.Call, cl *client.Client, where []string) {
 		}
 		hint := "hb members shows the tags"
 		if call.HasMember(list, value) {
-			hint = "--where compares tags, not names; on " + value + ", type " + render.CommandLine([]string{"hb", "tag", tag + "=" + value})
+			hint = "--where compares tags, not names; on " + value + ", type " + shellwords.Join("hb", "tag", tag+"="+value)
 		}
 		c.Warn(fmt.Sprintf("--where %s excludes no member, because none has the tag %s", m[0], tag), hint)
 	}
@@ -95,6 +96,6 @@ func printFilled(c *call.Call, job *client.Job) {
 				words[i] = item.Fill(words[i])
 			}
 		}
-		fmt.Fprintln(c.Stderr, render.Safe(render.Command(spec.Name, argv, args)))
+		fmt.Fprintln(c.Stderr, shellwords.Join(render.CommandWords(spec.Name, argv, args)...))
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/consensus/ledger"
+	"hb/core/text/shellwords"
 )
 
 // SetCommand returns the command hb set.
@@ -74,7 +75,7 @@ func runSet(c *call.Call) error {
 	secret := c.Bool("secret")
 	if from := c.Words[1]; secret && from != "-" && !strings.HasPrefix(from, "@") {
 		return call.Usagef("a secret must come from the standard input or a file, because other users and the shell's history can see the words of a command").
-			WithHint("hb set --secret %s -", c.Words[0])
+			WithHint("hb set --secret %s -", shellwords.Quote(c.Words[0]))
 	}
 	value, err := readValue(c, c.Words[1])
 	if err != nil {
@@ -120,7 +121,7 @@ func readValue(c *call.Call, word string) ([]byte, error) {
 	case is:
 		f, err := os.Open(file)
 		if err != nil {
-			return nil, core.Faultf(core.CodeBadInput, "%v", err).WithHint("if the value itself begins with @, give it on the standard input: printf %%s '%s' | hb set KEY -", word)
+			return nil, core.Faultf(core.CodeBadInput, "%v", err).WithHint("if the value itself begins with @, give it on the standard input: printf %%s %s | hb set KEY -", shellwords.Quote(word))
 		}
 		defer f.Close()
 		from = f

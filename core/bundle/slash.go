@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"hb/core/text/shellwords"
 )
 
 // In rsync and git, a pattern with a final slash matches only directories. In a Filter it also
@@ -43,8 +45,8 @@ func (p *packer) checkSlash(root, name, shown string) error {
 	if !strings.Contains(strings.TrimRight(pattern, "/"), "/") {
 		contents = "**/" + contents
 	}
-	p.warning = strings.ToValidUTF8(fmt.Sprintf("--exclude %s also leaves out %s, which is not a directory; '%s' matches only what directories contain",
-		pattern, shown, contents), "\uFFFD")
+	p.warning = strings.ToValidUTF8(fmt.Sprintf("--exclude %s also leaves out %s, which is not a directory; %s matches only what directories contain",
+		pattern, shown, shellwords.Quote(contents)), "\uFFFD")
 	if p.Results == nil || !p.Results.Skip {
 		return nil
 	}

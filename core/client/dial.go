@@ -16,6 +16,7 @@ import (
 
 	"hb/core"
 	"hb/core/platform"
+	"hb/core/text/shellwords"
 )
 
 // unreached says why no socket could be connected to, each by its path.
@@ -102,7 +103,7 @@ func admittance(socket string) string {
 		return "only root and the user who runs the node may use it"
 	}
 	group := groupName(strconv.Itoa(int(stat.Gid)))
-	return fmt.Sprintf("join the group %s (usermod -aG %s YOU, then log in again), or use sudo", group, group)
+	return fmt.Sprintf("join the group %s (usermod -aG %s YOU, then log in again), or use sudo", group, shellwords.Quote(group))
 }
 
 // Connect gives a connection to the node itself, for whoever speaks to it by other means.

@@ -14,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/items"
+	"hb/core/text/shellwords"
 	"hb/core/text/textfile"
 )
 
@@ -111,7 +112,7 @@ func scriptText(file string) (text []byte, whole bool, err error) {
 		return nil, false, core.Faultf(core.CodeBadInput, "the script %s: %v", file, err)
 	}
 	if b = textfile.UnixLines(b); bytes.HasSuffix(firstLine(b), []byte("\r")) {
-		return nil, false, core.Faultf(core.CodeBadInput, "the script %s has some lines that end as on Windows, the first among them", file).WithHint("dos2unix %s mends it", file)
+		return nil, false, core.Faultf(core.CodeBadInput, "the script %s has some lines that end as on Windows, the first among them", file).WithHint("dos2unix %s mends it", shellwords.Quote(file))
 	}
 	return b, true, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
+	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil/stream"
@@ -177,7 +178,7 @@ func noAnswer(err error) *core.Fault {
 	switch {
 	case errors.As(err, &dns):
 		return core.Faultf(core.CodeNoNode, "the name %s cannot be resolved: %s", dns.Name, dns.Err).
-			WithHint("getent ahosts %s shows what this machine finds; or use the member's IP address", dns.Name)
+			WithHint("getent ahosts %s shows what this machine finds; or use the member's IP address", shellwords.Quote(dns.Name))
 	case errors.As(err, &record):
 		return core.Faultf(core.CodeNoNode, "the program that answers does not speak TLS: it is a --dev node, or not hb").
 			WithHint("name a member that was set up by hb init or hb join")

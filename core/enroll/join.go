@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/store"
+	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 )
@@ -256,7 +257,7 @@ func (r *refusals) fault() *core.Fault {
 	switch {
 	case r.why.Hint != "":
 	case r.why.Code == core.CodeNoNode:
-		r.why.Hint = "hb doctor " + r.addrs[0] + " finds out where the connection fails, and says what to do"
+		r.why.Hint = "hb doctor " + shellwords.Quote(r.addrs[0]) + " finds out where the connection fails, and says what to do"
 	case r.why.Code == core.CodeNoQuorum:
 		r.why.Hint = "hb status on that member says what its cluster lacks; join again when it has a leader"
 	}

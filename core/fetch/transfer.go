@@ -16,6 +16,7 @@ import (
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/files/replace"
+	"hb/core/text/shellwords"
 )
 
 // maxCommits is how many files of one transfer are synced at a time. A file system serves
@@ -250,7 +251,7 @@ func (x *transfer) makeDir(name string) bool {
 			x.makeWritable(d, info)
 		case info.Mode().Type() == fs.ModeSymlink:
 			err = core.Faultf(core.CodeBadInput, "%s is a link, which hb follows only if you name it", x.shown(name)).
-				WithHint("--fetch %s", path.Join(x.target.Path, name))
+				WithHint("--fetch %s", shellwords.Quote(path.Join(x.target.Path, name)))
 		default:
 			err = core.Faultf(core.CodeBadInput, "%s exists, but is not a directory", x.shown(name))
 		}

@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/membership"
 	"hb/core/node/requests"
+	"hb/core/text/shellwords"
 	"hb/core/wire"
 )
 
@@ -109,7 +110,7 @@ func (n *Node) reloadTags(id uint64, configured map[string]string) {
 	}
 	for _, k := range slices.Sorted(maps.Keys(configured)) {
 		if v := configured[k]; v != before[k] && v != own[k] {
-			n.log(true, fmt.Sprintf("the tag %s of hb.toml has no effect, because hb tag overrides it; hb tag %q ends that", k, k+"="+v))
+			n.log(true, fmt.Sprintf("the tag %s of hb.toml has no effect, because hb tag overrides it; hb tag %s ends that", k, shellwords.Quote(k+"="+v)))
 		}
 	}
 	n.tagsSaved()

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/text/hostlist"
+	"hb/core/text/shellwords"
 )
 
 // The limits that hb doctor, hb check and the alerts in scripts/monitoring share.
@@ -103,7 +104,7 @@ func (j *judge) config() {
 		j.add("config", s.Name, "%s is gone or unreadable, so %s would not start with its present settings", m.ConfigPath, s.Name).fix("put it back")
 	case m.ConfigFault != "":
 		j.add("config", s.Name, "the configuration of %s has a fault, so its node would not start again", s.Name).because("%s", m.ConfigFault).
-			fix("see what to correct, on %s: hb config check --config %s", s.Name, m.ConfigPath)
+			fix("see what to correct, on %s: hb config check --config %s", s.Name, shellwords.Quote(m.ConfigPath))
 	case len(m.Restart) > 0:
 		p := j.add("config-restart", s.Name, "the configuration of %s has changes that need a restart: %s", s.Name, hostlist.Some(m.Restart))
 		if m.Service {

@@ -26,7 +26,7 @@ func reservedPackages() []reserved {
 		{"go.etcd.io/raft", []string{"core/", "scripts/peers/", "scripts/cmd/bench/wal.go"}, "commands know of a leader and a log, not of raft"},
 		{"pgregory.net/rapid", nil, "it is for tests"},
 		{"github.com/rogpeppe/go-internal", nil, "it is for tests"},
-		{"testing", []string{"core/membership/detect/detecttest/", "core/wire/alloctest/", "core/client/clienttest/", "netutil/nettest/", "core/daemon/service/servicetest/"}, "it is for tests"},
+		{"testing", []string{"core/membership/detect/detecttest/", "core/wire/alloctest/", "core/client/clienttest/", "netutil/nettest/", "core/daemon/service/servicetest/", "core/text/shellwords/shelltest/"}, "it is for tests"},
 	}
 }
 

@@ -39,6 +39,7 @@ func allowedSideways() []sideways {
 		{"text/cron bundle delta files/replace links/quorum overload wire", "core", "they use its IDs and faults"},
 		{"bundle fetch files/replace", "platform", "they build for other systems, too"},
 		{"bundle", "text/glob", "its filters are patterns"},
+		{"bundle fetch", "text/shellwords", "their hints have words to paste"},
 		{"fetch", "core bundle items files/replace text/glob", "it writes what bundles bring, for each line"},
 
 		{detect + " membership/spread", member, "evidence and news are about rows of the table"},
@@ -84,7 +85,7 @@ func allowedSideways() []sideways {
 		{"commands/call commands/cluster commands/host commands/inspect commands/inspect/web", "commands/doctor commands/doctor/judge commands/doctor/probe", "they examine this machine or its network"},
 		{"commands/call", output + " commands/cmdline", "it prints, and corrects command lines"},
 		{"commands/call commands/cluster commands/inspect/top", "commands/console/live", "they show live views"},
-		{"commands/console commands/cmdline commands/call/sshrelay commands/inspect/check commands/inspect/web", "commands/render", "they print tables or quote command lines"},
+		{"commands/console commands/cmdline commands/inspect/check commands/inspect/web", "commands/render", "they print tables or quote command lines"},
 		{"commands/console/live commands/demo/simulate commands/inspect/top commands/tasks/follow", output, "they print"},
 		{"commands/locks/holdd", "commands/console", "it asks for the terminal"},
 		{"commands/tasks/taskopt", output + " commands/call commands/tasks/follow", "it reads flags, also those of waiting"},

@@ -25,8 +25,8 @@ import (
 	"github.com/hashicorp/yamux"
 	"golang.org/x/sys/unix"
 
-	"hb/commands/render"
 	"hb/core"
+	"hb/core/text/shellwords"
 )
 
 // Tunnel is a connection to the node of another machine. It restarts ssh when necessary.
@@ -133,7 +133,7 @@ func (t *Tunnel) relay(program string, options []string, limit time.Duration) (*
 	if t.socket != "" {
 		command = []string{"hb", "--socket", t.socket, "relay"}
 	}
-	args := append(slices.Clone(options), "-T", "-o", "BatchMode=yes", "--", t.host, render.CommandLine(command))
+	args := append(slices.Clone(options), "-T", "-o", "BatchMode=yes", "--", t.host, shellwords.JoinLiteral(command...))
 	ours, theirs, err := socketPair()
 	if err != nil {
 		return nil, err
@@ -242,14 +242,14 @@ func (t *Tunnel) explain(err error, stderr string) error {
 			WithHint("install hb there, or link it into a directory of that PATH, such as /usr/local/bin")
 	case code == int(core.CodeUsage):
 		return core.Faultf(core.CodeNo, "%s runs an older hb, which --via cannot use: %s", t.host, last).
-			WithHint("%s ... works with every version", render.CommandLine([]string{"ssh", t.host, "hb"}))
+			WithHint("%s ... works with every version", shellwords.Join("ssh", t.host, "hb"))
 	case code == 255 || code <= 0:
 		if stderr == "" {
 			last = fmt.Sprint(err)
 		}
 		fault := core.Faultf(core.CodeNoNode, "ssh %s: %s", t.host, last)
 		if len(lines) > 1 { // such as that the key of the host has changed, and what to do then
-			fault = fault.WithHint("ssh %s true shows all that ssh has to say", render.CommandLine([]string{t.host}))
+			fault = fault.WithHint("ssh %s true shows all that ssh has to say", shellwords.Quote(t.host))
 		}
 		return fault
 	}

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/text/shellwords"
 )
 
 const (
@@ -151,7 +152,7 @@ func (f *Facts) heard(d Door) Finding {
 	}
 	switch d.TCP {
 	case "unknown":
-		return bad(id+"-name", "the name %s cannot be resolved: %s", host(d.Addr), d.Detail).mend("use the IP address, or correct the name: getent hosts " + host(d.Addr) + "; cat /etc/resolv.conf")
+		return bad(id+"-name", "the name %s cannot be resolved: %s", host(d.Addr), d.Detail).mend("use the IP address, or correct the name: getent hosts " + shellwords.Quote(host(d.Addr)) + "; cat /etc/resolv.conf")
 	case "refused":
 		return bad(id+"-refused", "%s refuses connections: no node listens there", who).
 			because("the machine itself answers, so the network works").
@@ -167,9 +168,9 @@ func (f *Facts) heard(d Door) Finding {
 		}
 		return bad(id+"-filtered", "%s does not answer: the machine is off, or a firewall drops the packets", who).
 			because("there was no answer by TCP%s", map[string]string{"silent": ", and none by UDP"}[d.UDP]).
-			mend(there(host(d.Addr), ports), "ping "+host(d.Addr)+" shows whether it is on")
+			mend(there(host(d.Addr), ports), "ping "+shellwords.Quote(host(d.Addr))+" shows whether it is on")
 	case "unreachable":
-		return bad(id+"-unreachable", "%s cannot be reached: %s", who, d.Detail).mend("ip route get " + host(d.Addr) + " shows the route; the address may be wrong, or a gateway or firewall refuses")
+		return bad(id+"-unreachable", "%s cannot be reached: %s", who, d.Detail).mend("ip route get " + shellwords.Quote(host(d.Addr)) + " shows the route; the address may be wrong, or a gateway or firewall refuses")
 	}
 	switch {
 	case d.Fault != "":

@@ -141,7 +141,7 @@ var wrong = []row{
 	{"disk-full", Warn, "500 MiB left", "sort -h", func(f *Facts) { f.Data.Free = 500 << 20 }, false},
 	{"disk-full", Bad, "only 3 more files", "df -i", func(f *Facts) { f.Data.Inodes = 3 }, false},
 	{"disk-fault", Bad, "read-only file system", "dmesg", func(f *Facts) { f.Data.SyncFault = "read-only file system" }, false},
-	{"disk-full", Bad, "0 MiB left", "du -axhd2 $(df --output=target /var/lib/hb | tail -1) | sort -h", func(f *Facts) { f.Data.Free, f.Data.SyncFault = 0, "no space left on device" }, false},
+	{"disk-full", Bad, "0 MiB left", `du -axhd2 "$(df --output=target /var/lib/hb | tail -1)" | sort -h`, func(f *Facts) { f.Data.Free, f.Data.SyncFault = 0, "no space left on device" }, false},
 	{"disk-slow", Warn, "takes 50ms", "another disk", func(f *Facts) { f.Data.Sync = 50 * time.Millisecond }, false},
 	{"credentials", Bad, "expired at", "hb join TOKEN", func(f *Facts) { f.Credentials.Fault = "this node's certificate expired at 2026" }, false},
 	{"credentials-end", Warn, "expires in 10 days", "hb status", func(f *Facts) { f.Credentials.End = now.Add(10*24*time.Hour + time.Minute) }, false},

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hb/core/api"
+	"hb/core/text/shellwords"
 )
 
 // linkFaults returns what the measurement of the direct link to a member shows: large
@@ -30,7 +31,7 @@ func (f *Facts) linkFaults(m api.Member, p api.Probe) (found []Finding) {
 	switch {
 	case p.Heard:
 		found = append(found, bad("one-way", "one-way cut: packets from %s arrive here, but this node's do not arrive there", m.Name).because(why).
-			mend("check the route from here: ip route get "+host(value(m.Address)), there(m.Name, "TCP and UDP "+port(value(m.Address)))))
+			mend("check the route from here: ip route get "+shellwords.Quote(host(value(m.Address))), there(m.Name, "TCP and UDP "+port(value(m.Address)))))
 	case p.Out != nil && !p.Out.Cut():
 		found = append(found, bad("one-way", "one-way cut: this node's packets arrive at %s, but its packets do not arrive here", m.Name).because(why).
 			mend("on "+m.Name+": hb doctor, and check its route to this machine").mend(f.Firewall.let()...))

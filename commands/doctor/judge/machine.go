@@ -13,6 +13,7 @@ import (
 	"hb/core/problems"
 	"hb/core/tasks/runnerd"
 	"hb/core/text/hostlist"
+	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 )
 
@@ -63,15 +64,15 @@ func (f *Facts) data() []Finding {
 		return []Finding{ok("data", "%s belongs to %s, and was not checked: sudo hb doctor checks more", d.Dir, d.Owner)}
 	case d.Fault != "" && !d.Exists:
 		return []Finding{bad("data", "the data directory %s cannot be created by %s: %s", d.Dir, f.User, d.Fault).
-			mend(fmt.Sprintf("as root: mkdir -p %s && chown %s %s", d.Dir, f.User, d.Dir), "or choose another: node.data in hb.toml, or --data")}
+			mend(fmt.Sprintf("as root: mkdir -p %s && chown %s %s", shellwords.Quote(d.Dir), shellwords.Quote(f.User), shellwords.Quote(d.Dir)), "or choose another: node.data in hb.toml, or --data")}
 	case d.Fault != "":
 		return []Finding{bad("data", "the data directory cannot be used: %s", d.Fault).
 			because("it belongs to %s, and hb doctor was run by %s", d.Owner, f.User).
-			mend(fmt.Sprintf("chown -R %s %s, if %s is to run the node; or run it as %s", f.User, d.Dir, f.User, d.Owner))}
+			mend(fmt.Sprintf("chown -R %s %s, if %s is to run the node; or run it as %s", shellwords.Quote(f.User), shellwords.Quote(d.Dir), f.User, d.Owner))}
 	case len(d.Open) > 0:
 		return []Finding{bad("keys-open", "%s can be read by others", strings.Join(d.Open, ", ")).
 			because("whoever has the key can pretend to be this node").
-			mend(fmt.Sprintf("chmod -R go= %s/pki", d.Dir), "if somebody may have read it: hb forget this node on another member, then join again")}
+			mend(fmt.Sprintf("chmod -R go= %s/pki", shellwords.Quote(d.Dir)), "if somebody may have read it: hb forget this node on another member, then join again")}
 	case !d.Exists:
 		return []Finding{ok("data", "%s does not exist yet, and can be created", d.Dir)}
 	}
@@ -86,7 +87,7 @@ func (f *Facts) disk() (found []Finding) {
 	switch {
 	case d.Inodes < inodesBad:
 		found = append(found, bad("disk-full", "the file system of %s has inodes for only %d more files", d.Dir, d.Inodes).
-			because("a node that cannot write to its log accepts no changes").mend("delete files; this shows how many there may be: df -i "+d.Dir))
+			because("a node that cannot write to its log accepts no changes").mend("delete files; this shows how many there may be: df -i "+shellwords.Quote(d.Dir)))
 	case d.Free < problems.RoomBad:
 		found = append(found, bad("disk-full", "the disk of %s has %s left", d.Dir, size(d.Free)).
 			because("a node that cannot write to its log accepts no changes").mend(d.largest()))
@@ -112,7 +113,7 @@ func (f *Facts) disk() (found []Finding) {
 
 // largest is how to see what fills the disk.
 func (d *Data) largest() string {
-	return "delete what is not needed; this shows what is large: du -axhd2 $(df --output=target " + d.Dir + " | tail -1) | sort -h | tail"
+	return "delete what is not needed; this shows what is large: du -axhd2 \"$(df --output=target " + shellwords.Quote(d.Dir) + " | tail -1)\" | sort -h | tail"
 }
 
 func (f *Facts) credentials() []Finding {

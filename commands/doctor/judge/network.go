@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"hb/core/text/shellwords"
 )
 
 func (f *Facts) links() (found []Finding) {
@@ -16,14 +18,14 @@ func (f *Facts) links() (found []Finding) {
 	for _, l := range f.Links {
 		switch {
 		case l.Wanted && !l.Up:
-			found = append(found, bad("link-down", "the network interface %s, which hb.toml names, is down", l.Name).mend("ip link set "+l.Name+" up"))
+			found = append(found, bad("link-down", "the network interface %s, which hb.toml names, is down", l.Name).mend("ip link set "+shellwords.Quote(l.Name)+" up"))
 		case l.Wanted && !l.Carrier:
 			found = append(found, bad("link-down", "the network interface %s, which hb.toml names, has no carrier", l.Name).mend(plugIn(l.Name)))
 		case l.Up && !l.Carrier && f.advertised(l):
 			found = append(found, bad("link-down", "the network interface %s, at whose address others reach this node, has no carrier", l.Name).mend(plugIn(l.Name)))
 		case l.Wanted && len(l.Addrs) == 0:
 			found = append(found, bad("no-address", "the network interface %s, which hb.toml names, has no address", l.Name).
-				mend("ip addr show "+l.Name+", then give it one: DHCP, or ip addr add ADDRESS/BITS dev "+l.Name))
+				mend("ip addr show "+shellwords.Quote(l.Name)+", then give it one: DHCP, or ip addr add ADDRESS/BITS dev "+shellwords.Quote(l.Name)))
 		case l.Loopback:
 		case l.Up && l.Carrier && len(l.Addrs) > 0:
 			usable = append(usable, l.Name+" "+l.Addrs[0].String())
@@ -41,7 +43,7 @@ func (f *Facts) links() (found []Finding) {
 	case len(usable) == 0 && len(unplugged) > 0:
 		return []Finding{bad("link-down", "no network interface but loopback has a carrier: %s", strings.Join(unplugged, ", ")).mend(plugIn(unplugged[0]))}
 	case len(usable) == 0 && len(down) > 0:
-		return []Finding{bad("link-down", "all network interfaces but loopback are down: %s", strings.Join(down, ", ")).mend("ip link set " + down[0] + " up")}
+		return []Finding{bad("link-down", "all network interfaces but loopback are down: %s", strings.Join(down, ", ")).mend("ip link set " + shellwords.Quote(down[0]) + " up")}
 	case len(usable) == 0:
 		return []Finding{bad("no-address", "no network interface but loopback has an address").mend("ip addr shows them; give one an address: DHCP, or ip addr add ADDRESS/BITS dev NAME")}
 	}
@@ -50,7 +52,7 @@ func (f *Facts) links() (found []Finding) {
 
 // plugIn is what to do about an interface that is up, and has no carrier.
 func plugIn(name string) string {
-	return "check the cable, the switch's port, or the virtual machine's network: ip link show " + name
+	return "check the cable, the switch's port, or the virtual machine's network: ip link show " + shellwords.Quote(name)
 }
 
 // advertised reports whether others reach this node at an address of an interface.

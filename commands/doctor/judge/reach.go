@@ -7,6 +7,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/text/hostlist"
+	"hb/core/text/shellwords"
 )
 
 // reach judges by probes how the others answer.
@@ -89,7 +90,7 @@ func (f *Facts) unreached(m api.Member, p api.Probe) Finding {
 			mend(there(m.Name, "TCP and UDP "+port(value(m.Address))), "hb probe --mesh shows which other members cannot reach each other")
 	}
 	return warn("silent", "%s answers neither by UDP nor by TCP, and no other member reaches it", m.Name).
-		mend("check whether the machine is on: ping "+host(value(m.Address)), "if it is on, run hb doctor there")
+		mend("check whether the machine is on: ping "+shellwords.Quote(host(value(m.Address))), "if it is on, run hb doctor there")
 }
 
 // alike makes one of all findings of a kind when a line could not name all whom they are

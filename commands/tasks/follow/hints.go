@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hb/commands/render"
 	"hb/core/api"
+	"hb/core/text/shellwords"
 )
 
 // LocalFileHint says how to send a command that is a local file, as users of sbatch and at
@@ -19,15 +19,15 @@ func LocalFileHint(argv []string) string {
 	if info, err := os.Stat(argv[0]); err != nil || !info.Mode().IsRegular() {
 		return ""
 	}
-	file := render.CommandLine(argv[:1])
+	file := shellwords.Quote(argv[0])
 	if isScript(argv[0]) {
 		args := ""
 		if len(argv) > 1 {
-			args = " -- " + render.CommandLine(argv[1:])
+			args = " -- " + shellwords.Join(argv[1:]...)
 		}
 		return "to run this machine's " + file + " there: --script " + file + args
 	}
-	return "to run this machine's " + file + " there: --send " + file + " -- ./" + render.CommandLine(append([]string{SentName(argv[0])}, argv[1:]...))
+	return "to run this machine's " + file + " there: --send " + file + " -- ./" + shellwords.Join(append([]string{SentName(argv[0])}, argv[1:]...)...)
 }
 
 // SentName returns the name that a sent file has in the task's directory: its relative path if

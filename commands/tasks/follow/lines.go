@@ -11,6 +11,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // linePrinter prints the output of each line of --each in one piece, and a progress bar.
@@ -161,7 +162,7 @@ func (p *linePrinter) summarize(task *api.Task) {
 	hint, _ := p.failures.retryLine(task)
 	if p.cannotRun && render.IsShellLine(task.Argv) { // GNU parallel would have started a shell
 		line := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(task.Argv[0])
-		hint = "a line for a shell needs one: sh -c " + render.CommandLine([]string{line, "sh", "{}"})
+		hint = "a line for a shell needs one: sh -c " + shellwords.Join(line, "sh", "{}")
 	} else if p.fetcher != nil {
 		hint = p.fetcher.Hint(hint)
 	}

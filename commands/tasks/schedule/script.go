@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"hb/commands/render"
 	"hb/core/text/cron"
+	"hb/core/text/shellwords"
 )
 
 // inputVariable brings a task the input of its job.
@@ -59,7 +59,7 @@ func startsBackground(e *cron.Entry) bool {
 // jobScript returns a script for /bin/sh that exports env and does what cron does for an entry.
 // isTask says that it is for a defined task, whose children outlive it.
 func jobScript(e *cron.Entry, env []string, isTask bool) string {
-	quote := func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+	quote := shellwords.SingleQuote
 	var lines []string
 	for _, kv := range env {
 		variable, value, _ := strings.Cut(kv, "=")
@@ -71,7 +71,7 @@ func jobScript(e *cron.Entry, env []string, isTask bool) string {
 	background, piped := startsBackground(e), isTask && e.Input != ""
 	job := e.Command
 	if shell = cmp.Or(shell, "/bin/sh"); shell != "/bin/sh" || piped || to != "" || background {
-		job = render.CommandLine([]string{shell}) + " -c " + quote(job)
+		job = shellwords.Literal(shell) + " -c " + quote(job)
 	}
 	if piped {
 		lines = append(lines, "hb_input=$"+inputVariable+"; unset "+inputVariable)

@@ -13,6 +13,7 @@ import (
 	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/text/shellwords"
 )
 
 // Show prints one schedule and its last runs; with toml, as a file for Apply.
@@ -39,7 +40,7 @@ func (c *Command) Show(name string, toml bool) error {
 		}
 		return (&render.Table{Rows: [][]string{row}}).Plain(c.Stdout)
 	}
-	if err := render.Pairs(c.Stdout, facts, c.Width(), c.Color()); err != nil {
+	if err := render.Pairs(c.Stdout, facts, c.Width(), c.Color(), "command"); err != nil {
 		return err
 	}
 	return c.printRuns(sc.Runs)
@@ -88,7 +89,11 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 	}
 	s := &sc.Spec
 	add("name", s.Name)
-	add("command", render.Command(s.Name, s.Argv, s.Args))
+	if c.Form == "plain" {
+		add("command", render.Command(s.Name, s.Argv, s.Args))
+	} else {
+		add("command", shellwords.Join(render.CommandWords(s.Name, s.Argv, s.Args)...))
+	}
 	facts = append(facts, taskopt.ScheduleFacts(s, c.Form == "plain", c.length)...)
 	add("files", render.BlobSize(s.Files))
 	add("input", render.BlobSize(s.Input))

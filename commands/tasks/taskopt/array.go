@@ -6,6 +6,7 @@ import (
 
 	"hb/commands/call"
 	"hb/core/consensus/ledger"
+	"hb/core/text/shellwords"
 )
 
 // parseArray reads --array: 1-N.
@@ -23,7 +24,7 @@ func parseArray(word string) (uint32, error) {
 		return 0, fault.WithHint("did you mean --array 1-%d?", n)
 	}
 	if _, most, is := strings.Cut(word, "%"); is { // as with sbatch
-		return 0, fault.WithHint("--parallel %s runs so many at once; with --max-failures all the others go on after a failure", most)
+		return 0, fault.WithHint("--parallel %s runs so many at once; with --max-failures all the others go on after a failure", shellwords.Quote(most))
 	}
 	return 0, fault.WithHint("for other numbers, --each runs it once for each line: seq 0 5 100 | hb run --each - -- CMD {}")
 }

@@ -11,6 +11,7 @@ import (
 	"hb/core/bundle"
 	"hb/core/client"
 	"hb/core/items"
+	"hb/core/text/shellwords"
 )
 
 // lineFile returns the file that a --send with placeholders names for one line. The file keeps its
@@ -24,7 +25,7 @@ func lineFile(i items.Item, word string, common []bundle.Item) (bundle.Item, err
 	if item.Path == file { // no other name was given
 		if item.Name = path.Clean(file); !filepath.IsLocal(file) {
 			return item, call.Usagef("--send %s: %s is outside of the current directory, so the command would not find it by that name", word, render.ValidUTF8([]byte(file))).
-				WithHint("--send '%s:{/}' sends it without its directories; name it {/} in the command, too", word)
+				WithHint("--send %s sends it without its directories; name it {/} in the command, too", shellwords.Quote(word+":{/}"))
 		}
 	}
 	if slices.ContainsFunc(common, func(c bundle.Item) bool { return path.Clean(c.Name) == path.Clean(item.Name) }) {

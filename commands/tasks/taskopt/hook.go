@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hb/commands/console"
-	"hb/commands/render"
+	"hb/core/text/shellwords"
 )
 
 // systemPath lists the directories in which members usually find programs.
@@ -19,8 +19,8 @@ func (o *Options) warnOfHookPaths(c *console.Console) {
 	words := strings.Fields(o.OnFailure)
 	for i, word := range words[:min(2, len(words))] { // ./page, or python3 page.py
 		if path := o.localPath(word, i == 0); path != "" {
-			c.Warn("--on-failure gets neither the task's directory nor its PATH, so it may not find "+render.ShellWord(word),
-				"write an absolute path, like "+render.ShellWord(path))
+			c.Warn("--on-failure gets neither the task's directory nor its PATH, so it may not find "+shellwords.Quote(word),
+				"write an absolute path, like "+shellwords.Quote(path))
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"hb/core/client"
 	"hb/core/items"
 	"hb/core/text/hostlist"
+	"hb/core/text/shellwords"
 )
 
 // Job checks the options, and reads the local files and input that they name. A job with an
@@ -99,7 +100,7 @@ func (o *Options) readCommand(job *client.Job) error {
 	case o.Script == "-" && o.Stdin:
 		return call.Usagef("--stdin is for the task, and --script - takes the same input")
 	case o.Script != "" && o.Defined != "":
-		return call.Usagef("--script and a NAME exclude each other: %q", o.Defined).WithHint("put the arguments of the script after --: --script %s -- %s", render.CommandLine([]string{o.Script}), render.CommandLine(append([]string{o.Defined}, o.Command...)))
+		return call.Usagef("--script and a NAME exclude each other: %q", o.Defined).WithHint("put the arguments of the script after --: --script %s -- %s", shellwords.Quote(o.Script), shellwords.Join(append([]string{o.Defined}, o.Command...)...))
 	case o.Defined == "" && o.Script == "" && len(o.Command) == 0 && !o.Reboot:
 		return call.Usagef("nothing to run").WithHint("put the command after --: %s -- CMD...", o.CommandName)
 	case o.Label != "" && (o.Defined != "" || o.Script == "" && len(o.Command) == 0):

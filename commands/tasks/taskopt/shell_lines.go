@@ -14,7 +14,7 @@ import (
 func (o *Options) warnOfShellLines(c *console.Console) {
 	if hint := render.ShellHint(o.Command); hint != "" && !o.Wait && o.Script == "" && o.Defined == "" {
 		if _, err := os.Stat(o.Command[0]); err != nil {
-			c.Warn("no shell reads the command, so members will look for a program called "+render.ShellWord(o.Command[0]), hint)
+			c.Warn("no shell reads the command, so members will look for a program called "+shellwords.Quote(o.Command[0]), hint)
 		}
 	}
 	if !strings.Contains(o.OnFailure, " ") && shellwords.Syntax([]string{o.OnFailure}) != "" {

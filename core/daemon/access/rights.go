@@ -14,6 +14,7 @@ import (
 	"hb/core/control"
 	"hb/core/daemon/service"
 	"hb/core/linux"
+	"hb/core/text/shellwords"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -102,7 +103,7 @@ func (r *Rights) findGroup(name string) *core.Fault {
 	}
 	if r.owner == 0 {
 		r.missingGroup = name
-		r.log(false, fmt.Sprintf("only root may use this node's socket: %v; to let other users in, create the group: groupadd --system %s", err, name))
+		r.log(false, fmt.Sprintf("only root may use this node's socket: %v; to let other users in, create the group: groupadd --system %s", err, shellwords.Quote(name)))
 	}
 	return nil
 }

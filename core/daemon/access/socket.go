@@ -18,6 +18,7 @@ import (
 	"hb/core/control"
 	"hb/core/daemon/service"
 	"hb/core/linux"
+	"hb/core/text/shellwords"
 	"hb/netutil"
 )
 
@@ -67,7 +68,7 @@ func Listen(env service.Env, o *Options) (*Socket, *core.Fault) {
 		return s, nil
 	case errors.Is(err, netutil.ErrSocketHeld):
 		return nil, core.Faultf(core.CodeBusy, "cannot create the socket %v", err).
-			WithHint("hb status --socket %s shows which node uses it; choose another socket with --socket", o.Config.Node.Socket)
+			WithHint("hb status --socket %s shows which node uses it; choose another socket with --socket", shellwords.Quote(o.Config.Node.Socket))
 	case errors.Is(err, fs.ErrPermission) && strings.HasPrefix(o.Config.Node.Socket, "/run/user/"):
 		return nil, core.Faultf(core.CodeDenied, "cannot create the socket %s: %v", o.Config.Node.Socket, linux.Errno(err)).
 			WithHint("without a login session a user has no directory there: run loginctl enable-linger, or export HB_SOCKET=~/hb.sock for the node and all commands")
@@ -168,7 +169,7 @@ func (r *Rights) shareDir(socket string) {
 			return
 		}
 	}
-	r.log(true, fmt.Sprintf("the group of this node's socket cannot enter its directory; to change that: chgrp %d %s; chmod g+rx %s", r.group, dir, dir))
+	r.log(true, fmt.Sprintf("the group of this node's socket cannot enter its directory; to change that: chgrp %d %s; chmod g+rx %[2]s", r.group, shellwords.Quote(dir)))
 }
 
 // holdsOnly reports whether a directory has one entry, and no other.

@@ -13,6 +13,7 @@ import (
 
 	"hb/core/daemon/service"
 	"hb/core/linux"
+	"hb/core/text/shellwords"
 	"hb/core/wire"
 )
 
@@ -32,7 +33,7 @@ func ownAccount() Account { return Account{Env: userVariables()} }
 func lookUpAccount(name string) Account {
 	u, err := linux.FindUser(name)
 	if err != nil {
-		return Account{Err: fmt.Errorf("has no user %s: useradd --system %s", name, name)}
+		return Account{Err: fmt.Errorf("has no user %s: useradd --system %s", name, shellwords.Quote(name))}
 	}
 	if u.Uid == strconv.Itoa(os.Geteuid()) {
 		return Account{Env: variablesOf(u)}

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/text/shellwords"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -46,15 +47,15 @@ func (p *Part) Secret(key string) ([]byte, *core.Fault) {
 	v, ok := p.view.Ledger().Value(key)
 	switch {
 	case !ok:
-		return nil, core.Faultf(core.CodeUnheard, "the secret %s is not set", key).WithHint("hb set --secret %s @FILE", key)
+		return nil, core.Faultf(core.CodeUnheard, "the secret %s is not set", key).WithHint("hb set --secret %s @FILE", shellwords.Quote(key))
 	case v.Generation == 0:
-		return nil, core.Faultf(core.CodeBadInput, "the value %s is not a secret", key).WithHint("hb set --secret %s @FILE", key)
+		return nil, core.Faultf(core.CodeBadInput, "the value %s is not a secret", key).WithHint("hb set --secret %s @FILE", shellwords.Quote(key))
 	case !p.hasCurrentKey():
 		return nil, core.Faultf(core.CodeBusy, "this node does not have the cluster's newest key yet, which decrypts secrets")
 	}
 	plain, err := p.openSecret(v)
 	if err != nil {
-		return nil, core.Faultf(core.CodeTaskLost, "no member has the key of the secret %s any more", key).WithHint("set it again: hb set --secret %s @FILE", key)
+		return nil, core.Faultf(core.CodeTaskLost, "no member has the key of the secret %s any more", key).WithHint("set it again: hb set --secret %s @FILE", shellwords.Quote(key))
 	}
 	return plain, nil
 }

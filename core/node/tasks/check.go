@@ -13,6 +13,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
+	"hb/core/text/shellwords"
 	"hb/core/wire"
 )
 
@@ -128,14 +129,12 @@ func (p *Part) whereHint(spec *wire.Spec) string {
 			continue
 		case slices.Contains([]string{"name", "node", "host", "hostname", "member"}, tag) && len(p.view.Lookup(value)) > 0:
 			return "--where compares tags; to choose a member by name, use --on " + value
-		case strings.ContainsAny(condition, " \t\"'`$&|;<>()*?\\"):
-			condition = "'" + strings.ReplaceAll(condition, "'", `'\''`) + "'"
 		}
 		if strings.ContainsAny(tag, "./:") {
 			tag = strconv.Quote(tag)
 		}
 		return fmt.Sprintf("to give %s a tag, type hb tag %s there, or set tags = {%s = %q} under [node] in its hb.toml and reload it",
-			cmp.Or(spec.On, "a member"), condition, tag, value)
+			cmp.Or(spec.On, "a member"), shellwords.Quote(condition), tag, value)
 	}
 	return "one member must meet all conditions; hb members shows the tags"
 }

@@ -1,4 +1,5 @@
-// Package shellwords recognizes shell syntax in the command lines that hb splits at spaces.
+// Package shellwords quotes words for a shell, and recognizes shell syntax in the command lines
+// that hb splits at spaces.
 package shellwords
 
 import (

@@ -18,6 +18,7 @@ import (
 
 	"hb/core"
 	"hb/core/files/replace"
+	"hb/core/text/shellwords"
 )
 
 // The files of credentials, in a directory of their own (0700, files 0600) in the
@@ -267,7 +268,7 @@ func readPEM(path, kind string) (blocks [][]byte, err error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	case errors.Is(err, fs.ErrPermission):
-		return nil, core.Faultf(core.CodeDenied, "%v", err).WithHint("only the user who runs the node may read it: as root, chown -R %d %s", os.Getuid(), filepath.Dir(filepath.Dir(path)))
+		return nil, core.Faultf(core.CodeDenied, "%v", err).WithHint("only the user who runs the node may read it: as root, chown -R %d %s", os.Getuid(), shellwords.Quote(filepath.Dir(filepath.Dir(path))))
 	case errors.Is(err, syscall.EIO):
 		return nil, core.Faultf(core.CodeIO, "%v", err).WithHint(Remedy)
 	case errors.Is(err, syscall.ENOTDIR):
