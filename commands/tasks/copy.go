@@ -14,6 +14,7 @@ import (
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/client"
+	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
 
@@ -112,7 +113,7 @@ func copySpec(c *call.Call) (*client.Job, error) {
 		to += "/" // it must be a directory
 	}
 	job.Spec = api.Spec{
-		On: c.String("on"), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
+		On: hostlist.Clean(c.String("on")), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
 		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true, Pool: c.String("pool"), Priority: c.String("priority"), Urgent: c.Bool("urgent"),
 		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
 	}

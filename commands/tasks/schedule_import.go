@@ -5,6 +5,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/tasks/schedule"
+	"hb/core/text/hostlist"
 )
 
 func scheduleImportCommand() *cli.Command {
@@ -79,6 +80,6 @@ func runScheduleImport(c *call.Call) error {
 	}
 	return schedule.Import(c.Console(), c.Words[0], schedule.ImportOptions{
 		System: c.Bool("system"), SystemSet: c.IsSet("system"), User: c.String("user"), Tasks: c.String("tasks"),
-		Zone: c.String("tz"), On: c.String("on"), All: c.Bool("all"), Group: c.String("group"),
+		Zone: c.String("tz"), On: hostlist.Clean(c.String("on")), All: c.Bool("all"), Group: c.String("group"),
 	})
 }

@@ -19,6 +19,7 @@ import (
 // Job checks the options, and reads the local files and input that they name. A job with an
 // empty list of lines is returned unprepared.
 func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
+	o.On = hostlist.Clean(o.On)
 	job := &client.Job{Spec: o.Spec, Script: o.Script, OwnDirectory: len(o.Send)+len(o.Fetch) > 0}
 	spec := &job.Spec
 	if o.Given["grace"] {

@@ -13,9 +13,25 @@ const mostExpanded = 10_000
 // IsList reports whether a word is written as a list, and not as one name.
 func IsList(word string) bool { return strings.ContainsAny(word, ",[\n") }
 
+// Clean returns what "$(cat FILE)" would have been if FILE had been saved on Unix: without a byte
+// order mark, and with line feeds for carriage returns. The shell has already dropped the zero
+// bytes of UTF-16. A word without a name stays as it is, since an empty one means any member.
+func Clean(word string) string {
+	text := word
+	for _, mark := range []string{"\ufeff", "\xff\xfe", "\xfe\xff"} {
+		text = strings.TrimPrefix(text, mark)
+	}
+	text = strings.TrimRight(text, "\r")
+	if text == "" {
+		return word
+	}
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+}
+
 // Expand returns the names of a list such as web[01-03,7].lan,db1, in order and
 // each once. A range keeps the width of its first number.
 func Expand(list string) ([]string, error) {
+	list = Clean(list)
 	if strings.Contains(list, "\n") { // the contents of a file
 		list = strings.Join(strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), ",")
 	}

@@ -12,3 +12,14 @@ func TestAListMayHaveLines(t *testing.T) {
 		}
 	}
 }
+
+func TestCleanReadsAFileFromWindowsLikeOneFromUnix(t *testing.T) {
+	for word, want := range map[string]string{
+		"a": "a", "a\n": "a\n", "a\r": "a", "\ufeffa": "a", "\ufeffa\r\nb\r": "a\nb", "\xff\xfea\r\nb\r": "a\nb", "a\rb\r": "a\nb",
+		"\r": "\r", "\ufeff": "\ufeff",
+	} {
+		if got := Clean(word); got != want {
+			t.Errorf("Clean(%q) = %q, want %q", word, got, want)
+		}
+	}
+}
