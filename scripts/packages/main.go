@@ -79,6 +79,7 @@ func pack(tree, scripts, version, arch string, at time.Time, dir string) error {
 			Overridables: nfpm.Overridables{
 				Contents: contents,
 				Scripts: nfpm.Scripts{
+					PreInstall:  filepath.Join(scripts, "preinstall"),
 					PostInstall: filepath.Join(scripts, "postinstall"),
 					PreRemove:   filepath.Join(scripts, "preremove"),
 					PostRemove:  filepath.Join(scripts, "postremove"),

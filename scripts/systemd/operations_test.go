@@ -166,7 +166,7 @@ func makePackages(t *testing.T, into string) {
 		}
 	}
 	run(`mkdir -p "$tree/usr/bin" "$tree/DEBIAN"
-		for script in postinst:postinstall prerm:preremove postrm:postremove; do
+		for script in preinst:preinstall postinst:postinstall prerm:preremove postrm:postremove; do
 			install -m 755 "../packages/${script#*:}" "$tree/DEBIAN/${script%:*}"
 		done`)
 	layProgram(t, into)

@@ -1,6 +1,11 @@
 package systemd
 
-import "testing"
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
 
 // An upgrade starts a node again, but not into a configuration that the new version
 // refuses, and never fails itself; who removes hb and installs it again has the same member.
@@ -41,4 +46,38 @@ func TestPackagesComeAndGoWithoutLosingTheNode(t *testing.T) {
 	if now := m.sh(identity); now != who || len(who) != 16 {
 		t.Errorf("removed and installed again: the member %s has become %s", who, now)
 	}
+}
+
+// During an upgrade dpkg runs the postrm of the installed package, and that of hb 0.6 clears the
+// state of a failed unit.
+func TestDpkgStartsAFailedNodeButNoStoppedOne(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("dpkg-deb"); err != nil {
+		t.Skip("SKIPPED: dpkg-deb is not installed, so an upgrade by dpkg is NOT tested in this run")
+	}
+	const (
+		upgrade = "dpkg -i " + packagesAt + "/2.deb"
+		fail    = "systemctl stop hb && mv /var/lib/hb/pki /tmp/pki && ! systemctl start hb && mv /tmp/pki /var/lib/hb/pki && systemctl is-failed hb"
+		state   = "echo is $(systemctl is-active hb)"
+	)
+	m := switchOn(t, func(root string) {
+		packages := filepath.Join(root, packagesAt)
+		makePackages(t, packages)
+		if err := os.CopyFS(filepath.Join(packages, "testdata"), os.DirFS("testdata")); err != nil {
+			t.Fatal(err)
+		}
+	})
+	m.up()
+	m.sh("ip link set lo up && dpkg -i " + packagesAt + "/1.deb")
+	m.sh("hb init --name n1 --bind 127.0.0.1:7117 --advertise 127.0.0.1")
+	for _, postrm := range []string{"cat " + packagesAt + "/testdata/postremove-0.6 >/var/lib/dpkg/info/hb.postrm", "true"} {
+		m.sh(postrm + " && " + fail + " && " + upgrade)
+		m.want(state, "is active")
+		m.sh(postrm + " && systemctl stop hb && " + upgrade)
+		m.want(state, "is inactive")
+	}
+
+	// A node that the new version cannot start either stays visible as failed.
+	m.sh(fail + " && echo 'nonsense = 1' >>/etc/hb/hb.toml && " + upgrade)
+	m.want(state, "is failed")
 }
