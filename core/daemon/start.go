@@ -67,6 +67,11 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	if fault := d.agreeWith(&restored); fault != nil {
 		return d, fault
 	}
+	if credentials != nil {
+		if err := pki.AddKeyChecksum(o.Config.Node.Data); err != nil {
+			d.logger.line(false, "this node cannot add a checksum to its key: "+err.Error())
+		}
+	}
 	d.openResults(restored.Identity)
 	d.writer = d.newWriter(st)
 	if fault, ok := d.untilPossible(ctx, d.openNetwork); fault != nil || !ok {

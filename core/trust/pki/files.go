@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"hb/core"
@@ -25,7 +26,7 @@ import (
 // node's data directory. Both are PEM: openssl reads them.
 const (
 	dirName  = "pki"
-	keyName  = "node.key" // PKCS #8: Ed25519, then X25519; written once
+	keyName  = "node.key" // PKCS #8: Ed25519, a checksum, then X25519; the keys never change
 	certName = "node.crt" // the node's certificate, then the CA's
 	markName = "founded"  // empty: that the cluster was founded here
 	joinName = "token"    // by which the node joined, if it is for machines that come and go
@@ -39,7 +40,7 @@ const (
 // none, else a *core.Fault.
 func LoadKeys(data string) (*Keys, error) {
 	path := filepath.Join(data, dirName, keyName)
-	blocks, err := readPEM(path, pemKey)
+	blocks, text, err := readPEM(path, pemKey)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +64,11 @@ func LoadKeys(data string) (*Keys, error) {
 	if sign == nil || wrap == nil || wrap.Curve() != ecdh.X25519() {
 		return nil, damaged(path)
 	}
-	return keysOf(sign, wrap), nil
+	keys := keysOf(sign, wrap)
+	if hasChecksum(text) && !bytes.Contains(text, []byte(checksumLine(keys))) {
+		return nil, damaged(path)
+	}
+	return keys, nil
 }
 
 // SaveKeys keeps a node's keys, durably.
@@ -76,7 +81,8 @@ func SaveKeys(data string, k *Keys) error {
 	if err != nil {
 		return err
 	}
-	return writePEM(data, keyName, pemKey, sign, wrap)
+	text := slices.Concat(encodePEM(pemKey, sign), []byte(checksumLine(k)+"\n"), encodePEM(pemKey, wrap))
+	return writeCredential(data, keyName, text)
 }
 
 // Load gives a node's credentials; an error that is fs.ErrNotExist when it has
@@ -87,7 +93,7 @@ func Load(data string) (*Credentials, error) {
 		return nil, err
 	}
 	path := filepath.Join(data, dirName, certName)
-	blocks, err := readPEM(path, pemCert)
+	blocks, _, err := readPEM(path, pemCert)
 	if err != nil {
 		return nil, err
 	}
@@ -104,11 +110,11 @@ func Load(data string) (*Credentials, error) {
 // Save keeps a node's certificate, durably: the old one or the new one is there
 // at any time. The keys must be saved already.
 func (c *Credentials) Save(data string) error {
-	return writePEM(data, certName, pemCert, c.Certificate, c.CA)
+	return writeCredential(data, certName, slices.Concat(encodePEM(pemCert, c.Certificate), encodePEM(pemCert, c.CA)))
 }
 
 // MarkFounded notes, durably, that the cluster was founded by this node.
-func MarkFounded(data string) error { return writePEM(data, markName, "") }
+func MarkFounded(data string) error { return writeCredential(data, markName, nil) }
 
 // KeepToken keeps the token by which a node has joined, durably: it may need it again.
 func KeepToken(data string, t Token) error {
@@ -262,42 +268,43 @@ func Present(data string) bool {
 	return key == nil || cert == nil
 }
 
-func readPEM(path, kind string) (blocks [][]byte, err error) {
-	b, err := os.ReadFile(path)
+// readPEM returns the blocks of a file, and its whole text.
+func readPEM(path, kind string) (blocks [][]byte, text []byte, err error) {
+	text, err = os.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, err
+		return nil, nil, err
 	case errors.Is(err, fs.ErrPermission):
-		return nil, core.Faultf(core.CodeDenied, "%v", err).WithHint("only the user who runs the node may read it: as root, chown -R %d %s", os.Getuid(), shellwords.Quote(filepath.Dir(filepath.Dir(path))))
+		return nil, nil, core.Faultf(core.CodeDenied, "%v", err).WithHint("only the user who runs the node may read it: as root, chown -R %d %s", os.Getuid(), shellwords.Quote(filepath.Dir(filepath.Dir(path))))
 	case errors.Is(err, syscall.EIO):
-		return nil, core.Faultf(core.CodeIO, "%v", err).WithHint(Remedy)
+		return nil, nil, core.Faultf(core.CodeIO, "%v", err).WithHint(Remedy)
 	case errors.Is(err, syscall.ENOTDIR):
 		dir := filepath.Dir(path)
 		for _, err := os.Stat(dir); err != nil && len(dir) > 1; _, err = os.Stat(dir) {
 			dir = filepath.Dir(dir)
 		}
-		return nil, core.Faultf(core.CodeConfig, "%s is a file, but must be a directory", dir).
+		return nil, nil, core.Faultf(core.CodeConfig, "%s is a file, but must be a directory", dir).
 			WithHint("if the file does not belong to hb, move it away; or choose another data directory with --data")
 	case err != nil:
-		return nil, core.Faultf(core.CodeIO, "%v", err)
+		return nil, nil, core.Faultf(core.CodeIO, "%v", err)
 	}
-	for len(bytes.TrimSpace(b)) > 0 {
+	for b := text; len(bytes.TrimSpace(b)) > 0; {
 		block, rest := pem.Decode(b)
 		if block == nil || block.Type != kind {
-			return nil, damaged(path)
+			return nil, nil, damaged(path)
 		}
 		blocks, b = append(blocks, block.Bytes), rest
 	}
-	return blocks, nil
+	return blocks, text, nil
 }
 
-// writePEM replaces a file as a whole, durably.
-func writePEM(data, name, kind string, blocks ...[]byte) error {
+func encodePEM(kind string, der []byte) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
+}
+
+// writeCredential replaces a file as a whole, durably.
+func writeCredential(data, name string, text []byte) error {
 	dir := filepath.Join(data, dirName)
-	var text []byte
-	for _, b := range blocks {
-		text = append(text, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b})...)
-	}
 	if err := writeFile(dir, name, text); err != nil {
 		return core.Faultf(core.CodeIO, "cannot store credentials in %s: %v", dir, err)
 	}
