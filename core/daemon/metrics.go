@@ -135,7 +135,8 @@ func metricsFault(at netip.AddrPort, err error) *core.Fault {
 
 // serveMetrics serves it until the node ends.
 func (d *daemon) serveMetrics() *http.Server {
-	server := &http.Server{Handler: control.NewMetrics(d), ReadHeaderTimeout: headerTime, ReadTimeout: headerTime, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10}
+	server := &http.Server{Handler: control.NewMetrics(d), ReadHeaderTimeout: headerTime, ReadTimeout: headerTime, WriteTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
+	server.SetKeepAlivesEnabled(false) // an idle connection would take the place of a scrape
 	if d.scraped == nil {
 		return server
 	}

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -46,6 +47,18 @@ func scraped(t *testing.T) string {
 			t.Fatal(err)
 		}
 		defer conn.Close()
+	}
+	for n := range mostScrapers { // nor must clients that keep their connections after a scrape
+		keeper := &http.Client{Transport: &http.Transport{}}
+		defer keeper.CloseIdleConnections()
+		resp, err := keeper.Get("http://" + o.Config.Metrics.Listen + "/metrics")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = io.Copy(io.Discard, resp.Body)
+		if err := errors.Join(err, resp.Body.Close()); err != nil || resp.StatusCode != http.StatusOK {
+			t.Fatalf("scrape %d: got %s and the error %v, want 200", n, resp.Status, err)
+		}
 	}
 	resp, err := http.Get("http://" + o.Config.Metrics.Listen + "/metrics")
 	if err != nil {
