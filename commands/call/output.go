@@ -85,10 +85,17 @@ func (c *Call) Confirm(what string) error {
 func (c *Call) Warn(message, hint string) { c.Console().Warn(message, hint) }
 
 // WarnOfShellSyntax warns if the command of a flag was split into words that have shell syntax.
-func (c *Call) WarnOfShellSyntax(flag string, words []string) {
-	if word := shellwords.Syntax(words); word != "" && slices.Equal(words, strings.Fields(c.String(flag))) {
-		c.Warn("--"+flag+" is split at spaces without a shell, so "+word+" reaches the program as it is", "put the command into a script, and name that")
+// MayUseShell says that a shell would run the command if one of its words were an operator.
+func (c *Call) WarnOfShellSyntax(flag string, words []string, mayUseShell bool) {
+	word := shellwords.Syntax(words)
+	if word == "" || !slices.Equal(words, strings.Fields(c.String(flag))) {
+		return
 	}
+	hint := "put the command into a script, and name that"
+	if mayUseShell {
+		hint = "a shell runs it only if an operator like | or > has spaces around it; or " + hint
+	}
+	c.Warn("--"+flag+" is split at spaces without a shell, so "+word+" reaches the program as it is", hint)
 }
 
 // IsPipe reports whether r is a pipe.

@@ -83,7 +83,7 @@ func addService(c *call.Call, cfg *holdd.Config) (err error) {
 		if cfg.Programs[i], err = findProgram(argv); err != nil {
 			return err
 		}
-		c.WarnOfShellSyntax([hold.Roles]string{hold.Standby: "standby", hold.Check: "check", hold.Ready: "ready"}[i], argv)
+		c.WarnOfShellSyntax([hold.Roles]string{hold.Standby: "standby", hold.Check: "check", hold.Ready: "ready"}[i], argv, i != int(hold.Standby))
 		if argv[0] == "pgrep" && slices.Contains(argv, "-f") {
 			holdNote(c, hold.Note{Warn: true, Text: "pgrep -f also finds its pattern in the command line of hb lock, and then always passes; use pgrep -x"})
 		}

@@ -27,7 +27,7 @@ func setCheck(c *call.Call, cl *client.Client, turns *api.Turns, line string) er
 	}
 	switch turns.Named = defined.Has(turns.Check[0]); {
 	case turns.Named || !shellwords.NeedsShell(turns.Check):
-		c.WarnOfShellSyntax("check", turns.Check)
+		c.WarnOfShellSyntax("check", turns.Check, !turns.Named)
 	case len(defined.Free) == 0:
 		return core.Faultf(core.CodeTaskLost, "--check needs a shell, and no member may run one").
 			WithHint("define the check under [tasks.NAME] in hb.toml, or set allow_exec = true under [node]")
