@@ -114,7 +114,7 @@ func copySpec(c *call.Call) (*client.Job, error) {
 	}
 	job.Spec = api.Spec{
 		On: hostlist.Clean(c.String("on")), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
-		Parallel: uint32(min(c.Uint("parallel"), 1<<20)), Rerun: true, Pool: c.String("pool"), Priority: c.String("priority"), Urgent: c.Bool("urgent"),
+		Parallel: taskopt.LimitCount(c.Console(), "parallel", uint64(c.Uint("parallel"))), Rerun: true, Pool: c.String("pool"), Priority: c.String("priority"), Urgent: c.Bool("urgent"),
 		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
 	}
 	return job, nil

@@ -97,7 +97,7 @@ func defineEntry(c *console.Console, e *schedule.Entry) (*schedule.Definition, e
 		if _, isBool := fields[flag.Name].(*bool); !isBool {
 			o.Given[flag.Name] = true
 		}
-		if err := taskopt.SetField(fields[flag.Name], flag.Value); err != nil {
+		if err := taskopt.SetField(c, fields[flag.Name], flag.Name, flag.Value); err != nil {
 			return nil, err
 		}
 	}

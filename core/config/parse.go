@@ -83,6 +83,9 @@ func (r *reader) open(data []byte, most int) (tree map[string]any, text []byte, 
 		return nil, nil, false
 	}
 	text, err := textfile.Decode(data)
+	if err == nil {
+		err = textfile.CheckLineEnds(text)
+	}
 	if err != nil {
 		r.findings = []Finding{{File: r.file, Problem: "cannot be read: " + err.Error(), Want: wantFile}}
 		return nil, nil, false

@@ -91,7 +91,14 @@ func readCrontab(c *console.Console, path string) (string, error) {
 	if err != nil {
 		return "", core.Faultf(core.CodeIO, "cannot read %s: %v", path, linux.Errno(err))
 	}
-	return strings.TrimPrefix(string(textfile.UnixLines(data)), "\ufeff"), nil
+	text, err := textfile.Unmark(data)
+	if err == nil {
+		err = textfile.CheckLineEnds(text)
+	}
+	if err != nil {
+		return "", core.Faultf(core.CodeBadInput, "cannot read %s: %v", path, err)
+	}
+	return string(textfile.UnixLines(text)), nil
 }
 
 // newConversion reads the flags, and decides what they leave open.

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
+	"hb/commands/console"
 	"hb/core"
 )
 
@@ -72,8 +73,16 @@ func (o *Options) Fields() map[string]any {
 // maxCount bounds --retries and --parallel, so that they fit their fields.
 const maxCount = 1 << 20
 
+// LimitCount returns the value n of a flag, or maxCount with a warning if n is greater.
+func LimitCount(c *console.Console, flag string, n uint64) uint32 {
+	if n > maxCount {
+		c.Notef("hb: --%s %d is lowered to the limit of %d", flag, n, maxCount)
+	}
+	return uint32(min(n, maxCount))
+}
+
 // SetField stores the value of a flag, which cmdline.CheckValue has accepted. A list grows.
-func SetField(field any, value string) (err error) {
+func SetField(c *console.Console, field any, flag, value string) (err error) {
 	switch f := field.(type) {
 	case *string:
 		*f = value
@@ -92,7 +101,9 @@ func SetField(field any, value string) (err error) {
 	case *uint32:
 		var n uint64
 		n, err = strconv.ParseUint(value, 10, 64)
-		*f = uint32(min(n, maxCount))
+		if err == nil {
+			*f = LimitCount(c, flag, n)
+		}
 	default:
 		err = fmt.Errorf("a flag has no field for its value %q", value)
 	}
@@ -114,7 +125,7 @@ func ReadFlags(c *call.Call, fields map[string]any) (given map[string]bool, err 
 			values = []string{c.String(name)}
 		}
 		for _, value := range values {
-			if err := SetField(fields[name], value); err != nil {
+			if err := SetField(c.Console(), fields[name], name, value); err != nil {
 				return nil, err
 			}
 		}

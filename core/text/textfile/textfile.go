@@ -110,3 +110,13 @@ func UnixLines(text []byte) []byte {
 	}
 	return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 }
+
+// CheckLineEnds returns an error if the lines of a text end in CR alone, as on old Macs. Such a
+// text would be read as one line.
+func CheckLineEnds(text []byte) error {
+	lines := bytes.TrimRight(text, "\r\n")
+	if bytes.Contains(lines, []byte("\r")) && !bytes.Contains(lines, []byte("\n")) {
+		return errors.New("its lines end in CR alone: save it with the line ends of Unix (LF)")
+	}
+	return nil
+}
