@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hb/core"
+	"hb/core/text/shellwords"
 	"hb/core/wire"
 )
 
@@ -98,7 +99,7 @@ func (s *State) room(spec *wire.Spec, scheduled bool, elements int) *wire.Verdic
 	}
 	v.Hint = "try again when some have ended"
 	if user, open := s.Busiest(); t != noTier && user != "" {
-		v.Hint += fmt.Sprintf("; %d are %s's, and hb tasks cancel --by %s cancels those", open, user, user)
+		v.Hint += fmt.Sprintf("; %d are %s's, and hb tasks cancel --by %s cancels those", open, user, shellwords.Quote(user))
 	}
 	return v
 }
