@@ -22,7 +22,7 @@ func TestAllOptionsCombine(t *testing.T) {
 	case testing.Short():
 		want = 30_000
 	default:
-		want = 60_000
+		want = 100_000
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(1600)) // the heap is small, and almost all of it is garbage
 	var total tally

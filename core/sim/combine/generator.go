@@ -10,7 +10,9 @@ import (
 // A Generator draws tasks and schedules. The caller keeps its Scene up to date.
 type Generator struct {
 	Rand *rand.Rand
-	// Options is the chance, in percent, with which each option is given.
+	// Options is the usual chance, in percent, with which an option is given. Each generator gives
+	// a few options much more often, and some never, so that rare combinations are frequent in some
+	// runs. Groce et al. call that swarm testing (ISSTA 2012).
 	Options int
 	// Extremes is the chance, in percent, with which a given option has an extreme value.
 	Extremes int
@@ -19,6 +21,8 @@ type Generator struct {
 	// Prompt leaves out the values with which a task waits or runs for more than some seconds.
 	Prompt bool
 	Scene
+
+	chances map[string]int // of the options that were drawn so far
 }
 
 // A Scene is what tasks can refer to. An option is left out if the scene has nothing for it.
@@ -44,7 +48,17 @@ type Scene struct {
 // Chance returns true in so many percent of its calls.
 func (g *Generator) Chance(percent int) bool { return g.Rand.IntN(100) < percent }
 
-func (g *Generator) option() bool  { return g.Chance(g.Options) }
+// option reports whether to give an option.
+func (g *Generator) option(name string) bool {
+	if g.chances == nil {
+		g.chances = map[string]int{}
+	}
+	if _, drawn := g.chances[name]; !drawn {
+		g.chances[name] = OneOf(g, 0, 0, g.Options, g.Options, g.Options, 75)
+	}
+	return g.Chance(g.chances[name])
+}
+
 func (g *Generator) extreme() bool { return g.Chance(g.Extremes) }
 
 // slowExtreme is extreme for the values that Prompt leaves out.

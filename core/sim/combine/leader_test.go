@@ -101,6 +101,11 @@ func (l *leader) tick() {
 	if t, known := w.state.Task(w.RecentTask()); known {
 		l.dispatch.Explain(w.instant, t.Spec, core.TaskID(t.Id))
 	}
+	for _, id := range w.Tasks[max(0, len(w.Tasks)-10):] { // the dispatcher's queue may still have those that have ended
+		if t, known := w.state.Task(id); known {
+			w.state.AwaitsTurn(t)
+		}
+	}
 }
 
 // take returns all pending proposals.

@@ -57,6 +57,7 @@ func (r *referee) after(s *ledger.State, outcomes []ledger.Outcome) {
 		}
 		if r.level == core.FeaturesNow {
 			r.checkAnswer(s, o)
+			checkDepartures(s, o)
 		}
 	}
 	if r.level == core.FeaturesNow {
@@ -186,4 +187,20 @@ func queuedRunOf(s *ledger.State, t *wire.Task) string {
 		return ""
 	}
 	return parent.Schedule
+}
+
+// checkDepartures checks that no task which was queued for a machine outlasts its departure, unless
+// another machine has that name.
+func checkDepartures(s *ledger.State, o *ledger.Outcome) {
+	for _, m := range o.Members {
+		hasName := func(c *wire.Credential) bool { return c.Name == m.Row.Name }
+		if m.State != ledger.Left || slices.ContainsFunc(ledger.Workers{Of: s}.AllAdmitted(), hasName) {
+			continue
+		}
+		for _, t := range s.QueuedTasks() {
+			if t.Order < uint64(o.Fence) && (t.Spec.On == m.Row.Name || t.Target == m.Row.Id) {
+				failf("task %s still waits for %s, which has departed", ledger.Name(t), m.Row.Name)
+			}
+		}
+	}
 }

@@ -26,10 +26,10 @@ func (g *Generator) Schedule() *wire.Schedule {
 		Overlap: OneOf(g, ledger.OverlapSkip, ledger.OverlapQueue, ledger.OverlapAllow),
 		CatchUp: ledger.CatchUpOnce,
 	}
-	if g.option() {
+	if g.option("group") {
 		sc.Group = OneOf(g, "g", "h")
 	}
-	if g.option() {
+	if g.option("overdue-after") {
 		sc.OverdueAfterNanos = g.duration(10 * time.Second)
 	}
 	if g.Chance(65) {
@@ -40,14 +40,14 @@ func (g *Generator) Schedule() *wire.Schedule {
 	if g.slowExtreme() {
 		sc.Cron = OneOf(g, "@every 1s", "30 2 29 2 *", "@yearly")
 	}
-	if !strings.HasPrefix(sc.Cron, "@every") && g.option() {
+	if !strings.HasPrefix(sc.Cron, "@every") && g.option("tz") {
 		sc.Zone = "Pacific/Kiritimati"
 	}
 	sc.CatchUp = OneOf(g, ledger.CatchUpSkip, ledger.CatchUpOnce)
-	if sc.Overlap != ledger.OverlapSkip && g.option() {
+	if sc.Overlap != ledger.OverlapSkip && g.option("catch-up") {
 		sc.CatchUp = ledger.CatchUpAll
 	}
-	if sc.CatchUp != ledger.CatchUpSkip && g.option() {
+	if sc.CatchUp != ledger.CatchUpSkip && g.option("within") {
 		sc.WithinNanos = max(int64(time.Minute), g.duration(2*time.Minute))
 	}
 	return sc

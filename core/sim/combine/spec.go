@@ -16,33 +16,33 @@ import (
 // Spec draws the spec of a task. It is well-formed, but it may be one that no member can run.
 func (g *Generator) Spec() *wire.Spec {
 	s := g.spec(ledger.MaxSpecBytes)
-	if s.All && s.Place == nil && g.Chance(35) {
+	if s.All && s.Place == nil && (g.Chance(20) || g.option("drain")) {
 		g.addTurns(s)
 	}
-	if s.All && len(g.Members) > 0 && g.option() {
+	if s.All && len(g.Members) > 0 && g.option("among") {
 		s.Among = []uint64{OneOf(g, g.Members...).Id, OneOf(g, g.Members...).Id}
 		slices.Sort(s.Among)
 		s.Among = slices.Compact(s.Among)
 	}
-	if g.option() {
+	if g.option("key") {
 		s.Key = OneOf(g, "a", "b", "c", g.word(1000))
 	}
-	if g.option() {
+	if g.option("at") {
 		s.AtNanos = g.Now + int64(OneOf(g, -time.Second, time.Second, 3*time.Second))
 		if g.slowExtreme() {
 			s.AtNanos = OneOf(g, 1, g.Now+int64(time.Hour), math.MaxInt64)
 		}
 	}
-	if len(g.Tasks) > 0 && g.option() {
+	if len(g.Tasks) > 0 && g.option("after") {
 		s.After = g.prerequisites()
 	}
-	if len(g.Tasks) > 0 && g.option() {
+	if len(g.Tasks) > 0 && g.option("after-ended") {
 		s.AfterEnded = g.prerequisites()
 	}
-	if len(s.Argv) > 0 && g.option() {
+	if len(s.Argv) > 0 && g.option("here") {
 		s.Here, s.Umask = true, OneOf[uint32](g, 0, 0o022, 0o777)
 	}
-	s.Urgent = s.Admin && g.option()
+	s.Urgent = s.Admin && g.option("urgent")
 	return s
 }
 
@@ -50,7 +50,7 @@ func (g *Generator) Spec() *wire.Spec {
 func (g *Generator) spec(limit int) *wire.Spec {
 	s := &wire.Spec{By: OneOf(g, g.Users...)}
 	s.Admin = len(g.Users) > 0 && s.By == g.Users[0]
-	if !s.Admin && s.By != "" && g.option() {
+	if !s.Admin && s.By != "" && g.option("owners-only") {
 		s.OwnersOnly, s.Groups = true, []string{"staff"}
 	}
 	g.addCommand(s)
@@ -69,33 +69,35 @@ func (g *Generator) addCommand(s *wire.Spec) {
 	switch {
 	case g.Defined != "" && g.Chance(15):
 		s.Name = g.Defined
-		if g.option() {
+		if g.option("args") {
 			s.Args = []string{"{}", ""}
 		}
 		return
 	case g.CopyTo != "" && g.Files != nil && g.Chance(3):
 		s.Name, s.Argv = "copy", []string{"hb", "copy", "--to", g.CopyTo}
 		s.Files = g.Files()
-		s.Place = &wire.Place{To: g.CopyTo, Owner: OneOf(g, "", "root"), Mode: OneOf[uint32](g, 0, 0o600), Backup: g.option(), Admin: s.Admin}
+		s.Place = &wire.Place{To: g.CopyTo, Owner: OneOf(g, "", "root"), Mode: OneOf[uint32](g, 0, 0o600), Backup: g.option("backup"), Admin: s.Admin}
 		return
 	}
 	s.Name, s.Argv = OneOf(g, "x", "y"), slices.Clone(OneOf(g, g.Commands...))
 	if g.extreme() {
 		s.Name = OneOf(g, "x,y", ledger.AnyJob, "two\nlines", "a", g.word(300))
 	}
-	if g.option() {
+	if g.option("env") {
 		s.Env = []string{OneOf(g, "A=b", "A=", "A={}", ledger.EnvEventKind+"=failed")}
 	}
-	if g.option() {
+	if g.option("cwd") {
 		s.Cwd = OneOf(g, "/", "/tmp", "/no/such/directory")
 	}
-	if g.option() {
+	if g.option("escaped") {
 		s.Escaped, s.Argv = true, append(s.Argv, wire.Escape("\xff{}"))
 	}
 }
 
 func (g *Generator) addElements(s *wire.Spec) {
 	switch n := g.Rand.IntN(8); {
+	case g.option("all"):
+		s.All, s.SkipDown = true, g.option("skip-down")
 	case n == 0 && s.Place == nil:
 		s.Array = uint32(1 + g.Rand.IntN(4))
 		if g.slowExtreme() {
@@ -107,7 +109,7 @@ func (g *Generator) addElements(s *wire.Spec) {
 			s.Array = 40
 		}
 		s.Items = g.Items(s.Array)
-	case n <= 4:
+	case n <= 3:
 		s.All, s.SkipDown = true, g.Chance(40)
 	}
 	if (s.All || s.Array > 0) && g.Chance(60) || g.extreme() {
@@ -135,68 +137,68 @@ func (g *Generator) addTurns(s *wire.Spec) {
 }
 
 func (g *Generator) addPlacement(s *wire.Spec) {
-	if !s.All && g.option() {
+	if !s.All && g.option("on") {
 		s.On = ledger.OnLeader
 		if len(g.Members) > 0 && g.Chance(70) {
 			s.On = OneOf(g, g.Members...).Name
 		}
 	}
-	if len(g.Where) > 0 && g.option() {
+	if len(g.Where) > 0 && g.option("where") {
 		s.Where = []string{OneOf(g, g.Where...)}
 	}
-	if g.option() {
+	if g.option("pool") {
 		s.Pool = OneOf(g, g.Pool, "")
 	}
-	if g.option() {
+	if g.option("prefer") {
 		s.Prefer = ledger.PreferIdle
 	}
-	if g.Need != "" && g.option() {
+	if g.Need != "" && g.option("need") {
 		s.Need = []*wire.Amount{{Name: g.Need, Amount: uint64(1 + g.Rand.IntN(2))}}
 	}
-	if g.option() && g.Chance(50) {
+	if g.option("memory") && g.Chance(50) {
 		s.Need = append(s.Need, &wire.Amount{Name: wire.Memory, Amount: wire.LeastMemory})
 		slices.SortFunc(s.Need, func(a, b *wire.Amount) int { return strings.Compare(a.Name, b.Name) })
 	}
-	if g.option() {
+	if g.option("priority") {
 		s.Priority = OneOf[int32](g, -1, 1)
 	}
-	if g.option() {
+	if g.option("weight") {
 		s.Weight = OneOf(g, 0.01, 2)
 		if g.extreme() {
 			s.Weight = OneOf(g, math.SmallestNonzeroFloat64, 1e9)
 		}
 	}
-	s.NoQueue = g.option()
+	s.NoQueue = g.option("no-queue")
 }
 
 func (g *Generator) addLimits(s *wire.Spec) {
-	s.Rerun = g.option()
-	s.Once = g.option() || (s.On != "" || s.All) && !s.Rerun
-	if !s.Once && g.option() {
+	s.Rerun = g.option("rerun")
+	s.Once = g.option("once") || (s.On != "" || s.All) && !s.Rerun
+	if !s.Once && g.option("retries") {
 		s.Retries = uint32(1 + g.Rand.IntN(2))
 		if g.slowExtreme() {
 			s.Retries = math.MaxUint32
 		}
 	}
-	if g.option() {
+	if g.option("time-limit") {
 		s.TimeLimitNanos = g.duration(3 * time.Second)
 	}
-	if g.option() {
+	if g.option("grace") {
 		s.GraceNanos = g.duration(time.Second)
 	}
-	if !g.Prompt && g.option() { // a client that waits for a task would find no record
+	if !g.Prompt && g.option("keep") { // a client that waits for a task would find no record
 		s.KeepNanos = g.duration(time.Second)
 	}
-	if len(g.Hooks) > 0 && (g.option() || g.option()) {
+	if len(g.Hooks) > 0 && (g.option("on-failure") || g.option("on-failure")) {
 		s.OnFailure = OneOf(g, g.Hooks...)
 	}
 }
 
 func (g *Generator) addKeys(s *wire.Spec) {
-	if g.option() {
+	if g.option("exclusive") {
 		s.Exclusive = OneOf(g, "k", "k", "schedule/a", g.word(ledger.MaxKeyBytes))
 	}
-	if !g.option() {
+	if !g.option("at-most") {
 		return
 	}
 	s.AtMost = []*wire.Amount{{Name: OneOf(g, "db", "db", "schedule/a"), Amount: uint64(1 + g.Rand.IntN(2))}}
@@ -212,18 +214,18 @@ func (g *Generator) addData(s *wire.Spec) {
 	if s.Place != nil {
 		return
 	}
-	if g.Files != nil && g.option() {
+	if g.Files != nil && g.option("send") {
 		s.Files = g.Files()
 	}
-	if g.option() {
+	if g.option("stdin") {
 		s.Stdin = []byte("input\n")
-	} else if g.Input != nil && g.option() {
+	} else if g.Input != nil && g.option("input") {
 		s.Input = g.Input()
 	}
-	if g.option() {
+	if g.option("fetch") {
 		s.Fetch = &wire.FetchPlan{Paths: []string{"out:{}"}, Exclude: []string{"*.tmp"}, SentNanos: g.Now, Waited: g.Chance(50)}
 	}
-	s.NoTruncate = g.option()
+	s.NoTruncate = g.option("no-truncate")
 }
 
 // fill makes a spec almost as large as the limit allows, with its densest or its longest content.

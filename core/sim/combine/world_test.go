@@ -33,9 +33,10 @@ type world struct {
 	referee *referee
 	drawn   coverage
 
-	counted    int  // the chance, in percent, that a task has a counted ID
-	bulky      int  // how many bulky schedules are still to be added
-	longEvents bool // those have long events, and not dense commands
+	level      core.Features // at which the cluster begins
+	counted    int           // the chance, in percent, that a task has a counted ID
+	bulky      int           // how many bulky schedules are still to be added
+	longEvents bool          // those have long events, and not dense commands
 	machines   []uint64
 	grants     []*wire.Finish  // all that were ever made, without a result
 	proposed   []*wire.Command // of late, to be repeated
@@ -67,10 +68,17 @@ func newWorld(seed uint64, drawn coverage) *world {
 		CopyTo:   "/etc",
 	}
 	w := &world{Generator: g, instant: 1, referee: newReferee(), drawn: drawn, counted: OneOf(g, 0, 0, 5, 80)}
+	w.level = core.FeaturesNow
+	if g.Chance(15) {
+		w.level = core.Features(4 + g.Rand.IntN(int(core.FeaturesNow)-4))
+	}
 	w.bounds = ledger.SmallBounds{Open: OneOf(g, 10, 15, 20, 45), Ended: OneOf(g, 2, 5, 10), Window: 3, Keys: 8, Left: 2}
+	if seed%8 == 3 { // a release that lets IDs collide
+		w.level, w.counted = core.FeaturesOwnIDs-1, 80
+	}
 	switch seed % 200 { // large states are slow to check
 	case 6:
-		w.bulky, w.longEvents = 6, true
+		w.level, w.bulky, w.longEvents = core.FeaturesNow, 6, true
 	case 7:
 		w.bulky = 20
 	case 8, 108:
@@ -102,7 +110,7 @@ func (w *world) run() (err error) {
 	return nil
 }
 
-// found creates the cluster. A quarter of all clusters begin at an earlier feature level.
+// found creates the cluster.
 func (w *world) found() {
 	w.state = ledger.New(core.ClusterID{1}, "test")
 	w.state.Shrink(w.bounds)
@@ -110,11 +118,7 @@ func (w *world) found() {
 	w.state.Trust([]byte("authority"), credential, &wire.JoinToken{Id: tokenID(0), Hash: keyOf(0)})
 	w.twin = w.decode(w.state.Encode())
 	w.machines = []uint64{founder}
-	level := core.FeaturesNow
-	if w.bulky == 0 && w.Chance(25) {
-		level = OneOf[core.Features](w.Generator, 4, 5, 6, 7, 8, 9, 9, 9, 9)
-	}
-	w.apply(upCommand(newRow(founder, "m1")), raiseCommand(level), w.offer(founder, true))
+	w.apply(upCommand(newRow(founder, "m1")), raiseCommand(w.level), w.offer(founder, true))
 	for range 1 + w.Rand.IntN(4) {
 		w.apply(w.join()...)
 	}
