@@ -113,5 +113,6 @@ const (
 	FeaturesMustRun      Features = 10 // a task for all members fails if it has run on none
 	FeaturesNoStranding  Features = 10 // elements end when their member is forgotten, or the step before them has failed
 	FeaturesParallelRuns Features = 10 // --overlap queue lets the elements of one run go side by side
+	FeaturesDeparture    Features = 10 // tasks with --on end when their machine departs, and its token is remembered
 	FeaturesEventBounds  Features = 10 // long events, and the tasks that one command starts, are limited
 )

@@ -32,6 +32,12 @@ node has not started (hb members --status pending).
 hb revokes the join token that the member used, because it may still be on its
 disk. Machines that have yet to join need another token (hb token create).
 hb also names the tokens that are still valid: the member may have created them.
+If the machine has already left, or was forgotten because of --forget-after, hb
+revokes nothing. It names that machine's token, and the command that revokes it.
+
+Tasks that wait for this machine alone, with --on or as a part of --all, fail.
+Those that ran there run elsewhere, unless they have --once. To keep the tasks
+with --on for a new machine of the same name, use hb join --replace instead.
 
 The member's disk still holds keys: wipe it. If someone may have read it, give
 the cluster's secrets new values (hb help keys). If the member was ever a voter,
@@ -103,6 +109,9 @@ func runForget(c *call.Call) error {
 	}
 	if !c.Quiet {
 		fmt.Fprintf(c.Stderr, "hb: %s had already left\n", render.Safe(c.Words[0]))
+	}
+	if strings.Contains(fault.Hint, "hb token revoke") {
+		fmt.Fprintf(c.Stderr, "hb: %s\nhint: %s\n", render.Safe(fault.Message), fault.Hint)
 	}
 	return nil
 }

@@ -56,6 +56,14 @@ type Member struct {
 	Down        *Down      `json:"down,omitempty"` // absent unless Agreed is down
 	// DefinitionsRefused reports that it defines more tasks than the cluster accepts.
 	DefinitionsRefused bool `json:"definitions_refused,omitempty"`
+	// Ephemeral reports that it joined with --forget-after, so the cluster forgets it once it stays down.
+	Ephemeral bool `json:"ephemeral,omitempty"`
+}
+
+// ScaledIn reports whether m is a worker with --forget-after whose node was shut down in order. That is
+// how such a worker normally ends, and no problem.
+func (m *Member) ScaledIn() bool {
+	return m.Ephemeral && m.Pool != "" && m.Down != nil && m.Down.Reason == "shutdown"
 }
 
 // Slots is how many tasks run on a member, and how many may run at once.

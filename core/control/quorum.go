@@ -2,6 +2,7 @@ package control
 
 import (
 	"net/http"
+	"strings"
 
 	"hb/core"
 	"hb/core/api"
@@ -67,10 +68,23 @@ func (s server) forget(r *http.Request) (any, error) {
 	if fault != nil && fault.Code == core.CodeUnheard {
 		id, fault = (&status.MembersView{Members: view.Pending}).Find(want.Node)
 	}
+	if fault != nil && fault.Code == core.CodeUnheard && len(view.OpenTokens) > 0 {
+		return nil, departedFault(want.Node, view.OpenTokens)
+	}
 	if fault != nil {
 		return nil, fault
 	}
 	return one[api.Empty](r.Context(), s, node.Forget{Node: id, Force: want.Force})
+}
+
+// departedFault is the answer to forgetting a machine that is gone already, and whose tokens are valid.
+func departedFault(machine string, tokens []string) *core.Fault {
+	var commands []string
+	for _, id := range tokens {
+		commands = append(commands, "hb token revoke "+id)
+	}
+	return core.Faultf(core.CodeUnheard, "%.80q is no longer in the cluster, but could join again with the token %s", machine, strings.Join(tokens, " or ")).
+		WithHint("to keep it out, and all other machines that have yet to join with that token: %s", strings.Join(commands, "; "))
 }
 
 func (s server) positions(r *http.Request) (any, error) {

@@ -127,6 +127,7 @@ func memberOf(v *status.MemberView) Member {
 		Down:        known(api.Down{Reason: v.Record.GetReason(), Since: wallTime(v.Record.GetSinceNanos())}, v.Record.GetState() == ledger.Down),
 
 		DefinitionsRefused: ledger.WasRefused(v.Offer),
+		Ephemeral:          v.Ephemeral,
 	}
 }
 

@@ -155,12 +155,22 @@ func (j *judge) fixDead(p *problem, m *api.Member) {
 		}
 	}
 	quorum := j.Status.Health != "no-quorum" && j.Status.VotersToSpare(j.Members) >= 0
-	if replaced && quorum {
+	if m.Ephemeral && m.Role != "voter" { // hb forget would revoke the token of all machines like it
+		p.fix("if the machine is gone for good, do nothing: the cluster forgets it by itself").fix("otherwise %s", j.start(m.Name))
+		return
+	}
+	if replaced && quorum && !m.Ephemeral {
 		p.fix("another member named %s runs; if it replaces this one: hb forget %s", m.Name, ref)
 		return
 	}
 	p.fix("%s", j.start(m.Name)).fix("if that fails, on %s: hb doctor", m.Name)
-	if quorum {
+	switch {
+	case !quorum:
+	case m.Ephemeral:
+		p.fix("if the machine is gone for good, give its vote away; the cluster then forgets it: hb voters demote --force %s", ref)
+	case m.Pool != "":
+		p.fix("if the machine is gone for good, and no other is to join with its token: hb forget %s", ref)
+	default:
 		p.fix("if the machine is gone for good: hb forget %s", ref)
 	}
 }
@@ -169,6 +179,7 @@ func (j *judge) fixDead(p *problem, m *api.Member) {
 func (j *judge) absence(m *api.Member) {
 	blame, down := text(m.Blame), cmp.Or(m.Down, &api.Down{Since: m.Since})
 	switch {
+	case m.ScaledIn():
 	case m.Status == "dead", m.Status == "left" && text(m.Agreed) == "down":
 		if shutDown(m) {
 			blame = "its node was shut down"

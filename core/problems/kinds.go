@@ -41,7 +41,7 @@ var Kinds = []Kind{
 	{"not-in", api.Critical, Cluster, "", "The node runs, but has not reached its cluster yet.", "name a member that answers under cluster.seeds in hb.toml; the node's log shows which ones it asks"},
 	{"isolated", api.Critical, Cluster, "", "The node hears no other member. Either it is cut off, or all others are down.", "the other members may be fine, so run hb status on one of them before you recover anything"},
 	{"no-quorum", api.Critical, Cluster, "", "No majority of the voters confirms a leader. The cluster takes no tasks, fires no schedules and grants no locks.", "start the missing voters, or repair the network between them; hb recover is only for voters that are gone for good"},
-	{"member-dead", api.Warning, Cluster, "dead", "A member has shut down, or the others agree that it does not answer.", "start its node; if the machine is gone for good, hb forget it"},
+	{"member-dead", api.Warning, Cluster, "dead", "A member has shut down, or the others agree that it does not answer.", "start its node; if the machine is gone for good, hb forget it, unless it joined with --forget-after"},
 	{"member-unreachable", api.Warning, Cluster, "unreachable", "This node hears nothing of a member, and no other member confirms that it is dead.", "see which members reach each other: hb probe --mesh"},
 	{"member-cut", api.Warning, Cluster, "links", "A member runs, but its links to others drop UDP, TCP or both. The usual cause is its firewall.", "run hb doctor there, which prints the rules for its firewall"},
 	{"link-broken", api.Warning, Cluster, "links", "The direct link between two living members does not work. hb relays around it if it can.", "run hb doctor on both ends"},

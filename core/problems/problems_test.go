@@ -28,6 +28,12 @@ func (f *Facts) down(i int, status, reason string) {
 	f.Members[i].Status, f.Members[i].Agreed, f.Members[i].Down = status, new("down"), &api.Down{Reason: reason}
 }
 
+// addEphemeralWorker adds a worker with --forget-after that is down.
+func (f *Facts) addEphemeralWorker(reason string) {
+	f.Members = append(f.Members, api.Member{ID: "w", Name: "w", Role: "worker", Pool: "spot", Ephemeral: true})
+	f.down(len(f.Members)-1, "dead", reason)
+}
+
 // behindNAT makes this node a follower that no datagram has reached.
 func (f *Facts) behindNAT(members int, role, health string) {
 	f.Members, f.Status.Members = f.Members[:members], members
@@ -58,6 +64,8 @@ var incidents = []struct {
 	cause      func(*Facts)
 }{
 	{"", "", func(*Facts) {}},
+	{"", "", func(f *Facts) { f.addEphemeralWorker("shutdown") }},
+	{"member-dead", "do nothing: the cluster forgets it by itself", func(f *Facts) { f.addEphemeralWorker("crash") }},
 	{"not-in", "critical", func(f *Facts) { f.Status.Cluster.ID = nil }},
 	{"isolated", "on a: hb doctor", func(f *Facts) { f.Status.Health, f.Members[1].Status = "isolated", "unreachable" }},
 	{"no-quorum", "on c: systemctl start", func(f *Facts) {

@@ -12913,6 +12913,7 @@ type Tombstone struct {
 	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`      // of the entry that forgot it
 	Settings      *MemberSettings        `protobuf:"bytes,5,opt,name=settings,proto3" json:"settings,omitempty"` // of a member that has lapsed; since feature level 8
 	Pool          string                 `protobuf:"bytes,1400,opt,name=pool,proto3" json:"pool,omitempty"`      // of a worker; since feature level 9
+	Token         []byte                 `protobuf:"bytes,1540,opt,name=token,proto3" json:"token,omitempty"`    // the ID of the token that it joined with; since feature level 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12989,6 +12990,13 @@ func (x *Tombstone) GetPool() string {
 	return ""
 }
 
+func (x *Tombstone) GetToken() []byte {
+	if x != nil {
+		return x.Token
+	}
+	return nil
+}
+
 // Agreed is a row of the directory in the log.
 type Agreed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13008,6 +13016,7 @@ type Agreed struct {
 	Move          *AddressMove           `protobuf:"bytes,571,opt,name=move,proto3" json:"move,omitempty"`                            // its last; since feature level 8
 	OwnDrain      bool                   `protobuf:"varint,1400,opt,name=own_drain,json=ownDrain,proto3" json:"own_drain,omitempty"`  // only the worker itself has asked for its drain; since feature level 9
 	Losses        *Losses                `protobuf:"bytes,1690,opt,name=losses,proto3" json:"losses,omitempty"`                       // since feature level 9
+	Token         []byte                 `protobuf:"bytes,1540,opt,name=token,proto3" json:"token,omitempty"`                         // of one that has left: as in Tombstone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13150,6 +13159,13 @@ func (x *Agreed) GetOwnDrain() bool {
 func (x *Agreed) GetLosses() *Losses {
 	if x != nil {
 		return x.Losses
+	}
+	return nil
+}
+
+func (x *Agreed) GetToken() []byte {
+	if x != nil {
+		return x.Token
 	}
 	return nil
 }
@@ -16088,7 +16104,7 @@ const file_hb_proto_rawDesc = "" +
 	"leaseNanos\x12*\n" +
 	"\aservice\x18\xc0\x02 \x01(\v2\x0f.hb.LockServiceR\aservice\x12\x15\n" +
 	"\x05moved\x18\xc1\x02 \x01(\bR\x05moved\x12\x13\n" +
-	"\x04user\x18\xec\x04 \x01(\tR\x04user\"\xa2\x01\n" +
+	"\x04user\x18\xec\x04 \x01(\tR\x04user\"\xb9\x01\n" +
 	"\tTombstone\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04raft\x18\x02 \x01(\x06R\x04raft\x12\x12\n" +
@@ -16096,7 +16112,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12.\n" +
 	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\x12\x13\n" +
 	"\x04pool\x18\xf8\n" +
-	" \x01(\tR\x04pool\"\xdc\x03\n" +
+	" \x01(\tR\x04pool\x12\x15\n" +
+	"\x05token\x18\x84\f \x01(\fR\x05token\"\xf3\x03\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -16117,7 +16134,8 @@ const file_hb_proto_rawDesc = "" +
 	"\town_drain\x18\xf8\n" +
 	" \x01(\bR\bownDrain\x12#\n" +
 	"\x06losses\x18\x9a\r \x01(\v2\n" +
-	".hb.LossesR\x06losses\":\n" +
+	".hb.LossesR\x06losses\x12\x15\n" +
+	"\x05token\x18\x84\f \x01(\fR\x05token\":\n" +
 	"\x06Losses\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x1a\n" +
 	"\bdeferred\x18\x02 \x01(\bR\bdeferred\"\x9b\x01\n" +

@@ -137,6 +137,30 @@ func TestWorkersDoWhatTheirTokenAllows(t *testing.T) {
 	}
 }
 
+// A cloud shuts a worker down, and the cluster forgets it. Later its disk turns out to be stolen.
+func TestAWorkerThatIsScaledInIsNoProblemAndForgetNamesItsToken(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	l, c := founded(t, 1)
+	member, token := c.nodes[0], c.workerToken("--forget-after", "10s")
+	c.workerToken() // another token of the pool, which is not to be named
+	c.halt(c.addWorker(l, "w1", token))
+	if said := c.must(member, "status"); strings.Contains(said, "hb forget") || strings.Contains(said, "dead: w1") {
+		t.Errorf("hb status reports the worker that was shut down:\n%s", said)
+	}
+	if r := c.hb(member, "check"); !strings.Contains(r.out, "dead=0") {
+		t.Errorf("hb check says %s%s, want dead=0", r.out, r.err)
+	}
+	c.eventually("the worker is forgotten", time.Minute, func() bool {
+		return c.must(member, "members", "--workers", "-o", "plain") == ""
+	})
+	want := "hb token revoke " + tokenID(t, token) + "\n"
+	if r := c.hb(member, "forget", "--yes", "w1"); r.code != 66 || !strings.HasSuffix(r.err, ": "+want) {
+		t.Errorf("hb forget: exit %d, %q; want 66, and a hint that ends in %q", r.code, r.err, want)
+	}
+	c.addWorker(l, "w2", token)
+}
+
 func TestWorkersReturnEveryFileWhileTheLeaderIsLost(t *testing.T) {
 	t.Parallel()
 	l, c := founded(t, 3)

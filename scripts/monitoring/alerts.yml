@@ -46,7 +46,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} members are down"
-          action: "hb members --agreed --status down names them. A machine that will not come back: hb forget."
+          action: "hb members --agreed --status down names them. A machine that will not come back: hb forget, unless it joined with --forget-after."
       - alert: HbLinkBroken
         expr: max(hb_links_broken{job="hb"}) > 0
         for: 5m

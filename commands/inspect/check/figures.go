@@ -76,7 +76,7 @@ func (v *Facts) figures() (list []figure) {
 	for _, m := range v.Members {
 		if m.Pool == "" || m.Self {
 			status[m.Status]++
-		} else if status["worker"]++; m.Status == "dead" { // living workers must not make up for members
+		} else if status["worker"]++; m.Status == "dead" && !m.ScaledIn() { // living workers must not make up for members
 			status["dead"]++
 		}
 	}

@@ -57,7 +57,9 @@ func (s *State) Trust(authority []byte, founder *wire.Credential, first *wire.Jo
 // member's place. It is for a ledger with which a new epoch begins.
 func (s *State) Succeed(authority []byte, holder *wire.Credential, first *wire.JoinToken) {
 	if old, _ := s.holderOf(holder.Name, core.NodeID(holder.Node)); old != 0 {
-		s.displace(&Outcome{}, old, holder.Name)
+		o := s.afterLastEntry()
+		s.displace(o, old, holder.Name)
+		s.followEnds(o)
 	}
 	for _, c := range (Workers{s}).AllAdmitted() {
 		s.change(c, func(n *wire.Credential) { n.Certificate, n.UntilNanos, n.Authority = nil, 0, nil })
@@ -349,7 +351,7 @@ func (s *State) displace(o *Outcome, holder core.NodeID, name string) {
 		s.forgetMember(o, &wire.Forget{Node: uint64(holder), Instance: m.Row.Instance, Force: true})
 		return
 	}
-	s.bury(&wire.Tombstone{Node: uint64(holder), Name: name, Index: s.applied, Pool: s.admission.credentials[holder].GetWorker().GetPool()})
+	s.bury(&wire.Tombstone{Node: uint64(holder), Name: name, Index: s.applied, Pool: s.admission.credentials[holder].GetWorker().GetPool(), Token: s.tokenToRemember(holder)})
 	delete(s.admission.credentials, holder)
 }
 

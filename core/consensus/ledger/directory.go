@@ -121,23 +121,22 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		if !known || old.Row.Instance != c.Instances[i] || old.State == Left || old.State == state && !late {
 			continue
 		}
-		m := &wire.Agreed{Row: old.Row, State: state, Reason: c.Reason, SinceNanos: s.wall, Index: s.applied}
+		if state == Left {
+			s.depart(o, old.Row, Left)
+			continue
+		}
+		m := &wire.Agreed{Row: old.Row, State: Down, Reason: c.Reason, SinceNanos: s.wall, Index: s.applied}
 		if late {
 			m.SinceNanos = old.SinceNanos
 		}
-		if state != Left {
-			m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
-			m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
-			m.Absence, m.Move, m.OwnDrain = absenceAt(old, s.wall), old.Move, old.OwnDrain
-			m.Losses = lossesOnDown(o, old, c.Reason, s.features, s.wall)
-		}
+		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
+		m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
+		m.Absence, m.Move, m.OwnDrain = absenceAt(old, s.wall), old.Move, old.OwnDrain
+		m.Losses = lossesOnDown(o, old, c.Reason, s.features, s.wall)
 		s.setMember(m)
 		o.Members = append(o.Members, m)
 		o.Events = append(o.Events, Event{"agreed-down", old.Row.Name, c.Reason})
-		s.targetGone(o, core.NodeID(id), state)
-		if state == Left {
-			delete(s.admission.credentials, core.NodeID(id))
-		}
+		s.targetGone(o, core.NodeID(id), Down)
 		if c.Reason != Restart { // then its clients come back
 			s.endWaiting(o, core.NodeID(id))
 		}

@@ -96,6 +96,9 @@ func (x *index) elementsOf(parent *entry, count uint32) []*entry {
 
 // endHidden ends the hidden tasks that are open, and reports whether there were any.
 func (s *State) endHidden(o *Outcome) bool {
+	if len(s.tasks.hidden) == 0 || s.features < core.FeaturesOwnIDs {
+		return false
+	}
 	isOpen := func(e *entry) bool {
 		return e.past == nil && (!isParent(e.task) || e.task.Status != Cancelling)
 	}
@@ -118,7 +121,8 @@ func (s *State) endHidden(o *Outcome) bool {
 	return len(open) > 0
 }
 
-// endOpen ends a task without a result, and leaves o.Task as it is. A task with elements is cancelled instead.
+// endOpen ends a task without a result, beside the one that the command is about.
+// A task with elements is cancelled instead.
 func (s *State) endOpen(o *Outcome, e *entry, status, why string) {
 	subject := o.Task
 	switch t := revise(e.task); {
@@ -133,7 +137,9 @@ func (s *State) endOpen(o *Outcome, e *entry, status, why string) {
 		s.end(o, e, closeAttempt(t, Requeued, nil), status, why, nil)
 	}
 	o.Also = append(o.Also, o.Task)
-	o.Task = subject
+	if subject == nil || submitPlace(subject) != submitPlace(o.Task) {
+		o.Task = subject
+	}
 }
 
 // lostElement returns a record for element n of a task, if t stands in that element's place in a
@@ -169,7 +175,7 @@ func (s *State) recount() error {
 			parents = append(parents, e)
 		}
 	}
-	o := &Outcome{Fence: core.NewFence(s.applied+1, 0) - 1} // after all commands of the last entry
+	o := s.afterLastEntry()
 	for _, e := range parents {
 		p := revise(e.task)
 		p.Done, p.Failed = 0, 0

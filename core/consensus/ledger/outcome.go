@@ -47,6 +47,10 @@ type Outcome struct {
 	twins uint64       // see hookCause
 }
 
+// afterLastEntry returns an outcome for a change that no command makes. Its position follows those of
+// all commands that were applied.
+func (s *State) afterLastEntry() *Outcome { return &Outcome{Fence: core.NewFence(s.applied+1, 0) - 1} }
+
 // Event is a line for `hb events`: Kind is one of hb-events(1), Subject a task's
 // ID or a member's name.
 type Event struct{ Kind, Subject, Detail string }

@@ -322,7 +322,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	}
 	if !byHand && (missed || stillWaits(sc, s.lookup(sc.Task), s.wall) && !s.reachable(sc.Spec)) {
 		reason := "no member that may run it is up"
-		if why == noMemberMatches {
+		if why == noMemberMatches || missed && s.hasDeparted(sc.Spec.On) {
 			reason = why
 		}
 		s.miss(o, sc.Name, c.AtNanos, nil, reason)
@@ -386,6 +386,9 @@ func (s *State) keepLastEnd(t *wire.Task) {
 func (s *State) objection(sc *wire.Schedule) (why string, missed bool) {
 	if last := s.lookup(sc.Task); last != nil && !IsFinal(last.status()) && sc.Overlap == OverlapSkip {
 		return fmt.Sprintf("its previous run, %v, has not finished", core.TaskID(sc.Task)), false
+	}
+	if s.hasDeparted(sc.Spec.On) {
+		return sc.Spec.On + " has left the cluster", true
 	}
 	if sc.Spec.NoQueue && !s.reachable(sc.Spec) {
 		return "no member that may run it is up, and it is not to wait for one", true

@@ -159,20 +159,12 @@ func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 		o.Verdict.Hint = "to remove a running member, type hb leave there; if it has just failed, try again in a moment"
 		return
 	}
-	t := &wire.Tombstone{Node: c.Node, Raft: old.Row.Raft, Name: old.Row.Name, Index: s.applied, Pool: old.Row.Pool}
+	t := &wire.Tombstone{Node: c.Node, Raft: old.Row.Raft, Name: old.Row.Name, Index: s.applied, Pool: old.Row.Pool, Token: s.tokenToRemember(id)}
 	if c.Lapsed && s.features >= core.FeaturesRejoin {
 		t.Settings = settingsOf(old)
 	}
 	s.bury(t)
-	delete(s.admission.credentials, id)
-	m := &wire.Agreed{Row: old.Row, State: Left, Reason: reasonForgotten, SinceNanos: s.wall, Index: s.applied}
-	s.setMember(m)
-	o.Members = append(o.Members, m)
-	o.Events = append(o.Events, Event{"agreed-down", old.Row.Name, reasonForgotten})
-	if s.features >= core.FeaturesNoStranding {
-		s.targetGone(o, id, Left)
-	}
-	s.endWaiting(o, id)
+	s.depart(o, old.Row, reasonForgotten)
 	s.forgetLeft()
 }
 

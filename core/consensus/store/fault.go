@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/text/shellwords"
 )
 
 // fault says in one line what is wrong with a file, with the exit code for it.
@@ -19,7 +20,7 @@ func fault(path string, err error) *core.Fault {
 		return f
 	case errors.Is(err, fs.ErrPermission):
 		return core.Faultf(core.CodeDenied, "%s: %v", path, cause(err)).
-			WithHint("the data directory must belong to the user who runs the node: as root, chown -R %d %s", os.Getuid(), dataOf(path))
+			WithHint("the data directory must belong to the user who runs the node: as root, chown -R %d %s", os.Getuid(), shellwords.Quote(dataOf(path)))
 	case errors.Is(err, unix.ENOTDIR):
 		return core.Faultf(core.CodeConfig, "%s is a file, but must be a directory", path).WithHint(inTheWay)
 	case errors.Is(err, unix.EISDIR):

@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"encoding/hex"
 	"net/netip"
 	"slices"
 	"strings"
@@ -36,6 +37,9 @@ type MembersView struct {
 	Pending []MemberView
 	// Gone holds the names of forgotten members, to which old tasks may still refer.
 	Gone map[core.NodeID]string
+	// OpenTokens are the IDs of the valid tokens with which the machines that GetMembers.Called names,
+	// and that have departed, could join again.
+	OpenTokens []string
 	// Isolated reports that this node hears no member, and therefore suspects none.
 	Isolated bool
 }
@@ -53,6 +57,7 @@ type MemberView struct {
 	Self       bool
 	Drained    bool
 	StoppedRun string // the rolling run that ended and left it drained, if any
+	Ephemeral  bool   // it joined with --forget-after
 	Flapping   int    // see api.Member
 	Load       core.Load
 	Loaded     bool          // Load is known
@@ -108,6 +113,9 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 		}
 		v := p.Members(ids)
 		v.Pending = p.pending()
+		if q.Called != "" {
+			v.OpenTokens = p.openTokens(ids)
+		}
 		p.clients.Reply(id, v)
 	}
 	if !q.Agreed {
@@ -121,6 +129,17 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 		}
 		answer()
 	})
+}
+
+// openTokens returns the IDs of the valid tokens of those machines that have departed.
+func (p *Part) openTokens(machines []core.NodeID) (ids []string) {
+	for _, id := range machines {
+		for _, t := range p.view.Ledger().TokensOfDeparted(id, p.view.ClusterWall()) {
+			ids = append(ids, hex.EncodeToString(t.Id))
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // pending describes the pending machines, except those that gossip already lists as members.
@@ -157,13 +176,16 @@ func (p *Part) Member(id core.NodeID) (MemberView, bool) {
 	if _, forgotten := p.view.Ledger().Forgotten(id); forgotten {
 		return MemberView{}, false
 	}
+	var v MemberView
 	if row, ok := p.view.Table().Get(id); ok {
-		return p.memberView(row), true
+		v = p.memberView(row)
+	} else if m, ok := p.view.Ledger().Member(id); ok {
+		v = p.ledgerMemberView(m)
+	} else {
+		return v, false
 	}
-	if m, ok := p.view.Ledger().Member(id); ok {
-		return p.ledgerMemberView(m), true
-	}
-	return MemberView{}, false
+	v.Ephemeral = ledger.Ephemeral(p.view.Ledger(), id)
+	return v, true
 }
 
 // memberView describes a member of the table, and adds what the ledger knows of it.

@@ -45,9 +45,14 @@ var inputBugs = []bug{
 		"		case s.features > core.FeaturesNow && ",
 	}}}, combinations},
 	{mutant{"input: an element waits for a forgotten member", []change{{
-		"core/consensus/ledger/voters.go",
-		"		s.targetGone(o, id, Left)\n",
-		"",
+		"core/consensus/ledger/departure.go",
+		"	if reason == Left || s.features >= core.FeaturesNoStranding {\n",
+		"	if reason == Left {\n",
+	}}}, combinations},
+	{mutant{"input: a task with --on outlasts its machine", []change{{
+		"core/consensus/ledger/apply.go",
+		" || s.endOrphans(&outcomes[i]) {",
+		" {",
 	}}}, combinations},
 	{mutant{"input: a step waits for one that has failed", []change{{
 		"core/consensus/ledger/elements.go",

@@ -97,7 +97,7 @@ async function showMember(dialog, id, signal, seen) {
       version: m.version, [`${m.status} since`]: m.since && clock(m.since), ID: m.id,
     }),
     tasks,
-    commands(m.status === 'dead' ? [[`hb forget ${m.name}`, 'if the machine is gone for good']] : [[`hb ${m.drained ? 'resume' : 'drain'} ${m.name}`, m.drained ? 'lets new tasks come to it again' : 'keeps new tasks from it'], m.pool ? ['hb doctor', 'there tries its connections to the members'] : [`hb probe ${m.name}`, 'tries all ways to it']]),
+    commands(m.status === 'dead' ? (m.ephemeral ? [] : [[`hb forget ${m.name}`, 'if the machine is gone for good']]) : [[`hb ${m.drained ? 'resume' : 'drain'} ${m.name}`, m.drained ? 'lets new tasks come to it again' : 'keeps new tasks from it'], m.pool ? ['hb doctor', 'there tries its connections to the members'] : [`hb probe ${m.name}`, 'tries all ways to it']]),
   )
   const list = await ask('tasks', { node: m.id, limit: 20 })
   if (!signal.aborted) showTasks(tasks, list, 'here')
