@@ -63,6 +63,10 @@ has no address yet or a clock that is years behind. It waits, and says what for
 in its log, in systemctl status and in hb status. When the machine's address
 changes, it tells the other members.
 
+If a bug keeps the node from applying an entry of the log, it prints the entry
+and a stack trace, and exits 65. It never skips the entry. hb-operations(7)
+describes the way out.
+
 Copies: the data directory records the machine ID, the hardware UUID and the
 host name. If one has changed, the node records the new value. If two have, the
 machine may be a clone with the keys of a member: the node starts, but contacts

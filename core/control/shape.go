@@ -302,7 +302,7 @@ func entryOf(v status.LogRecord, who names) Entry {
 
 // commandOf names a command by the field of the schema that it is.
 func commandOf(c *wire.Command, who names) Command {
-	out := Command{Kind: commandKind(c), Proposer: known(who.of(core.NodeID(c.Proposer)), c.Proposer != 0)}
+	out := Command{Kind: ledger.KindOf(c), Proposer: known(who.of(core.NodeID(c.Proposer)), c.Proposer != 0)}
 	if task := c.GetSubmit().GetTask(); task != nil {
 		out.Task = known(taskID(task), true)
 	}
@@ -318,13 +318,4 @@ func commandOf(c *wire.Command, who names) Command {
 		}
 	}
 	return out
-}
-
-func commandKind(c *wire.Command) string {
-	m := c.ProtoReflect()
-	body := m.Descriptor().Oneofs().ByName("body")
-	if field := m.WhichOneof(body); field != nil {
-		return string(field.Name())
-	}
-	return "unknown"
 }

@@ -71,5 +71,6 @@
 // # Stopping
 //
 // A graceful shutdown ends the tasks, and then the runner process. After ErrRestart or a
-// fault, both are left to the next start.
+// fault, both are left to the next start. A panic while the node applies a log entry becomes
+// such a fault (node.Node.Abort).
 package daemon

@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"runtime/debug"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -18,6 +20,13 @@ type machine interface {
 	// Next is when a Tick is due.
 	Next() core.Instant
 }
+
+// An aborter is a machine that can stop in order after some panics; see [node.Node.Abort].
+type aborter interface {
+	Abort(value any) []node.Effect
+}
+
+var _ aborter = (*node.Node)(nil)
 
 // shutdownLimit is how long an orderly stop may take. The node gives itself
 // less; this is for one that does not come to an end.
@@ -190,7 +199,7 @@ func (l *loop) step(ev node.Event) {
 	}
 	l.seen(ev)
 	l.stepped(l.at)
-	for _, f := range l.machine.Step(l.at, ev) {
+	for _, f := range l.effectsOf(ev) {
 		switch f := f.(type) {
 		case node.Reply:
 			if !l.clients.reply(f) {
@@ -210,4 +219,26 @@ func (l *loop) step(ev node.Event) {
 		l.later = l.later[1:]
 		l.step(next)
 	}
+}
+
+// effectsOf steps the machine. If that panics and the machine can abort, effectsOf returns its
+// last effects, followed by the stack trace as log lines. Any other panic ends the process.
+func (l *loop) effectsOf(ev node.Event) (effects []node.Effect) {
+	defer func() {
+		value := recover()
+		if value == nil {
+			return
+		}
+		if m, ok := l.machine.(aborter); ok {
+			effects = m.Abort(value)
+		}
+		if effects == nil {
+			panic(value)
+		}
+		effects = append(effects, node.LogLine{Warn: true, Text: "this node has hit a bug in hb; please report it with this stack trace:"})
+		for line := range strings.Lines(string(debug.Stack())) {
+			effects = append(effects, node.LogLine{Text: "    " + strings.TrimSpace(line)})
+		}
+	}()
+	return l.machine.Step(l.at, ev)
 }

@@ -102,14 +102,20 @@ func (n *Node) apply(entries []*raftpb.Entry) {
 			return
 		}
 		fsm.Share(e, raw.Data)
+		n.applying.index = raw.GetIndex()
+		n.applying.entry = e
+		n.applying.inLedger = true
 		outcomes := n.ledger.Apply(raw.GetIndex(), e)
+		n.applying.inLedger = false
 		if n.tooOld() {
+			n.applying.entry = nil
 			return
 		}
 		for _, event := range moveEvents(raw) {
 			n.status.Record(event)
 		}
 		n.outcomes(raw.GetIndex(), e.WallNanos, outcomes)
+		n.applying.entry = nil
 	}
 }
 

@@ -110,6 +110,7 @@ type Node struct {
 	replog     *replog.Log
 	replogs    part.Stepper[replog.Event, replog.Effect]
 	ledger     *ledger.State
+	applying   applying
 	snapshots  snapshots
 	voters     voterState
 	clocks     *clocks.Monitor
@@ -241,6 +242,9 @@ func (n *Node) makeMachines(from Restored) {
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,
 		DoubtTerm: from.DoubtTerm, DoubtIndex: from.DoubtIndex,
 	})
+	if len(from.Entries) > 0 {
+		n.applying.restored = from.Entries[len(from.Entries)-1].GetIndex()
+	}
 	n.clocks = clocks.New(n.self.ID)
 	n.clocks.Resume(lastWall(from, n.ledger.Wall()))
 	n.memberships = part.NewStepper(n.membership.Step, n.carryView)
