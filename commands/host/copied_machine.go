@@ -115,7 +115,7 @@ func (s *setup) printCopyLocation(aside string) {
 
 // runSameMachine is hb recover --same-machine.
 func runSameMachine(c *call.Call, data string) error {
-	if len(c.Words) > 0 || slices.ContainsFunc([]string{"rejoin", "new-authority", "paused", "force"}, c.Bool) {
+	if len(c.Words) > 0 || c.IsSet("before") || slices.ContainsFunc([]string{"rejoin", "new-authority", "paused", "force"}, c.Bool) {
 		return call.Usagef("hb recover --same-machine recovers no log: run it first, and on its own")
 	}
 	if _, err := pki.Load(data); errors.Is(err, fs.ErrNotExist) {

@@ -75,6 +75,21 @@ IDs, tasks and tags.
 key any more (hb check reports this) or if someone may have read a voter's disk.
 Stop all other members first. Forgotten members stay out.
 
+--before is for a cluster whose nodes have stopped because a bug keeps hb from
+applying a log entry. Their message names the entry. Try another version of hb
+first, which loses nothing. Otherwise stop all members, and run this on one
+voter, which may be the only one:
+
+    hb recover --before 4711
+
+It gives up that entry and all later ones, and lists them. Machines that were
+forgotten in them are members again, and revoked tokens are valid again; it
+prints the commands that remove them. The old log is kept. The cluster starts
+paused, and events start no tasks either, so that you can remove the cause
+before hb resume --cluster. The other members then rejoin as above, and need hb
+0.7 or later. Without --before, hb recover refuses such a log. See
+hb-operations(7).
+
 --same-machine is for a node that takes its machine for a copy (see hb help
 node). It records that this machine is the old one, changes no log and asks no
 question; a node that waits goes on by itself. The old machine must never run hb
@@ -85,6 +100,7 @@ again. A recovery, or hb snapshot restore, records the same.`,
 			&cli.BoolFlag{Name: "rejoin", Usage: "move the old log aside, so that this node can join the recovered cluster"},
 			&cli.BoolFlag{Name: "same-machine", Usage: "only confirm that this is the old machine on new hardware, not a copy"},
 			&cli.BoolFlag{Name: "new-authority", Usage: "create a new certificate authority: every other machine joins again with a token"},
+			&cli.Uint64Flag{Name: "before", Usage: "give up the log entry `ENTRY`, which hb cannot apply, and all later ones"},
 			pausedFlag(),
 			&cli.BoolFlag{Name: "force", Usage: "recover even an only voter, or if the directories of a majority of the voters are given"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
@@ -114,12 +130,17 @@ func runRecover(c *call.Call) error {
 	if anew && len(all[0].Ledger.Authority()) == 0 {
 		return core.Faultf(core.CodeBadInput, "%s is of a cluster without credentials: it has no authority", dir)
 	}
-	plan, err := recovery.NewPlan(all, anew || c.Bool("force"), time.Now(), r)
+	var plan *recovery.Plan
+	if c.IsSet("before") {
+		plan, err = recovery.NewPlanBefore(all, c.Uint64("before"), time.Now(), r)
+	} else {
+		plan, err = recovery.NewPlan(all, anew || c.Bool("force"), time.Now(), r)
+	}
 	if err != nil {
 		if c.Format == "table" && len(all) > 1 {
 			_ = printSurvivors(c, all, nil) // why, in figures; the error itself follows
 		}
-		return err
+		return printStack(c, err)
 	}
 	plan.Anew = anew
 	if err := printPlan(c, plan, all); err != nil {
@@ -134,7 +155,11 @@ func runRecover(c *call.Call) error {
 	if c.Bool("dry-run") {
 		return nil
 	}
-	if err := c.Confirm(fmt.Sprintf("%s becomes the only voter.", plan.Own.Name)); err != nil {
+	what := fmt.Sprintf("%s becomes the only voter.", plan.Own.Name)
+	if plan.Loss != nil {
+		what += fmt.Sprintf(" Entries %d to %d are given up.", plan.Loss.First, plan.Loss.Last)
+	}
+	if err := c.Confirm(what); err != nil {
 		return err
 	}
 	files, err := store.OS(dir)
@@ -142,6 +167,7 @@ func runRecover(c *call.Call) error {
 		return err
 	}
 	began, review := false, plan.Review()
+	repairs := plan.Repairs() // before Carry, which may change the authority
 	plan.Authority = successionOf(c, dir, &began)
 	if c.Bool("paused") {
 		plan.From.Ledger.Pause()
@@ -151,9 +177,16 @@ func runRecover(c *call.Call) error {
 	}
 	kept, err := plan.Carry(files, r)
 	if err != nil {
+		return printStack(c, err)
+	}
+	if err := finishRecovery(c, dir, kept, plan.Epoch, plan.Index, began, review); err != nil {
 		return err
 	}
-	return finishRecovery(c, dir, kept, plan.Epoch, plan.Index, began, review)
+	if plan.Loss == nil {
+		return nil
+	}
+	doctor.KeepEnd(dir, nil)
+	return printNextSteps(c, repairs)
 }
 
 // inspectDirs reads data directories without changing them.
@@ -179,6 +212,9 @@ func inspectDirs(dirs []string) ([]*recovery.Survivor, error) {
 func runRejoin(c *call.Call, dir string) error {
 	if c.Bool("paused") {
 		return call.Usagef("--paused is for the node that is to lead, not for --rejoin")
+	}
+	if c.IsSet("before") {
+		return call.Usagef("--before is for the node that is to lead, not for --rejoin")
 	}
 	if len(c.Words) > 0 {
 		return call.Usagef("hb recover --rejoin takes no further directory: %q", c.Words[0])
@@ -241,8 +277,8 @@ func survivorOf(s, furthest *recovery.Survivor) survivorDoc {
 		Term: strconv.FormatUint(s.Term, 10), Index: strconv.FormatUint(s.Index, 10), Commit: strconv.FormatUint(s.Commit, 10),
 		Furthest: s == furthest, Remarks: append([]string{}, s.Remarks...),
 	}
-	if wall := s.Ledger.Wall(); wall != 0 {
-		at := time.Unix(0, wall).UTC()
+	if s.Written != 0 {
+		at := time.Unix(0, s.Written).UTC()
 		doc.Written = &at
 	}
 	return doc
@@ -251,7 +287,7 @@ func survivorOf(s, furthest *recovery.Survivor) survivorDoc {
 // printPlan prints the compared directories and, in a table, the conclusion.
 func printPlan(c *call.Call, p *recovery.Plan, all []*recovery.Survivor) error {
 	words := p.Words(time.Now())
-	if p.Needless == "" {
+	if p.Needless == "" && p.Loss == nil {
 		words = append(words, pausedParagraph(c)...)
 	}
 	if c.IsJSON() {
@@ -262,7 +298,8 @@ func printPlan(c *call.Call, p *recovery.Plan, all []*recovery.Survivor) error {
 			Index     *string       `json:"index"`
 			Survivors []survivorDoc `json:"survivors"`
 			Words     []string      `json:"words"`
-		}{Schema: "hb.recovery/1", Needed: p.Needless == "", Words: words}
+			GivenUp   *lossDoc      `json:"given_up,omitempty"`
+		}{Schema: "hb.recovery/1", Needed: p.Needless == "", Words: words, GivenUp: lossDocOf(p)}
 		if doc.Needed {
 			doc.Epoch, doc.Index = knownText(strconv.FormatUint(p.Epoch.Number(), 10)), knownText(strconv.FormatUint(p.Index, 10))
 		}
@@ -279,6 +316,11 @@ func printPlan(c *call.Call, p *recovery.Plan, all []*recovery.Survivor) error {
 	}
 	for _, w := range words {
 		if _, err := fmt.Fprintf(c.Stdout, "\n%s\n", foldLines(render.Safe(w), 80)); err != nil {
+			return err
+		}
+	}
+	if c.Bool("dry-run") && len(p.Repairs()) > 0 { // a recovery prints them last
+		if _, err := fmt.Fprintf(c.Stdout, "\n%s", repairsText(p.Repairs())); err != nil {
 			return err
 		}
 	}

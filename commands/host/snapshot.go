@@ -410,7 +410,7 @@ func runSnapshotRestore(c *call.Call, file *os.File) error {
 	}
 	done, err := s.Restore(files, now, newRand())
 	if err != nil {
-		return err
+		return printStack(c, err)
 	}
 	return finishRecovery(c, dir, done.Kept, done.Epoch, done.Index, began, review)
 }

@@ -13,6 +13,13 @@ func (s *State) Pause() {
 	s.raiseTo(core.FeaturesPause)
 }
 
+// PauseFully is like Pause, but also raises the feature level to that from which events start
+// no tasks in a pause.
+func (s *State) PauseFully() {
+	s.Pause()
+	s.raiseTo(core.FeaturesFullPause)
+}
+
 // Paused reports whether the cluster is paused.
 func (s *State) Paused() bool { return s.paused }
 
@@ -25,7 +32,7 @@ func (s *State) whilePaused(c *wire.Command) *wire.Verdict {
 	if !s.paused || c.GetSubmit() == nil && c.GetAssign() == nil && c.GetFire() == nil {
 		return nil
 	}
-	v := refuse(core.CodeNo, "the cluster starts no tasks: it was restored with --paused")
+	v := refuse(core.CodeNo, "the cluster starts no tasks: it is paused since it was restored or recovered")
 	v.Hint = "hb resume --cluster lets tasks and schedules run"
 	return v
 }

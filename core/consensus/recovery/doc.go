@@ -38,6 +38,15 @@
 // They may also have granted locks and keys, so the new epoch grants none for one lease
 // (ledger.RestoreLock).
 //
+// # An entry that cannot be applied
+//
+// If a bug makes the ledger panic at an entry, every member stops there (node.Node.Abort), and
+// NewPlan refuses the log. NewPlanBefore gives up that entry and all later ones. It does not just
+// leave the one entry out, because later ones may depend on it. Another version of hb may have
+// applied them all, so they count as missing entries, and fences begin after the last of them.
+// A Loss lists them. The new epoch begins paused, so that the cause can be removed before it
+// leads to the same entry again.
+//
 // # Crashes
 //
 // The old content of the directory is first copied to before-N, durably. Then

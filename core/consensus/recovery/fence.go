@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
 )
 
 const (
@@ -21,15 +20,16 @@ const (
 	mostElapsed = 30 * 365 * 24 * time.Hour
 )
 
-// beginIndex returns the index at which the epoch after a ledger begins, given that
-// its log ends at last. It grows with the time since the ledger's last entry, so a
-// later restore begins above everything that an earlier one can have reached.
-func beginIndex(s *ledger.State, last uint64, now time.Time) uint64 {
-	elapsed := now.Sub(time.Unix(0, s.Wall()))
+// beginIndex returns the index at which the epoch after the given one begins. The old log
+// ends at the index last, and was last written at the Unix time written. The result grows with
+// the time since then, so a later restore begins above everything that an earlier one can have
+// reached.
+func beginIndex(epoch core.Epoch, written int64, last uint64, now time.Time) uint64 {
+	elapsed := now.Sub(time.Unix(0, written))
 	switch {
-	case s.Wall() == 0 || elapsed < 0:
+	case written == 0 || elapsed < 0:
 		return last + firstJump
-	case s.Epoch() == 0:
+	case epoch == 0:
 		last += firstJump
 	default:
 		last += laterJump
@@ -38,11 +38,11 @@ func beginIndex(s *ledger.State, last uint64, now time.Time) uint64 {
 }
 
 // fenceWarnings returns what people must know about the fences of an epoch that
-// begins at index after the ledger s.
-func fenceWarnings(s *ledger.State, index uint64, now time.Time) (words []string) {
-	if now.UnixNano() < s.Wall() {
+// begins at index after a log that was last written at the Unix time written.
+func fenceWarnings(written int64, index uint64, now time.Time) (words []string) {
+	if now.UnixNano() < written {
 		words = append(words, fmt.Sprintf("Clock: this machine's clock shows %s, but the last entry was written at %s. If this clock is wrong, set it first: "+
-			"with a wrong clock, fencing tokens may repeat.", core.Stamp(now.UnixNano()), core.Stamp(s.Wall())))
+			"with a wrong clock, fencing tokens may repeat.", core.Stamp(now.UnixNano()), core.Stamp(written)))
 	}
 	if core.NewFence(index, 0) >= 1<<53 {
 		words = append(words, "Fencing tokens: from now on they are above 2^53. Programs must compare them as 64-bit integers, not as floating-point numbers.")

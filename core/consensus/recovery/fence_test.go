@@ -31,10 +31,10 @@ func TestFencesStayExactInAFloatOverManyRecoveries(t *testing.T) {
 	now := written
 	for range 100 {
 		now = now.Add(time.Hour)
-		s.Begin(s.Epoch().Next(1), beginIndex(s, s.Applied(), now), 1, 101)
+		s.Begin(s.Epoch().Next(1), beginIndex(s.Epoch(), s.Wall(), s.Applied(), now), 1, 101)
 		s.EndMayHaveRun(now.UnixNano())
 	}
-	if f := core.NewFence(s.Applied(), 0); f >= 1<<53 || len(fenceWarnings(s, s.Applied(), now)) > 0 {
+	if f := core.NewFence(s.Applied(), 0); f >= 1<<53 || len(fenceWarnings(s.Wall(), s.Applied(), now)) > 0 {
 		t.Errorf("the fence is %d", f)
 	}
 }
@@ -46,7 +46,7 @@ func TestARestoreWarnsOfAWrongClockAndOfLargeFences(t *testing.T) {
 		if words := strings.Join(s.Words(now), " "); !strings.Contains(words, want) {
 			t.Errorf("at %v: %q", now, words)
 		}
-		if index := beginIndex(s.Ledger, s.Index, now); index < s.Index+firstJump || index >= 1<<43 {
+		if index := beginIndex(s.Ledger.Epoch(), s.Ledger.Wall(), s.Index, now); index < s.Index+firstJump || index >= 1<<43 {
 			t.Errorf("at %v the log begins at %d", now, index)
 		}
 	}

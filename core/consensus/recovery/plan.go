@@ -34,6 +34,8 @@ type Plan struct {
 	// says that it begins another one in any case.
 	Authority Authority
 	Anew      bool
+	// Loss describes the entries that a plan of NewPlanBefore gives up. It is nil in other plans.
+	Loss *Loss
 
 	now time.Time
 }
@@ -58,14 +60,40 @@ func (p *Plan) succeeded() bool {
 }
 
 // NewPlan compares what survivors hold. The first is the one to lead again. With
-// force, not even a majority among them keeps it from going on. The error is a
+// force, not even a majority among them keeps it from going on. The error is or wraps a
 // *core.Fault.
 func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, error) {
+	p, latest, err := compare(all, now)
+	if err != nil {
+		return nil, err
+	}
+	if p.From.Panic != nil {
+		return nil, p.From.refusal()
+	}
+	if p.onlyVoter() && !force {
+		p.Needless = fmt.Sprintf("%s is the only voter of epoch %v and needs no others: start it", p.Own.Name, p.Own.Epoch())
+		return p, nil
+	}
+	if here := p.votersHere((*Survivor).elects); len(here) > len(p.From.Voters)/2 && !force {
+		return nil, core.Faultf(core.CodeNo, "%d of the %d voters are here (%s): a majority, with which nothing is lost", len(here), len(p.From.Voters), strings.Join(here, ", ")).
+			WithHint("start these voters; --force recovers without them")
+	}
+	if p.From.Index > p.From.Commit {
+		p.Own.Marks.Hit(mark.RecoverUncommitted)
+	}
+	p.Epoch = latest.Next(r.Uint64())
+	p.Index = beginIndex(p.From.Epoch(), p.From.Written, p.From.Index, now)
+	return p, nil
+}
+
+// compare begins a plan by choosing the furthest log. It also returns the latest epoch that any
+// survivor knows of.
+func compare(all []*Survivor, now time.Time) (*Plan, core.Epoch, error) {
 	p := &Plan{Own: all[0], From: all[0], now: now}
 	newest := p.Own.Epoch()
 	for _, s := range all {
 		if s.Cluster() != p.Own.Cluster() {
-			return nil, core.Faultf(core.CodeBadInput, "%s is of cluster %v, but %s of cluster %v: their logs cannot be compared", p.Own.Where, p.Own.Cluster(), s.Where, s.Cluster())
+			return nil, 0, core.Faultf(core.CodeBadInput, "%s is of cluster %v, but %s of cluster %v: their logs cannot be compared", p.Own.Where, p.Own.Cluster(), s.Where, s.Cluster())
 		}
 		if s.Epoch().Number() > newest.Number() {
 			newest = s.Epoch()
@@ -83,7 +111,7 @@ func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, e
 		case s.Epoch().Number() < newest.Number():
 			p.Older = append(p.Older, s)
 		default:
-			return nil, core.Faultf(core.CodeBadInput, "%s is of epoch %v, %s of %v: the cluster was recovered twice, separately", p.All[0].Where, newest, s.Where, s.Epoch()).
+			return nil, 0, core.Faultf(core.CodeBadInput, "%s is of epoch %v, %s of %v: the cluster was recovered twice, separately", p.All[0].Where, newest, s.Where, s.Epoch()).
 				WithHint("decide which of the two is to go on, and leave out the other directory")
 		}
 	}
@@ -95,31 +123,31 @@ func NewPlan(all []*Survivor, force bool, now time.Time, r *rand.Rand) (*Plan, e
 		}
 	}
 	if p.From.Index == 0 {
-		return nil, core.Faultf(core.CodeBadInput, "%s contains no log: there is nothing to recover", p.Own.Where).
+		return nil, 0, core.Faultf(core.CodeBadInput, "%s contains no log: there is nothing to recover", p.Own.Where).
 			WithHint("name the directories of other survivors, or run hb recover on one of them; without any, use a backup: hb snapshot restore FILE")
 	}
-	if p.onlyVoter() && !force {
-		p.Needless = fmt.Sprintf("%s is the only voter of epoch %v and needs no others: start it", p.Own.Name, p.Own.Epoch())
-		return p, nil
-	}
-	if here := p.votersHere((*Survivor).elects); len(here) > len(p.From.Voters)/2 && !force {
-		return nil, core.Faultf(core.CodeNo, "%d of the %d voters are here (%s): a majority, with which nothing is lost", len(here), len(p.From.Voters), strings.Join(here, ", ")).
-			WithHint("start these voters; --force recovers without them")
-	}
-	if p.From.Index > p.From.Commit {
-		p.Own.Marks.Hit(mark.RecoverUncommitted)
-	}
-	p.Epoch = number.Next(r.Uint64())
-	p.Index = beginIndex(p.From.Ledger, p.From.Index, now)
-	return p, nil
+	return p, number, nil
 }
 
 // Review lists what the plan does with tasks and schedules.
-func (p *Plan) Review() Review { return review(p.From.Ledger, p.now, p.complete()) }
+func (p *Plan) Review() Review { return review(p.From.Ledger, p.lostUntil(), p.complete()) }
+
+// lostUntil returns the time up to which the entries that the plan lacks may have started tasks.
+func (p *Plan) lostUntil() time.Time {
+	written := time.Unix(0, p.From.Written)
+	if p.Loss != nil && written.After(p.now) { // this machine's clock is behind
+		return written
+	}
+	return p.now
+}
 
 // complete reports whether the furthest log has every committed entry: the whole logs of
 // a majority of several voters were compared. An only voter's may be an old copy.
+// A plan that gives up entries is never complete.
 func (p *Plan) complete() bool {
+	if p.Loss != nil {
+		return false
+	}
 	return len(p.From.Voters) > 1 && len(p.votersHere((*Survivor).elects)) > len(p.From.Voters)/2
 }
 
@@ -141,9 +169,17 @@ func (p *Plan) Words(now time.Time) []string {
 		return []string{"Nothing to do: " + p.Needless + ".",
 			"If its disk was put back to an earlier copy, run hb recover --force first: otherwise fencing tokens repeat, and tasks with --once may run again."}
 	}
-	words := []string{p.wordsWhen(), p.wordsWhat(), p.wordsMissing(now)}
+	var words []string
+	if p.Loss != nil {
+		words = p.wordsBefore()
+	} else {
+		words = []string{p.wordsWhen(), p.wordsWhat(), p.wordsMissing(now)}
+	}
 	words = append(words, p.Review().Words()...)
-	words = append(words, fenceWarnings(p.From.Ledger, p.Index, now)...)
+	words = append(words, fenceWarnings(p.From.Written, p.Index, now)...)
+	if p.Loss != nil {
+		words = append(words, wordsPause)
+	}
 	if p.succeeded() {
 		why := "Credentials: "
 		if !p.Anew {
@@ -201,9 +237,13 @@ func (p *Plan) wordsWhat() string {
 	if p.From != p.Own {
 		log = fmt.Sprintf("the log of %s (%s)", p.From.Name, p.From.Where)
 	}
-	return fmt.Sprintf("What: makes %s the only voter of cluster %s, with %s, all of it up to entry %d of term %d. That begins epoch %d, at entry %d, "+
+	extent := fmt.Sprintf("all of it up to entry %d of term %d", p.From.Index, p.From.Term)
+	if p.Loss != nil {
+		extent = fmt.Sprintf("but only up to entry %d", p.Loss.First-1)
+	}
+	return fmt.Sprintf("What: makes %s the only voter of cluster %s, with %s, %s. That begins epoch %d, at entry %d, "+
 		"so that fencing tokens never go back. The present contents of %s are copied to before-N in it.",
-		p.Own.Name, p.From.Ledger.Name(), log, p.From.Index, p.From.Term, p.Epoch.Number(), p.Index, p.Own.Where)
+		p.Own.Name, p.From.Ledger.Name(), log, extent, p.Epoch.Number(), p.Index, p.Own.Where)
 }
 
 func (p *Plan) wordsMissing(now time.Time) string {
@@ -234,7 +274,7 @@ func age(d time.Duration) string {
 }
 
 // Carry carries the plan out on the directory of Own, and gives where its old
-// content is. The error is a *core.Fault.
+// content is. The error is or wraps a *core.Fault.
 func (p *Plan) Carry(files store.FS, r *rand.Rand) (kept string, err error) {
 	st, found, err := store.Open(files)
 	if err != nil {
@@ -250,8 +290,14 @@ func (p *Plan) Carry(files store.FS, r *rand.Rand) (kept string, err error) {
 		return "", err
 	}
 	p.From.Ledger.Begin(p.Epoch, p.Index, core.NodeID(id.Node), core.RaftID(id.Raft))
+	if p.Loss != nil {
+		p.From.Ledger.PauseFully()
+		ledger.Abandon(p.From.Ledger)
+	}
 	if !p.complete() {
-		p.From.Ledger.EndMayHaveRun(p.now.UnixNano())
+		if err := endMayHaveRun(p.From.Ledger, p.lostUntil().UnixNano()); err != nil {
+			return "", err
+		}
 	}
 	return write(files, st, id, p.From.Ledger, p.From.Term+1)
 }

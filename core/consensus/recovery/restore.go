@@ -104,7 +104,8 @@ func (s *Snapshot) Review(now time.Time) Review { return review(s.Ledger, now, f
 
 // Words explains that to whoever must decide, a paragraph each.
 func (s *Snapshot) Words(now time.Time) []string {
-	words := append(s.Review(now).Words(), fenceWarnings(s.Ledger, beginIndex(s.Ledger, s.Index, now), now)...)
+	index := beginIndex(s.Ledger.Epoch(), s.Ledger.Wall(), s.Index, now)
+	words := append(s.Review(now).Words(), fenceWarnings(s.Ledger.Wall(), index, now)...)
 	if lacks := s.Lacks(); lacks != "" {
 		words = append(words, "The snapshot lacks "+lacks+".")
 	}
@@ -140,7 +141,7 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 			epoch = told
 		}
 	}
-	out := &Restored{Epoch: epoch.Next(r.Uint64()), Index: max(beginIndex(s.Ledger, s.Index, now), last+laterJump)}
+	out := &Restored{Epoch: epoch.Next(r.Uint64()), Index: max(beginIndex(s.Ledger.Epoch(), s.Ledger.Wall(), s.Index, now), last+laterJump)}
 	if err := s.Files.restore(files.Path("blobs")); err != nil {
 		return nil, core.Faultf(core.CodeIO, "the files of tasks cannot be stored: %v", err)
 	}
@@ -158,7 +159,9 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 	out.Node = core.NodeID(id.Node)
 	s.Ledger.Begin(out.Epoch, out.Index, out.Node, core.RaftID(id.Raft))
 	ledger.Abandon(s.Ledger)
-	s.Ledger.EndMayHaveRun(now.UnixNano())
+	if err := endMayHaveRun(s.Ledger, now.UnixNano()); err != nil {
+		return nil, err
+	}
 	if err := s.restoreHistory(files.Path(""), out.Node); err != nil {
 		return nil, core.Faultf(core.CodeIO, "the older records of tasks cannot be stored: %v", err)
 	}

@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -23,8 +24,12 @@ type Survivor struct {
 	// Term and Index are those of the last entry, agreed or not; Commit is how
 	// far the log is known to be agreed, Snapshot what its snapshot covers.
 	Term, Index, Commit, Snapshot uint64
-	// Ledger is what the log means with all of its entries.
+	// Written is the Unix time of the last entry with commands, in nanoseconds, or 0.
+	Written int64
+	// Ledger is what the log means with all of its entries, or with those before Panic.Index.
 	Ledger *ledger.State
+	// Panic is not nil if a bug keeps an entry from being applied.
+	Panic *PanicError
 	// Voters are those who vote if all entries count.
 	Voters []Voter
 	// Void says that the log is damaged, so that the node will vote under its raft
@@ -36,6 +41,8 @@ type Survivor struct {
 	Remarks []string
 	// Marks records the rare branches of a recovery of this survivor; nil outside the simulator.
 	Marks *mark.Set
+
+	log *store.Restored
 }
 
 // Voter is one of those who vote.
@@ -56,7 +63,7 @@ func Look(files store.FS) (*Survivor, error) {
 		return nil, err
 	}
 	defer st.Close()
-	s := &Survivor{Where: files.Path(""), Identity: found.Identity, Remarks: found.Remarks}
+	s := &Survivor{Where: files.Path(""), Identity: found.Identity, Remarks: found.Remarks, log: found}
 	if found.Identity == nil || found.Identity.Worker != nil || len(found.Identity.Cluster) != len(core.ClusterID{}) {
 		return nil, core.Faultf(core.CodeBadInput, "%s is not the data directory of a member", s.Where)
 	}
@@ -68,7 +75,7 @@ func Look(files store.FS) (*Survivor, error) {
 		s.DoubtTerm, s.DoubtIndex = found.Doubt.Term, found.Doubt.Index
 		s.Remarks = append(s.Remarks, fmt.Sprintf("the log's last write, up to entry %d, was cut short: what it contained is missing", found.Doubt.Index))
 	}
-	if err := s.replay(found); err != nil {
+	if err := s.load(); err != nil {
 		return nil, err
 	}
 	s.Name = s.nameOf(core.NodeID(s.Identity.Node))
@@ -92,17 +99,17 @@ func Moved(files store.FS, upTo uint64) (ledger.Moved, error) {
 	if err := st.Close(); err != nil || found.Snapshot == nil {
 		return ledger.Moved{}, err
 	}
-	found.Entries = slices.DeleteFunc(found.Entries, func(e *raftpb.Entry) bool { return e.GetIndex() > upTo })
-	s := &Survivor{Where: files.Path("")}
-	if err := s.replay(found); err != nil {
+	s := &Survivor{Where: files.Path(""), log: found}
+	if err := s.replay(upTo + 1); err != nil {
 		return ledger.Moved{}, err
 	}
 	moved, _ := s.Ledger.TakeMoved()
 	return moved, nil
 }
 
-// replay applies the log.
-func (s *Survivor) replay(found *store.Restored) error {
+// load fills in what the log says.
+func (s *Survivor) load() error {
+	found := s.log
 	if found.Snapshot == nil { // it has just joined
 		s.Ledger = ledger.Empty(core.ClusterID(s.Identity.Cluster), s.Identity.ClusterName, core.Epoch(s.Identity.Epoch))
 		return nil
@@ -110,18 +117,26 @@ func (s *Survivor) replay(found *store.Restored) error {
 	meta := found.Snapshot.GetMetadata()
 	s.Term, s.Index, s.Snapshot = meta.GetTerm(), meta.GetIndex(), meta.GetIndex()
 	s.Commit = max(found.Hard.GetCommit(), s.Snapshot)
-	var err error
-	if s.Ledger, err = decode(found.Snapshot.Data, s.Where); err != nil {
+	err := s.replay(math.MaxUint64)
+	if errors.As(err, &s.Panic) {
+		s.Remarks = append(s.Remarks, s.Panic.Error())
+		err = s.replay(s.Panic.Index)
+	}
+	if err != nil {
 		return err
 	}
+	s.Written = s.Ledger.Wall()
 	for _, raw := range found.Entries {
 		if raw.GetIndex() <= s.Snapshot {
 			continue
 		}
-		if err := s.apply(raw); err != nil {
-			return err
-		}
 		s.Term, s.Index = raw.GetTerm(), raw.GetIndex()
+		if raw.GetIndex() <= s.Ledger.Applied() {
+			continue
+		}
+		if e, err := decodeEntry(raw); err == nil && len(e.Commands) > 0 {
+			s.Written = e.WallNanos
+		}
 	}
 	conf, err := replog.ConfAfter(found.Snapshot, found.Entries)
 	if err != nil {
@@ -135,19 +150,39 @@ func (s *Survivor) replay(found *store.Restored) error {
 	return nil
 }
 
-func (s *Survivor) apply(raw *raftpb.Entry) error {
-	e := &wire.Entry{}
-	if raw.GetType() == raftpb.EntryNormal {
-		var err error
-		if e, err = wire.DecodeEntry(raw.Data); err != nil {
-			return core.Faultf(core.CodeBadInput, "%s: entry %d: %v", s.Where, raw.GetIndex(), err)
+// replay sets Ledger to the snapshot with the entries before the index end. It leaves Ledger
+// unchanged if it returns an error.
+func (s *Survivor) replay(end uint64) error {
+	state, err := decode(s.log.Snapshot.Data, s.Where)
+	if err != nil {
+		return err
+	}
+	for _, raw := range s.log.Entries {
+		index := raw.GetIndex()
+		if index <= s.log.Snapshot.GetMetadata().GetIndex() || index >= end {
+			continue
+		}
+		e, err := decodeEntry(raw)
+		if err != nil {
+			return core.Faultf(core.CodeBadInput, "%s: entry %d: %v", s.Where, index, err)
+		}
+		if err := ledger.Understood(e); err != nil {
+			return core.Faultf(core.CodeConfig, "%s: entry %d: %v", s.Where, index, err).WithHint("use the newer hb that wrote it")
+		}
+		if err := applyEntry(state, index, e); err != nil {
+			return err
 		}
 	}
-	if err := ledger.Understood(e); err != nil {
-		return core.Faultf(core.CodeConfig, "%s: entry %d: %v", s.Where, raw.GetIndex(), err).WithHint("use the newer hb that wrote it")
-	}
-	s.Ledger.Apply(raw.GetIndex(), e)
+	s.Ledger = state
 	return nil
+}
+
+// decodeEntry returns the commands of an entry. A change of the voters has none.
+func decodeEntry(raw *raftpb.Entry) (*wire.Entry, error) {
+	if raw.GetType() != raftpb.EntryNormal {
+		return &wire.Entry{}, nil
+	}
+	return wire.DecodeEntry(raw.Data)
 }
 
 // decode reads the body of a snapshot; where says whose it is.

@@ -1,0 +1,223 @@
+package recovery
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// A Loss describes the entries that a plan gives up. They are read but not applied, so it also
+// lists commands that the ledger would have refused.
+type Loss struct {
+	First, Last uint64 // indexes
+	// Commands has all commands of these entries, in order.
+	Commands []LostCommand
+	// Unreadable counts the entries that cannot be decoded.
+	Unreadable int
+	// Removed are the members and workers that belong to the cluster again. Those that
+	// were forgotten for being down too long are left out: that happens again by itself.
+	Removed []Machine
+	// Joined are the machines that the cluster no longer knows.
+	Joined []Machine
+	// Tokens has the IDs of the tokens that were revoked or used up, and are valid again.
+	Tokens []string
+	// KeyRotated reports whether the key of datagrams and secrets was replaced.
+	KeyRotated bool
+}
+
+// A LostCommand is a command in a Loss.
+type LostCommand struct {
+	Index  uint64
+	Kind   string // from ledger.KindOf
+	Text   string // from ledger.State.Describe
+	ByUser bool   // a user asked for it, and not a node by itself
+}
+
+// A Machine is a member or a worker.
+type Machine struct {
+	ID   core.NodeID
+	Name string
+}
+
+// lossOf describes the entries from the index first on. The state s is the one before them.
+func lossOf(s *ledger.State, entries []*raftpb.Entry, first uint64, now time.Time) *Loss {
+	l := &Loss{First: first}
+	access := accessChanges{state: s, joinedBy: map[core.NodeID][]byte{}, uses: map[string]uint32{}, revoked: map[string]bool{}}
+	for _, raw := range entries {
+		if raw.GetIndex() < first {
+			continue
+		}
+		l.Last = raw.GetIndex()
+		e, err := decodeEntry(raw)
+		if err != nil {
+			l.Unreadable++
+			continue
+		}
+		for _, c := range e.GetCommands() {
+			l.Commands = append(l.Commands, LostCommand{Index: raw.GetIndex(), Kind: ledger.KindOf(c), Text: s.Describe(c), ByUser: c.GetUser() != ""})
+			l.KeyRotated = l.KeyRotated || c.GetRotateKey() != nil
+			access.add(c)
+		}
+	}
+	l.Removed = access.removed
+	l.Joined = access.joined
+	l.Tokens = access.validAgain(now)
+	return l
+}
+
+// words returns the paragraphs that list the commands.
+func (l *Loss) words() []string {
+	counts := map[string]int{}
+	seen := map[string]bool{}
+	var submits, others []string
+	for _, c := range l.Commands {
+		counts[c.Kind]++
+		switch {
+		case c.Kind == "submit":
+			submits = append(submits, strings.TrimPrefix(c.Text, "submit "))
+		case c.ByUser && !seen[c.Text]:
+			seen[c.Text] = true
+			others = append(others, c.Text)
+		}
+	}
+	var kinds []string
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		kinds = append(kinds, fmt.Sprintf("%d %s", counts[kind], kind))
+	}
+	if l.Unreadable > 0 {
+		kinds = append(kinds, fmt.Sprintf("those of %d entries that cannot be read", l.Unreadable))
+	}
+	if len(kinds) == 0 {
+		kinds = []string{"none"}
+	}
+	words := []string{fmt.Sprintf("Given up: entries %d to %d, with these commands: %s. hb recover --dry-run --json lists each.", l.First, l.Last, fullList(kinds))}
+	if len(submits) > 0 {
+		words = append(words, "Tasks that are given up, whether or not they have run: "+shortList(submits)+".")
+	}
+	if len(others) > 0 {
+		words = append(words, "Other requests of users that are given up: "+strings.Join(others, "; ")+".")
+	}
+	return words
+}
+
+func fullList(names []string) string { return strings.Join(names, ", ") }
+
+func machineNames(machines []Machine) string {
+	var names []string
+	for _, m := range machines {
+		names = append(names, fmt.Sprintf("%s (%v)", m.Name, m.ID))
+	}
+	return fullList(names)
+}
+
+// accessChanges collects what commands would have changed about who may enter the cluster.
+type accessChanges struct {
+	state           *ledger.State // before the commands
+	removed, joined []Machine
+	joinedBy        map[core.NodeID][]byte // the tokens of joined
+	uses            map[string]uint32      // by token ID
+	revoked         map[string]bool        // by token ID
+}
+
+func (a *accessChanges) add(c *wire.Command) {
+	switch b := c.GetBody().(type) {
+	case *wire.Command_RevokeToken:
+		a.revoked[string(b.RevokeToken.GetId())] = true
+	case *wire.Command_Forget:
+		if !b.Forget.GetLapsed() {
+			a.forget(core.NodeID(b.Forget.GetNode()))
+		}
+	case *wire.Command_MemberDown:
+		if b.MemberDown.GetReason() == ledger.Left {
+			for _, id := range b.MemberDown.GetIds() {
+				a.remove(core.NodeID(id))
+			}
+		}
+	case *wire.Command_Admit:
+		a.admit(b.Admit)
+	}
+}
+
+// forget removes a machine, and revokes the token with which it joined.
+func (a *accessChanges) forget(id core.NodeID) {
+	a.remove(id)
+	if c, ok := (ledger.Workers{Of: a.state}).Admitted(id); ok {
+		a.revoked[string(c.Token)] = true
+	}
+	if token, ok := a.joinedBy[id]; ok {
+		a.revoked[string(token)] = true
+	}
+}
+
+func (a *accessChanges) remove(id core.NodeID) {
+	isIt := func(m Machine) bool { return m.ID == id }
+	a.joined = slices.DeleteFunc(a.joined, isIt)
+	name, known := a.nameOf(id)
+	if known && !slices.ContainsFunc(a.removed, isIt) {
+		a.removed = append(a.removed, Machine{id, name})
+	}
+}
+
+func (a *accessChanges) admit(c *wire.Admit) {
+	id := core.NodeID(c.GetNode())
+	_, known := a.nameOf(id)
+	_, repeated := a.joinedBy[id]
+	if known || repeated || !a.mayAdmit(c) {
+		return
+	}
+	a.joined = append(a.joined, Machine{id, c.GetName()})
+	a.joinedBy[id] = c.GetToken()
+	a.uses[string(c.GetToken())]++
+	if !c.GetReplace() {
+		return
+	}
+	for _, old := range (ledger.Workers{Of: a.state}).AllAdmitted() {
+		if old.Name == c.GetName() {
+			a.remove(core.NodeID(old.Node))
+		}
+	}
+}
+
+// mayAdmit reports false if the request certainly had a wrong token.
+func (a *accessChanges) mayAdmit(c *wire.Admit) bool {
+	for _, t := range a.state.Tokens() {
+		if bytes.Equal(t.Id, c.GetToken()) {
+			return bytes.Equal(t.Hash, c.GetHash()) && !t.Revoked
+		}
+	}
+	return true // its token may have been created in the lost entries
+}
+
+// nameOf returns the name of a machine, and whether the machine belongs to the cluster.
+func (a *accessChanges) nameOf(id core.NodeID) (string, bool) {
+	if c, ok := (ledger.Workers{Of: a.state}).Admitted(id); ok {
+		return c.Name, true
+	}
+	m, ok := a.state.Member(id)
+	return m.GetRow().GetName(), ok && m.State != ledger.Left
+}
+
+// validAgain returns the IDs of the tokens that are valid in the state, but not after the commands.
+func (a *accessChanges) validAgain(now time.Time) []string {
+	var ids []string
+	for _, t := range a.state.Tokens() {
+		usedUp := func(more uint32) bool { return t.Uses > 0 && t.Used+more >= t.Uses }
+		if t.Revoked || usedUp(0) || t.ExpiresNanos <= now.UnixNano() {
+			continue
+		}
+		if a.revoked[string(t.Id)] || usedUp(a.uses[string(t.Id)]) {
+			ids = append(ids, hex.EncodeToString(t.Id))
+		}
+	}
+	return ids
+}
