@@ -94,7 +94,11 @@ hb-operations(7).
 node). It records that this machine is the old one, changes no log and asks no
 question; a node that waits goes on by itself. The old machine must never run hb
 again. A recovery, or hb snapshot restore, records the same.`,
-		Flags: []cli.Flag{
+		Flags: call.GroupFlags([][2]string{
+			{"How to recover", "before paused new-authority force"},
+			{"Instead of a recovery", "rejoin same-machine"},
+			{"In all cases", "data dry-run yes"},
+		}, []cli.Flag{
 			&cli.StringFlag{Name: "data", Usage: "use the data directory `DIR` of the node that is to lead (default: the one in hb.toml)"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print what would be done, and change nothing"},
 			&cli.BoolFlag{Name: "rejoin", Usage: "move the old log aside, so that this node can join the recovered cluster"},
@@ -104,7 +108,7 @@ again. A recovery, or hb snapshot restore, records the same.`,
 			pausedFlag(),
 			&cli.BoolFlag{Name: "force", Usage: "recover even an only voter, or if the directories of a majority of the voters are given"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
-		},
+		}),
 		Action: call.PlainAction(-1, runRecover),
 	}
 }
