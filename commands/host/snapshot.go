@@ -262,12 +262,12 @@ func withSnapshot(run func(*call.Call, *os.File) error) func(*call.Call) error {
 	}
 }
 
-// readForRestore is like readSnapshot, but lets Restore read the files of tasks a second time.
+// readForRestore is like readSnapshot, but lets Restore read the file a second time.
 // It holds what comes through a pipe in memory.
 func readForRestore(file *os.File) (s *recovery.Snapshot, err error) {
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
 		if s, err = readSnapshot(file.Name(), file); err == nil {
-			s.Files.Source = file
+			s.Source = file
 		}
 		return s, err
 	}
@@ -276,7 +276,7 @@ func readForRestore(file *os.File) (s *recovery.Snapshot, err error) {
 	if piped.Len() == recovery.MaxSnapshot {
 		return nil, core.Faultf(core.CodeBadInput, "%s: %v", file.Name(), &textfile.TooBig{Most: recovery.MaxSnapshot}).WithHint("save it as a file, and restore that")
 	} else if err == nil {
-		s.Files.Source = bytes.NewReader(piped.Bytes())
+		s.Source = bytes.NewReader(piped.Bytes())
 	}
 	return s, err
 }

@@ -87,18 +87,16 @@ func EncodeSnapshot(snap *raftpb.Snapshot) []byte {
 	return b.Bytes()
 }
 
-// CutSnapshot splits a file that people took away into the snapshot and what follows it, which is
-// an export of core/consensus/history. If the file is too short for its header, all is the snapshot.
-func CutSnapshot(b []byte) (snapshot, rest []byte) {
-	if len(b) < snapshotHead+sha256.Size {
-		return b, nil
+// SnapshotLength returns the length that the header at the start of b gives to a snapshot's file.
+// In a backup, an export of core/consensus/history follows that many bytes. It returns len(b) if b has
+// no valid header.
+func SnapshotLength(b []byte) int64 {
+	le := binary.LittleEndian
+	if !BeginsAsSnapshot(b) || len(b) < snapshotHead || le.Uint32(b) != Checksum(b[4:snapshotHead]) {
+		return int64(len(b))
 	}
-	n, m, room := binary.LittleEndian.Uint64(b[16:]), binary.LittleEndian.Uint64(b[24:]), uint64(len(b)-snapshotHead-sha256.Size)
-	if n > room || m > room-n {
-		return b, nil
-	}
-	end := snapshotHead + n + m + sha256.Size
-	return b[:end], b[end:]
+	const most = 1 << 60 // so that the sum cannot overflow
+	return int64(snapshotHead + min(le.Uint64(b[16:]), most) + min(le.Uint64(b[24:]), most) + sha256.Size)
 }
 
 // BeginsAsSnapshot reports whether b has the magic number of a snapshot's file.

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -26,43 +25,12 @@ type Snapshot struct {
 	Voters      []Voter
 	Ledger      *ledger.State
 	Older       history.Contents // the records of tasks that had left the ledger
-	export      []byte           // of those
+	exportAt    int64            // where those begin in the file
 	Files       Files
+	// Source is the snapshot's file. Restore reads the files of tasks and the older records from it.
+	Source io.ReaderAt
 	// Authority sees to it that the node holds the key of the cluster's authority.
 	Authority Authority
-}
-
-// Inspect reads a snapshot without files of tasks; where names it in errors. A fault has
-// CodeBadInput when it is cut, changed or none at all, CodeConfig when a newer hb
-// wrote it.
-func Inspect(where string, file []byte) (*Snapshot, error) {
-	snapshot, export := wire.CutSnapshot(file)
-	raw, err := wire.DecodeSnapshot(snapshot)
-	switch {
-	case errors.Is(err, wire.ErrVersion):
-		return nil, core.Faultf(core.CodeConfig, "%s was written by a newer hb: %v", where, err).WithHint("use the newer hb that wrote it")
-	case err != nil:
-		return nil, malformed(where, err)
-	}
-	s := &Snapshot{Where: where, Index: raw.Metadata.GetIndex(), Term: raw.Metadata.GetTerm(), Size: int64(len(file)), export: export}
-	if s.Ledger, err = decode(raw.Data, where); err != nil {
-		return nil, err
-	}
-	s.Files = filesOf(s.Ledger, nil)
-	if len(export) > 0 || s.Ledger.HasArchived() {
-		if s.Older, err = history.Inspect(bytes.NewReader(export), s.Ledger.LastArchived()); err != nil {
-			return nil, malformed(where, err)
-		}
-	}
-	rows := &Survivor{Ledger: s.Ledger}
-	for _, id := range raw.Metadata.GetConfState().GetVoters() {
-		s.Voters = append(s.Voters, rows.voter(core.RaftID(id)))
-	}
-	return s, nil
-}
-
-func malformed(where string, err error) error {
-	return core.Faultf(core.CodeBadInput, "%s is not a complete snapshot: %v", where, err)
 }
 
 // Lacks describes the records and files that the snapshot should have and does not, or returns "".
@@ -142,7 +110,7 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 		}
 	}
 	out := &Restored{Epoch: epoch.Next(r.Uint64()), Index: max(beginIndex(s.Ledger.Epoch(), s.Ledger.Wall(), s.Index, now), last+laterJump)}
-	if err := s.Files.restore(files.Path("blobs")); err != nil {
+	if err := s.Files.restore(s.Source, files.Path("blobs")); err != nil {
 		return nil, core.Faultf(core.CodeIO, "the files of tasks cannot be stored: %v", err)
 	}
 	node, err := s.Authority.settle(s.Ledger, core.NodeID(id.GetNode()))
@@ -177,13 +145,13 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 
 // restoreHistory adds the snapshot's older records to the history in a data directory.
 func (s *Snapshot) restoreHistory(dataDir string, self core.NodeID) error {
-	if len(s.export) == 0 {
+	if s.exportAt == s.Size {
 		return nil
 	}
 	return changeHistory(dataDir, s.Ledger.Cluster(), self, func(h *history.Tasks) error {
 		moved, _ := s.Ledger.TakeMoved()
 		h.Add(moved)
-		return h.Import(bytes.NewReader(s.export))
+		return h.Import(io.NewSectionReader(s.Source, s.exportAt, s.Size-s.exportAt))
 	})
 }
 
