@@ -35,7 +35,7 @@ func (s *State) Apply(index uint64, e *wire.Entry) []Outcome {
 		s.answerEvents(&outcomes[i])
 		s.note(&outcomes[i])
 		s.followEnds(&outcomes[i])
-		for s.endHidden(&outcomes[i]) || s.endOrphans(&outcomes[i]) {
+		for s.endHidden(&outcomes[i]) || s.mayLeaveOrphans(&outcomes[i]) && s.endOrphans(&outcomes[i]) {
 			s.followEnds(&outcomes[i])
 		}
 	}

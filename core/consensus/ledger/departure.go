@@ -74,11 +74,11 @@ func (s *State) hasDeparted(on string) bool {
 	return departed && holder == 0
 }
 
-// endOrphans ends the queued tasks whose --on names a machine that has departed, if a command may have
-// left any. It reports whether it has ended one.
-func (s *State) endOrphans(o *Outcome) bool {
+// orphanTest returns a function that reports whether a task is an orphan: it is queued, and its --on
+// names a machine that has departed. The function is valid until the members change.
+func (s *State) orphanTest() func(*wire.Task) bool {
 	departed := map[string]bool{}
-	isOrphan := func(t *wire.Task) bool {
+	return func(t *wire.Task) bool {
 		if t.GetStatus() != Queued || t.Held || t.Spec.On == "" {
 			return false
 		}
@@ -87,15 +87,26 @@ func (s *State) endOrphans(o *Outcome) bool {
 		}
 		return departed[t.Spec.On]
 	}
-	hasLeft := func(m *wire.Agreed) bool { return m.State == Left }
+}
+
+// mayLeaveOrphans reports whether there may be orphans after a command.
+func (s *State) mayLeaveOrphans(o *Outcome) bool {
 	switch {
 	case s.features < core.FeaturesDeparture:
 		return false
 	case o.Command.GetSubmit() != nil: // its node has found a machine of that name, which the log may not have yet
 		return false
-	case o.Command.GetRaiseFeatures() == nil && !slices.ContainsFunc(o.Members, hasLeft) && !isOrphan(o.Task) && !slices.ContainsFunc(o.Also, isOrphan):
-		return false
+	case o.Command.GetRaiseFeatures() != nil:
+		return true
 	}
+	hasLeft := func(m *wire.Agreed) bool { return m.State == Left }
+	isOrphan := s.orphanTest()
+	return slices.ContainsFunc(o.Members, hasLeft) || isOrphan(o.Task) || slices.ContainsFunc(o.Also, isOrphan)
+}
+
+// endOrphans ends all orphans, and reports whether there were any.
+func (s *State) endOrphans(o *Outcome) bool {
+	isOrphan := s.orphanTest()
 	ended := false
 	for _, e := range slices.Clone(s.tasks.queued.entries()) {
 		if isOrphan(e.task) {

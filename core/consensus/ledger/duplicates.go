@@ -121,8 +121,8 @@ func (s *State) endHidden(o *Outcome) bool {
 	return len(open) > 0
 }
 
-// endOpen ends a task without a result, beside the one that the command is about.
-// A task with elements is cancelled instead.
+// endOpen ends an open task without a result, as a side effect of the command. If the task has
+// elements, it cancels those, and the task ends with the last of them.
 func (s *State) endOpen(o *Outcome, e *entry, status, why string) {
 	subject := o.Task
 	switch t := revise(e.task); {

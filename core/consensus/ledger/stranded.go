@@ -25,3 +25,16 @@ func (s *State) endStranded(o *Outcome) {
 		}
 	}
 }
+
+// EndWhatCannotRun ends the tasks that earlier feature levels left waiting for ever. The command that
+// raises the level does so by itself. After PauseFully, which raises it without a command, call this
+// as the last change of the state.
+func (s *State) EndWhatCannotRun() {
+	o := s.afterLastEntry()
+	s.endStranded(o)
+	s.followEnds(o)
+	for s.endHidden(o) || s.endOrphans(o) {
+		s.followEnds(o)
+	}
+	clear(s.tasks.fresh)
+}

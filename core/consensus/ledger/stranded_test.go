@@ -62,3 +62,17 @@ func TestAToleratedFailureEndsTheTurnOfItsMember(t *testing.T) {
 		}
 	}
 }
+
+func TestARecoveryThatRaisesTheLevelEndsWhatCannotRun(t *testing.T) {
+	b := bookAt(t, core.FeaturesNoStranding-1)
+	b.yes(submit(1, everywhere()))
+	b.run(1, 1, 1, exit(0))
+	onForgotten := spec("backup")
+	onForgotten.On = b.members[2].Row.Name
+	b.yes(submit(2, onForgotten))
+	b.yes(forget(2, 1, true))
+	b.PauseFully()
+	b.EndWhatCannotRun()
+	b.wantStatus(1, Failed, "1 of 2 did not succeed")
+	b.wantStatus(2, Failed, "not reached: "+onForgotten.On+" has left the cluster")
+}

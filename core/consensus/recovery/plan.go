@@ -299,6 +299,9 @@ func (p *Plan) Carry(files store.FS, r *rand.Rand) (kept string, err error) {
 			return "", err
 		}
 	}
+	if p.Loss != nil {
+		p.From.Ledger.EndWhatCannotRun()
+	}
 	return write(files, st, id, p.From.Ledger, p.From.Term+1)
 }
 

@@ -255,11 +255,19 @@ func (w *world) decode(data []byte) *ledger.State {
 	return s
 }
 
-// restore does to s what hb snapshot restore does, and returns the state with which the node then starts.
+// restore does to s what hb snapshot restore does, or now and then hb recover --before. It returns the
+// state with which the node then starts.
 func (w *world) restore(s *ledger.State) *ledger.State {
+	goesBack := w.Chance(10)
 	s.Begin(s.Epoch().Next(1), s.Applied()+1000, founder, core.RaftID(1<<32+s.Applied()))
+	if goesBack {
+		s.PauseFully()
+	}
 	ledger.Abandon(s)
 	s.EndMayHaveRun(w.Now)
+	if goesBack {
+		s.EndWhatCannotRun()
+	}
 	return w.decode(s.Encode())
 }
 

@@ -10,6 +10,11 @@ var inputBugs = []bug{
 		"Cause: s.hookCause(o, t),",
 		"Cause: t.Order,",
 	}}}, combinations},
+	{mutant{"input: a node goes on after half an entry", []change{{
+		"core/node/abort.go",
+		"	n.stopped = true\n	n.put(Stop{Fault: fault})\n",
+		"	n.put(LogLine{Warn: true, Text: fault.Message})\n",
+	}}}, "core/node.TestAPanicInTheLedgerStopsTheNodeForGoodAndNamesTheEntry"},
 	{mutant{"input: a dense snapshot is refused", []change{{
 		"core/wire/weigh.go",
 		"	return max(leastWeight, maxWeightOfByte*min(",
@@ -51,7 +56,7 @@ var inputBugs = []bug{
 	}}}, combinations},
 	{mutant{"input: a task with --on outlasts its machine", []change{{
 		"core/consensus/ledger/apply.go",
-		" || s.endOrphans(&outcomes[i]) {",
+		" || s.mayLeaveOrphans(&outcomes[i]) && s.endOrphans(&outcomes[i]) {",
 		" {",
 	}}}, combinations},
 	{mutant{"input: a step waits for one that has failed", []change{{
