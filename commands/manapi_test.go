@@ -83,7 +83,8 @@ for 124, and 500 for all others. A wrong method on an existing path gets 405.
 
 Do not match the words of a message: they may change. Where the code says too little, a fixed
 word accompanies the message. An error about a file that a task has not written has the
-"cause" no-such-file, and a change whose condition does not hold has conflict. A task has "waiting_cause" beside "waiting" (held, no-member, not-its-turn,
+"cause" no-such-file, and a change whose condition does not hold has conflict. Forgetting a machine
+that has already gone gives token-valid if it could join again. A task has "waiting_cause" beside "waiting" (held, no-member, not-its-turn,
 backoff) and "reason_cause" beside "reason" (cancelled, not-started, skipped). Everything else is other,
 and later versions may add words. Nodes before 0.3 send none.
 

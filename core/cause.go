@@ -37,6 +37,9 @@ const CauseNoSuchFile Cause = "no-such-file"
 // CauseNoConnection is the cause of an error about a worker that is up, but does not connect to this member.
 const CauseNoConnection Cause = "no-connection"
 
+// CauseTokenValid is the cause of an error about a machine that has departed, and whose join token is still valid.
+const CauseTokenValid Cause = "token-valid"
+
 // CauseConflict is the cause of a change that was refused because its condition does not hold.
 const CauseConflict Cause = "conflict"
 

@@ -110,7 +110,7 @@ func runForget(c *call.Call) error {
 	if !c.Quiet {
 		fmt.Fprintf(c.Stderr, "hb: %s had already left\n", render.Safe(c.Words[0]))
 	}
-	if strings.Contains(fault.Hint, "hb token revoke") {
+	if fault.Cause == core.CauseTokenValid {
 		fmt.Fprintf(c.Stderr, "hb: %s\nhint: %s\n", render.Safe(fault.Message), fault.Hint)
 	}
 	return nil
