@@ -23,7 +23,7 @@
 //
 //	node                  all protocols as one machine, made of parts
 //	worker                the machine of a node that only runs tasks
-//	daemon, sim           their two drivers
+//	daemon, sim           their two drivers; sim/combine draws all options together
 //	problems              what is wrong with the cluster, for all commands that show it
 //	taskfiles             the files of tasks on a real member
 //	api, client, control  the local HTTP API: its types, its Go library, its server

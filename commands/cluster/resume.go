@@ -18,14 +18,15 @@ func ResumeCommand() *cli.Command {
 		Description: `Ends what hb drain began: the member NODE, or without NODE this node, gets new
 tasks again. A member that is not drained does not change.
 
-With --cluster it ends the pause that hb snapshot restore --paused or hb recover
---paused began: tasks start and schedules fire again. Drained members stay so.
+With --cluster it ends the pause that hb snapshot restore --paused, or hb recover
+with --paused or --before, began: tasks start and schedules fire again. Drained
+members stay so.
 
 Examples:
 
     hb resume web2`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "cluster", Usage: "let a cluster that was restored with --paused run tasks and schedules"},
+			&cli.BoolFlag{Name: "cluster", Usage: "let a cluster that was paused by a restore or recovery run tasks and schedules"},
 		},
 		Action: call.PlainAction(1, runResume),
 	}

@@ -107,6 +107,10 @@ the first Tuesday of the month.
 
 An edited @every schedule keeps its rhythm, unless the interval changes.
 
+With --overlap queue, a run waits until the one before it has ended. If it has
+elements (--each, --array or --all), they run one at a time, unless --parallel
+allows more.
+
 Time zones: cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names
 another zone. When the clocks change, a line with * as minute or hour keeps its
 interval. Any other line runs once for each of its times: a time that is skipped

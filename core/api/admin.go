@@ -9,7 +9,7 @@ type DrainBody struct {
 	// KillAfter is after how many seconds tasks that still run there are ended; null: never.
 	KillAfter *float64 `json:"kill_after_seconds"`
 	// Cluster is for /v1/resume only, without a node: it ends the pause of a cluster that was
-	// restored with --paused.
+	// paused when it was restored or recovered.
 	Cluster bool `json:"cluster,omitempty"`
 }
 

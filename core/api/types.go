@@ -70,7 +70,7 @@ type Status struct {
 	// RunOnce is a member whose hb.toml has run_once = true, so that the cluster runs
 	// each task at most once; null: there is none.
 	RunOnce *string `json:"run_once"`
-	// Paused reports that the cluster was restored with --paused, and starts no tasks.
+	// Paused reports that the cluster was paused when it was restored or recovered, and starts no tasks.
 	Paused bool `json:"paused"`
 	// Files is how much space the files of tasks take on this node's disk; null: none.
 	Files *Stored `json:"files"`
@@ -126,7 +126,9 @@ type Work struct {
 }
 
 // Spec is the body of POST /v1/tasks. Task is an ID that the client makes up, so that it
-// can repeat the request; without one, a repeated request submits a second task.
+// can repeat the request; without one, a repeated request submits a second task. Choose its
+// last four bytes at random: elements and failure hooks get the IDs next to their task's, and
+// a task that would share an ID with another is refused.
 type Spec struct {
 	Task *string  `json:"task"`
 	Name string   `json:"name"`

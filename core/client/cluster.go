@@ -90,7 +90,7 @@ func (c *Client) Resume(ctx context.Context, member string) error {
 	return err
 }
 
-// ResumeCluster lets a cluster that was restored with --paused start tasks and fire schedules.
+// ResumeCluster lets a cluster that was paused by a restore or recovery start tasks and fire schedules.
 func (c *Client) ResumeCluster(ctx context.Context) error {
 	_, err := post[api.Empty](ctx, c, "/v1/resume", api.DrainBody{Cluster: true})
 	return err

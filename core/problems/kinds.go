@@ -69,7 +69,7 @@ var Kinds = []Kind{
 	{"service-limits", api.Note, Local, "", "Limits on hb.service bind only the node, since tasks run in a scope beside it.", "limit a slice instead: see hb-operations(7)"},
 	{"tasks-user", api.Warning, Local, "unable", "The node cannot run tasks that it defines: their user does not exist, or there are too many.", "correct the tasks in hb.toml, and reload the node"},
 
-	{"paused", api.Warning, Job, "", "The cluster was restored with --paused.", "let tasks start: hb resume --cluster"},
+	{"paused", api.Warning, Job, "", "The cluster was restored or recovered with --paused, or recovered with --before.", "let tasks start: hb resume --cluster"},
 	{"task-unplaced", api.Warning, Job, "unplaced", "No member may run a task that has waited a minute. hb checks the 20 oldest tasks and lists, and each schedule's oldest.", "resume or start a member, or cancel the task"},
 	{"key-wait", api.Warning, Job, "", "Such a task has waited for an hour while one other task held its --exclusive key. It is a note after a minute, and after an hour under --at-most.", "cancel the task that holds the key if it hangs"},
 	{"schedule-late", api.Warning, Job, "late", "A run of a schedule has waited for a slot for a minute.", "see what takes the slots: hb tasks --status running"},

@@ -20,7 +20,8 @@
 // Beside it the log keeps what people wish about the voters: how many there
 // should be, and who is to vote, or is not. replog's controller fulfils it. A
 // member that was forgotten leaves a tombstone: neither its node ID nor its
-// raft ID is taken in again.
+// raft ID is taken in again. However a machine goes, the work that waited for it alone
+// ends (departure.go).
 //
 // # Who is let in
 //
@@ -73,7 +74,8 @@
 // means are those of the moment at which it begins. The parent is running
 // until all elements have ended, and then ends in the same command: with the
 // worst of their exit codes. When as many have failed as may, those that still
-// wait end without a run; so do those of a member that goes down.
+// wait end without a run; so do those of a member that goes down. A task that has run on no member
+// fails. An element's ID is derived from its parent's, so a submit claims a range of IDs (ids.go).
 //
 // # Locks
 //
@@ -113,6 +115,11 @@
 // members find out that their logs differ (digest.go). A restore or a recovery ends the
 // --once tasks that the lost entries may have started, and may pause the cluster
 // (restore.go, pause.go).
+//
+// # Adding a command or an option
+//
+// Every member applies every entry, so a panic here stops the whole cluster. core/sim/combine draws
+// all commands and options together, and its tests fail until it draws a new one, too.
 //
 // # Bounds
 //

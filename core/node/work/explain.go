@@ -24,7 +24,7 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	}
 	state := p.view.Ledger()
 	if state.Paused() {
-		answer.Waits = "the cluster was restored with --paused, until hb resume --cluster"
+		answer.Waits = "the cluster is paused since it was restored or recovered, until hb resume --cluster"
 		answer.WaitsCause = string(core.CauseOther)
 		return answer
 	}
