@@ -13324,6 +13324,7 @@ type Task struct {
 	By             string                 `protobuf:"bytes,156,opt,name=by,proto3" json:"by,omitempty"`                                             // who asked for it: USER@MEMBER; since feature level 5
 	KeepNanos      int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`             // how long after its end it expires; 0: as its spec says, or the default; since feature level 6
 	Skipped        uint32                 `protobuf:"varint,1350,opt,name=skipped,proto3" json:"skipped,omitempty"`                                 // of a parent: how many of done were cancelled in the queue; since feature level 9
+	Origin         string                 `protobuf:"bytes,1501,opt,name=origin,proto3" json:"origin,omitempty"`                                    // the pool of the worker whose event led to it; since feature level 10
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -13561,6 +13562,13 @@ func (x *Task) GetSkipped() uint32 {
 	return 0
 }
 
+func (x *Task) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
 // Missing is a member that has no element, and why.
 type Missing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13644,6 +13652,7 @@ type Attempt struct {
 	Has           []*Share               `protobuf:"bytes,41,rep,name=has,proto3" json:"has,omitempty"`            // of what it needs, by name; since feature level 5
 	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"` // an alarm that runs in addition to the member's slots; since feature level 7
 	Lost          bool                   `protobuf:"varint,1260,opt,name=lost,proto3" json:"lost,omitempty"`       // its member crashed or fell silent; since feature level 8
+	Pool          string                 `protobuf:"bytes,1500,opt,name=pool,proto3" json:"pool,omitempty"`        // of its worker; since feature level 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13753,6 +13762,13 @@ func (x *Attempt) GetLost() bool {
 		return x.Lost
 	}
 	return false
+}
+
+func (x *Attempt) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
 }
 
 // ToRunner is an order of a node to its runner process, the process that runs its
@@ -16143,7 +16159,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\x9b\x06\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xb4\x06\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -16178,13 +16194,14 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanos\x12\x19\n" +
 	"\askipped\x18\xc6\n" +
-	" \x01(\rR\askippedJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
+	" \x01(\rR\askipped\x12\x17\n" +
+	"\x06origin\x18\xdd\v \x01(\tR\x06originJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
-	"sinceNanos\"\x9f\x02\n" +
+	"sinceNanos\"\xb4\x02\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
@@ -16197,7 +16214,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x03why\x18( \x01(\tR\x03why\x12\x1b\n" +
 	"\x03has\x18) \x03(\v2\t.hb.ShareR\x03has\x12\x19\n" +
 	"\areserve\x18\xcc\b \x01(\bR\areserve\x12\x13\n" +
-	"\x04lost\x18\xec\t \x01(\bR\x04lost\"\x95\x03\n" +
+	"\x04lost\x18\xec\t \x01(\bR\x04lost\x12\x13\n" +
+	"\x04pool\x18\xdc\v \x01(\tR\x04pool\"\x95\x03\n" +
 	"\bToRunner\x12(\n" +
 	"\x05hello\x18\x82\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
 	"\x05adopt\x18\x83\x01 \x01(\v2\x0f.hb.RunnerAdoptH\x00R\x05adopt\x12%\n" +

@@ -70,7 +70,7 @@ func (s *State) miss(o *Outcome, name string, at int64, chain []string, why stri
 	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00missed\x00%d\x00%d", name, o.Fence, o.made))
 	t := &wire.Task{
 		Id: id[:], Spec: sc.Spec, Schedule: name, Status: Failed, Reason: notStarted + ": " + why,
-		Order: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By,
+		Order: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin,
 	}
 	if !old.Failing {
 		o.Events = append(o.Events, Event{ScheduleFailed, name, endDetail(t)})

@@ -27,7 +27,7 @@ func (s *State) finish(o *Outcome, c *wire.Finish) {
 		s.finishLate(o, e, c.Fence, r)
 		return
 	}
-	s.settle(o, e, r)
+	s.settle(o, e, Pools{s}.fitResult(e.task, r))
 }
 
 // settle ends the open attempt with a result and decides what becomes of the
@@ -148,7 +148,7 @@ func closeAttempt(t *wire.Task, outcome string, r *wire.Result) *wire.Task {
 func closed(a *wire.Attempt, outcome string, r *wire.Result) *wire.Attempt {
 	return &wire.Attempt{
 		N: a.N, Fence: a.Fence, Node: a.Node, Instance: a.Instance, GrantedNanos: a.GrantedNanos,
-		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has, Reserve: a.Reserve, Lost: a.Lost,
+		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has, Reserve: a.Reserve, Lost: a.Lost, Pool: a.Pool,
 	}
 }
 

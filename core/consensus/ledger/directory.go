@@ -221,6 +221,7 @@ func (s *State) setMember(m *wire.Agreed) {
 	if m.State == Up {
 		s.names[m.Row.Name] = id
 	}
+	s.tasks.pools.countOffer(old, m)
 	s.members[id] = m
 }
 
@@ -237,7 +238,7 @@ func (s *State) forgetLeft() {
 			continue
 		}
 		slices.SortStableFunc(left, func(a, b *wire.Agreed) int { return int(int64(a.Index - b.Index)) })
-		for _, m := range left[:len(left)-s.bounds.left] {
+		for _, m := range (Pools{s}).spareRows(left, len(left)-s.bounds.left) {
 			id := core.NodeID(m.Row.Id)
 			at, _ := slices.BinarySearch(*ids, id)
 			*ids = slices.Delete(*ids, at, at+1)

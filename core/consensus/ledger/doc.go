@@ -127,7 +127,8 @@
 // submit is told to come back, unless a reserve takes it (reserve.go). The ledger holds the tasks
 // that ended last; older ones move to each member's history until they expire (retention.go), and
 // leave their --key behind (heldkeys.go). Below feature level 6 they are dropped instead, beyond
-// KeepRecords or KeepBytes and by Expire.
+// KeepRecords or KeepBytes and by Expire. Each pool of workers has a share of these bounds
+// (pools.go), and a budget for what its workers add to records (trim.go).
 //
 // What is left of them all is the latest time at which one was minted: an unknown ID from before
 // that time may be an expired one, a later one was never heard of. A submit under such an ID may

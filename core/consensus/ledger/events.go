@@ -112,10 +112,12 @@ func (s *State) waitsForJob(sc *wire.Schedule, ev jobEvent) bool {
 // said of members.
 func (s *State) answerEvents(o *Outcome) {
 	var unanswered map[string]uint64 // by schedule
+	origins := Pools{s}.origins(o)
 	for _, ev := range slices.Concat(o.deferred, o.Events) {
 		if !slices.Contains([]string{"agreed-up", "agreed-down", Drained, Resumed}, ev.Kind) || slices.Contains(o.muted, ev.Subject) {
 			continue
 		}
+		o.origin = origins[ev.Subject]
 		for _, sc := range s.Schedules() {
 			switch {
 			case sc.Paused || !s.waitsFor(sc, ev):
@@ -128,6 +130,7 @@ func (s *State) answerEvents(o *Outcome) {
 			}
 		}
 	}
+	o.origin = ""
 	if unanswered != nil {
 		s.skipUnanswered(o, unanswered)
 	}
@@ -149,12 +152,14 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 	if t.N > 0 || len(s.schedules) == 0 || s.features < core.FeaturesTaskEvents {
 		return
 	}
+	o.origin = t.Origin
 	s.noteRun(o, t)
 	if t.Status == Succeeded {
 		s.answerJob(o, endEvent(EndSucceeded, t))
 	} else if isFailure(t, s.features) {
 		s.answerJob(o, endEvent(EndFailed, t))
 	}
+	o.origin = ""
 }
 
 func endEvent(kind string, t *wire.Task) jobEvent {
@@ -200,7 +205,7 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	o.made++
 	targets, missing := s.split(sc.Spec)
 	why, missed := s.objection(sc)
-	if v := s.room(sc.Spec, true, len(targets)); v != nil {
+	if v := s.room(sc.Spec, o.origin, true, len(targets)); v != nil {
 		why, missed = v.Message, true
 	}
 	stranded := stillWaits(sc, s.lookup(sc.Task), s.wall) && !s.reachable(sc.Spec)
@@ -219,7 +224,7 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 		return
 	}
 	spec := s.scheduledSpec(sc, 0, append([]string{EnvEventKind + "=" + ev.Kind, EnvEventSubject + "=" + ev.Subject, EnvEventDetail + "=" + ev.Detail}, env...)...)
-	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By}
+	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin}
 	s.fired(o, sc, t)
 	before := o.Task
 	s.create(o, t, targets, missing)

@@ -34,6 +34,7 @@ type index struct {
 
 	// accounts has one for each user who has had a task since the ledger was loaded.
 	accounts map[accountKey]*account
+	pools    poolUsage
 
 	// fresh are the records that the last entry has ended, unpacked: they are asked for at once.
 	fresh map[core.TaskID]*wire.Task
@@ -41,6 +42,7 @@ type index struct {
 	freshGrown bool
 
 	openBytes, endedBytes int
+	addedBytes            int // the part of openBytes that workers have added
 	finals                int // records of what has ended, elements too
 	// endedElements and endedWhole count the elements and the bytes of the tasks in ended.
 	endedElements, endedWhole int
@@ -59,6 +61,7 @@ type entry struct {
 	// awaits is, of a held task, how many others it waits for.
 	awaits  int
 	account *account
+	added   addition
 }
 
 // record is the record as a message.
@@ -134,6 +137,7 @@ func newIndex() index {
 		taken:    map[core.NodeID]map[string]uint64{},
 		sharing:  map[string]map[uint64]uint64{},
 		accounts: map[accountKey]*account{},
+		pools:    newPoolUsage(),
 		keeps:    map[int64]int{},
 		fresh:    map[core.TaskID]*wire.Task{},
 	}
@@ -149,6 +153,7 @@ func (x *index) add(t *wire.Task) {
 func (x *index) newEntry(t *wire.Task) *entry {
 	e := &entry{size: sizeOf(t), account: x.accountOf(t)}
 	e.hold(t)
+	x.pools.countAddition(e, t)
 	return e
 }
 
@@ -207,11 +212,13 @@ func (x *index) set(e *entry, t *wire.Task) {
 		p := *e.past
 		p.packed = appendTask(nil, t)
 		e.past, e.size = &p, sizeOf(t)
+		x.pools.countAddition(e, t)
 		return
 	}
 	x.unplace(e)
 	e.size = sizeOf(t)
 	e.hold(t)
+	x.pools.countAddition(e, t)
 	x.place(e)
 	if e.past != nil && isParent(t) {
 		x.fold(e)
@@ -280,7 +287,7 @@ func (x *index) place(e *entry) {
 	x.noteGrowing(e)
 	x.noteRun(e)
 	x.openBytes += e.size
-	e.charge(1)
+	x.charge(e, 1)
 }
 
 func (x *index) countPast(e *entry) {
@@ -310,7 +317,7 @@ func (x *index) unplace(e *entry) {
 	x.forgetGrowing(e)
 	x.forgetRun(e)
 	x.openBytes -= e.size
-	e.charge(-1)
+	x.charge(e, -1)
 }
 
 // countOut keeps count of a parent's elements that are out.

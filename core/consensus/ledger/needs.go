@@ -150,9 +150,11 @@ func shortage(spec *wire.Spec, o *wire.Offer) (sum float64) {
 
 // things are the names of all that members have, sorted, those that every member has last.
 func (s *State) things() (names []string) {
+	seen := map[string]bool{}
 	for _, id := range slices.Concat(s.ids, s.workerIDs) {
 		for _, a := range s.Has(id) {
-			if s.members[id].State != Left && !slices.Contains(names, a.Name) {
+			if s.members[id].State != Left && !seen[a.Name] {
+				seen[a.Name] = true
 				names = append(names, a.Name)
 			}
 		}

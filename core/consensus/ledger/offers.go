@@ -36,6 +36,10 @@ func (s *State) offer(o *Outcome, c *wire.Offer) {
 	case SameOffer(old.Offer, s.Offerable(c)):
 		return
 	}
+	o.Verdict = Pools{s}.checkOffer(old, s.Offerable(c))
+	if o.Verdict != nil {
+		return
+	}
 	m := proto.CloneOf(old)
 	m.Offer = s.Offerable(c)
 	m.Offer.Node = 0

@@ -45,6 +45,8 @@ type Outcome struct {
 	ended []*wire.Task // the final records that the command has brought about
 	made  uint64       // how many tasks schedules have made of that, and of its events
 	twins uint64       // see hookCause
+
+	origin string // of the tasks that the event at hand makes; see wire.Task
 }
 
 // afterLastEntry returns an outcome for a change that no command makes. Its position follows those of

@@ -152,6 +152,7 @@ func (x *index) fold(parent *entry) {
 		p.append(uint32(i+1), kid.past.packed)
 		p.blockSize += kid.size
 		x.removeID(kid)
+		x.pools.releaseAddition(kid)
 	}
 	x.finals -= int(p.elements)
 	first := p.submitted

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"fmt"
 
 	"hb/core"
@@ -54,9 +55,14 @@ type accountKey struct {
 	scheduled bool
 }
 
-// An account is what the tasks of one accountKey hold.
+// An account is what the tasks of one accountKey, or of one pool, hold.
 type account struct {
 	open, openBytes int
+	added           int // the part of openBytes that workers have added
+}
+
+func (a account) plus(b account) account {
+	return account{open: a.open + b.open, openBytes: a.openBytes + b.openBytes, added: a.added + b.added}
 }
 
 // accountOf returns the account of a new task, and creates it if there is none.
@@ -73,29 +79,52 @@ func (x *index) accountOf(t *wire.Task) *account {
 	return x.accounts[key]
 }
 
-// charge adds an open task to its account, or with sign -1 takes it out.
-func (e *entry) charge(sign int) {
-	a, tasks := e.account, 1
+// held returns what an open task holds, times sign.
+func (e *entry) held(sign int) account {
+	tasks := 1
 	if e.task.Held {
 		tasks += int(e.task.Elements)
 	}
-	a.open += sign * tasks
-	a.openBytes += sign * e.size
+	return account{open: sign * tasks, openBytes: sign * e.size, added: sign * e.added.bytes}
 }
 
-// room refuses a task, with so many elements, when too many are open.
-func (s *State) room(spec *wire.Spec, scheduled bool, elements int) *wire.Verdict {
+// charge adds an open task to its account and its pool, or with sign -1 takes it out.
+func (x *index) charge(e *entry, sign int) {
+	held := e.held(sign)
+	*e.account = e.account.plus(held)
+	x.addedBytes += held.added
+	x.pools.countOpen(QueueOf(e.task), held)
+}
+
+// queueBytes returns the bytes of an account that count against the queue.
+func (s *State) queueBytes(a account) int {
+	if s.features < core.FeaturesPoolShares {
+		return a.openBytes
+	}
+	return a.openBytes - a.added
+}
+
+// allQueueBytes is queueBytes for all open tasks.
+func (s *State) allQueueBytes() int {
+	return s.queueBytes(account{openBytes: s.tasks.openBytes, added: s.tasks.addedBytes})
+}
+
+// room refuses a task, with so many elements, when too many are open. Origin is as in wire.Task.
+func (s *State) room(spec *wire.Spec, origin string, scheduled bool, elements int) *wire.Verdict {
 	var own account
 	if a := s.tasks.accounts[accountKey{spec.By, scheduled}]; a != nil {
 		own = *a
 	}
 	t := s.tierOf(ByAdmin(spec), scheduled)
-	if t.admits(s.bounds.open, s.Open()+elements+1, own.open+elements+1) && t.admits(s.bounds.openBytes, s.tasks.openBytes+1, own.openBytes+1) {
+	if t.admits(s.bounds.open, s.Open()+elements+1, own.open+elements+1) && t.admits(s.bounds.openBytes, s.allQueueBytes()+1, s.queueBytes(own)+1) {
+		return nil
+	}
+	if (Pools{s}).hasRoom(cmp.Or(origin, spec.Pool), t, own, elements+1) {
 		return nil
 	}
 	v := refuse(core.CodeBusy, "the queue has no room for %d more: %d tasks are waiting or running, and the limit is %d", elements+1, s.Open(), s.bounds.open)
 	if s.Open()+elements+1 <= s.bounds.open {
-		v = refuse(core.CodeBusy, "the queue is full: the %d tasks that are waiting or running take %d bytes, and the limit is %d", s.Open(), s.tasks.openBytes, s.bounds.openBytes)
+		v = refuse(core.CodeBusy, "the queue is full: the %d tasks that are waiting or running take %d bytes, and the limit is %d", s.Open(), s.allQueueBytes(), s.bounds.openBytes)
 	}
 	v.Hint = "try again when some have ended"
 	if user, open := s.Busiest(); t != noTier && user != "" {
@@ -107,7 +136,7 @@ func (s *State) room(spec *wire.Spec, scheduled bool, elements int) *wire.Verdic
 // QueueFull reports whether the open tasks are within a hundredth of their limit, or beyond it:
 // tasks keep ending while a user's submits are refused.
 func (s *State) QueueFull() bool {
-	return s.Open() >= s.bounds.open-s.bounds.open/100 || s.tasks.openBytes >= s.bounds.openBytes-s.bounds.openBytes/100
+	return s.Open() >= s.bounds.open-s.bounds.open/100 || s.allQueueBytes() >= s.bounds.openBytes-s.bounds.openBytes/100
 }
 
 // Busiest returns the user with the most open tasks, and their number.
@@ -168,5 +197,5 @@ func (s *State) checkAccounts() error {
 	if open != s.Open() || bytes != s.tasks.openBytes {
 		return fmt.Errorf("the accounts have %d open tasks of %d bytes, the index %d of %d", open, bytes, s.Open(), s.tasks.openBytes)
 	}
-	return nil
+	return Pools{s}.check()
 }

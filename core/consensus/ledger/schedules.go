@@ -317,7 +317,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		}
 	}
 	targets, missing := s.split(sc.Spec)
-	if o.Verdict = s.room(sc.Spec, true, len(targets)); o.Verdict != nil {
+	if o.Verdict = s.room(sc.Spec, "", true, len(targets)); o.Verdict != nil {
 		return // the leader tries again
 	}
 	if !byHand && (missed || stillWaits(sc, s.lookup(sc.Task), s.wall) && !s.reachable(sc.Spec)) {

@@ -115,7 +115,10 @@ type State struct {
 }
 
 // bounds are those that tests make small.
-type bounds struct{ open, openBytes, records, recordBytes, left, window, recent, recentBytes, keys int }
+type bounds struct {
+	open, openBytes, records, recordBytes, left, window, recent, recentBytes, keys int
+	workers, offerBytes, excessBytes                                               int // see Pools
+}
 
 // SmallBounds are limits that a test reaches with few tasks.
 type SmallBounds struct {
@@ -147,6 +150,7 @@ func New(cluster core.ClusterID, name string) *State {
 		bounds: bounds{
 			open: MaxOpen, openBytes: MaxOpenBytes, records: KeepRecords, recordBytes: KeepBytes, left: KeepLeft, window: windowMost,
 			recent: recentRecords, recentBytes: recentBytes, keys: MaxKeys,
+			workers: MaxWorkers, offerBytes: maxPoolOfferBytes, excessBytes: maxExcessBytes,
 		},
 	}
 }

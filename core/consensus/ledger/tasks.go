@@ -43,7 +43,7 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 		t.Schedule, t.Chain = sc.Name, s.chain(nil, sc)
 	}
 	targets, missing := s.split(c.Spec)
-	if o.Verdict = s.room(c.Spec, t.Schedule != "", len(targets)); o.Verdict != nil {
+	if o.Verdict = s.room(c.Spec, "", t.Schedule != "", len(targets)); o.Verdict != nil {
 		return
 	}
 	if o.Verdict = s.InVain(c.Spec, c.Met...); o.Verdict != nil {
@@ -163,6 +163,9 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 		N: c.Attempt, Fence: uint64(o.Fence), Node: c.Node, Instance: c.Instance, GrantedNanos: s.wall, Why: shortened(c.Why),
 		Has: s.shares(old.Spec, m), Reserve: c.Reserve,
 	})
+	if s.features >= core.FeaturesPoolShares {
+		OpenAttempt(t).Pool = m.Row.Pool
+	}
 	if len(t.Attempts) > KeepAttempts {
 		t.Attempts = t.Attempts[len(t.Attempts)-KeepAttempts:]
 	}
@@ -329,6 +332,6 @@ func revise(t *wire.Task) *wire.Task {
 		Parent: t.Parent, N: t.N, Target: t.Target, Elements: t.Elements,
 		Done: t.Done, Failed: t.Failed, Skipped: t.Skipped, Worst: t.Worst, Missing: t.Missing, Cause: t.Cause,
 		Schedule: t.Schedule, DueNanos: t.DueNanos, Held: t.Held, Chain: t.Chain, ReleasedNanos: t.ReleasedNanos, By: t.By,
-		KeepNanos: t.KeepNanos,
+		KeepNanos: t.KeepNanos, Origin: t.Origin,
 	}
 }

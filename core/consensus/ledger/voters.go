@@ -173,7 +173,7 @@ func (s *State) bury(t *wire.Tombstone) {
 	s.tombstones = append(s.tombstones, t)
 	s.graves[core.NodeID(t.Node)] = t
 	for len(s.tombstones) > KeepTombstones { // those of workers go first
-		i := max(0, slices.IndexFunc(s.tombstones, func(t *wire.Tombstone) bool { return t.Pool != "" }))
+		i := Pools{s}.spareTombstone()
 		delete(s.graves, core.NodeID(s.tombstones[i].Node))
 		s.tombstones = slices.Concat(s.tombstones[:i], s.tombstones[i+1:])
 	}

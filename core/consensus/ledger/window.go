@@ -74,7 +74,7 @@ func (s *State) addElement(o *Outcome, p *wire.Task, n uint32, target core.NodeI
 	id := ElementID(core.TaskID(p.Id), n)
 	t := &wire.Task{
 		Id: id[:], Spec: p.Spec, Status: Queued, Index: p.Index, Order: p.Order, SubmittedNanos: p.SubmittedNanos,
-		Parent: p.Id, N: n, Target: uint64(target), Cause: p.Cause, ReleasedNanos: released, By: p.By,
+		Parent: p.Id, N: n, Target: uint64(target), Cause: p.Cause, ReleasedNanos: released, By: p.By, Origin: p.Origin,
 	}
 	s.tasks.add(t)
 	s.tasks.reviewWaiters(id)

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// MaxWorkers is how many workers a cluster admits.
+	// MaxWorkers is how many workers a cluster admits, apart from the shares of other pools.
 	MaxWorkers = 10_000
 	// maxRights limits the secrets and prefixes of one token, and maxRightsBytes their size.
 	maxRights      = 64
@@ -251,7 +251,7 @@ func (w Workers) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
 	case taken && theirs != pool:
 		return wire.VerdictOf(core.Faultf(core.CodeBadInput, "the name %s is taken by a machine outside the pool %s", a.Name, pool).
 			WithHint("choose another name with --name"))
-	case !admitted && !taken && len(w.Of.admission.credentials) >= MaxWorkers && len(w.Of.admission.credentials)-len(w.Of.Credentials()) >= MaxWorkers:
+	case !admitted && !taken && !Pools{w.Of}.admitsWorker(pool):
 		return refuse(core.CodeDenied, "the cluster has %d workers, and admits no more", MaxWorkers)
 	}
 	return nil
