@@ -16,7 +16,8 @@
 // voter, which no time would suit better. A voter that has restarted counts only once it is
 // stable (stable.go).
 //
-// One task gives turns at a time. A member that an earlier task has told to reboot counts as
+// One task gives turns to the members at a time, and one to the workers of each pool.
+// A member that an earlier task has told to reboot counts as
 // having its turn until it is back. Of the members that run a service under one lock, one has
 // its turn at a time, and the holder only when the others could take over (services.go). A
 // task in which no member has had its turn for its time limit fails.

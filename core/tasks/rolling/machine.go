@@ -166,8 +166,9 @@ func (m *Machine) look(now core.Instant) {
 		return
 	}
 	m.watchWaiters(now)
-	current := m.current(runs)
+	currentOf := m.current(runs)
 	for _, t := range runs {
+		current := currentOf[t.Spec.Pool]
 		switch {
 		case t.Status != ledger.Running:
 		case t == current:

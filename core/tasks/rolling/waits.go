@@ -10,17 +10,20 @@ import (
 	"hb/core/wire"
 )
 
-// current returns the run that may give turns: the one that has begun, else the oldest.
-func (m *Machine) current(runs []*wire.Task) (first *wire.Task) {
+// current returns the run of each pool that may give turns: the one that has begun, else the
+// oldest. The members are the pool "".
+func (m *Machine) current(runs []*wire.Task) map[string]*wire.Task {
 	begun := func(t *wire.Task) bool {
 		return slices.ContainsFunc(m.opt.Ledger().Turns(core.TaskID(t.Id)), func(turn ledger.Turn) bool { return turn.Begun })
 	}
+	firstOf := map[string]*wire.Task{}
 	for _, t := range runs {
+		first := firstOf[t.Spec.Pool]
 		if first == nil || begun(t) && !begun(first) || begun(t) == begun(first) && t.Index < first.Index {
-			first = t
+			firstOf[t.Spec.Pool] = t
 		}
 	}
-	return first
+	return firstOf
 }
 
 // rebooting returns the members that other runs have told to reboot, and that are not back.
