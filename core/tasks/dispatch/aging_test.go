@@ -161,7 +161,7 @@ func TestAgingDoesNotHandAllSlotsToAUserWithLongTasks(t *testing.T) {
 	for range 15 * time.Minute / (5 * time.Second) {
 		tr.step()
 	}
-	if got := d.queue.shares.users["sue"].slots; got < 5 || got > 6 {
+	if got := d.queue.shares.users[userKey{name: "sue"}].slots; got < 5 || got > 6 {
 		t.Errorf("after 15 minutes: %s; want 5 or 6 of sue", d.slotsByUser())
 	}
 }
@@ -177,7 +177,7 @@ func TestAKeyThatIsNeverFreedLetsTheReservationOfAnotherLapse(t *testing.T) {
 	tr.next(both)
 	reserved := time.Duration(0)
 	for range time.Hour / (5 * time.Second) {
-		if tr.step(); d.kept.ready != 0 {
+		if tr.step(); d.poolNamed("").kept.ready != 0 {
 			reserved += 5 * time.Second
 		}
 	}

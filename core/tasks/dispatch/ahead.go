@@ -55,7 +55,7 @@ func (m *Machine) ahead(now core.Instant, p *placement) *host {
 		return nil
 	}
 	hosts := m.filter(func(h *host) bool {
-		return h.known && h.usable() && !h.row.Evict && h.wide == 0 && m.kept.host != h && p.objection(h) == "" &&
+		return h.known && h.usable() && !h.row.Evict && h.wide == 0 && h.pool.kept.host != h && p.objection(h) == "" &&
 			h.seconds(p.length) <= min(m.room(now, h), aheadShort.Seconds()) && (p.series == exclude.Job{} || m.failures.Works(p.series, h.id))
 	})
 	return m.draw(least(hosts, func(h *host) float64 {
@@ -114,15 +114,17 @@ func (m *Machine) shortWaits() bool {
 // askBack asks a runner for what it has not started, and has had for too long or
 // shall not have any more.
 func (m *Machine) askBack(now core.Instant, h *host, waiting []core.Fence) {
+	asked := map[core.Fence]bool{} // a worker may repeat a fence
 	for _, f := range waiting {
 		t, open := m.opt.Ledger().OpenGrant(f)
-		if !open || core.NodeID(ledger.OpenAttempt(t).Node) != h.id {
+		if !open || asked[f] || core.NodeID(ledger.OpenAttempt(t).Node) != h.id {
 			continue
 		}
 		g := m.grants[core.TaskID(t.Id)]
 		if g == nil || g.taken != 0 || !h.row.Drained && now < g.given.Add(aheadLate) {
 			continue
 		}
+		asked[f] = true
 		m.recall(g, t)
 	}
 }

@@ -58,6 +58,11 @@
 // elements of one task, the tasks of one schedule, or all other tasks of a user. A higher priority
 // goes first regardless, until the other task has waited PriorityWorth for each step.
 //
+// # Pools
+//
+// Fair share and the reservation of room are counted for each pool of workers by itself, so a worker
+// that never ends a task holds up no other pool. pools.go bounds what its reports and needs cost.
+//
 // # Aging
 //
 // A task is overtaken when another takes a key or a member that it could have used, out of

@@ -185,8 +185,8 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	if key, n := m.opt.Ledger().Crowded(t.Spec, nil); key != "" {
 		return fmt.Sprintf("--at-most %s: %d run already", key, n), core.CauseAtMost
 	}
-	if m.kept.task != core.TaskID(t.Id) && m.reservedFrom(t.Spec) {
-		return fmt.Sprintf("its key is reserved for task %s, which has waited longer", m.kept.task), core.CauseOther
+	if k := m.keyReservation(t.Spec); k != nil && k.task != core.TaskID(t.Id) {
+		return fmt.Sprintf("its key is reserved for task %s, which has waited longer", k.task), core.CauseOther
 	}
 	for _, w := range m.queue.aside.items {
 		if w.id == core.TaskID(t.Id) {
@@ -201,8 +201,10 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		return fmt.Sprintf("%d elements of its task run already", t.Spec.Parallel), core.CauseOther
 	}
 	if short := m.shortOf(p, candidates); short != "" {
-		if m.kept.task == core.TaskID(t.Id) {
-			short += "; " + m.kept.host.name + " is kept for it, and begins nothing that would be in its way"
+		for _, pool := range m.pools {
+			if pool.kept.task == core.TaskID(t.Id) {
+				short += "; " + pool.kept.host.name + " is kept for it, and begins nothing that would be in its way"
+			}
 		}
 		return short + m.aheadOf(t), core.CauseNoSlot
 	}

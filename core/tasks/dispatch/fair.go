@@ -17,22 +17,32 @@ import (
 // single tasks, which bounds the number of lanes.
 const maxJobs = 32
 
+// A userKey names a user's tasks for one pool, or those without a pool. Slots that a pool's workers
+// never give back thus cost the user nothing elsewhere.
+type userKey struct{ name, pool string }
+
+func userOf(spec *wire.Spec) userKey { return userKey{spec.GetBy(), spec.GetPool()} }
+
 // A jobKey names a job: the elements of one task, the tasks of one schedule, or all other tasks
 // of a user.
 type jobKey struct {
-	user     string
+	user     userKey
 	parent   core.TaskID
 	schedule string
+	origin   string // the tasks that a pool's events start are a job of their own
 }
 
 func jobOf(t *wire.Task) jobKey {
-	key := jobKey{user: t.GetSpec().GetBy(), schedule: t.GetSchedule()}
+	key := jobKey{user: userOf(t.GetSpec()), schedule: t.GetSchedule(), origin: t.GetOrigin()}
 	copy(key.parent[:], t.GetParent())
 	return key
 }
 
 func (k jobKey) compare(o jobKey) int {
-	return cmp.Or(cmp.Compare(k.user, o.user), slices.Compare(k.parent[:], o.parent[:]), cmp.Compare(k.schedule, o.schedule))
+	return cmp.Or(
+		cmp.Compare(k.user.name, o.user.name), cmp.Compare(k.user.pool, o.user.pool),
+		slices.Compare(k.parent[:], o.parent[:]), cmp.Compare(k.schedule, o.schedule), cmp.Compare(k.origin, o.origin),
+	)
 }
 
 // A share is what a user or a job has of the cluster.
@@ -68,7 +78,7 @@ func (j *jobShare) compare(o *jobShare) int {
 
 // shares are the accounts of fair share.
 type shares struct {
-	users map[string]*userShare
+	users map[userKey]*userShare
 	jobs  map[jobKey]*jobShare
 	turn  int64 // grows by two with each plan
 }
@@ -172,7 +182,7 @@ func (l *lane) outranked(now core.Instant, best [3]int64) bool {
 func (m *Machine) aheadOf(t *wire.Task) string {
 	own := m.queue.shares.jobs[jobOf(t)]
 	if own == nil {
-		own = m.queue.shares.jobs[jobKey{user: t.Spec.By}]
+		own = m.queue.shares.jobs[jobKey{user: userOf(t.Spec)}]
 	}
 	if own == nil || t.Spec.By == "" {
 		return ""
@@ -195,10 +205,10 @@ func (m *Machine) aheadOf(t *wire.Task) string {
 		if j.compare(own) < 0 {
 			turns++
 		}
-		ahead[j.key.user] += min(n, turns)
+		ahead[j.key.user.name] += min(n, turns)
 	}
-	for name, user := range m.queue.shares.users { // each on its own
-		running[name] = user.slots
+	for key, user := range m.queue.shares.users { // sums are the same in any order
+		running[key.name] += user.slots
 	}
 	text := ""
 	if list := countsByUser(ahead); list != "" {

@@ -92,6 +92,7 @@ func (m *Machine) closeGrant(now core.Instant, g *grant) {
 	if h := m.byID[g.node]; h != nil {
 		h.open--
 		h.wide -= g.width - 1
+		h.pool.large -= largeSize(g.need)
 		h.runs = without(h.runs, g)
 		h.begin(now)
 	}
@@ -114,6 +115,7 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 			g.job = m.queue.shares.job(jobOf(t))
 			m.queue.shares.add(g.job, g.width, 0)
 			h.wide += g.width - 1
+			h.pool.large += largeSize(g.need)
 			h.runs = append(h.runs, g)
 			h.begin(now)
 		}
@@ -223,13 +225,15 @@ func (m *Machine) held(now core.Instant, ev Held) {
 	if h == nil || ev.Instance < h.instance {
 		return
 	}
-	l := m.opt.Ledger()
-	for _, t := range l.OpenOn(ev.Node) {
+	fences := slices.Clone(ev.Fences)
+	slices.Sort(fences)
+	for _, t := range m.opt.Ledger().OpenOn(ev.Node) {
 		g := m.grants[core.TaskID(t.Id)]
 		if g == nil {
 			continue
 		}
-		if g.held = slices.Contains(ev.Fences, g.fence); !g.held && g.taken == 0 {
+		_, g.held = slices.BinarySearch(fences, g.fence)
+		if !g.held && g.taken == 0 {
 			// Sent only just now, it may not have been there yet.
 			m.wakeAt(g, max(now, g.sent.Add(Resend+m.opt.Overload.Slack())))
 		}
@@ -238,14 +242,7 @@ func (m *Machine) held(now core.Instant, ev Held) {
 		}
 	}
 	m.askBack(now, h, ev.Waiting)
-	for _, f := range ev.Fences {
-		// A fence from beyond what this ledger has applied may be open.
-		if t, open := l.OpenGrant(f); !open && f.Index() <= l.Applied() {
-			m.put(Kill{ev.Node, &wire.Kill{Fence: uint64(f), Reason: "superseded"}})
-		} else if open && core.NodeID(ledger.OpenAttempt(t).Node) != ev.Node {
-			m.put(Kill{ev.Node, &wire.Kill{Task: t.Id, Fence: uint64(f), Reason: "granted to another member"}})
-		}
-	}
+	m.killStrays(h, ev.Fences)
 }
 
 // Runs says whether a task's open attempt runs, as its runner last said, under which

@@ -35,6 +35,8 @@ type host struct {
 	runs      []*grant  // its open grants, as they were made
 	frees     []float64 // see slotTimes; nil: not looked at
 	room      *float64  // see Machine.room; nil: not looked at
+	pool      *pool
+	nextStray int // see killStrays
 }
 
 // mostSlots bounds what a member may say of its slots.
@@ -98,7 +100,7 @@ func (m *Machine) hostFor(now core.Instant, row *wire.Agreed) *host {
 	id := core.NodeID(row.Row.Id)
 	h := m.byID[id]
 	if h == nil {
-		h = &host{id: id, ledger: m.opt.Ledger, speed: m.model.NewMember(now)}
+		h = &host{id: id, ledger: m.opt.Ledger, speed: m.model.NewMember(now), pool: m.poolNamed(row.Row.Pool)}
 		at, _ := slices.BinarySearchFunc(m.hosts, id, func(h *host, id core.NodeID) int { return cmp.Compare(h.id, id) })
 		m.hosts = slices.Insert(m.hosts, at, h)
 		m.byID[id] = h

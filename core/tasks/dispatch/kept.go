@@ -13,7 +13,7 @@ import (
 // kept is a member that is kept for the first task of a lane, for which small ones would else never
 // leave room. What would be in its way begins there only if it should end before there is room
 // otherwise. So the task begins at the latest when all has ended that ran there then, or that
-// should have ended by then. One member is kept at a time.
+// should have ended by then. One member is kept at a time, and one worker of each pool.
 type kept struct {
 	place *placement // of the lane; nil: no member is kept
 	task  core.TaskID
@@ -27,24 +27,24 @@ type kept struct {
 	ready core.Instant
 }
 
-// keepsFrom says whether a host is kept for others than a lane's tasks.
-func (m *Machine) keepsFrom(h *host, p *placement) bool {
-	return m.kept.host == h && m.kept.place.lane != p.lane
+// keptFrom reports whether the host is kept for other tasks than those of a lane.
+func (h *host) keptFrom(p *placement) bool {
+	return h.pool.kept.host == h && h.pool.kept.place.lane != p.lane
 }
 
 // besideKept says whether a task is in no way of the one that its host is kept for: it ends before
 // that, or fits beside it and all that has begun there since. Once there should have been room,
 // what ran before counts too, because it may never end.
-func (m *Machine) besideKept(p *placement, need []*wire.Amount) bool {
-	h := m.kept.host
-	if l := m.model.Length(p.key); l.Seconds > 0 && h.seconds(l) <= m.kept.left {
+func (m *Machine) besideKept(k *kept, p *placement, need []*wire.Amount) bool {
+	h := k.host
+	if l := m.model.Length(p.key); l.Seconds > 0 && h.seconds(l) <= k.left {
 		return true
 	}
-	slots := h.width(need) + h.width(m.kept.need)
+	slots := h.width(need) + h.width(k.need)
 	own := need
-	need = slices.Concat(need, m.kept.need)
+	need = slices.Concat(need, k.need)
 	for _, g := range h.runs {
-		if g.given >= m.kept.since || m.kept.left <= 0 {
+		if g.given >= k.since || k.left <= 0 {
 			slots, need = slots+g.width, append(need, g.need...)
 		}
 	}
@@ -63,33 +63,43 @@ func (m *Machine) besideKept(p *placement, need []*wire.Amount) bool {
 	return true
 }
 
-// keepRoom keeps a member for the task that has waited longest of those that are the first of
-// their lanes and need several things at once. It is one where there should be room soonest.
-func (m *Machine) keepRoom(now core.Instant) {
-	if m.kept.place != nil {
+// keepRoom keeps a host of a pool for the task that has waited longest of those that are the first
+// of their lanes, need several things at once, and may run in that pool.
+func (m *Machine) keepRoom(now core.Instant, pool *pool) {
+	if pool.kept.place != nil {
 		return
+	}
+	keepable := func(l *lane, h *host) bool {
+		return h.pool == pool && h.known && h.usable() && l.place.objection(h) == ""
 	}
 	var longest *lane
 	least := int64(math.MaxInt64)
 	for _, l := range m.queue.order {
-		if l.tasks.len() > 0 && l.tasks.first().came <= least && m.deservesRoom(now, l) {
+		if l.tasks.len() == 0 || l.tasks.first().came > least {
+			continue
+		}
+		if wanted := l.tasks.first().spec.Pool; wanted != "" && wanted != pool.name {
+			continue
+		}
+		if m.deservesRoom(now, l) && slices.ContainsFunc(m.hosts, func(h *host) bool { return keepable(l, h) }) {
 			longest, least = l, l.tasks.first().came
 		}
 	}
 	if longest == nil {
 		return
 	}
+	// The host is the one where there should be room soonest.
 	first, soonest := longest.tasks.first(), math.Inf(1)
 	for _, h := range m.hosts {
-		if !h.known || !h.usable() || longest.place.objection(h) != "" {
+		if !keepable(longest, h) {
 			continue
 		}
 		need := ledger.NeedOn(first.spec, h.row.Offer)
-		if in := m.roomIn(now, h, need); m.kept.place == nil || in < soonest {
-			m.kept, soonest = kept{place: longest.place, task: first.id, host: h, need: need, since: now, spec: first.spec}, in
+		if in := m.roomIn(now, h, need); pool.kept.place == nil || in < soonest {
+			pool.kept, soonest = kept{place: longest.place, task: first.id, host: h, need: need, since: now, spec: first.spec}, in
 		}
 	}
-	m.kept.until = now.Add(inTime(soonest))
+	pool.kept.until = now.Add(inTime(soonest))
 }
 
 // deservesRoom reports whether a member is to be kept for the first task of a lane. One that
@@ -107,7 +117,7 @@ func (m *Machine) deservesRoom(now core.Instant, l *lane) bool {
 		return false
 	}
 	return m.overdue(now, l) || !slices.ContainsFunc(m.queue.order, func(o *lane) bool {
-		return o.job.user.slots < l.job.user.slots && o.tasks.len() > 0 && m.mayRunSomewhere(o)
+		return o.key.job.user.pool == l.key.job.user.pool && o.job.user.slots < l.job.user.slots && o.tasks.len() > 0 && m.mayRunSomewhere(o)
 	})
 }
 
@@ -136,40 +146,50 @@ func (m *Machine) needsRoom(l *lane) bool {
 }
 
 // keepNoLonger lets the member go once the task waits no more, or could not begin there any more.
-func (m *Machine) keepNoLonger(now core.Instant) {
-	if m.kept.place == nil {
+func (m *Machine) keepNoLonger(now core.Instant, k *kept) {
+	if k.place == nil {
 		return
 	}
-	t, ok := m.opt.Ledger().Task(m.kept.task)
-	_, planned := m.plans[m.kept.task]
-	h := m.kept.host
-	if !ok || planned || t.Status != ledger.Queued || !h.usable() || m.kept.place.objection(h) != "" {
-		m.kept = kept{}
+	t, ok := m.opt.Ledger().Task(k.task)
+	_, planned := m.plans[k.task]
+	h := k.host
+	if !ok || planned || t.Status != ledger.Queued || !h.usable() || k.place.objection(h) != "" {
+		*k = kept{}
 		return
 	}
-	m.kept.left = m.kept.until.Sub(now).Seconds()
-	if m.kept.spec.Leased() {
-		m.reserveKeys(now)
+	k.left = k.until.Sub(now).Seconds()
+	if k.spec.Leased() {
+		m.reserveKeys(now, k)
 	}
 }
 
 // reserveKeys keeps the keys of the kept task from others while its member has room. Their
 // holders may never end, so the reservation lapses, after twice as long each time.
-func (m *Machine) reserveKeys(now core.Instant) {
-	l := m.queue.lanes[m.kept.place.lane]
-	if l == nil || !m.fits(&placement{waiting: waiting{spec: m.kept.spec}, lane: l.key}, m.kept.host) {
-		m.kept.ready = 0
+func (m *Machine) reserveKeys(now core.Instant, k *kept) {
+	l := m.queue.lanes[k.place.lane]
+	if l == nil || !m.fits(&placement{waiting: waiting{spec: k.spec}, lane: l.key}, k.host) {
+		k.ready = 0
 		return
 	}
-	m.kept.ready = cmp.Or(m.kept.ready, now)
-	if end := m.kept.ready.Add(patience << l.age.lapses); now < end {
+	k.ready = cmp.Or(k.ready, now)
+	if end := k.ready.Add(patience << l.age.lapses); now < end {
 		m.again = core.Earlier(m.again, end)
 		return
 	}
-	m.kept, l.age = kept{}, age{since: now, lapses: min(l.age.lapses+1, 2*maxBackoff)}
+	*k, l.age = kept{}, age{since: now, lapses: min(l.age.lapses+1, 2*maxBackoff)}
 }
 
-// reservedFrom reports whether a key of a task is reserved for another.
-func (m *Machine) reservedFrom(spec *wire.Spec) bool {
-	return m.kept.ready != 0 && spec != m.kept.spec && shareKey(spec, m.kept.spec)
+// keyReservation returns the reservation that keeps a key of a task for another, or nil. A task for
+// which keys are reserved waits for no other reservation, because two could wait for each other.
+func (m *Machine) keyReservation(spec *wire.Spec) (other *kept) {
+	for _, p := range m.pools {
+		switch k := &p.kept; {
+		case k.ready == 0:
+		case k.spec == spec:
+			return nil
+		case shareKey(spec, k.spec):
+			other = k
+		}
+	}
+	return other
 }

@@ -131,7 +131,7 @@ func TestWhoIsAskedSaysForWhomAMemberIsKept(t *testing.T) {
 		d.settle()
 	}
 	small := d.needing("mem=8G")
-	for n := 2; n < 100 && d.kept.place == nil; n++ {
+	for n := 2; n < 100 && d.poolNamed("").kept.place == nil; n++ {
 		if d.submit(n, small); n == 5 { // there is room for four
 			d.submit(1, d.needing("mem=20G"))
 		}
@@ -217,7 +217,7 @@ func BenchmarkATaskThatEndsWhileManyWait(b *testing.B) {
 func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
 	d := stocked(t, "cpus=8 mem=32G")
 	small := d.needing("mem=8G")
-	for n := 2; n < 100 && d.kept.place == nil; n++ {
+	for n := 2; n < 100 && d.poolNamed("").kept.place == nil; n++ {
 		if d.submit(n, small); n == 5 { // there is room for four
 			d.submit(1, d.needing("mem=20G"))
 		}
@@ -229,20 +229,20 @@ func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
 		d.after(time.Second)
 		d.settle()
 	}
-	if d.kept.place == nil {
+	if d.poolNamed("").kept.place == nil {
 		t.Fatal("no member is kept for it")
 	}
-	before := d.queue.lanes[d.kept.place.lane]
+	before := d.queue.lanes[d.poolNamed("").kept.place.lane]
 	w := before.take()
 	if d.live(before) {
 		t.Fatal("there are more like it")
 	}
 	d.queue.push(w)
-	after := d.queue.lanes[d.kept.place.lane]
-	if after == nil || after == before || d.keepsFrom(d.kept.host, after.place) {
+	after := d.queue.lanes[d.poolNamed("").kept.place.lane]
+	if after == nil || after == before || d.poolNamed("").kept.host.keptFrom(after.place) {
 		t.Error("the member is kept from the task for which it is kept")
 	}
-	if !d.keepsFrom(d.kept.host, &placement{waiting: waiting{spec: small}}) {
+	if !d.poolNamed("").kept.host.keptFrom(&placement{waiting: waiting{spec: small}}) {
 		t.Error("the member is not kept from another task")
 	}
 }
@@ -256,8 +256,8 @@ func TestAKeptMemberRunsWhatDoesNotNeedTheScarceThing(t *testing.T) {
 	for range 300 {
 		small.second()
 	}
-	if d.kept.task != tid(1) || d.kept.left > 0 {
-		t.Fatalf("the member is not kept beyond the expected time: %+v", d.kept)
+	if d.poolNamed("").kept.task != tid(1) || d.poolNamed("").kept.left > 0 {
+		t.Fatalf("the member is not kept beyond the expected time: %+v", d.poolNamed("").kept)
 	}
 	d.submit(3, job())
 	d.settle()

@@ -98,7 +98,7 @@ func (m *Machine) blocked(spec *wire.Spec, parent core.TaskID) bool {
 
 // keyTaken reports whether a key of a task is held, about to be, or reserved for another.
 func (m *Machine) keyTaken(spec *wire.Spec) bool {
-	if m.reservedFrom(spec) {
+	if m.keyReservation(spec) != nil {
 		return true
 	}
 	if key, _ := m.opt.Ledger().Crowded(spec, func(key string) int { return m.sharing[key] }); key != "" {

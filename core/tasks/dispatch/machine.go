@@ -175,9 +175,9 @@ type Machine struct {
 	sharing map[string]int      // plans by at-most key
 	flying  map[core.TaskID]int // plans for elements, by parent
 	led     core.Instant
-	kept    kept
-	free    []*host           // those with a free slot, while the queue is worked through; else nil
-	largest map[string]uint64 // the most that a member has of each thing; nil: to be looked up
+	pools   []*pool          // of the hosts
+	free    []*host          // those with a free slot, while the queue is worked through; else nil
+	largest map[thing]uint64 // the most that a host has of each thing; nil: to be looked up
 
 	// due is no later than the first grant or plan that is to be looked at.
 	due    core.Instant
@@ -233,7 +233,7 @@ func (m *Machine) reset() {
 	m.holding, m.sharing = map[string]core.TaskID{}, map[string]int{}
 	m.firstRuns = map[estimate.Key]*grant{}
 	m.flying = map[core.TaskID]int{}
-	m.queue, m.kept = newQueue(), kept{}
+	m.queue, m.pools = newQueue(), nil
 	m.emptySince = map[*host]core.Instant{}
 }
 
@@ -254,6 +254,9 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Applied:
 		for i := range ev.Outcomes {
 			m.applied(now, &ev.Outcomes[i])
+		}
+		if slices.ContainsFunc(ev.Outcomes, removesWorker) {
+			m.dropUnlisted()
 		}
 		if m.leading && m.opt.Ledger().Overfull() {
 			m.expiry = min(m.expiry, now.Add(moveAfter))
@@ -381,6 +384,7 @@ func (m *Machine) dropPlan(now core.Instant, id core.TaskID) {
 	if h := m.byID[p.node]; h != nil {
 		h.plans = slices.DeleteFunc(h.plans, func(o *plan) bool { return o == p })
 		h.wide -= p.width - 1
+		h.pool.large -= largeSize(p.need)
 	}
 	delete(m.holding, p.holds)
 	for _, key := range p.keys {

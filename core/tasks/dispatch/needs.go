@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 
 	"hb/core"
@@ -53,7 +54,7 @@ func (m *Machine) fits(p *placement, h *host) bool {
 		return false
 	}
 	need := ledger.NeedOn(p.spec, h.row.Offer)
-	if m.keepsFrom(h, p) && !m.besideKept(p, need) {
+	if h.keptFrom(p) && !m.besideKept(&h.pool.kept, p, need) || m.withholds(h, need) {
 		return false
 	}
 	return len(need) == 0 || h.busy()+h.width(need) <= h.slots() && h.spares(need, nil)
@@ -68,10 +69,12 @@ func (m *Machine) crowded(p *placement, h *host) string {
 		return ""
 	case short != "":
 		return short
+	case m.withholds(h, ledger.NeedOn(p.spec, h.row.Offer)):
+		return fmt.Sprintf("the pool %s has used up its share of the records, and gets such tasks one at a time", h.pool.name)
 	case width > 1:
 		return fmt.Sprintf("%d of %d slots taken, and it takes %d", h.busy(), h.slots(), width)
 	case h.ready():
-		return fmt.Sprintf("kept for task %s, which has waited longer for room", m.kept.task)
+		return fmt.Sprintf("kept for task %s, which has waited longer for room", h.pool.kept.task)
 	}
 	return fmt.Sprintf("%d of %d slots taken", h.busy(), h.slots())
 }
@@ -128,23 +131,32 @@ func (m *Machine) roomIn(now core.Instant, h *host, need []*wire.Amount) float64
 	return math.Inf(1)
 }
 
-// partOf is which part of the largest member an amount is.
-func (m *Machine) partOf(a *wire.Amount) float64 {
+// A thing is what the hosts of one pool have, such as memory.
+type thing struct{ pool, name string }
+
+// partOf returns which part an amount is of the most that a host of a pool has. Tasks without a pool
+// are measured by the members, so that no worker decides which of them share a lane.
+func (m *Machine) partOf(pool string, a *wire.Amount) float64 {
 	if m.largest == nil {
-		m.largest = map[string]uint64{}
+		m.largest = map[thing]uint64{}
 		for _, h := range m.hosts {
 			for _, has := range h.row.Offer.GetHas() {
-				m.largest[has.Name] = max(m.largest[has.Name], has.Amount)
+				key := thing{h.pool.name, has.Name}
+				m.largest[key] = max(m.largest[key], has.Amount)
 			}
 		}
 	}
-	return float64(a.Amount) / float64(max(a.Amount, m.largest[a.Name]))
+	return float64(a.Amount) / float64(max(a.Amount, m.largest[thing{pool, a.Name}]))
 }
 
 // needClass is the same for tasks that need about the same.
 func (m *Machine) needClass(spec *wire.Spec) (class string) {
 	for _, a := range spec.GetNeed() {
-		class += fmt.Sprintf("%s=%.0f\x00", a.Name, math.Ceil(m.partOf(a)*needParts))
+		part := m.partOf(spec.Pool, a)
+		class += fmt.Sprintf("%s=%.0f\x00", a.Name, math.Ceil(part*needParts))
+		if part == 1 { // only workers may have that much, and their sizes are not compared
+			class += fmt.Sprint(bits.Len64(a.Amount-1), "\x00")
+		}
 	}
 	return class
 }

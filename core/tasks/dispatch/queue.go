@@ -98,6 +98,7 @@ type waiting struct {
 	needs string       // see Machine.needClass
 	traits
 	schedule string // that made it
+	origin   string // see wire.Task
 	alarm    bool   // it may take a slot of the reserve
 	// keys is set once the task has found one of its keys taken. Until then it shares a lane
 	// with tasks that have other keys, so that there are few lanes however many keys there are.
@@ -160,7 +161,7 @@ func newQueue() queue {
 		return a.until < b.until || a.until == b.until && a.order < b.order
 	}
 	return queue{lanes: map[laneKey]*lane{}, aside: heaped[waiting]{less: sooner}, in: map[ticket]bool{},
-		shares: shares{users: map[string]*userShare{}, jobs: map[jobKey]*jobShare{}}}
+		shares: shares{users: map[userKey]*userShare{}, jobs: map[jobKey]*jobShare{}}}
 }
 
 func before(a, b waiting) bool {
@@ -239,7 +240,7 @@ func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool
 
 // waitingOf returns what a placement needs of a task, which need not be in the ledger.
 func (m *Machine) waitingOf(since core.Instant, t *wire.Task) waiting {
-	w := waiting{since: since, order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), schedule: t.Schedule}
+	w := waiting{since: since, order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), schedule: t.Schedule, origin: t.Origin}
 	w.traits = traits{key: estimate.KeyOf(t.Spec), series: m.seriesOf(t), tried: triedOf(t), deferred: core.Never}
 	w.unstarted = len(t.Attempts) > 0 && t.Attempts[len(t.Attempts)-1].Result.GetUnstarted()
 	copy(w.parent[:], t.Parent)
@@ -256,7 +257,7 @@ func (q *queue) push(w waiting) *lane {
 
 // laneOf returns the lane for a task, and creates it if need be.
 func (q *queue) laneOf(w waiting) *lane {
-	job := q.shares.job(jobKey{w.spec.By, w.parent, w.schedule})
+	job := q.shares.job(jobKey{userOf(w.spec), w.parent, w.schedule, w.origin})
 	key := laneKey{groupOf(w), w.kind, w.needs, job.key, w.keys, w.apart}
 	l := q.lanes[key]
 	if l == nil {
@@ -273,8 +274,11 @@ func (l *lane) take() waiting { return l.tasks.pop() }
 
 // move puts a task whose keys or apart have changed into its new lane.
 func (m *Machine) move(w waiting) {
-	if l := m.queue.push(w); m.kept.task == w.id {
-		m.kept.place = l.place
+	l := m.queue.push(w)
+	for _, p := range m.pools {
+		if p.kept.task == w.id {
+			p.kept.place = l.place
+		}
 	}
 }
 
@@ -304,7 +308,9 @@ func (m *Machine) fill(now core.Instant) {
 	if len(m.queue.order) == 0 || !slices.ContainsFunc(m.hosts, (*host).ready) && !m.shortWaits() {
 		return
 	}
-	m.keepNoLonger(now)
+	for _, p := range m.pools {
+		m.keepNoLonger(now, &p.kept)
+	}
 	m.free = slices.DeleteFunc(append(m.free, m.hosts...), func(h *host) bool { return !h.ready() })
 	m.promoteOverdue(now)
 	var jobs contest
@@ -330,7 +336,9 @@ func (m *Machine) fill(now core.Instant) {
 	}
 	jobs.end()
 	m.fillRest(now, rest, emptySince)
-	m.keepRoom(now)
+	for _, p := range m.pools {
+		m.keepRoom(now, p)
+	}
 	m.free = nil
 	m.forgetEstimates()
 }
@@ -408,7 +416,7 @@ func (m *Machine) plan(now core.Instant, place *placement, id core.TaskID, attem
 		need: ledger.NeedOn(spec, h.row.Offer), keys: spec.AtMost}
 	p.width = h.width(p.need)
 	p.expected = cmp.Or(h.seconds(place.length), math.Inf(1))
-	job, arrived := jobKey{user: spec.By}, m.opt.Wall()
+	job, arrived := jobKey{user: userOf(spec)}, m.opt.Wall()
 	if t, ok := m.opt.Ledger().Task(id); ok {
 		if job, arrived = jobOf(t), came(t); t.N > 0 {
 			p.parent = core.TaskID(t.Parent)
@@ -419,6 +427,10 @@ func (m *Machine) plan(now core.Instant, place *placement, id core.TaskID, attem
 	m.countOvertaken(now, spec, p.job, arrived, h)
 	m.plans[id] = p
 	h.wide += p.width - 1
+	if size := largeSize(p.need); size > 0 {
+		h.pool.large += size
+		h.pool.lastLarge = m.opt.Wall()
+	}
 	h.promise(p)
 	if spec.Exclusive != "" {
 		m.holding[spec.Exclusive] = id

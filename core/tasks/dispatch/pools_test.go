@@ -1,0 +1,176 @@
+package dispatch
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// pooled leads a cluster at a feature level, whose member 1 has 8 slots and 8 processors.
+func pooled(t *testing.T, level core.Features) *desk {
+	d := newDesk(t, 8)
+	key := bytes.Repeat([]byte{1}, 32)
+	d.state.Trust([]byte("ca"), &wire.Credential{Node: 1, Name: "web1", SignKey: key, WrapKey: key},
+		&wire.JoinToken{Id: []byte("token"), Hash: key, ExpiresNanos: math.MaxInt64, Worker: &wire.WorkerRights{Pool: "spot"}})
+	d.apply(
+		&wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{levelled(1)}}}},
+		&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(level)}}},
+		&wire.Command{Proposer: 1, Body: &wire.Command_Offer{Offer: &wire.Offer{Node: 1, Free: true, Has: things(t, "cpus=8")}}},
+	)
+	return d
+}
+
+// join adds a worker of the pool spot.
+func (d *desk) join(id uint64, slots int, has string, tasks ...*wire.Definition) {
+	key := bytes.Repeat([]byte{1}, 32)
+	d.apply(
+		&wire.Command{Body: &wire.Command_Admit{Admit: &wire.Admit{Token: []byte("token"), Hash: key, Node: id, Name: fmt.Sprint("web", id), SignKey: key, WrapKey: key}}},
+		up(id, 1),
+		&wire.Command{Body: &wire.Command_Offer{Offer: &wire.Offer{Node: id, Free: true, Has: things(d.T, has), Tasks: tasks}}},
+	)
+	d.hear(id, slots, 0)
+}
+
+func (d *desk) inSpot(need string) *wire.Spec {
+	s := d.needing(need)
+	s.Pool = "spot"
+	return s
+}
+
+func TestPoolThatKeepsItsReservationLeavesTheMembersTheirs(t *testing.T) {
+	d := pooled(t, core.FeaturesNow)
+	d.join(2, 8, "cpus=8")
+	// The worker never ends its first task, so the large one waits for ever.
+	for n, need := range []string{"cpus=1", "cpus=8", "cpus=1"} {
+		d.submit(1+n, d.inSpot(need))
+		d.settle()
+		d.after(2 * patience)
+	}
+	d.hear(2, 8, 0)
+	if d.poolNamed("spot").kept.task != tid(2) {
+		t.Fatalf("the worker is kept for %v, want task 2", d.poolNamed("spot").kept.task)
+	}
+	for n, need := range []string{"cpus=1", "cpus=8", "cpus=1"} {
+		d.submit(11+n, d.needing(need))
+		d.settle()
+		d.after(2 * patience)
+	}
+	d.hear(1, 8, 0)
+	if got := d.poolNamed("").kept.task; got != tid(12) {
+		t.Errorf("the member is kept for %v, want %v", got, tid(12))
+	}
+}
+
+func TestSlotsInAPoolDoNotCountAgainstTheUserElsewhere(t *testing.T) {
+	d := pooled(t, core.FeaturesNow)
+	d.join(2, 100, "")
+	d.hear(1, 0, 0)
+	for n, s := range []*wire.Spec{{By: "ann", Pool: "spot"}, {By: "ann"}, {By: "bob"}} {
+		s.Argv, s.Array = []string{"job"}, 50
+		d.submit(256*(n+1), s)
+		d.settle()
+	}
+	d.hear(1, 8, 0)
+	d.settle()
+	if ann, bob := d.state.Running(tid(512)), d.state.Running(tid(768)); ann != 4 || bob != 4 {
+		t.Errorf("ann has %d of the member's slots and bob %d, want 4 each", ann, bob)
+	}
+}
+
+func TestWorkersSizeDoesNotMergeTheLanesOfMembers(t *testing.T) {
+	d := pooled(t, core.FeaturesNow)
+	d.join(2, 8, "cpus=4096")
+	if small, large := d.needClass(d.needing("cpus=1")), d.needClass(d.needing("cpus=7")); small == large {
+		t.Errorf("tasks for 1 and 7 of a member's 8 processors both have the class %q, want two classes", small)
+	}
+}
+
+func TestInventedAttemptsGetFewOrdersAndAllInTurn(t *testing.T) {
+	d := pooled(t, core.FeaturesNow)
+	d.join(2, 8, "")
+	report := Held{Node: 2, Instance: 1}
+	for i := range 10 * maxStrayKills {
+		report.Fences = append(report.Fences, core.NewFence(1, i))
+	}
+	killed := map[uint64]bool{}
+	for range 10 {
+		effects := d.do(report)
+		if len(effects) > maxStrayKills {
+			t.Fatalf("one report got %d orders, want at most %d", len(effects), maxStrayKills)
+		}
+		for _, f := range effects {
+			killed[f.(Kill).Kill.Fence] = true
+		}
+	}
+	if len(killed) != len(report.Fences) {
+		t.Errorf("%d attempts were killed, want all %d", len(killed), len(report.Fences))
+	}
+}
+
+func TestWorkersThatLeftAreDropped(t *testing.T) {
+	d := pooled(t, core.FeaturesNow)
+	d.state.Shrink(ledger.SmallBounds{Open: 100, Ended: 100, Window: 100, Keys: 100, Left: 3})
+	for id := uint64(2); id < 30; id++ {
+		d.join(id, 1, "")
+		d.submit(int(id), d.inSpot(""))
+		d.settle()
+		leave := down(id, 1)
+		leave.GetMemberDown().Reason = ledger.Left
+		d.apply(leave, cancel(int(id)))
+		d.settle()
+	}
+	if len(d.hosts) != 4 || len(d.byID) != 4 {
+		t.Errorf("the dispatcher has %d hosts, %d by ID; want the member and 3 that left", len(d.hosts), len(d.byID))
+	}
+}
+
+// greedyNeed makes each attempt record 64 KB of piece numbers.
+func greedyNeed() (words string) {
+	for i := range wire.MaxAmounts {
+		words += fmt.Sprintf("x%02d=1024 ", i)
+	}
+	return words
+}
+
+func TestLargeNeedsOfAPoolsOpenAttemptsAreBounded(t *testing.T) {
+	d := pooled(t, core.FeaturesNow)
+	for id := uint64(2); id < 300; id++ {
+		d.join(id, 1, greedyNeed(), &wire.Definition{Name: "job", Need: things(t, greedyNeed())})
+	}
+	planned := len(d.submit(1, &wire.Spec{Name: "job", Pool: "spot", Array: 300}))
+	if want := maxLargeNeeds/largeSize(things(t, greedyNeed())) + 1; planned != want {
+		t.Errorf("%d attempts are planned, want %d", planned, want)
+	}
+}
+
+func TestLeaderSlowsAPoolThatFillsRecordsWhichAreNotTrimmed(t *testing.T) {
+	d := pooled(t, core.FeaturesWorkers)
+	d.join(2, 8, greedyNeed(), &wire.Definition{Name: "job", Need: things(t, greedyNeed())})
+	d.submit(1, &wire.Spec{Name: "job", Pool: "spot", Array: 1000})
+	giveBack := func() (granted bool) {
+		d.settle()
+		for _, task := range d.state.OpenOn(2) {
+			d.do(Refused{Node: 2, Task: core.TaskID(task.Id), Fence: core.Fence(ledger.OpenAttempt(task).Fence)})
+			granted = true
+		}
+		return granted
+	}
+	attempts := 0
+	for attempts < 400 && giveBack() {
+		attempts++
+	}
+	if attempts < 250 || attempts > 300 {
+		t.Fatalf("the worker got %d attempts at once, want about 270, for 16 MiB", attempts)
+	}
+	d.after(largePause + time.Second)
+	d.apply(cancel(9)) // any entry tells the time
+	if first, second := giveBack(), giveBack(); !first || second {
+		t.Errorf("after a pause the worker got an attempt: %t, and another: %t; want only the first", first, second)
+	}
+}
