@@ -49,6 +49,13 @@ func longAllowance(n int) int {
 	return max(leastWeight, maxWeightOfByte*min(n, math.MaxInt/maxWeightOfByte))
 }
 
+// TooDense reports whether m takes more memory for each of its bytes than a frame may. A frame
+// passes if it is short, but many such messages can add up in a snapshot, which hb 0.6 then refuses.
+func TooDense(m proto.Message) bool {
+	b := Marshal(m)
+	return tooHeavy(b, m, weightOfByte*len(b))
+}
+
 // tooHeavy says that decoding b as a message like m might allocate more than most
 // bytes.
 func tooHeavy(b []byte, m proto.Message, most int) bool {

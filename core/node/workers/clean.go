@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
@@ -24,6 +25,8 @@ const (
 	maxOffer = ledger.MaxOfferBytes - 1<<10
 	// maxList limits the lists of a result, and the resources and obstacles of an offer.
 	maxList = 64
+	// fencesPerAsk is how many invented fences cost the leader about as much as a request for leases.
+	fencesPerAsk = 64
 	// clockError is by how much a worker's clock may stretch an attempt.
 	clockError = time.Minute
 )
@@ -77,6 +80,48 @@ func cleanResult(r *wire.Result, age time.Duration) *wire.Result {
 	return r
 }
 
+// isStrained reports whether the texts of a worker must be short, because its pool has used up its
+// share of the records.
+func (p *Part) isStrained(id core.NodeID) bool {
+	m, _ := p.view.Ledger().Member(id)
+	return ledger.Pools{Of: p.view.Ledger()}.Strained(m.GetRow())
+}
+
+// cleanRefusal cleans the reason for which a worker gives an attempt back.
+func (p *Part) cleanRefusal(id core.NodeID, r *wire.Refused) {
+	r.Reason = cleanText(r.Reason)
+	if p.isStrained(id) {
+		r.Reason = ledger.ShortText(r.Reason, ledger.TrimmedText)
+	}
+}
+
+// shortenResult cuts the texts of a strained worker's result. Of an attempt that was taken back, it
+// also drops the output, which the record would keep beside that of each other such attempt.
+func (p *Part) shortenResult(id core.NodeID, d *wire.Done) {
+	if !p.isStrained(id) {
+		return
+	}
+	r := ledger.ShortResult(d.Result, ledger.TrimmedText)
+	if !p.holds(id, d.Fence) && len(r.StdoutTail)+len(r.StderrTail) > 0 {
+		r.StdoutTail, r.StderrTail, r.Truncated = nil, nil, true
+	}
+	d.Result = r
+}
+
+// chargeLeaseAsk counts a request for leases once more for each fencesPerAsk fences that the worker
+// repeats, or whose grants it does not have.
+func (p *Part) chargeLeaseAsk(s *session, a *wire.LeaseAsk) {
+	own := map[uint64]bool{}
+	for _, fence := range a.Fences {
+		if p.holds(s.id, fence) {
+			own[fence] = true
+		}
+	}
+	for range (len(a.Fences) - len(own)) / fencesPerAsk {
+		s.leases.take(p.view.Now(), leaseRate)
+	}
+}
+
 // isWord reports whether s is short, and means nothing to a shell.
 func isWord(s string) bool {
 	special := func(r rune) bool {
@@ -107,6 +152,9 @@ func cleanProfile(p *wire.WorkerProfile) error {
 	for _, u := range o.Unable {
 		u.Why, _, _ = strings.Cut(u.Why, ": ") // the rest is a command for root to paste
 		u.Tasks = slices.DeleteFunc(u.Tasks, func(name string) bool { return !isWord(name) })
+	}
+	if err == nil && wire.TooDense(o) {
+		return errors.New("its hb.toml has too many very short names")
 	}
 	return err
 }

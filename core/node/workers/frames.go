@@ -65,11 +65,12 @@ func (p *Part) handleInSession(s *session, e *wire.Envelope) error {
 		} else if !s.leases.take(p.view.Now(), leaseRate) {
 			return nil
 		}
+		p.chargeLeaseAsk(s, body.LeaseAsk)
 	case *wire.Envelope_Refused:
 		if !p.holds(s.id, body.Refused.Fence) || !s.returns.take(p.view.Now(), returnRate) {
 			return nil
 		}
-		body.Refused.Reason = cleanText(body.Refused.Reason)
+		p.cleanRefusal(s.id, body.Refused)
 	case *wire.Envelope_Done:
 		r := body.Done.Result
 		if !p.acceptResult(s.id, body.Done) || (r.Lost || r.Cancelled || r.Unstarted) && !s.returns.take(p.view.Now(), returnRate) {
@@ -91,6 +92,7 @@ func (p *Part) acceptResult(id core.NodeID, d *wire.Done) bool {
 	for _, a := range t.GetAttempts() {
 		if a.Fence == d.Fence && core.NodeID(a.Node) == id && a.Result == nil {
 			d.Result = state.Tellable(cleanResult(d.Result, time.Duration(p.view.ClusterWall()-a.GrantedNanos)))
+			p.shortenResult(id, d)
 			return true
 		}
 	}
