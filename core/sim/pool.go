@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"time"
 
@@ -35,6 +36,7 @@ func poolDrill(o Options, r *Report) error {
 	w.insist(0, values.Set{Command: &wire.SetValue{Key: "app/url", Value: []byte(private)}})
 	w.insist(0, values.Set{Command: &wire.SetValue{Key: "password", Value: []byte(private)}, Secret: true})
 	checkCalls(w)
+	hogs := startHogs(w)
 	luck := w.chance("pool")
 	var submits []*Call
 	for range 12 {
@@ -43,16 +45,89 @@ func poolDrill(o Options, r *Report) error {
 		}
 		_ = w.For(time.Duration(luck.Int64N(int64(2 * time.Second)))) // the world keeps an error
 		poolFault(w, luck)
+		checkSnapshot(w, maxLiarBytes)
 	}
-	ended := func() bool { return w.referee.ledger.Open() == 0 }
+	ended := func() bool { return w.referee.ledger.Open() == 1+hogElements }
 	if w.For(maxPoolFault) == nil && !w.advance(ended, 3*patience) {
 		w.fail("every acknowledged task ends", "with workers: %v %v", w.referee.ledger.OpenGrants(), w.referee.ledger.QueuedTasks())
 	}
 	checkPool(w, submits)
+	if w.Err() == nil {
+		checkLiarsEnd(w, hogs)
+	}
 	if r.Hash ^= w.Hash(); w.broken != nil {
 		w.broken.Replay = replayCommand(o.withDefaults())
 	}
 	return w.Err()
+}
+
+const (
+	// hogElements is how many tasks the liar gives back again and again.
+	hogElements = 2
+	// maxHonestBytes exceeds what the ledger of poolDrill takes without the liar.
+	maxHonestBytes = 100 << 10
+	// maxLiarBytes adds the largest record of each hog, with an open attempt.
+	maxLiarBytes = maxHonestBytes + hogElements*(330<<10)
+)
+
+// startHogs submits an array for the liar, once the ledger has its definition.
+func startHogs(w *World) core.TaskID {
+	spec := &wire.Spec{Name: hog, Pool: liarPool, Array: hogElements}
+	defined := func() bool {
+		m, _ := w.referee.ledger.Member(w.hosts[len(w.hosts)-1].workerID())
+		return ledger.DefinitionOf(spec, m.GetOffer()) != nil
+	}
+	if !w.advance(defined, patience) {
+		w.fail("a worker's offer reaches the log", "the liar does not define %s", hog)
+	}
+	id := w.mintTask()
+	w.insist(0, tasks.Submit{Task: id, Spec: spec})
+	return id
+}
+
+// checkSnapshot checks that the ledger has at most limit bytes, and decodes to itself.
+func checkSnapshot(w *World, limit int) {
+	encoded := w.referee.ledger.Encode()
+	if len(encoded) > limit {
+		w.fail("what a worker adds to the ledger is bounded", "it has %d bytes, want at most %d", len(encoded), limit)
+	}
+	loaded, err := ledger.Decode(encoded)
+	if err != nil {
+		w.fail("every snapshot loads", "%v", err)
+	} else if !bytes.Equal(loaded.Encode(), encoded) {
+		w.fail("every snapshot loads", "the ledger at %d decodes to another one", loaded.Applied())
+	}
+}
+
+// checkLiarsEnd checks that the members have their rolling run while the liar never ends its own,
+// and that the ledger is small again once the liar is forgotten.
+func checkLiarsEnd(w *World, hogs core.TaskID) {
+	liar := w.hosts[len(w.hosts)-1]
+	workers := uint64(len(w.hosts) - poolMembers)
+	w.insist(0, status.Await{Conditions: []node.Condition{{Kind: "healthy"}, {Kind: "workers", N: workers}}})
+	attempted := func() bool { return ledger.NextAttempt(w.Task(ledger.ElementID(hogs, hogElements))) > 12 }
+	if !w.advance(attempted, 10*patience) {
+		w.fail("a task that is given back is granted again", "%s", w.Task(ledger.ElementID(hogs, hogElements)).Reason)
+	}
+	checkSnapshot(w, maxLiarBytes)
+
+	stuck, run := w.mintTask(), w.mintTask()
+	w.insist(0, tasks.Submit{Task: stuck, Spec: &wire.Spec{Name: hog, Pool: liarPool, All: true, Parallel: 1, Turns: &wire.Turns{}}})
+	if !w.advance(func() bool { return w.referee.ledger.Running(stuck) > 0 }, 3*patience) {
+		w.fail("every acknowledged task ends", "the liar's turn does not begin: %v", w.Task(stuck))
+	}
+	w.insist(0, tasks.Cancel{Task: stuck})
+	w.insist(0, tasks.Submit{Task: run, Spec: &wire.Spec{Name: Work, Argv: []string{Work}, All: true, Parallel: 1, Turns: &wire.Turns{}}})
+	if !w.advance(func() bool { return w.Task(run).GetStatus() == ledger.Succeeded }, patience) {
+		w.fail("a worker holds up only its pool", "the members' rolling run is %v", w.Task(run))
+	}
+
+	w.Foresee(liar.i, core.CodeBadInput)
+	w.insist(0, node.Forget{Node: liar.workerID(), Force: true})
+	if !w.advance(func() bool { return w.referee.ledger.Granted() == 0 }, patience) {
+		w.fail("a forgotten worker holds nothing", "%d grants are open", w.referee.ledger.Granted())
+	}
+	checkSnapshot(w, maxHonestBytes)
 }
 
 // checkCalls makes the requests by which a daemon serves connections to and from workers.

@@ -3,8 +3,10 @@ package sim
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -67,7 +69,8 @@ func (w *World) checkDisclosure(data []byte) {
 	case *wire.Envelope_WorkerAnswer:
 		leaks = leaks || len(e.GetWorkerAnswer().Values) > 0 // none is public
 	case *wire.Envelope_LeaseGiven:
-		leaks = leaks || len(e.GetLeaseGiven().Fences)+len(e.GetLeaseGiven().Locks) > 0
+		foreign := func(fence uint64) bool { return w.referee.tasks.grants[core.Fence(fence)].node != core.NodeID(e.To) }
+		leaks = leaks || slices.ContainsFunc(e.GetLeaseGiven().Fences, foreign) || len(e.GetLeaseGiven().Locks) > 0
 	case *wire.Envelope_WorkerStatus, *wire.Envelope_WorkerCall, *wire.Envelope_Refusal, *wire.Envelope_Grant, *wire.Envelope_Kill, *wire.Envelope_DoneAck:
 	default:
 		leaks = true
@@ -91,11 +94,14 @@ type lyingWorker struct {
 
 // Step implements machine.
 func (l *lyingWorker) Step(now core.Instant, ev node.Event) []node.Effect {
+	if f, ok := ev.(node.Frame); ok && l.keepsGrant(f.Data) {
+		ev = node.Tick{}
+	}
 	effects := slices.Clone(l.Worker.Step(now, ev))
 	for _, eff := range effects {
 		f, _ := eff.(node.SendFrame)
 		if hello, _ := wire.DecodeEnvelope(f.Data); hello.GetWorkerHello() != nil {
-			for _, e := range l.invent() {
+			for _, e := range append(l.invent(), l.exaggerate()...) {
 				e.From, e.Instance, e.Epoch = hello.From, hello.Instance, hello.Epoch
 				f.Data = wire.EncodeEnvelope(e)
 				effects = append(effects, f)
@@ -117,7 +123,8 @@ func (l *lyingWorker) invent() []*wire.Envelope {
 	job := &wire.Definition{Name: "job", Args: true}
 	job.ProtoReflect().SetUnknown([]byte{0xf8, 0x7f, 1}) // no member could apply it
 	profile := &wire.WorkerProfile{Tags: map[string]string{"lie": fmt.Sprint(l.lies)}, Offer: &wire.Offer{
-		Node: victim, Free: true, RunOnce: true, Tasks: []*wire.Definition{job, {Name: "steal", Secrets: []string{"password"}}},
+		Node: victim, Free: true, RunOnce: true, Has: mostPieces(),
+		Tasks: []*wire.Definition{job, {Name: "steal", Secrets: []string{"password"}}, {Name: hog, Idempotent: true, Need: mostPieces()}},
 	}}
 	lies := []*wire.Envelope{
 		random.Interface().(*wire.Envelope),
@@ -134,6 +141,59 @@ func (l *lyingWorker) invent() []*wire.Envelope {
 				&wire.Envelope{Body: &wire.Envelope_Running{Running: &wire.Running{Fences: []uint64{fence}}}},
 				&wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: &wire.LeaseAsk{Fences: []uint64{fence}}}})
 		}
+	}
+	return lies
+}
+
+// hog names the tasks that the liar never runs. It answers their grants with extreme values, or not at all.
+const hog = "hog"
+
+// mostPieces returns the needs that make the record of an attempt as large as it can be.
+func mostPieces() (list []*wire.Amount) {
+	for i := range wire.MaxAmounts {
+		list = append(list, &wire.Amount{Name: fmt.Sprintf("x%02d", i), Amount: 1024})
+	}
+	return list
+}
+
+// keepsGrant reports whether a frame is about a hog, of which the honest part must not learn.
+func (l *lyingWorker) keepsGrant(frame []byte) bool {
+	e, _ := wire.DecodeEnvelope(frame)
+	t, _ := l.host.w.referee.ledger.OpenGrant(core.Fence(e.GetKill().GetFence()))
+	return e.GetGrant().GetSpec().GetName() == hog || t.GetSpec().GetName() == hog
+}
+
+// exaggerate returns frames whose values are as large as they can be.
+func (l *lyingWorker) exaggerate() (lies []*wire.Envelope) {
+	text := strings.Repeat("\x1b[2J", 2000)
+	running := &wire.Running{}
+	for _, t := range l.host.w.referee.ledger.OpenOn(l.host.workerID()) {
+		if t.Spec.Name != hog {
+			continue
+		}
+		fence := ledger.OpenAttempt(t).Fence
+		if t.Spec.Turns != nil { // it claims to run this for ever, and ignores a cancel
+			running.Fences, running.Begun = append(running.Fences, fence), append(running.Begun, fence)
+			running.BegunNanos = append(running.BegunNanos, math.MinInt64)
+			continue
+		}
+		if l.luck.IntN(4) == 0 { // the result that follows is then a late one
+			lies = append(lies, &wire.Envelope{Body: &wire.Envelope_Refused{Refused: &wire.Refused{Task: t.Id, Fence: fence, Reason: text}}})
+		}
+		lies = append(lies, &wire.Envelope{Body: &wire.Envelope_Done{Done: &wire.Done{Task: t.Id, Fence: fence, Result: &wire.Result{
+			Cancelled: true, Exit: math.MinInt32, Signal: math.MaxInt32, Error: text, OutputLost: text,
+			StartedNanos: math.MinInt64, EndedNanos: math.MaxInt64, CpuNanos: math.MaxInt64, MaxRssBytes: math.MaxInt64, EndedChildren: math.MaxUint32,
+			StdoutTail: []byte(text), StderrTail: []byte(text), Unlimited: slices.Repeat([]string{strings.Repeat("u", 64)}, 100),
+		}}}})
+	}
+	if l.lies%8 == 0 {
+		for fence := uint64(len(running.Fences)); fence < 8192; fence++ {
+			running.Fences = append(running.Fences, fence)
+		}
+		lies = append(lies, &wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: &wire.LeaseAsk{Fences: running.Fences}}})
+	}
+	if len(running.Fences) > 0 {
+		lies = append(lies, &wire.Envelope{Body: &wire.Envelope_Running{Running: running}})
 	}
 	return lies
 }
