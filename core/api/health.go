@@ -30,6 +30,13 @@ type Impaired struct {
 	Votes  bool   `json:"votes"` // it still counts for a majority
 }
 
+// FullShare says that a pool of workers has used up its share of one of the cluster's limits.
+type FullShare struct {
+	Pool     string `json:"pool"`
+	Resource string `json:"resource"` // queue, records, offers or workers
+	Text     string `json:"text"`     // the same for people
+}
+
 // VotersToSpare is how many voters may still be lost, whichever they are; below 0 too
 // many are. A voter that is reached only through another is lost with it.
 func (s *Status) VotersToSpare(members []Member) int {

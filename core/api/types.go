@@ -83,6 +83,8 @@ type Status struct {
 	Impaired []Impaired `json:"impaired"`
 	// QueueFull says whose tasks fill the queue; absent while it has room.
 	QueueFull string `json:"queue_full,omitempty"`
+	// FullShares are the shares of the cluster's limits that pools have used up; absent if there are none.
+	FullShares []FullShare `json:"full_shares,omitempty"`
 	// Unfit says why this node cannot start tasks; absent while it can.
 	Unfit string `json:"unfit,omitempty"`
 	// ZoneMajority is the zone that holds a majority of the votes although members in other

@@ -2,6 +2,7 @@ package control
 
 import (
 	"hb/core"
+	"hb/core/api"
 	"hb/core/node/status"
 )
 
@@ -13,6 +14,9 @@ func setFaults(s *Status, v status.FaultsView, members status.MembersView) {
 	}
 	s.Links, s.Impaired, s.QueueFull = []BrokenLink{}, []Impaired{}, v.QueueFull
 	s.Unfit = v.Unfit
+	for _, f := range v.FullShares {
+		s.FullShares = append(s.FullShares, api.FullShare{Pool: f.Pool, Resource: f.Resource, Text: f.Text})
+	}
 	for _, l := range v.Links {
 		s.Links = append(s.Links, BrokenLink{Between: []Named{named(l.A), named(l.B)}, Via: known(named(l.Via), l.Via != 0), UDPOnly: l.UdpOnly, Text: l.Text})
 	}

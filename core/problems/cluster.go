@@ -342,9 +342,24 @@ func (j *judge) cluster() {
 	if z := s.ZoneMajority; z != nil {
 		j.add("zone-majority", z.Zone, "%d of %d voters are in zone %s, so the cluster stops if that zone fails", z.Votes, len(s.Voters), z.Zone)
 	}
-	for _, said := range [][2]string{{"address-fallback", s.Fallbacks}, {"queue-full", s.QueueFull}} {
-		if said[1] != "" {
-			j.add(said[0], "", "%s", said[1])
-		}
+	if s.Fallbacks != "" {
+		j.add("address-fallback", "", "%s", s.Fallbacks)
+	}
+	j.shares()
+	if s.QueueFull != "" {
+		j.add("queue-full", "", "%s", s.QueueFull)
+	}
+}
+
+// shares reports the pools that have used up a share.
+func (j *judge) shares() {
+	effects := map[string]string{
+		ledger.ShareQueue:   "further tasks for the pool, and those that its workers' events start, may be refused",
+		ledger.ShareRecords: "its workers give tasks back again and again, or report very much; the details of their attempts are dropped",
+		ledger.ShareOffers:  "its workers may be unable to define further tasks",
+		ledger.ShareWorkers: "no further worker can join the pool",
+	}
+	for _, f := range j.Status.FullShares {
+		j.add("pool-share", f.Pool+"/"+f.Resource, "%s", f.Text).because("%s", effects[f.Resource])
 	}
 }

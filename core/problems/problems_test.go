@@ -108,6 +108,9 @@ var incidents = []struct {
 	{"ephemeral-majority", "[do: this]", func(f *Facts) { f.Status.EphemeralMajority = "workers vote; do: this" }},
 	{"zone-majority", "zone x", func(f *Facts) { f.Status.ZoneMajority = &api.ZoneVotes{Zone: "x", Votes: 2} }},
 	{"address-fallback", "moved", func(f *Facts) { f.Status.Fallbacks = "moved" }},
+	{"pool-share", "pool spot", func(f *Facts) {
+		f.Status.FullShares = []api.FullShare{{Pool: "spot", Resource: "queue", Text: "the pool spot has used up its share"}}
+	}},
 	{"queue-full", "by alice", func(f *Facts) { f.Status.QueueFull = "filled by alice" }},
 	{"node-starved", "80%", func(f *Facts) {
 		f.Machine.Paused, f.Machine.Sync = 0.8, time.Second

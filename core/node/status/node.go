@@ -74,6 +74,8 @@ type FaultsView struct {
 	Impaired []*wire.Impaired
 	// QueueFull describes whose tasks fill the queue. It is empty while there is room.
 	QueueFull string
+	// FullShares are the shares of the cluster's limits that pools have used up.
+	FullShares []ledger.FullShare
 	// Unfit is why this node cannot start tasks. It is empty while it can.
 	Unfit string
 	// EphemeralMajority and Fallbacks are warnings about the voters and addresses, or empty.
@@ -138,6 +140,7 @@ func (p *Part) faultsView() FaultsView {
 		report = &wire.Health{Links: p.host.BrokenLinks(), Members: report.Members}
 	}
 	v := FaultsView{Clocks: p.WrongClocks(), Impaired: report.Members, Unfit: p.host.Obstacle(), EphemeralMajority: p.ephemeralMajority(), Fallbacks: p.fallbacks()}
+	v.FullShares = ledger.Pools{Of: p.view.Ledger()}.Full()
 	if p.view.Ledger().QueueFull() {
 		v.QueueFull = fmt.Sprintf("the queue is full with %d open tasks", p.view.Ledger().Open())
 		if user, open := p.view.Ledger().Busiest(); user != "" {
