@@ -298,9 +298,6 @@ func TestEveryStateThatWorkersReachDecodesToItself(t *testing.T) {
 		queued := b.QueuedTasks()
 		var c *wire.Command
 		switch kind := luck.IntN(20); {
-		case step >= 298:
-			c = having(t, uint64(step-296), "x=1024")
-			c.GetOffer().Unable = []*wire.Unable{{Tasks: slices.Repeat([]string{"a"}, 21_000)}}
 		case kind == 0:
 			c = up(&wire.Row{Id: node, Name: m.Row.Name, Instance: m.Row.Instance + 1})
 		case kind < 10 || len(granted) == 0:
@@ -327,8 +324,15 @@ func TestEveryStateThatWorkersReachDecodesToItself(t *testing.T) {
 			t.Fatalf("step %d: the loaded ledger differs; its pools hold %v, want %v", step, loaded.tasks.pools.queue, b.tasks.pools.queue)
 		}
 	}
+	for node := uint64(10); node < 15; node++ {
+		b.yes(admitting(2, node, fmt.Sprint("w", node)))
+		b.yes(coming(node, fmt.Sprint("w", node)))
+		c := offers(node, true)
+		c.GetOffer().Unable = []*wire.Unable{{Tasks: slices.Repeat([]string{"a"}, 21_000)}}
+		b.yes(c)
+	}
 	if _, err := Decode(b.Encode()); err != nil {
-		t.Errorf("with two dense offers: %v", err)
+		t.Errorf("with dense offers: %v", err)
 	}
 	if !bytes.Contains(b.Encode(), []byte(trimmedNote)) {
 		t.Error("no record was trimmed, want some")
