@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -127,6 +128,8 @@ type SmallBounds struct {
 	Window int // open elements of a list
 	Keys   int // see MaxKeys
 	Left   int // see KeepLeft
+	// Workers replaces MaxWorkers, and PoolBytes what pools may add to offers and to records, unless they are 0.
+	Workers, PoolBytes int
 }
 
 // Shrink gives the ledger of a test small limits. They are no part of the encoded state.
@@ -136,6 +139,9 @@ func (s *State) Shrink(b SmallBounds) {
 	s.bounds.window = b.Window
 	s.bounds.keys = b.Keys
 	s.bounds.left = b.Left
+	s.bounds.workers = cmp.Or(b.Workers, MaxWorkers)
+	s.bounds.offerBytes = cmp.Or(b.PoolBytes, maxPoolOfferBytes)
+	s.bounds.excessBytes = cmp.Or(b.PoolBytes, maxExcessBytes)
 }
 
 // New is the ledger of a cluster in which nothing has happened yet.

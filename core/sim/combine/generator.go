@@ -33,7 +33,7 @@ type Scene struct {
 	Defined  string     // the name of a task that members define
 	Members  []*wire.Row
 	Where    []string // conditions on tags
-	Pool     string
+	Pools    []string
 	Need     string // something of which members have two pieces
 	Reboots  bool   // members may be rebooted
 	Tasks    []core.TaskID

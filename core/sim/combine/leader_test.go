@@ -2,6 +2,7 @@ package combine
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -162,10 +163,12 @@ func (w *world) drawStaleProposal() *wire.Command {
 
 // drawResult returns the report of a runner, which may come late or twice, or nil.
 func (w *world) drawResult() *wire.Command {
+	long := strings.Repeat("e", 1<<10)
 	result := OneOf(w.Generator,
 		&wire.Result{}, &wire.Result{}, &wire.Result{}, &wire.Result{StartedNanos: w.Now - 1e6, EndedNanos: w.Now},
 		&wire.Result{Exit: 1}, &wire.Result{Exit: 2, StderrTail: []byte("no")}, &wire.Result{Signal: 9, OutOfMemory: true},
 		&wire.Result{Lost: true}, &wire.Result{Signal: 15, Cancelled: true}, &wire.Result{TimedOut: true},
+		&wire.Result{Exit: 1, Error: long}, &wire.Result{Lost: true, Error: long, OutputLost: long},
 		&wire.Result{Exit: 127, Error: "no such file", Unstarted: true}, &wire.Result{Error: "it hangs", Unstarted: true, Cancelled: true},
 	)
 	if w.Chance(w.Large) {

@@ -58,8 +58,8 @@ func (w *world) join() []*wire.Command {
 	}
 	w.machines = append(w.machines, id)
 	token := &wire.CreateToken{Id: tokenID(id), Hash: keyOf(id), TtlNanos: int64(time.Hour), Uses: uint32(w.Rand.IntN(2))}
-	if w.Chance(30) {
-		token.Worker = &wire.WorkerRights{Pool: w.Pool, AnyTask: w.Chance(50)}
+	if w.Chance(w.workers) {
+		token.Worker = &wire.WorkerRights{Pool: OneOf(w.Generator, w.Pools...), AnyTask: w.Chance(50)}
 	}
 	if w.Chance(30) {
 		token.ForgetAfterNanos = int64(ledger.LeastForgetAfter)
@@ -95,6 +95,11 @@ func (w *world) offer(id uint64, everything bool) *wire.Command {
 	}
 	if everything || w.Chance(70) {
 		o.Tasks = []*wire.Definition{{Name: w.Defined, Args: true}}
+	}
+	if !everything && w.Chance(20) { // more than a worker may offer for free
+		for i := range 30 {
+			o.Tasks = append(o.Tasks, &wire.Definition{Name: fmt.Sprintf("other-%034d", i)})
+		}
 	}
 	if !everything {
 		o.RunOnce = w.Chance(15)

@@ -146,8 +146,8 @@ func (g *Generator) addPlacement(s *wire.Spec) {
 	if len(g.Where) > 0 && g.option("where") {
 		s.Where = []string{OneOf(g, g.Where...)}
 	}
-	if g.option("pool") {
-		s.Pool = OneOf(g, g.Pool, "")
+	if len(g.Pools) > 0 && g.option("pool") && g.Chance(50) {
+		s.Pool = OneOf(g, g.Pools...)
 	}
 	if g.option("prefer") {
 		s.Prefer = ledger.PreferIdle

@@ -28,6 +28,7 @@ type world struct {
 	state   *ledger.State
 	twin    *ledger.State // decoded from the bytes of state, before each entry
 	bounds  ledger.SmallBounds
+	workers int // percent of the machines that join
 	instant core.Instant
 	leader  *leader
 	referee *referee
@@ -58,7 +59,7 @@ func newWorld(seed uint64, drawn coverage) *world {
 		Hooks:    []string{"x", "named", "y now"},
 		Defined:  "named",
 		Where:    []string{"role=db", "role!=db"},
-		Pool:     "p",
+		Pools:    []string{"p", "q"},
 		Need:     "gpu",
 		Reboots:  true,
 		Users:    []string{"root", "ann", "bob"},
@@ -73,6 +74,8 @@ func newWorld(seed uint64, drawn coverage) *world {
 		w.level = core.Features(4 + g.Rand.IntN(int(core.FeaturesNow)-4))
 	}
 	w.bounds = ledger.SmallBounds{Open: OneOf(g, 10, 15, 20, 45), Ended: OneOf(g, 2, 5, 10), Window: 3, Keys: 8, Left: 2}
+	w.bounds.Workers, w.bounds.PoolBytes = OneOf(g, 2, 10), OneOf(g, 100, 3000)
+	w.workers = OneOf(g, 10, 30, 80)
 	if seed%8 == 3 { // a release that lets IDs collide
 		w.level, w.counted = core.FeaturesOwnIDs-1, 80
 	}
