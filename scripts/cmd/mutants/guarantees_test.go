@@ -18,7 +18,7 @@ var guarantees = map[string][]string{
 	"A majority of the voters elects": {"without endorsements"},
 	"hb events prints":                {"a lost event leaves no gap"},
 	"No input that hb accepts":        {"input: two hooks", "input: elements take", "input: the leader asks"},
-	"A node can read every":           {"input: a dense snapshot"},
+	"A node can read every":           {"input: a dense snapshot", "pool: a snapshot"},
 	"A task succeeds only":            {"input: a task succeeds on no", "input: an element waits", "input: a task with --on"},
 	"A node that cannot apply":        {"input: a node goes on"},
 	"No sequence of fetches":          {"worker: its files land", "worker: its link leads out", "worker: its link leads on"},
@@ -53,6 +53,8 @@ var guarantees = map[string][]string{
 	"An upload tells":                 {"a delta copies from another user"},
 	"Only its holder":                 {"a user releases another's lock"},
 	"A free slot goes":                {"a user's list goes before", "a user's wide task", "a user with more slots"},
+	"A pool of workers cannot":        {"pool: it takes the whole queue", "pool: its events count", "pool: it takes the places", "pool: its rolling run", "pool: it holds the only"},
+	"What a worker adds":              {"pool: it exceeds its budget", "pool: one record grows", "pool: a forgotten worker keeps"},
 	"One user cannot use up":          {"a user takes the reserves"},
 }
 
