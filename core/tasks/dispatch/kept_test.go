@@ -213,8 +213,9 @@ func BenchmarkATaskThatEndsWhileManyWait(b *testing.B) {
 	}
 }
 
-// While a task waits for a better member, its lane is made anew each time that it is looked at.
-func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
+// checkKeptForOwnLane lets a large task wait until a member is kept for it, and takes it out of its
+// lane. After putBack, the member must be kept for that task, and from others.
+func checkKeptForOwnLane(t *testing.T, putBack func(*Machine, waiting)) {
 	d := stocked(t, "cpus=8 mem=32G")
 	small := d.needing("mem=8G")
 	for n := 2; n < 100 && d.poolNamed("").kept.place == nil; n++ {
@@ -237,7 +238,7 @@ func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
 	if d.live(before) {
 		t.Fatal("there are more like it")
 	}
-	d.queue.push(w)
+	putBack(d.Machine, w)
 	after := d.queue.lanes[d.poolNamed("").kept.place.lane]
 	if after == nil || after == before || d.poolNamed("").kept.host.keptFrom(after.place) {
 		t.Error("the member is kept from the task for which it is kept")
@@ -245,6 +246,20 @@ func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
 	if !d.poolNamed("").kept.host.keptFrom(&placement{waiting: waiting{spec: small}}) {
 		t.Error("the member is not kept from another task")
 	}
+}
+
+// While a task waits for a better member, its lane is made anew each time that it is looked at.
+func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
+	checkKeptForOwnLane(t, func(m *Machine, w waiting) { m.queue.push(w) })
+}
+
+// A task whose grant was refused pauses, and may then belong to another lane.
+func TestAMemberStaysKeptForATaskThatReturnsToAnotherLane(t *testing.T) {
+	checkKeptForOwnLane(t, func(m *Machine, w waiting) {
+		w.apart = "another"
+		m.queue.aside.push(w)
+		m.wake(w.until)
+	})
 }
 
 func TestAKeptMemberRunsWhatDoesNotNeedTheScarceThing(t *testing.T) {

@@ -282,7 +282,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	}
 	m.lookAtDue(now)
 	m.checkStarts(now)
-	m.queue.wake(now)
+	m.wake(now)
 	m.fill(now)
 	m.fillReserve(now)
 	return m.effects

@@ -214,7 +214,7 @@ func earlier(a, b *lane) bool {
 // ready puts a task into its lane unless it waits already.
 func (m *Machine) ready(now core.Instant, t *wire.Task) {
 	if w, fresh := m.enter(now, t); fresh {
-		m.queue.push(w)
+		m.move(w)
 	}
 }
 
@@ -272,7 +272,8 @@ func (q *queue) laneOf(w waiting) *lane {
 
 func (l *lane) take() waiting { return l.tasks.pop() }
 
-// move puts a task whose keys or apart have changed into its new lane.
+// move puts a task into its lane, which may be another than before. A member that is kept for the task
+// stays kept for it there.
 func (m *Machine) move(w waiting) {
 	l := m.queue.push(w)
 	for _, p := range m.pools {
@@ -283,9 +284,9 @@ func (m *Machine) move(w waiting) {
 }
 
 // wake moves tasks whose back-off is over into their lanes.
-func (q *queue) wake(now core.Instant) {
-	for q.aside.len() > 0 && q.aside.first().until <= now {
-		q.push(q.aside.pop())
+func (m *Machine) wake(now core.Instant) {
+	for m.queue.aside.len() > 0 && m.queue.next() <= now {
+		m.move(m.queue.aside.pop())
 	}
 }
 
