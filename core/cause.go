@@ -40,6 +40,22 @@ const CauseNoConnection Cause = "no-connection"
 // CauseTokenValid is the cause of an error about a machine that has departed, and whose join token is still valid.
 const CauseTokenValid Cause = "token-valid"
 
+// CauseNoSuchTask is the cause of an error about a word that is no task's ID.
+const CauseNoSuchTask Cause = "no-such-task"
+
+// CauseIDTooOld is the cause of a refused submit whose ID is older than the records of tasks.
+const CauseIDTooOld Cause = "id-too-old"
+
+// The causes for which a machine cannot join, or its node stops.
+const (
+	CauseForgotten          Cause = "forgotten"           // the cluster has forgotten the machine
+	CauseNameInUse          Cause = "name-in-use"         // a member that is up has its name
+	CauseUnknownToken       Cause = "unknown-token"       // the cluster does not know the join token
+	CauseOtherCluster       Cause = "other-cluster"       // the member that was asked is not in the token's cluster
+	CauseStranded           Cause = "stranded"            // the machine can reach only members that do not know it
+	CauseDamagedCredentials Cause = "damaged-credentials" // a file of its credentials is damaged or missing
+)
+
 // CauseConflict is the cause of a change that was refused because its condition does not hold.
 const CauseConflict Cause = "conflict"
 

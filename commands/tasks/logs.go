@@ -126,7 +126,7 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 	}
 	schedule, err := cl.Schedule(ctx, name)
 	switch {
-	case err != nil && fault.Hint == "hb tasks lists them":
+	case err != nil && fault.Cause == core.CauseNoSuchTask:
 		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
 			WithHint("%s shows the IDs of tasks with that name", shellwords.Join("hb", "tasks", "--name", name))
 	case err != nil:

@@ -9,7 +9,7 @@ import (
 )
 
 // This file is the only place where the client reads the wording of a message. It does so only
-// for nodes before hb 0.3, which send no core.Cause.
+// for older nodes, which send no core.Cause: those before hb 0.3 send none at all.
 
 // olderHostList is how nodes before 0.3 refuse a Spec that has both All and On.
 const olderHostList = "a task runs on all members, or on one of them, or is an array: choose one"
@@ -17,6 +17,9 @@ const olderHostList = "a task runs on all members, or on one of them, or is an a
 // asOlder gives a fault other words where a node lacks what its client asks for: then the
 // node is of an older version, as until it is started again after an upgrade.
 func asOlder(f *core.Fault) error {
+	if f.Cause == "" && strings.HasPrefix(f.Message, `there is no task "`) && f.Hint == "hb tasks lists them" {
+		return f.WithCause(core.CauseNoSuchTask) // nodes send that cause from hb 0.7 on
+	}
 	what, lacks := strings.CutPrefix(f.Message, "the local API has no ")
 	if !lacks {
 		_, what, lacks = strings.Cut(f.Message, "json: unknown field ")

@@ -52,7 +52,8 @@ func (s server) defined(r *http.Request) (any, error) {
 func unableOf(member string, list []*wire.Unable) []Unable {
 	out := []Unable{}
 	for _, u := range list {
-		out = append(out, Unable{Member: member, Free: u.Free, Tasks: append([]string{}, u.Tasks...), Why: u.Why, Remedy: ledger.UnableRemedy(u)})
+		_, remedy := ledger.SplitUnable(u)
+		out = append(out, Unable{Member: member, Free: u.Free, Tasks: append([]string{}, u.Tasks...), Why: u.Why, Remedy: remedy})
 	}
 	return out
 }

@@ -246,7 +246,7 @@ func pathTask(r *http.Request) (core.TaskID, error) {
 	if _, _, bad := core.TaskIDRange(word); bad == nil && len(word) < core.MinTaskPrefix && strings.HasPrefix(word, "0") {
 		return id, core.Faultf(core.CodeUnheard, "%q is too short: give at least %d characters of the task's ID", word, core.MinTaskPrefix)
 	} else if err != nil {
-		return id, core.Faultf(core.CodeUnheard, "there is no task %q", word).WithHint("hb tasks lists them")
+		return id, core.Faultf(core.CodeUnheard, "there is no task %q", word).WithCause(core.CauseNoSuchTask).WithHint("hb tasks lists them")
 	}
 	return id, nil
 }

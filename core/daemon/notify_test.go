@@ -15,7 +15,6 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
-	"hb/core/enroll"
 	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/cluster"
@@ -215,7 +214,7 @@ func TestAReloadTakesOverWhatItCanAndAFaultChangesNothing(t *testing.T) {
 func TestJoiningAgainIsNoStopToTheServiceManager(t *testing.T) {
 	to, told := manager(t, "400000")
 	h := newHerald(to)
-	h.ended(core.Faultf(core.CodeBadInput, enroll.Stranded))
+	h.ended(core.Faultf(core.CodeBadInput, "stranded").WithCause(core.CauseStranded))
 	h.stopping()
 	h.ready("back")
 	if message := await(t, told, "a message"); !strings.Contains(message, "READY=1") {

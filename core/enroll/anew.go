@@ -6,13 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/store"
 	"hb/core/trust/pki"
-	"hb/core/worker"
 )
 
 // succeed has a machine join whose credentials are of another authority than the token.
@@ -38,7 +36,7 @@ func (j Joining) succeed(ctx context.Context, own *pki.Credentials) (*Admitted, 
 		return j.change(ctx, own, other)
 	case isForgotten(err):
 		return j.anew(ctx)
-	case errors.As(err, &f) && (f.Code == core.CodeNoNode || strings.Contains(f.Message, pki.OtherCluster)):
+	case errors.As(err, &f) && (f.Code == core.CodeNoNode || f.Cause == core.CauseOtherCluster):
 		other.Message += ", and no member of that one could be asked: " + f.Message
 		return nil, other.WithHint("%s", f.Hint)
 	case err != nil:
@@ -150,12 +148,8 @@ func isBusy(err error) bool {
 	return errors.As(err, &f) && f.Code == core.CodeBusy
 }
 
-// Stranded is the message with which a node ends to join again, because only members answer
-// that its log does not have.
-const Stranded = "all members that this node knew have been replaced"
-
 // Again lets a machine join with the token that it has kept, after its node has ended because it
-// was forgotten or Stranded. Otherwise, or without such a token, it returns nil, nil. Unlike Join,
+// was forgotten or stranded. Otherwise, or without such a token, it returns nil, nil. Unlike Join,
 // it fails unless the cluster confirms that the machine is a member.
 func Again(ctx context.Context, j Joining, ended error) (*Admitted, error) {
 	if !MayJoinAgain(ended) {
@@ -175,11 +169,10 @@ func Again(ctx context.Context, j Joining, ended error) (*Admitted, error) {
 
 // MayJoinAgain reports whether a node has ended for a reason that Again can cure.
 func MayJoinAgain(ended error) bool {
-	return isForgotten(ended) || asFault(ended).Message == Stranded || asFault(ended).Message == worker.Unknown
+	return isForgotten(ended) || errors.Is(ended, core.CauseError(core.CauseStranded))
 }
 
 // isForgotten reports whether a cluster refuses a machine because it was forgotten.
 func isForgotten(err error) bool {
-	var f *core.Fault
-	return errors.As(err, &f) && ledger.SaysForgotten(f)
+	return errors.Is(err, core.CauseError(core.CauseForgotten))
 }

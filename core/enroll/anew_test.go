@@ -92,7 +92,7 @@ func TestAMachineThatComesAndGoesJoinsAgainByItsOwnToken(t *testing.T) {
 		{Id: uint64(d.founded.Credentials.Identity.Node), Name: "a", Addr: "10.0.0.1:7117", Instance: 1, Features: uint32(core.FeaturesNow)},
 	}}}})
 	d.apply(&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(core.FeaturesNow)}}})
-	gone := core.Faultf(core.CodeBadInput, "b was forgotten by its cluster, lab, in entry 7")
+	gone := core.Faultf(core.CodeBadInput, "b was forgotten by its cluster, lab, in entry 7").WithCause(core.CauseForgotten)
 	j := d.joining("b")
 	again := func() (*Admitted, error) {
 		none := j

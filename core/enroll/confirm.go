@@ -3,7 +3,6 @@ package enroll
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"hb/core"
@@ -134,7 +133,7 @@ func (j Joining) identify(ctx context.Context, own *pki.Credentials, running boo
 		return nil, false, err
 	}
 	// The oldest members take a missing token for a wrong one.
-	unknown = final && errors.Is(err, core.CodeError(core.CodeDenied)) && !strings.Contains(err.Error(), "does not know the token")
+	unknown = final && errors.Is(err, core.CodeError(core.CodeDenied)) && !errors.Is(err, core.CauseError(core.CauseUnknownToken))
 	got, err = askAll(ctx, j, j.again(own))
 	return got, unknown, err
 }

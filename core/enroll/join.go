@@ -187,7 +187,7 @@ func askAll(ctx context.Context, j Joining, a Application) (*Admitted, error) {
 	for {
 		got, final, err := askOnce(ctx, j, a)
 		// The cluster may not have noticed yet that the machine to be replaced has died.
-		dying := err != nil && j.Replace && j.Waiting != nil && ledger.SaysNameInUse(asFault(err))
+		dying := err != nil && j.Replace && j.Waiting != nil && asFault(err).Cause == core.CauseNameInUse
 		if final && !dying {
 			return got, err
 		}

@@ -93,7 +93,7 @@ func TestARejoinKeepsTheSettingsWhereverThePowerIsCut(t *testing.T) {
 func TestAnAutomaticRejoinNeedsTheClustersWord(t *testing.T) {
 	j, _ := newDoor(t).worker()
 	j.Find = func(context.Context) ([]string, error) { return nil, nil }
-	_, err := Again(t.Context(), j, core.Faultf(core.CodeBadInput, Stranded))
+	_, err := Again(t.Context(), j, core.Faultf(core.CodeBadInput, "stranded").WithCause(core.CauseStranded))
 	refused(t, err, core.CodeNoNode, "found no member")
 	if got, err := Join(t.Context(), j); err != nil || got.Doubt == nil {
 		t.Errorf("hb join on a member that can ask nobody: %v, %v", got, err)

@@ -76,7 +76,7 @@ func (n *Node) handle(ev Asked) {
 		n.askSnapshot(ev.ID, q)
 	case Forgotten:
 		n.clients.Reply(ev.ID, nil)
-		n.forgotten(q.Why.Message, q.Why.Hint)
+		n.stop(q.Why)
 	case GetFound:
 		n.clients.Reply(ev.ID, n.discovery.Found())
 	case Moved:

@@ -107,7 +107,7 @@ func (n *Node) whyNotLose(id core.NodeID, m *wire.Agreed) *core.Fault {
 func (n *Node) buried(m *wire.Agreed, t *wire.Tombstone) {
 	if core.NodeID(t.Node) == n.self.ID {
 		r := n.forgottenRefusal(t)
-		n.forgotten(r.Reason, r.Hint)
+		n.forgotten(r)
 		return
 	}
 	n.put(Bar{Node: core.NodeID(t.Node)})
@@ -156,8 +156,8 @@ func (n *Node) forgottenRefusal(t *wire.Tombstone) *wire.Refusal {
 
 // forgotten ends this node: its cluster goes on without it, and its IDs are
 // void.
-func (n *Node) forgotten(reason, hint string) {
-	n.stop(core.Faultf(core.CodeBadInput, "%s", reason).WithHint("%s", hint))
+func (n *Node) forgotten(r *wire.Refusal) {
+	n.stop(core.Faultf(core.CodeBadInput, "%s", r.Reason).WithCause(core.CauseForgotten).WithHint("%s", r.Hint))
 }
 
 // Forgotten is the driver's word that the cluster has forgotten this node, as a member has

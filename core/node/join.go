@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -16,9 +15,6 @@ import (
 	"hb/core/node/requests"
 	"hb/core/wire"
 )
-
-// notAMember ends the reason with which every release refuses a node that has left.
-const notAMember = "this node was never let in, or it has left"
 
 // self is who this node is.
 type self struct {
@@ -136,8 +132,8 @@ func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 		}
 		return r
 	case !n.mayBelong(from):
-		return &wire.Refusal{
-			Reason: fmt.Sprintf("according to the log of %s, %s", n.self.Name, notAMember),
+		return &wire.Refusal{NotMember: true, // releases up to 0.6 read the end of the reason instead
+			Reason: fmt.Sprintf("according to the log of %s, this node was never let in, or it has left", n.self.Name),
 			Hint:   "hb join TOKEN makes this machine a member"}
 	case j.Features < uint32(n.ledger.Features()):
 		return &wire.Refusal{Final: true,
@@ -232,7 +228,7 @@ func (n *Node) refused(e *wire.Envelope, r *wire.Refusal) {
 		return
 	}
 	if r.Forgotten && n.self.Joined && string(e.Cluster) == string(n.self.Cluster[:]) {
-		n.forgotten(r.Reason, r.Hint)
+		n.forgotten(r)
 		return
 	}
 	if r.Start != 0 && core.Instance(r.Start) != n.self.Instance {
@@ -248,7 +244,7 @@ func (n *Node) refused(e *wire.Envelope, r *wire.Refusal) {
 			n.tellEpoch(core.NodeID(e.From), from) // it refuses, but has not heard
 		}
 	}
-	if strings.HasSuffix(r.Reason, notAMember) && slices.Contains(n.view.Voters(), core.NodeID(e.From)) && n.lifecycle.ConfirmLeft() {
+	if r.SaysNotMember() && slices.Contains(n.view.Voters(), core.NodeID(e.From)) && n.lifecycle.ConfirmLeft() {
 		return // the answer to its leave was lost
 	}
 	text := "this node was not let in: " + r.Reason

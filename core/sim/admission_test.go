@@ -106,7 +106,7 @@ func (c *crush) knock(i int) {
 			c.ended["lost"]++
 		case fault != nil:
 			c.ended[fmt.Sprintf("exit %d", fault.Code)]++
-			if ledger.SaysForgotten(fault) && c.blank[i] && c.id(i) == id { // hb join takes new keys
+			if fault.Cause == core.CauseForgotten && c.blank[i] && c.id(i) == id { // hb join takes new keys
 				h.minted++
 			}
 		}

@@ -163,7 +163,7 @@ func TestWorkersStopWhenTheyLeaveOrAreForgotten(t *testing.T) {
 	if !leave.Done || leave.Lost || leave.Fault() != nil || p.state(3) != ledger.Left || p.hosts[3].up() {
 		t.Errorf("the worker that leaves is %s: %+v", p.state(3), leave)
 	}
-	if f := p.Fault(4); f == nil || !ledger.SaysForgotten(f) {
+	if f := p.Fault(4); f == nil || f.Cause != core.CauseForgotten {
 		t.Errorf("the forgotten worker has stopped with %v", f)
 	}
 }

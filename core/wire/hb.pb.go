@@ -1418,10 +1418,11 @@ type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	Hint          string                 `protobuf:"bytes,2,opt,name=hint,proto3" json:"hint,omitempty"`
-	Final         bool                   `protobuf:"varint,3,opt,name=final,proto3" json:"final,omitempty"`          // asking again will not help
-	Forgotten     bool                   `protobuf:"varint,70,opt,name=forgotten,proto3" json:"forgotten,omitempty"` // the cluster has forgotten whoever asked: its IDs are void
-	Start         uint32                 `protobuf:"varint,117,opt,name=start,proto3" json:"start,omitempty"`        // this start (instance) of whoever asked is over: a later one is known
-	Leader        string                 `protobuf:"bytes,118,opt,name=leader,proto3" json:"leader,omitempty"`       // the sender's log may be behind: the address of the leader, which knows
+	Final         bool                   `protobuf:"varint,3,opt,name=final,proto3" json:"final,omitempty"`                            // asking again will not help
+	Forgotten     bool                   `protobuf:"varint,70,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                   // the cluster has forgotten whoever asked: its IDs are void
+	Start         uint32                 `protobuf:"varint,117,opt,name=start,proto3" json:"start,omitempty"`                          // this start (instance) of whoever asked is over: a later one is known
+	NotMember     bool                   `protobuf:"varint,119,opt,name=not_member,json=notMember,proto3" json:"not_member,omitempty"` // whoever asked was never let in, or has left; see SaysNotMember
+	Leader        string                 `protobuf:"bytes,118,opt,name=leader,proto3" json:"leader,omitempty"`                         // the sender's log may be behind: the address of the leader, which knows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1489,6 +1490,13 @@ func (x *Refusal) GetStart() uint32 {
 		return x.Start
 	}
 	return 0
+}
+
+func (x *Refusal) GetNotMember() bool {
+	if x != nil {
+		return x.NotMember
+	}
+	return false
 }
 
 func (x *Refusal) GetLeader() string {
@@ -6649,6 +6657,7 @@ type Verdict struct {
 	Code          uint32                 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"` // an exit code of the command line
 	Message       string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Hint          string                 `protobuf:"bytes,3,opt,name=hint,proto3" json:"hint,omitempty"`
+	Cause         string                 `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"` // a core.Cause; releases up to 0.6 send none, see wording.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6700,6 +6709,13 @@ func (x *Verdict) GetMessage() string {
 func (x *Verdict) GetHint() string {
 	if x != nil {
 		return x.Hint
+	}
+	return ""
+}
+
+func (x *Verdict) GetCause() string {
+	if x != nil {
+		return x.Cause
 	}
 	return ""
 }
@@ -15065,13 +15081,15 @@ const file_hb_proto_rawDesc = "" +
 	"\x06commit\x18\x05 \x01(\x04R\x06commit\x12\x12\n" +
 	"\x04term\x18\x06 \x01(\x04R\x04term\x12\x1f\n" +
 	"\x03key\x18\xf4\x01 \x01(\v2\f.hb.KeyGivenR\x03key\x12\x1b\n" +
-	"\x03log\x18\xf5\x01 \x01(\v2\b.hb.PageR\x03log\"\x97\x01\n" +
+	"\x03log\x18\xf5\x01 \x01(\v2\b.hb.PageR\x03log\"\xb6\x01\n" +
 	"\aRefusal\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04hint\x18\x02 \x01(\tR\x04hint\x12\x14\n" +
 	"\x05final\x18\x03 \x01(\bR\x05final\x12\x1c\n" +
 	"\tforgotten\x18F \x01(\bR\tforgotten\x12\x14\n" +
-	"\x05start\x18u \x01(\rR\x05start\x12\x16\n" +
+	"\x05start\x18u \x01(\rR\x05start\x12\x1d\n" +
+	"\n" +
+	"not_member\x18w \x01(\bR\tnotMember\x12\x16\n" +
 	"\x06leader\x18v \x01(\tR\x06leader\"z\n" +
 	"\x04Rows\x12\x1b\n" +
 	"\x04rows\x18\x01 \x03(\v2\a.hb.RowR\x04rows\x12\x14\n" +
@@ -15530,11 +15548,12 @@ const file_hb_proto_rawDesc = "" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x1e\n" +
 	"\n" +
 	"generation\x18\a \x01(\rR\n" +
-	"generation\"K\n" +
+	"generation\"a\n" +
 	"\aVerdict\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x12\n" +
-	"\x04hint\x18\x03 \x01(\tR\x04hint\"J\n" +
+	"\x04hint\x18\x03 \x01(\tR\x04hint\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\"J\n" +
 	"\bMemberUp\x12\x1b\n" +
 	"\x04rows\x18\x01 \x03(\v2\a.hb.RowR\x04rows\x12!\n" +
 	"\fuptime_nanos\x18\x02 \x01(\x03R\vuptimeNanos\"B\n" +

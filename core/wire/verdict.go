@@ -4,7 +4,7 @@ import "hb/core"
 
 // VerdictOf is a fault, to be sent.
 func VerdictOf(f *core.Fault) *Verdict {
-	return &Verdict{Code: uint32(f.Code), Message: f.Message, Hint: f.Hint}
+	return &Verdict{Code: uint32(f.Code), Message: f.Message, Hint: f.Hint, Cause: string(f.Cause)}
 }
 
 // Fault is what a verdict says no with; nil for yes.
@@ -12,5 +12,9 @@ func (x *Verdict) Fault() *core.Fault {
 	if x.GetCode() == 0 {
 		return nil
 	}
-	return &core.Fault{Code: core.Code(x.Code), Message: x.Message, Hint: x.Hint}
+	cause := core.Cause(x.Cause)
+	if cause == "" {
+		cause = releasedCause(x)
+	}
+	return &core.Fault{Code: core.Code(x.Code), Message: x.Message, Hint: x.Hint, Cause: cause}
 }

@@ -125,13 +125,16 @@ func (w *Worker) saveCluster(epoch uint64) {
 
 func (w *Worker) handleRefusal(r *wire.Refusal) {
 	f := &core.Fault{Code: core.CodeBadInput, Message: r.Reason, Hint: r.Hint}
+	if r.Forgotten {
+		f.Cause = core.CauseForgotten
+	}
 	switch {
 	case r.Final && w.end.goodbye == ledger.Left:
 		w.hasLeft()
 	case r.Forgotten, r.Start == uint32(w.instance):
 		w.expel(f)
 	case w.opts.CanRejoin && w.leaderless() >= abandonAfter:
-		w.end.fault = core.Faultf(core.CodeBadInput, Unknown)
+		w.end.fault = core.Faultf(core.CodeBadInput, "the cluster does not know this worker").WithCause(core.CauseStranded)
 	case !w.connected():
 		w.link.refusal = f
 	}

@@ -21,12 +21,9 @@ type Options struct {
 	ID      core.NodeID
 	Cluster core.ClusterID
 	// CanRejoin reports that the machine has kept its join token. The worker then stops with
-	// [Unknown] if the cluster does not know it.
+	// [core.CauseStranded] if the cluster does not know it.
 	CanRejoin bool
 }
-
-// Unknown is the message with which a worker stops in order to join again.
-const Unknown = "the cluster does not know this worker"
 
 // pauseAfter is how late a step must come for the leader to have possibly closed this worker's grants.
 const pauseAfter = 2 * time.Second

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// wordingRule: the client and the commands do not search the sentences that a node sends. It sees
+// wordingRule: no code searches the sentences that a node sends. It sees
 // a sentence only where it is taken straight from its field or its error.
 var wordingRule = rule{
 	name: "no decision by wording",
-	why:  "a message may be reworded: have the node send a core.Cause, and put what older nodes say in core/client/older.go",
+	why:  "a message may be reworded: have the node send a core.Cause, and put what older nodes say in core/client/older.go or core/wire/wording.go",
 	check: func(t *tree) (found []finding) {
 		for _, f := range t.pick(readsNoSentences) {
 			ast.Inspect(f.ast, func(n ast.Node) bool {
@@ -27,6 +27,7 @@ var wordingRule = rule{
 	bad: []fixture{
 		{"commands/a.go": "package commands\n\nfunc f() { strings.Contains(err.Error(), \"x\") }\n"},
 		{"commands/tasks/follow/a.go": "package follow\n\nfunc f() { strings.CutSuffix(f.Hint, \"x\") }\n"},
+		{"core/node/a.go": "package node\n\nfunc f() { strings.HasSuffix(r.Reason, \"x\") }\n"},
 		{"core/client/a.go": "package client\n\nfunc f() { strings.HasPrefix(text(t.Waiting), \"x\") }\n"},
 	},
 	good: fixture{
@@ -35,8 +36,18 @@ var wordingRule = rule{
 	},
 }
 
+// sentenceReaders are the files that turn text into codes, for text that hb cannot change.
+var sentenceReaders = []string{
+	"core/client/older.go",           // what older nodes tell a client
+	"core/wire/wording.go",           // what older members tell a peer
+	"core/consensus/ledger/cause.go", // what the log has stored
+	"core/config/parse.go",           // errors of the TOML library
+	"core/daemon/results/keeper.go",  // errors of bbolt
+}
+
 func readsNoSentences(f *file) bool {
-	return !f.test && f.path != "core/client/older.go" && (strings.HasPrefix(f.path, "commands/") || strings.HasPrefix(f.path, "core/client/"))
+	product := strings.HasPrefix(f.path, "commands/") || strings.HasPrefix(f.path, "core/") && !strings.HasPrefix(f.path, "core/sim/")
+	return product && !f.test && !slices.Contains(sentenceReaders, f.path)
 }
 
 func isSearch(call *ast.CallExpr) bool {

@@ -281,11 +281,13 @@ func (s *State) knock(c *wire.Admit, wall int64) (k knock, v *wire.Verdict) {
 	k.token = s.token(c.Token)
 	if k.token == nil || !bytes.Equal(k.token.Hash, c.Hash) {
 		v := refuse(core.CodeDenied, "this cluster does not know the token %x", c.Token)
+		v.Cause = string(core.CauseUnknownToken)
 		v.Hint = "it was created long ago or before a recovery: hb token create, on a member, creates another"
 		return k, v
 	}
 	if t, was := s.graves[core.NodeID(c.Node)]; was {
-		v := refuse(core.CodeBadInput, "%s (%v)"+forgottenWords+", in entry %d", t.Name, core.NodeID(c.Node), t.Index)
+		v := refuse(core.CodeBadInput, "%s (%v) was forgotten by its cluster, in entry %d", t.Name, core.NodeID(c.Node), t.Index)
+		v.Cause = string(core.CauseForgotten)
 		v.Hint = "to join as a new node, move its data directory away first"
 		return k, v
 	}
@@ -362,7 +364,8 @@ func (s *State) whyNotName(c *wire.Admit) *wire.Verdict {
 	case holder == 0:
 		return nil
 	case state == Up:
-		v := refuse(core.CodeBadInput, "the name %s"+nameInUseWords+" (%v)", c.Name, holder)
+		v := refuse(core.CodeBadInput, "the name %s is taken by a living member (%v)", c.Name, holder)
+		v.Cause = string(core.CauseNameInUse)
 		v.Hint = "choose another name with --name"
 		if c.Replace {
 			v.Hint = "if that machine is to be replaced: switch it off, and try again after some seconds; else " + v.Hint

@@ -28,8 +28,8 @@ func ReasonCause(t *wire.Task) core.Cause {
 	return core.CauseOther
 }
 
-// UnableRemedy returns the command in a reason of the form "PROBLEM: COMMAND", or "".
-func UnableRemedy(u *wire.Unable) string {
-	_, remedy, _ := strings.Cut(u.Why, ": ")
-	return remedy
+// SplitUnable returns the parts of a reason of the form "PROBLEM: COMMAND". The command may be missing.
+func SplitUnable(u *wire.Unable) (problem, remedy string) {
+	problem, remedy, _ = strings.Cut(u.Why, ": ")
+	return problem, remedy
 }

@@ -67,6 +67,7 @@ func JudgeRepeat(earlier *wire.Task, spec *wire.Spec) *wire.Verdict {
 // TooOld returns the refusal of a submit under an ID that a task without a record may have had.
 func TooOld(id core.TaskID) *wire.Verdict {
 	v := refuse(core.CodeBadInput, "task %v is older than the records that the cluster keeps: it may already have run", id)
+	v.Cause = string(core.CauseIDTooOld)
 	v.Hint = "submit it again, without the ID; if this happens again, check the clocks of the members"
 	return v
 }

@@ -123,7 +123,7 @@ func LoadFault(err error) *core.Fault {
 	if err == nil {
 		return nil
 	} else if missing, is := errors.AsType[*os.PathError](err); is {
-		return core.Faultf(core.CodeConfig, "%s is missing", missing.Path).WithHint(pki.Remedy)
+		return pki.AsDamage(core.Faultf(core.CodeConfig, "%s is missing", missing.Path))
 	}
 	return service.FaultOf(err)
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
 	"hb/core/daemon/service"
 	"hb/core/enroll"
 	"hb/core/node"
@@ -89,12 +88,12 @@ func (r *Renewer) request(own *pki.Credentials) (why error) {
 			Token: pki.Token{CA: pki.FingerprintOf(own.CA)}, Keys: own.Keys, Node: own.Identity.Node, Name: own.Identity.Name,
 			Program: r.options.Version, Now: time.Now,
 		})
-		if gone := (*core.Fault)(nil); errors.As(err, &gone) && ledger.SaysForgotten(gone) {
+		if gone := (*core.Fault)(nil); errors.As(err, &gone) && gone.Cause == core.CauseForgotten {
 			<-r.env.Ask(r.env.Context, node.Forgotten{Why: gone})
 			return gone
 		}
 		if err == nil && got.Server != own.Identity.Node && !r.knows(got.Server) && r.mayBeStranded() {
-			stranded := core.Faultf(core.CodeBadInput, enroll.Stranded)
+			stranded := core.Faultf(core.CodeBadInput, "all members that this node knew have been replaced").WithCause(core.CauseStranded)
 			<-r.env.Ask(r.env.Context, node.Forgotten{Why: stranded})
 			return stranded
 		}

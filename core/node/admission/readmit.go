@@ -54,6 +54,7 @@ func (p *Part) checkMember(a *wire.Admit) *core.Fault {
 	id := core.NodeID(a.Node)
 	if t, forgotten := p.view.Ledger().Forgotten(id); forgotten {
 		return core.Faultf(core.CodeBadInput, "%s (%v) was forgotten by its cluster, in log entry %d", t.Name, id, t.Index).
+			WithCause(core.CauseForgotten).
 			WithHint("to join as a new node, move its data directory away first")
 	}
 	if c, known := p.view.Workers().Admitted(id); !known || !bytes.Equal(c.SignKey, a.SignKey) {

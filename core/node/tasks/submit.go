@@ -86,7 +86,7 @@ func (p *Part) replySubmitted(id uint64, task core.TaskID, r commit.Result) {
 // see the history.
 func (p *Part) needsHistory(q Submit, refusal *core.Fault) bool {
 	return p.view.Ledger().Features() >= core.FeaturesHistory &&
-		(refusal.Code == core.CodeUnheard && ledger.Waits(q.Spec) || refusal.Message == ledger.TooOld(q.Task).Message)
+		(refusal.Code == core.CodeUnheard && ledger.Waits(q.Spec) || refusal.Cause == core.CauseIDTooOld)
 }
 
 // resubmit proposes a refused task again, with what the history knows about it. If the

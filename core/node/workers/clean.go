@@ -150,7 +150,7 @@ func cleanProfile(p *wire.WorkerProfile) error {
 		}
 	}
 	for _, u := range o.Unable {
-		u.Why, _, _ = strings.Cut(u.Why, ": ") // the rest is a command for root to paste
+		u.Why, _ = ledger.SplitUnable(u) // the rest is a command for root to paste
 		u.Tasks = slices.DeleteFunc(u.Tasks, func(name string) bool { return !isWord(name) })
 	}
 	if err == nil && wire.TooDense(o) {

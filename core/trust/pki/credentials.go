@@ -92,9 +92,6 @@ func (c *Credentials) Valid(now time.Time) *core.Fault {
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// OtherCluster is what VerifyInvitation says of a member that the token is not for.
-const OtherCluster = "it belongs to another cluster than the token"
-
 // VerifyInvitation is a joiner's check of whom it has reached, before it says its
 // token's secret: the CA shown behind the server's certificate has the token's
 // fingerprint, and signed that certificate, which is of a member. It gives the
@@ -103,7 +100,8 @@ const OtherCluster = "it belongs to another cluster than the token"
 // more than certificates allow for.
 func VerifyInvitation(t Token, shown []*x509.Certificate, now time.Time) (ca []byte, server Identity, err error) {
 	if len(shown) < 2 || FingerprintOf(shown[len(shown)-1].Raw) != t.CA {
-		return nil, Identity{}, core.Faultf(core.CodeBadInput, "%s", OtherCluster).
+		return nil, Identity{}, core.Faultf(core.CodeBadInput, "it belongs to another cluster than the token").
+			WithCause(core.CauseOtherCluster).
 			WithHint("use a token of that member's cluster, or name a member of the token's cluster: hb join TOKEN HOST:PORT")
 	}
 	root, err := parseCA(shown[len(shown)-1].Raw)

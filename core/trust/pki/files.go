@@ -248,17 +248,19 @@ func SetAside(data string) (string, error) {
 }
 
 func damaged(path string) *core.Fault {
-	return core.Faultf(core.CodeConfig, "%s is damaged", path).
-		WithHint(Remedy)
+	return AsDamage(core.Faultf(core.CodeConfig, "%s is damaged", path))
 }
 
-// Remedy says what to do about a file of the credentials that is damaged or missing.
-const Remedy = "restore it from a backup; or run hb join --replace TOKEN, or on the only voter hb recover --new-authority"
+// AsDamage marks a fault as being about a file of the credentials that is damaged or missing, and adds
+// what to do about it.
+func AsDamage(f *core.Fault) *core.Fault {
+	return f.WithCause(core.CauseDamagedCredentials).
+		WithHint("restore it from a backup; or run hb join --replace TOKEN, or on the only voter hb recover --new-authority")
+}
 
 // IsDamage reports whether err says that a file of the credentials is damaged or unreadable.
 func IsDamage(err error) bool {
-	f, ok := errors.AsType[*core.Fault](err)
-	return ok && f.Hint == Remedy
+	return errors.Is(err, core.CauseError(core.CauseDamagedCredentials))
 }
 
 // Present reports whether a data directory has a key or a certificate, sound or not.
@@ -277,7 +279,7 @@ func readPEM(path, kind string) (blocks [][]byte, text []byte, err error) {
 	case errors.Is(err, fs.ErrPermission):
 		return nil, nil, core.Faultf(core.CodeDenied, "%v", err).WithHint("only the user who runs the node may read it: as root, chown -R %d %s", os.Getuid(), shellwords.Quote(filepath.Dir(filepath.Dir(path))))
 	case errors.Is(err, syscall.EIO):
-		return nil, nil, core.Faultf(core.CodeIO, "%v", err).WithHint(Remedy)
+		return nil, nil, AsDamage(core.Faultf(core.CodeIO, "%v", err))
 	case errors.Is(err, syscall.ENOTDIR):
 		dir := filepath.Dir(path)
 		for _, err := os.Stat(dir); err != nil && len(dir) > 1; _, err = os.Stat(dir) {
