@@ -175,6 +175,8 @@ func (d *daemon) carry(f node.Effect) {
 		d.writer.Put(f)
 	case node.Append, node.Journal:
 		d.writer.Put(f)
+	case node.StartAttempt:
+		d.tasks.StartAttempt(f)
 	case node.RunnerOrder:
 		d.tasks.Order(f)
 	case node.FetchFiles:

@@ -29,10 +29,13 @@ func (n *Node) Abort(value any) []Effect {
 	if a.entry == nil {
 		return nil
 	}
-	// The driver reads secrets from the ledger for an order. Ending the effects there is like a crash there.
+	// The driver reads secrets from the ledger to start an attempt. Ending the effects there is like a crash there.
 	firstOrder := slices.IndexFunc(n.effects, func(f Effect) bool {
-		_, ok := f.(RunnerOrder)
-		return ok
+		switch f.(type) {
+		case StartAttempt, RunnerOrder:
+			return true
+		}
+		return false
 	})
 	if firstOrder >= 0 {
 		n.effects = n.effects[:firstOrder]

@@ -84,7 +84,7 @@ func TestAnAbortedStepGivesNoOrderToTheRunner(t *testing.T) {
 	effects := s.abortAfter(func() {
 		s.commitNote(func(commit.Result) {
 			s.n.log(false, "before")
-			s.n.put(RunnerOrder{})
+			s.n.put(StartAttempt{})
 			panic("planted")
 		})
 	})
@@ -92,8 +92,8 @@ func TestAnAbortedStepGivesNoOrderToTheRunner(t *testing.T) {
 	if last := effects[len(effects)-2]; last != Effect(LogLine{Text: "before"}) {
 		t.Errorf("the effect before the Stop is %#v, want the line before the order", last)
 	}
-	if slices.ContainsFunc(effects, func(f Effect) bool { _, ok := f.(RunnerOrder); return ok }) {
-		t.Errorf("got %#v, want no RunnerOrder", effects)
+	if slices.ContainsFunc(effects, func(f Effect) bool { _, ok := f.(StartAttempt); return ok }) {
+		t.Errorf("got %#v, want no StartAttempt", effects)
 	}
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"net/netip"
 
 	"hb/core"
@@ -110,6 +111,9 @@ type (
 	// Journal writes records at the end of the runner's journal.
 	Journal runner.Journal
 
+	// StartAttempt starts an attempt of a task; see runner.Start.
+	StartAttempt runner.Start
+
 	// RunnerOrder is for the runner process; see runner.Order. The first Step gives
 	// an Adopt, and so does each Orphaned.
 	RunnerOrder runner.Order
@@ -152,6 +156,7 @@ func (SaveIdentity) effect()    {}
 func (SaveCertificate) effect() {}
 func (SetAside) effect()        {}
 func (Journal) effect()         {}
+func (StartAttempt) effect()    {}
 func (RunnerOrder) effect()     {}
 func (ResolveSeeds) effect()    {}
 func (Reply) effect()           {}
@@ -163,3 +168,18 @@ type Record = events.Record
 
 // StartOf returns the start of a node that a cursor is of.
 func StartOf(cursor uint64) core.Instance { return core.Instance(cursor >> events.InstanceBits) }
+
+// ForDriver returns the Effect that stands for a Journal, Start, Order or Fetch of a runner.
+func ForDriver(f runner.Effect) Effect {
+	switch f := f.(type) {
+	case runner.Journal:
+		return Journal(f)
+	case runner.Start:
+		return StartAttempt(f)
+	case runner.Order:
+		return RunnerOrder(f)
+	case runner.Fetch:
+		return FetchFiles(f)
+	}
+	panic(fmt.Sprintf("node: no driver carries out %T", f))
+}

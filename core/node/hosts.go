@@ -3,7 +3,6 @@ package node
 import (
 	"net/netip"
 
-	"fmt"
 	"time"
 
 	"hb/core"
@@ -147,18 +146,7 @@ func (h workHost) Leaving() bool                         { return h.n.lifecycle.
 func (h workHost) Stopping() bool                        { return h.n.lifecycle.Stopping() }
 func (h workHost) TurnWaitReason(run core.TaskID) string { return h.n.turns.WaitReason(run) }
 
-func (h workHost) Perform(f runner.Effect) {
-	switch f := f.(type) {
-	case runner.Journal:
-		h.n.put(Journal(f))
-	case runner.Order:
-		h.n.put(RunnerOrder(f))
-	case runner.Fetch:
-		h.n.put(FetchFiles(f))
-	default:
-		panic(fmt.Sprintf("node: no way to carry out %T", f))
-	}
-}
+func (h workHost) Perform(f runner.Effect) { h.n.put(ForDriver(f)) }
 
 func (h workHost) ReportLoad(load core.Load) {
 	if h.n.leading {

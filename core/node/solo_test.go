@@ -89,10 +89,9 @@ func (s *solo) carry(f Effect) []Event {
 		if read, ok := f.Body.(*wire.ToRunner_Read); ok && read.Read.Ticket != 0 {
 			s.reads = append(s.reads, read.Read)
 		}
-		if f.Grant != nil {
-			s.execs = append(s.execs, f.Grant)
-			return []Event{RunnerAnswer{&wire.FromRunner_Started{Started: &wire.Started{Fence: f.Grant.Fence, Pid: 1}}}}
-		}
+	case StartAttempt:
+		s.execs = append(s.execs, f.Grant)
+		return []Event{RunnerAnswer{&wire.FromRunner_Started{Started: &wire.Started{Fence: f.Grant.Fence, Pid: 1}}}}
 	case Reply:
 		s.replies[f.ID] = append(s.replies[f.ID], f)
 	case SendFrame:

@@ -17,8 +17,7 @@ import (
 func run(w *World, host int, fence core.Fence, argv ...string) {
 	adopt(w, host)
 	task := core.TaskID{byte(fence)}
-	tell(w, host, node.RunnerOrder{
-		Body:  &wire.ToRunner_Exec{Exec: &wire.RunnerExec{Fence: uint64(fence)}},
+	tell(w, host, node.StartAttempt{
 		Grant: &wire.Grant{Fence: uint64(fence), Task: task[:], Attempt: 1, Spec: &wire.Spec{Argv: argv}},
 	})
 }

@@ -51,8 +51,10 @@ func describeEffect(eff node.Effect) string {
 		return fmt.Sprintf("snapshot %d/%d, %d bytes, keep %d, replace %t", e.Index, e.Term, len(bodyOf(e)), e.Keep, e.Replace)
 	case node.DecodeSnapshot:
 		return fmt.Sprintf("decode snapshot %d/%d, %d bytes", e.Index, e.Term, len(e.Body))
+	case node.StartAttempt:
+		return clip(fmt.Sprintf("start until %v, abreast %d: %v", e.Until, e.Abreast, e.Grant))
 	case node.RunnerOrder:
-		return clip(fmt.Sprintf("to the runner process: %v %v", &wire.ToRunner{Body: e.Body}, e.Grant))
+		return clip(fmt.Sprintf("to the runner process: %v", &wire.ToRunner{Body: e.Body}))
 	case node.Reply:
 		return fmt.Sprintf("reply %d %s last=%t", e.ID, describeAnswer(e.Body), e.Last)
 	case node.LogLine:

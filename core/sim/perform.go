@@ -34,6 +34,8 @@ func (h *host) perform(eff node.Effect) {
 		h.archive(e)
 	case node.Recall:
 		h.later(time.Millisecond, e.Read(h.records))
+	case node.StartAttempt:
+		h.children.start(e)
 	case node.RunnerOrder:
 		h.children.order(e)
 	case node.FetchFiles:

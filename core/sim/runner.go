@@ -148,6 +148,19 @@ func (s *session) close() {
 	}
 }
 
+// start has the runner process start an attempt. A simulated process needs no command or user: it acts
+// on the grant.
+func (c *children) start(e node.StartAttempt) {
+	if c.session == nil {
+		return
+	}
+	exec := &wire.RunnerExec{Fence: e.Grant.Fence, Until: int64(e.Until), Abreast: e.Abreast, LimitNanos: e.Grant.Spec.GetTimeLimitNanos()}
+	c.session.send(func(r *runner) {
+		r.grants[exec.Fence] = e.Grant
+		r.step(supervise.Order{Body: &wire.ToRunner_Exec{Exec: exec}})
+	})
+}
+
 // order brings an order of the node to its runner process.
 func (c *children) order(e node.RunnerOrder) {
 	s := c.session
@@ -178,8 +191,6 @@ func (s *session) order(e node.RunnerOrder) {
 		case *wire.ToRunner_Read:
 			s.c.read(reading{o.Read, s})
 			return
-		case *wire.ToRunner_Exec:
-			r.grants[o.Exec.Fence] = e.Grant
 		}
 		r.step(supervise.Order{Body: e.Body})
 	})

@@ -81,7 +81,7 @@ func allEffects() []node.Effect {
 		node.SaveSnapshot{Index: 1, Body: []byte("b")}, node.SaveSnapshot{Index: 1, Body: []byte("c")},
 		node.SaveIdentity{Identity: &wire.Identity{Node: 1}}, node.SaveIdentity{Identity: &wire.Identity{Node: 2}}, node.SetAside{},
 		node.Journal{Seq: 1, Records: []*wire.Record{done}}, node.Journal{Seq: 1}, ordered(&wire.ToRunner_Exec{Exec: &wire.RunnerExec{Fence: 1}}),
-		node.RunnerOrder{Body: &wire.ToRunner_Exec{Exec: &wire.RunnerExec{Fence: 1}}, Grant: &wire.Grant{Fence: 1}},
+		node.StartAttempt{Grant: &wire.Grant{Fence: 1}},
 		ordered(&wire.ToRunner_Recall{Recall: 1}), ordered(&wire.ToRunner_Recall{Recall: 2}), ordered(&wire.ToRunner_Release{Release: 1}), ordered(&wire.ToRunner_Read{Read: &wire.RunnerRead{Ticket: 1}}), node.ResolveSeeds{}, node.Bar{Node: 1}, node.Bar{Node: 2},
 		node.Reply{ID: 1}, node.Reply{ID: 1, Body: tasks.Submitted{Index: 1}}, node.Reply{ID: 1, Body: tasks.Submitted{Index: 2}},
 		node.Reply{ID: 1, Body: core.Faultf(core.CodeBusy, "later")}, node.Reply{ID: 1, Body: core.Faultf(core.CodeNo, "later")},

@@ -36,7 +36,7 @@ func (w *Worker) newRunner(journal []*wire.Record, doubtful core.Instance) {
 		Boot: w.opts.Boot, Node: w.opts.ID, Instance: w.instance, Slots: w.opts.Slots, Has: w.opts.Offer.GetHas(), Doubtful: doubtful,
 	}, journal)
 	w.work = attempts{
-		Agent: work.NewAgent(agentHost{w}, r), runner: r, keeps: map[uint64]*wire.Spec{},
+		Agent: work.NewAgent(agentHost{w}, w.toDriver, r), runner: r, keeps: map[uint64]*wire.Spec{},
 		files: map[core.Fence]*wire.Spec{}, secrets: map[string]*wire.TaskSecret{}, reads: map[uint64]*wire.WorkerCall{},
 	}
 	for _, record := range journal {
@@ -143,16 +143,15 @@ func (h agentHost) ToLeader(e *wire.Envelope)   { h.w.send(h.w.link.leader, e) }
 func (h agentHost) Log(warn bool, text string)  { h.w.logf(warn, "%s", text) }
 func (h agentHost) Ending() bool                { return h.w.end.begun() }
 
-func (h agentHost) Perform(f runner.Effect) {
+// toDriver passes an effect of the runner on, and notes what the worker must remember of it.
+func (w *Worker) toDriver(f runner.Effect) {
 	switch f := f.(type) {
 	case runner.Journal:
-		h.w.work.written = f.Seq
-		h.w.put(node.Journal(f))
-	case runner.Order:
-		h.w.work.noteKeep(f.Grant)
-		h.w.put(node.RunnerOrder(f))
+		w.work.written = f.Seq
+	case runner.Start:
+		w.work.noteKeep(f.Grant)
 	case runner.Fetch:
-		h.w.work.files[core.Fence(f.Grant.Fence)] = f.Grant.Spec
-		h.w.put(node.FetchFiles(f))
+		w.work.files[core.Fence(f.Grant.Fence)] = f.Grant.Spec
 	}
+	w.put(node.ForDriver(f))
 }

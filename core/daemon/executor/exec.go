@@ -16,48 +16,70 @@ import (
 // before it gets the attempt back.
 const offerWait = 500 * time.Millisecond
 
-// exec starts an attempt, if this node runs such.
-func (e *Executor) exec(o *wire.ToRunner_Exec, grant *wire.Grant) {
-	spec, err := e.files.FillLine(core.Fence(o.Exec.Fence), wire.PlainSpec(grant.Spec))
-	if err != nil {
-		e.refuse(o.Exec.Fence, err)
+// StartAttempt starts an attempt, unless this node must refuse it or give it back.
+func (e *Executor) StartAttempt(start node.StartAttempt) {
+	if e.noop != nil {
+		e.noop.start(start.Grant.Fence)
 		return
 	}
-	as, err := e.policy.Apply(o.Exec, spec)
-	if as.Pending != nil || errors.Is(err, policy.ErrNoSubmitter) && spec.On == "" && !spec.All {
-		e.giveBack(o.Exec.Fence, as)
+	exec := e.buildExec(start)
+	if exec == nil {
 		return
 	}
+	e.live.set(core.Fence(exec.Fence), 0)
+	e.session.send(&wire.ToRunner_Exec{Exec: exec})
+}
+
+// buildExec returns all that the runner process needs to start an attempt: the command, its user,
+// variables, files and limits. If the attempt cannot start here, it tells the node so and returns nil.
+func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
+	grant, fence := start.Grant, start.Grant.Fence
+	spec, err := e.files.FillLine(core.Fence(fence), wire.PlainSpec(grant.Spec))
 	if err != nil {
-		e.refuse(o.Exec.Fence, err)
-		return
+		e.refuse(fence, err)
+		return nil
+	}
+	exec := &wire.RunnerExec{
+		Fence:      fence,
+		Until:      int64(start.Until),
+		Abreast:    start.Abreast,
+		LimitNanos: spec.GetTimeLimitNanos(),
+		NoTruncate: spec.GetNoTruncate(),
+	}
+	as, err := e.policy.Apply(exec, spec) // chooses the command and the user
+	mayRunElsewhere := spec.On == "" && !spec.All
+	if as.Pending != nil || errors.Is(err, policy.ErrNoSubmitter) && mayRunElsewhere {
+		e.giveBack(fence, as)
+		return nil
+	}
+	if err != nil {
+		e.refuse(fence, err)
+		return nil
 	}
 	env := policy.Environment(grant, spec.GetEnv(), as.Env, e.name, e.id)
-	for _, kv := range o.Exec.Env { // what core/tasks/runner adds
-		key, _, _ := strings.Cut(string(kv), "=")
-		env = policy.SetVariable(env, key, string(kv))
+	for _, kv := range start.Env {
+		key, _, _ := strings.Cut(kv, "=")
+		env = policy.SetVariable(env, key, kv)
 	}
 	if keys := e.policy.Secrets(spec); len(keys) > 0 {
-		dir, fault := e.secrets.write(core.Fence(o.Exec.Fence), keys, o.Exec.User)
+		dir, fault := e.secrets.write(core.Fence(fence), keys, exec.User)
 		if fault != nil {
-			e.secretFailed(o.Exec.Fence, fault)
-			return
+			e.secretFailed(fence, fault)
+			return nil
 		}
 		env = append(env, credentialsVariable+"="+dir)
 	}
+	exec.Env = policy.ByteSlices(env)
 	if argv := grant.Spec.GetArgv(); spec.GetItems() != nil && len(argv) > 0 && argv[0] != spec.Argv[0] {
-		o.Exec.PublicName = argv[0]
+		exec.PublicName = argv[0]
 	}
-	policy.LimitToShares(o.Exec, grant.Has)
-	e.files.SetPaths(o.Exec, spec)
-	o.Exec.NoTruncate = spec.GetNoTruncate()
-	o.Exec.Env = policy.ByteSlices(env)
-	if err := runnerd.CheckExec(o.Exec); err != nil {
-		e.refuse(o.Exec.Fence, err)
-		return
+	policy.LimitToShares(exec, grant.Has)
+	e.files.SetPaths(exec, spec)
+	if err := runnerd.CheckExec(exec); err != nil {
+		e.refuse(fence, err)
+		return nil
 	}
-	e.live.set(core.Fence(o.Exec.Fence), 0)
-	e.session.send(o)
+	return exec
 }
 
 // secretFailed ends an attempt whose secret is unavailable, or gives it back if that is temporary.

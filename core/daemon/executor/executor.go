@@ -91,8 +91,6 @@ func (e *Executor) Order(order node.RunnerOrder) {
 	switch o := order.Body.(type) {
 	case *wire.ToRunner_Adopt:
 		e.adopt(o)
-	case *wire.ToRunner_Exec:
-		e.exec(o, order.Grant)
 	case *wire.ToRunner_Read:
 		if !e.session.read(o) {
 			e.env.Go(func() { e.env.Tell(noOutput(o.Read.Ticket)) })

@@ -12,11 +12,13 @@ import (
 // process.
 type noopRunner struct{ answers *service.Mailbox[node.Event] }
 
+func (n *noopRunner) start(fence uint64) {
+	at := time.Now().UnixNano()
+	n.answers.Put(ended(fence, &wire.Result{StartedNanos: at, EndedNanos: at}))
+}
+
 func (n *noopRunner) order(f node.RunnerOrder) {
 	switch o := f.Body.(type) {
-	case *wire.ToRunner_Exec:
-		at := time.Now().UnixNano()
-		n.answers.Put(ended(o.Exec.Fence, &wire.Result{StartedNanos: at, EndedNanos: at}))
 	case *wire.ToRunner_Adopt:
 		for _, a := range o.Adopt.Attempts {
 			n.answer(&wire.FromRunner_Gone{Gone: a.GetFence()})

@@ -20,8 +20,6 @@ type AgentHost interface {
 	Started() core.Instant
 	// WallAt converts an instant to Unix time in nanoseconds.
 	WallAt(core.Instant) int64
-	// Perform passes a runner.Journal, runner.Order or runner.Fetch to the driver.
-	Perform(runner.Effect)
 	// ToLeader sends a Running, Done, Refused or LeaseAsk to the leader. It may be lost.
 	ToLeader(*wire.Envelope)
 	// Log writes a line for the operator.
@@ -33,15 +31,16 @@ type AgentHost interface {
 // An Agent connects a runner to the leader. It needs no ledger, so members and workers share it.
 type Agent struct {
 	host       AgentHost
+	toDriver   func(runner.Effect)
 	runner     *runner.Machine
 	stepper    part.Stepper[runner.Event, runner.Effect]
 	staleUntil core.Instant // see Resumed
 	linger     linger
 }
 
-// NewAgent returns an Agent that drives r.
-func NewAgent(host AgentHost, r *runner.Machine) *Agent {
-	a := &Agent{host: host, runner: r}
+// NewAgent returns an Agent that drives r. It passes each runner.Journal, Start, Order and Fetch to toDriver.
+func NewAgent(host AgentHost, toDriver func(runner.Effect), r *runner.Machine) *Agent {
+	a := &Agent{host: host, toDriver: toDriver, runner: r}
 	a.stepper = part.NewStepper(r.Step, a.perform)
 	return a
 }
@@ -51,8 +50,8 @@ func (a *Agent) StepRunner(ev runner.Event) { a.stepper.Do(a.host.Now(), ev) }
 
 func (a *Agent) perform(f runner.Effect) {
 	switch f := f.(type) {
-	case runner.Journal, runner.Order, runner.Fetch:
-		a.host.Perform(f)
+	case runner.Journal, runner.Start, runner.Order, runner.Fetch:
+		a.toDriver(f)
 	case runner.Note:
 		a.host.Log(f.Warn, f.Text)
 	case runner.AskLease:

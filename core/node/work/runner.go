@@ -3,7 +3,6 @@ package work
 import (
 	"hb/core"
 	"hb/core/node/cluster"
-	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 
@@ -13,7 +12,6 @@ type agentHost struct{ p *Part }
 func (h agentHost) Now() core.Instant           { return h.p.view.Now() }
 func (h agentHost) Started() core.Instant       { return h.p.view.Self().Started }
 func (h agentHost) WallAt(t core.Instant) int64 { return h.p.view.WallAt(t) }
-func (h agentHost) Perform(f runner.Effect)     { h.p.host.Perform(f) }
 func (h agentHost) Log(warn bool, text string)  { h.p.out.Log(warn, text) }
 func (h agentHost) Ending() bool                { return h.p.host.Leaving() || h.p.host.Stopping() }
 

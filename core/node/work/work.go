@@ -16,7 +16,7 @@ import (
 
 // Host is what the part needs of its node.
 type Host interface {
-	// Perform passes a runner.Journal, runner.Order or runner.Fetch to the driver.
+	// Perform passes a runner.Journal, Start, Order or Fetch to the driver.
 	Perform(runner.Effect)
 	// AskLease asks the leader, which may be this node, to renew leases.
 	AskLease(*wire.LeaseAsk)
@@ -80,7 +80,7 @@ func New(env part.Env, host Host, o Options) *Part {
 		Self: self.ID, Ledger: env.View.Ledger, Rand: o.Rand, Wall: env.View.ClusterWall, Overload: env.View.Overload,
 		Restarted: p.restarted, Finishing: func(f core.Fence) bool { return p.finishing[f] },
 	})
-	p.Agent = NewAgent(agentHost{p}, runner.New(runner.Options{
+	p.Agent = NewAgent(agentHost{p}, host.Perform, runner.New(runner.Options{
 		Boot: o.Boot, Node: self.ID, Instance: self.Instance, Slots: o.Slots, Has: self.Offer.GetHas(), Doubtful: o.JournalSince,
 		Overload: env.View.Overload,
 	}, o.Journal))

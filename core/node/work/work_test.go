@@ -63,10 +63,8 @@ func (f *fixture) Perform(effect runner.Effect) {
 	switch e := effect.(type) {
 	case runner.Journal:
 		f.unsynced = e.Seq
-	case runner.Order:
-		if e.Grant != nil {
-			f.execs = append(f.execs, e.Grant)
-		}
+	case runner.Start:
+		f.execs = append(f.execs, e.Grant)
 	}
 }
 

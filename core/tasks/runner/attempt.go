@@ -222,11 +222,11 @@ func (c census) occupied() int { return c[handed] + c[starting] + c[running] + c
 // start hands an attempt to the runner process.
 func (m *Machine) start(a *attempt, to phase) {
 	m.move(a, to)
-	e := &wire.RunnerExec{Fence: uint64(a.fence), LimitNanos: a.spec.GetTimeLimitNanos(), Until: int64(a.lease), Env: m.hideGPUs(a)}
+	s := Start{Grant: a.grant(a.spec), Until: a.lease, Env: m.hideGPUs(a)}
 	if to == handed {
-		e.Abreast = uint32(m.opt.Slots)
+		s.Abreast = uint32(m.opt.Slots)
 	}
-	m.put(Order{Body: &wire.ToRunner_Exec{Exec: e}, Grant: a.grant(a.spec)})
+	m.put(s)
 }
 
 func (a *attempt) grant(spec *wire.Spec) *wire.Grant {

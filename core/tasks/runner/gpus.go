@@ -12,7 +12,7 @@ const gpu = "gpu"
 
 // hideGPUs returns the variable that keeps an attempt without a GPU from seeing those that other
 // attempts have reserved, or nil if there is nothing to hide.
-func (m *Machine) hideGPUs(a *attempt) [][]byte {
+func (m *Machine) hideGPUs(a *attempt) []string {
 	if m.amountOf(gpu) == 0 || slices.ContainsFunc(a.has, func(has *wire.Share) bool { return has.Name == gpu }) {
 		return nil
 	}
@@ -26,5 +26,5 @@ func (m *Machine) hideGPUs(a *attempt) [][]byte {
 	if len(free) == int(m.amountOf(gpu)) {
 		return nil
 	}
-	return [][]byte{[]byte("CUDA_VISIBLE_DEVICES=" + strings.Join(free, ","))}
+	return []string{"CUDA_VISIBLE_DEVICES=" + strings.Join(free, ",")}
 }

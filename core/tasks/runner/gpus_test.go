@@ -1,7 +1,7 @@
 package runner
 
 import (
-	"bytes"
+	"strings"
 	"testing"
 )
 
@@ -10,7 +10,7 @@ func TestAnAttemptWithoutAGPUSeesNoneThatIsReserved(t *testing.T) {
 		b := equipped(t)
 		b.needy(1, 1, reserved...)
 		b.needy(2, 1)
-		if got := bytes.Join(b.hideGPUs(b.live[1]), nil); string(got) != want || b.hideGPUs(b.live[0]) != nil {
+		if got := strings.Join(b.hideGPUs(b.live[1]), ""); got != want || b.hideGPUs(b.live[0]) != nil {
 			t.Errorf("with GPUs %v reserved: %q, want %q", reserved, got, want)
 		}
 	}

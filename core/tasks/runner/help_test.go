@@ -170,6 +170,8 @@ func shape(effects []Effect) string {
 				s += " " + shapeRecord(r)
 			}
 			s += ";"
+		case Start:
+			s += shapeStart(f)
 		case Order:
 			s += shapeOrder(f.Body)
 		case Report:
@@ -181,13 +183,15 @@ func shape(effects []Effect) string {
 	return s
 }
 
+func shapeStart(s Start) string {
+	if s.Abreast > 0 {
+		return fmt.Sprintf("queue at %d %d;", s.Abreast, s.Grant.Fence)
+	}
+	return fmt.Sprintf("exec %d;", s.Grant.Fence)
+}
+
 func shapeOrder(o wire.RunnerOrder) string {
 	switch o := o.(type) {
-	case *wire.ToRunner_Exec:
-		if o.Exec.Abreast > 0 {
-			return fmt.Sprintf("queue at %d %d;", o.Exec.Abreast, o.Exec.Fence)
-		}
-		return fmt.Sprintf("exec %d;", o.Exec.Fence)
 	case *wire.ToRunner_Recall:
 		return fmt.Sprintf("recall %d;", o.Recall)
 	case *wire.ToRunner_Terminate:

@@ -28,12 +28,13 @@ func (b *bench) asked() (id uint64) {
 // renewed is until when the last step let a process run.
 func (b *bench) renewed() (until core.Instant) {
 	for _, f := range b.seen {
-		o, _ := f.(Order)
-		switch o := o.Body.(type) {
-		case *wire.ToRunner_Renew:
-			until = core.Instant(o.Renew.Until)
-		case *wire.ToRunner_Exec:
-			until = core.Instant(o.Exec.Until)
+		switch f := f.(type) {
+		case Order:
+			if o, ok := f.Body.(*wire.ToRunner_Renew); ok {
+				until = core.Instant(o.Renew.Until)
+			}
+		case Start:
+			until = f.Until
 		}
 	}
 	return until

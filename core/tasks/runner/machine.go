@@ -148,13 +148,20 @@ type (
 		Records []*wire.Record
 	}
 
-	// Order is for the runner process.
-	Order struct {
-		Body wire.RunnerOrder
-		// Grant is what an Exec is of; nil with all others. The driver makes the
-		// command of it, and adds that to the Exec.
+	// Start asks the driver to start an attempt. The driver decides the command and the user, and
+	// sends the runner process a wire.RunnerExec.
+	Start struct {
 		Grant *wire.Grant
+		// Until is when the attempt's lease ends, or 0 if it needs none.
+		Until core.Instant
+		// Abreast, unless it is 0, lets the attempt wait in the runner process until fewer run.
+		Abreast uint32
+		// Env replaces variables of the task.
+		Env []string
 	}
+
+	// Order is any other order for the runner process.
+	Order struct{ Body wire.RunnerOrder }
 
 	// Fetch wants what a grant's task brings along (Spec.files and input) on this machine's
 	// disk. Fetched follows.
@@ -190,6 +197,7 @@ type (
 )
 
 func (Journal) effect()  {}
+func (Start) effect()    {}
 func (Order) effect()    {}
 func (Fetch) effect()    {}
 func (AskLease) effect() {}

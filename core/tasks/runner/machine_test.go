@@ -18,7 +18,7 @@ func TestNothingStartsBeforeItsIntentIsOnDisk(t *testing.T) {
 	b.want("")
 	b.sync()
 	b.want("exec 1;")
-	g := b.seen[0].(Order).Grant
+	g := b.seen[0].(Start).Grant
 	if core.TaskID(g.Task) != tid(1) || g.Attempt != 1 || g.Spec.Argv[1] != "--secret" {
 		t.Fatalf("it starts %v", g)
 	}

@@ -71,6 +71,8 @@ func TestWhateverHappens(t *testing.T) {
 func (w *world) carry(effects []Effect) {
 	for _, f := range effects {
 		switch f := f.(type) {
+		case Start:
+			w.exec(f)
 		case Order:
 			w.order(f)
 		case Report:
@@ -88,8 +90,6 @@ func (w *world) carry(effects []Effect) {
 // order is what the runner process is told.
 func (w *world) order(f Order) {
 	switch o := f.Body.(type) {
-	case *wire.ToRunner_Exec:
-		w.exec(o.Exec, core.TaskID(f.Grant.Task))
 	case *wire.ToRunner_Recall:
 		w.recalled = append(w.recalled, core.Fence(o.Recall))
 	case *wire.ToRunner_Adopt:
@@ -112,8 +112,8 @@ func (w *world) order(f Order) {
 	}
 }
 
-func (w *world) exec(e *wire.RunnerExec, task core.TaskID) {
-	fence := core.Fence(e.Fence)
+func (w *world) exec(e Start) {
+	fence, task := core.Fence(e.Grant.Fence), core.TaskID(e.Grant.Task)
 	if w.execs[fence]++; w.execs[fence] > 1 {
 		w.Fatalf("fence %v is run again", fence)
 	}
