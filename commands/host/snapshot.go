@@ -52,7 +52,8 @@ Examples:
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "stale", Usage: "save what this node knows, without asking a majority"}},
 				Description: `Saves to FILE (-: stdout) everything that was committed when the command
 started, and prints what the snapshot holds. An existing FILE is replaced only
-once the new one is complete. Without a majority of the voters, only --stale
+once the new one is complete. hb follows a symbolic link, and writes to a pipe
+or a device as it does to stdout. Without a majority of the voters, only --stale
 works.
 
 If this node cannot get some records of ended tasks or some files, or the files
@@ -160,11 +161,15 @@ func runSnapshotSave(c *call.Call) error {
 	if name == "-" {
 		return save(c.Stdout)
 	}
-	err = replace.Write(name, func(w io.Writer) error {
+	if isStream(name) {
+		return writeStream(name, save)
+	}
+	path := followLink(name)
+	err = replace.Write(path, func(w io.Writer) error {
 		if err := save(w); err != nil {
 			return err
 		}
-		return keepBetterSnapshot(c, name, s)
+		return keepBetterSnapshot(c, path, s)
 	})
 	if err != nil {
 		return fileFault(name, err)
@@ -253,7 +258,7 @@ func withSnapshot(run func(*call.Call, *os.File) error) func(*call.Call) error {
 		if len(c.Words) == 0 {
 			return call.Usagef("%s needs a file", c.Name())
 		}
-		file, err := os.Open(c.Words[0])
+		file, err := openSnapshot(c.Words[0])
 		if err != nil {
 			return fileFault(c.Words[0], err)
 		}
