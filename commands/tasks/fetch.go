@@ -46,10 +46,14 @@ Your files: an existing file is replaced only once the new one is complete and
 on disk. It keeps its permissions, ACL and extended attributes, except that its
 owner may execute it if it is a program. A new file has the task's permissions
 less your umask. Other files in a directory stay. hb follows the symbolic links
-in a destination that you name, but none below it, not even where a single file
-goes into an existing directory. It creates a link from the task only if all
-that can be reached through it is within the paths that this fetch copies from
-that task. It skips other links and says so, which does not change the exit code.
+in a destination that you name, which includes the directory of an element, but
+none below it, not even where a single file goes into an existing directory.
+
+hb creates a link from the task only if all that can be reached through it is
+within the paths that this fetch copies from that task, and is not excluded. It
+skips other links and says so. That changes the exit code only if the link is
+absolute, or its .. may leave the task's directory: such a link counts as a file
+that could not be fetched, so --exclude it.
 
 hb keeps your file, and says so, if the task has not changed the copy of it that
 was sent, or if it is newer than what a task has left that has not succeeded. It

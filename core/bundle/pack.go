@@ -177,7 +177,11 @@ func (p *packer) add(in source, at, shown, name string, info fs.FileInfo) error 
 		}
 		h.Typeflag, h.Linkname = tar.TypeSymlink, p.Results.relative(shown, target)
 		if LeadsOut(name, h.Linkname) {
-			return p.refuse(core.Faultf(core.CodeBadInput, "%s is a link to %s, which lies outside of the files to be sent", shown, target).WithHint(excludeHint))
+			why := "lies outside of the files to be sent"
+			if p.Results != nil {
+				why = "may lead out of the fetched path"
+			}
+			return p.refuse(core.Faultf(core.CodeBadInput, "%s is a link to %s, which %s", shown, target, why).WithHint(excludeHint))
 		}
 		return p.header(h)
 	}

@@ -57,7 +57,7 @@ func TestResultsSayWhereEachFileComesFrom(t *testing.T) {
 	}))
 	want := []string{
 		fmt.Sprint("edited", Changed), fmt.Sprint("latest", Created, "new"), fmt.Sprint("new", Created),
-		"0out is a link to /etc, which lies outside of the files to be sent", "0pipe is a pipe: only files, directories and links can be packed",
+		"0out is a link to /etc, which may lead out of the fetched path", "0pipe is a pipe: only files, directories and links can be packed",
 		fmt.Sprint("same", Unchanged),
 	}
 	if !slices.Equal(got, want) {

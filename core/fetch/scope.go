@@ -38,17 +38,17 @@ type area struct {
 	filter bundle.Filter
 }
 
-// newScope returns the scope of some targets and their alternatives.
-func newScope(targets []Target) *scope {
+// newScope returns the scope of some targets and their alternatives, without what the patterns exclude.
+func newScope(targets []Target, exclude []string) *scope {
 	s := &scope{checked: map[string]bool{}}
 	s.cwd, _ = syscall.Getwd() // absolute targets do not need it
-	s.add(targets)
+	s.add(targets, exclude)
 	return s
 }
 
-func (s *scope) add(targets []Target) {
+func (s *scope) add(targets []Target, exclude []string) {
 	for _, t := range targets {
-		s.add(t.Else)
+		s.add(t.Else, exclude)
 		if t.Printed() {
 			continue
 		}
@@ -56,7 +56,8 @@ func (s *scope) add(targets []Target) {
 		if err != nil {
 			continue // nothing can be written there
 		}
-		s.areas = append(s.areas, area{root: root, source: t.Path, filter: bundle.Filter{Pattern: glob.Normalize(t.Pattern)}})
+		filter := bundle.Filter{Pattern: glob.Normalize(t.Pattern), Exclude: exclude}
+		s.areas = append(s.areas, area{root: root, source: t.Path, filter: filter})
 	}
 }
 
@@ -94,7 +95,8 @@ func (s *scope) checkLink(dir, target string) error {
 	return nil
 }
 
-// checkTree returns an error if a link that can be reached from dir leads out of the scope.
+// checkTree returns an error if dir holds something that is excluded, or a link that can be reached
+// from it leads out of the scope.
 // Dir is resolved, and need not be a directory. It skips the visited directories, and adds to them.
 func (s *scope) checkTree(dir string, visited map[string]bool) error {
 	if s.checked[dir] || visited[dir] {
@@ -110,6 +112,9 @@ func (s *scope) checkTree(dir string, visited map[string]bool) error {
 	visited[dir] = true
 	for _, e := range entries {
 		next := filepath.Join(dir, e.Name())
+		if !s.contains(next) {
+			return fmt.Errorf("it leads to %s, which is excluded", s.short(next))
+		}
 		if e.Type() == fs.ModeSymlink {
 			link := s.short(next)
 			next, err = s.resolve(link)

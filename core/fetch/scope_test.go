@@ -58,6 +58,18 @@ func TestALinkIsCreatedOnlyIfItStaysWithinTheTargets(t *testing.T) {
 	}
 }
 
+// A later fetch would write through such a link, for example as the directory of element 1.
+func TestNoLinkLeadsToWhatIsExcluded(t *testing.T) {
+	for target, want := range map[string]bool{".git": false, ".git/hooks": false, ".": false, "src": true} {
+		task := taskWith(t, map[string]string{"src/f": "new", "1": "-> " + target}, map[string]string{".git/config": "mine"})
+		session := &Session{Exclude: []string{".git"}, Notify: func(string) {}}
+		must(t, fetchFrom(t, session, task, "."))
+		if created := read(t, ".")["1"] != ""; created != want {
+			t.Errorf("a link to %s is created: %t, want %t", target, created, want)
+		}
+	}
+}
+
 func TestASingleFileDoesNotFollowALinkInItsDirectory(t *testing.T) {
 	local := map[string]string{"out/out": "-> ../mine", "mine": "mine"}
 	task := taskWith(t, map[string]string{"out": "theirs"}, local)

@@ -108,7 +108,7 @@ func (s *Session) fetch(ctx context.Context, r Result, t Target) (err error) {
 	}
 	defer func() { _ = body.Close() }() // nothing was written
 	x := &transfer{Session: s, result: r, target: t, filter: &filter}
-	x.scope = sync.OnceValue(func() *scope { return newScope(append([]Target{t}, r.Targets...)) })
+	x.scope = sync.OnceValue(func() *scope { return newScope(append([]Target{t}, r.Targets...), filter.Exclude) })
 	if err := x.run(body); err != nil && t.Printed() && x.matched && !errors.As(err, new(*Incomplete)) {
 		return &Incomplete{[]error{err}} // to try again would print it twice
 	} else if err != nil {
