@@ -10,7 +10,8 @@ import (
 
 // The runs of a schedule with OverlapQueue share a key, which keeps them apart even if a member is
 // cut off. Usually that key is exclusive. If a run may have several elements at once, it is an at-most
-// key instead, and the elements of a run wait until all earlier runs have ended.
+// key instead. A key is free between two elements, so the elements of a run also wait until all earlier
+// runs have ended.
 
 // overlapPrefix and the name of a schedule make that key.
 const overlapPrefix = "schedule/"
@@ -27,14 +28,22 @@ func keepApart(spec *wire.Spec, schedule string, level core.Features) {
 	spec.AtMost = slices.Insert(spec.AtMost, at, amount(key, uint64(spec.Parallel)))
 }
 
-// isParallelRun reports whether t is a run of a schedule that has the schedule's key as an at-most key.
-func isParallelRun(t *wire.Task) bool {
-	return t.Schedule != "" && isParent(t) && !t.Held && amountOf(t.Spec.AtMost, overlapPrefix+t.Schedule) > 0
+// isSplitRun reports whether t is a run of a schedule, and has begun with elements.
+func isSplitRun(t *wire.Task) bool { return t.Schedule != "" && isParent(t) && !t.Held }
+
+// isQueuedRun reports whether a run must wait for the earlier ones of its schedule.
+func (s *State) isQueuedRun(t *wire.Task) bool {
+	key := overlapPrefix + t.Schedule
+	if t.Spec.Exclusive == key || amountOf(t.Spec.AtMost, key) > 0 {
+		return true
+	}
+	sc, _ := s.Schedule(t.Schedule) // it may have a key of its own
+	return sc.GetOverlap() == OverlapQueue
 }
 
 // noteRun enters an open task in x.runs, if it belongs there.
 func (x *index) noteRun(e *entry) {
-	if !isParallelRun(e.task) {
+	if !isSplitRun(e.task) {
 		return
 	}
 	if x.runs[e.task.Schedule] == nil {
@@ -45,7 +54,7 @@ func (x *index) noteRun(e *entry) {
 
 // forgetRun undoes noteRun.
 func (x *index) forgetRun(e *entry) {
-	if !isParallelRun(e.task) {
+	if !isSplitRun(e.task) {
 		return
 	}
 	runs := x.runs[e.task.Schedule]
@@ -61,7 +70,7 @@ func (s *State) EarlierRun(parent core.TaskID) (*wire.Task, bool) {
 		return nil, false
 	}
 	e := s.tasks.byID[parent]
-	if e == nil || e.task == nil || !isParallelRun(e.task) {
+	if e == nil || e.task == nil || !isSplitRun(e.task) || !s.isQueuedRun(e.task) {
 		return nil, false
 	}
 	first := s.tasks.runs[e.task.Schedule].entries()[0]

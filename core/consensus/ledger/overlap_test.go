@@ -60,3 +60,19 @@ func TestQueuedRunsStayApartWhenTheirScheduleIsEdited(t *testing.T) {
 		b.no(core.CodeBusy, grant(20, 1))
 	}
 }
+
+func TestAQueuedRunDoesNotStartBetweenTwoElementsOfTheOneBefore(t *testing.T) {
+	ownKey := queued(3)
+	ownKey.Spec.Exclusive = "mine"
+	for _, sc := range []*wire.Schedule{queued(0), queued(1), ownKey} {
+		b := chained(t)
+		b.scheduled(sc)
+		b.fireAs(10)
+		b.fireAs(20)
+		for n := range uint32(3) {
+			b.no(core.CodeBusy, grant(20, 1))
+			b.run(10, n+1, 1, exit(0))
+		}
+		b.yes(grant(20, 1))
+	}
+}

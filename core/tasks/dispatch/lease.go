@@ -85,8 +85,8 @@ func (m *Machine) blocked(spec *wire.Spec, parent core.TaskID) bool {
 	if spec.Leased() && m.opt.Ledger().OldLeasesMayLast() {
 		return true
 	}
-	if spec.GetParallel() > 0 && parent != (core.TaskID{}) {
-		if m.opt.Ledger().Running(parent)+m.flying[parent] >= ledger.MostAtOnce(spec) {
+	if parent != (core.TaskID{}) {
+		if spec.GetParallel() > 0 && m.opt.Ledger().Running(parent)+m.flying[parent] >= ledger.MostAtOnce(spec) {
 			return true
 		}
 		if _, waits := m.opt.Ledger().EarlierRun(parent); waits {

@@ -18,7 +18,7 @@ import (
 // groupOf is the same for tasks of the same placement.
 func groupOf(w waiting) string {
 	spec := w.spec
-	if w.parent != (core.TaskID{}) && (w.target != 0 || spec.Parallel > 0) {
+	if w.parent != (core.TaskID{}) && (w.target != 0 || spec.Parallel > 0 || w.schedule != "" && spec.Leased()) {
 		return fmt.Sprintf("\x01%v\x00%d", w.parent, w.target)
 	}
 	named := ""
