@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"slices"
 
 	"hb/core"
@@ -115,4 +116,21 @@ func (s *State) endOrphans(o *Outcome) bool {
 		}
 	}
 	return ended
+}
+
+// departedAmong returns the machines that a task's --on lists, and that have departed since its submit.
+func (s *State) departedAmong(spec *wire.Spec) (missing []*wire.Missing) {
+	if s.features < core.FeaturesDeparture {
+		return nil
+	}
+	for _, node := range spec.Among {
+		id := core.NodeID(node)
+		m := s.members[id]
+		if m != nil && m.State != Left {
+			continue
+		}
+		name := cmp.Or(m.GetRow().GetName(), s.graves[id].GetName(), id.String())
+		missing = append(missing, &wire.Missing{Node: node, Name: name, Why: Left, SinceNanos: m.GetSinceNanos()})
+	}
+	return missing
 }

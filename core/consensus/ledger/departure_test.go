@@ -105,3 +105,21 @@ func TestANewAuthorityEndsTheElementsOfTheMemberThatItDisplaces(t *testing.T) {
 	b.reload()
 	b.wantStatus(1, Failed, "1 of 1 did not succeed")
 }
+
+func TestAHeldTaskForAListOfMachinesFailsIfOneOfThemGoes(t *testing.T) {
+	for _, departure := range []*wire.Command{down(Left, 2, 1), forget(2, 1, true)} {
+		b := bookAt(t, core.FeaturesNow)
+		name := b.members[2].Row.Name
+		b.yes(submit(1, spec("first")))
+		listed := after(1)
+		listed.All, listed.Among = true, []uint64{1, 2}
+		b.yes(submit(2, listed))
+		b.yes(departure)
+		b.runs(b.task(1), exit(0))
+		b.run(2, 1, 1, exit(0))
+		b.wantStatus(2, Failed, "1 members were not reached")
+		if got := b.task(2).Missing[0]; got.Name != name || got.Why != Left {
+			t.Errorf("the task misses %v, want %s, which has left", got, name)
+		}
+	}
+}

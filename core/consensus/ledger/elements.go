@@ -84,7 +84,7 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 		}
 		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos})
 	}
-	return inSteps(spec, targets), missing
+	return inSteps(spec, targets), append(missing, s.departedAmong(spec)...)
 }
 
 // addElements makes the records of the elements of a task that begins, and gives its
