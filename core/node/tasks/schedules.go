@@ -69,7 +69,15 @@ func (p *Part) handleChangeSchedule(id uint64, q ChangeSchedule) {
 		return
 	}
 	if sc, known := p.view.Ledger().Schedule(q.Command.GetFire().GetName()); known { // a user fires it now
-		p.ifRunnable(id, sc.Spec, func(*wire.Spec) { p.proposeSchedule(id, q) })
+		p.ifRunnable(id, sc.Spec, func(*wire.Spec) {
+			var task core.TaskID
+			copy(task[:], q.Command.GetFire().Task)
+			if f := p.checkIDs(task, sc.Spec); f != nil {
+				p.clients.Reply(id, f)
+				return
+			}
+			p.proposeSchedule(id, q)
+		})
 		return
 	}
 	p.proposeSchedule(id, q)

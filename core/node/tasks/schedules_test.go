@@ -51,6 +51,19 @@ func TestFiringAScheduleIsAnsweredWithItsTask(t *testing.T) {
 	}
 }
 
+// The log refuses such an ID only from core.FeaturesOwnIDs on.
+func TestARunWhoseElementWouldHideATaskIsNotProposedBesideOlderMembers(t *testing.T) {
+	f := newFixture(t)
+	f.downgrade(core.FeaturesOwnIDs - 1)
+	array := set(&wire.Schedule{Cron: "0 0 * * *"})
+	array.Command.GetSetSchedule().Schedule.Spec.Array = 2
+	f.ask(array)
+	run := taskID(1)
+	f.submit(ledger.ElementID(run, 2), spec())
+	fire := &wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: "job", Task: run[:]}}}
+	f.wantFault(f.ask(tasks.ChangeSchedule{Command: fire}), core.CodeBadInput)
+}
+
 func TestADryRunChangesNothing(t *testing.T) {
 	f := newFixture(t)
 	q := set(&wire.Schedule{Cron: "0 0 * * *"})
