@@ -62,15 +62,23 @@ func longestPause(text string, now time.Time) (longest time.Duration) {
 	return longest
 }
 
+// maxUnknownNames is how many unknown names of one schedule get a warning. Each costs a request.
+const maxUnknownNames = 10
+
 // tellUnknown warns of schedules that wait for the end of something that nobody knows: its name
 // may be misspelt, and then they never run. It may also come later, so it is no fault.
 func (c *Command) tellUnknown(wanted ...*api.NewSchedule) {
 	c.warnOfForeignJobs(wanted)
 	var known []string
 	for _, want := range wanted {
+		warned := 0
 		for _, name := range awaitedNames(want.Event) {
 			if name == ledger.AnyJob {
 				continue
+			}
+			if warned == maxUnknownNames {
+				fmt.Fprintf(c.Stderr, "hb: the other names that %s waits for were not checked\n", render.Safe(want.Name))
+				break
 			}
 			if known == nil {
 				known = c.knownNames(wanted)
@@ -79,6 +87,7 @@ func (c *Command) tellUnknown(wanted ...*api.NewSchedule) {
 				continue
 			}
 			fmt.Fprintf(c.Stderr, "hb: %s waits for %s, but no task or schedule has that name yet\n", render.Safe(want.Name), render.Safe(name))
+			warned++
 			if near := core.Nearest(name, known); near != "" {
 				fmt.Fprintf(c.Stderr, "hint: did you mean %s?\n", render.Safe(near))
 			}

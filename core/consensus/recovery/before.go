@@ -3,6 +3,7 @@ package recovery
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -78,8 +79,9 @@ func (p *Plan) wordsAccess() []string {
 		words = append(words, "Security: whoever has one of these machines or tokens can enter the cluster from the moment that this node starts, "+
 			"until you remove it again. A member controls the whole cluster. If you do not trust them, add --new-authority, which voids all certificates and tokens.")
 	}
-	if len(p.Loss.Joined) > 0 {
-		words = append(words, "Machines that joined in these entries, and must join again with hb join TOKEN: "+machineNames(p.Loss.Joined)+".")
+	isOwn := func(m Machine) bool { return uint64(m.ID) == p.Own.Identity.GetNode() }
+	if others := slices.DeleteFunc(slices.Clone(p.Loss.Joined), isOwn); len(others) > 0 {
+		words = append(words, "Machines that joined in these entries, and must join again with hb join TOKEN: "+machineNames(others)+".")
 	}
 	return words
 }
